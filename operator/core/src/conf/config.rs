@@ -215,9 +215,8 @@ impl<A> Config<A> {
     /// nodes by their `ring0_addr`: without link 0 nothing is added (corosync.md 6.2).
     #[must_use]
     pub fn token_growth_millis(&self) -> u32 {
-        let counted =
-            self.nodes.iter().filter(|node| node.addresses.contains_key(&LinkNumber::ZERO));
-        token_growth_millis(self.totem.token_coefficient_millis, counted.count())
+        let counted = if self.has_link(LinkNumber::ZERO) { self.nodes.len() } else { 0 };
+        token_growth_millis(self.totem.token_coefficient_millis, counted)
     }
 
     /// How the messages go, once the daemon is started with this text.
@@ -349,12 +348,14 @@ fn link_number(number: u64) -> Option<LinkNumber> {
 pub(super) fn read_nodes<'d, A: From<&'d str>>(
     nodelist: &SectionView<'d>,
 ) -> Result<Vec<Node<A>>, ConfError> {
-    let nodes: Vec<Node<A>> =
-        nodelist.sections("node").map(|section| read_node(&section)).collect::<Result<_, _>>()?;
+    let mut nodes: Vec<Node<A>> = Vec::with_capacity(nodelist.all_sections().count());
+    for section in nodelist.sections("node") {
+        nodes.push(read_node(&section)?);
+    }
     if let Some(Node { line, id, .. }) = repeated(&nodes, |node| node.id) {
         return Err(ConfError::Twice { line: *line, what: format!("nodeid {id}") });
     }
-    if let Some(Node { line, name, .. }) = repeated(&nodes, |node| node.name.as_str()) {
+    if let Some(Node { line, name, .. }) = repeated(&nodes, short_first) {
         return Err(ConfError::Twice { line: *line, what: format!("node {name}") });
     }
     if nodes.iter().all(|node| node.addresses.is_empty()) {
@@ -366,6 +367,11 @@ pub(super) fn read_nodes<'d, A: From<&'d str>>(
         }
         None => Ok(nodes),
     }
+}
+
+/// The order in which numbered names come, `n9` before `n10`: such a list needs no sorting.
+fn short_first<A>(node: &Node<A>) -> (usize, &str) {
+    (node.name.as_str().len(), node.name.as_str())
 }
 
 /// The first node without an address on a link that another one has, and that link.
@@ -385,6 +391,9 @@ fn repeated<'a, A, T: Ord>(
     nodes: &'a [Node<A>],
     of: impl Fn(&'a Node<A>) -> T,
 ) -> Option<&'a Node<A>> {
+    if nodes.iter().map(&of).is_sorted_by(T::lt) {
+        return None;
+    }
     let mut all: Vec<(T, usize)> = nodes.iter().map(of).zip(0..).collect();
     all.sort_unstable();
     let twice = all.windows(2).filter(|pair| pair[0].0 == pair[1].0).map(|pair| pair[1].1);

@@ -5,7 +5,8 @@
 //! were refused (corosync.md 4).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
+
+use compact_str::ToCompactString as _;
 
 use super::config::{Config, Node, QuorumDevice};
 use super::form::address_key;
@@ -27,44 +28,47 @@ pub struct ChangedValues {
 #[must_use]
 pub fn running_values(config: &Config) -> Vec<(String, String)> {
     let nodes = config.nodes.iter().enumerate().flat_map(|(at, node)| {
-        NodeKey::all().filter_map(move |key| Some((key.of(at), key.value(node)?.to_string())))
+        let values = node_values(Some(node)).into_iter();
+        values.filter_map(move |(name, value)| Some((Key::of_node(at, name), value?.into())))
     });
-    nodes.chain(other_values(config)).collect()
+    nodes.chain(other_values(config)).map(in_words).collect()
 }
 
-/// A key of one node in the nodelist. It is put into words only where that is asked for: a large cluster
-/// has hundreds, of which few change.
-#[derive(Clone, Copy)]
-enum NodeKey {
-    Name,
-    Id,
-    Votes,
-    Address(LinkNumber),
+/// A key of cmap. It is put into words only where that is asked for: a large cluster has hundreds, of which few change.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Key {
+    /// The place of a node in the list, or the number of a link.
+    at: Option<usize>,
+    name: &'static str,
+    /// What stands before these two, with its dot.
+    tree: &'static str,
 }
 
-impl NodeKey {
-    fn all() -> impl Iterator<Item = Self> {
-        [Self::Name, Self::Id, Self::Votes].into_iter().chain(LinkNumber::all().map(Self::Address))
+impl Key {
+    const fn of(tree: &'static str, name: &'static str) -> Self {
+        Self { at: None, name, tree }
     }
 
-    fn value(self, node: &Node) -> Option<Value<'_>> {
-        match self {
-            Self::Name => Some(Value::Text(node.name.as_str())),
-            Self::Id => Some(Value::Number(node.id.get())),
-            Self::Votes => node.quorum_votes.map(Value::Number),
-            Self::Address(link) => node.addresses.get(&link).map(|text| Value::Text(text)),
-        }
+    const fn of_node(at: usize, name: &'static str) -> Self {
+        Self { at: Some(at), name, tree: "nodelist.node." }
     }
 
-    /// The name in cmap, of the node at a place in the list.
-    fn of(self, at: usize) -> String {
-        match self {
-            Self::Name => format!("nodelist.node.{at}.name"),
-            Self::Id => format!("nodelist.node.{at}.nodeid"),
-            Self::Votes => format!("nodelist.node.{at}.quorum_votes"),
-            Self::Address(link) => format!("nodelist.node.{at}.{}", address_key(link)),
+    fn of_link(tree: &'static str, link: LinkNumber, name: &'static str) -> Self {
+        Self { at: Some(link.get().into()), name, tree }
+    }
+}
+
+impl From<Key> for String {
+    fn from(Key { at, name, tree }: Key) -> Self {
+        match at {
+            Some(at) => [tree, &at.to_compact_string(), ".", name].concat(),
+            None => [tree, name].concat(),
         }
     }
+}
+
+fn in_words((key, value): (Key, String)) -> (String, String) {
+    (key.into(), value)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -73,29 +77,44 @@ enum Value<'a> {
     Text(&'a str),
 }
 
-impl fmt::Display for Value<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Number(number) => number.fmt(f),
-            Self::Text(text) => f.write_str(text),
+impl From<Value<'_>> for String {
+    fn from(value: Value<'_>) -> Self {
+        match value {
+            Value::Number(number) => number.to_string(),
+            Value::Text(text) => text.to_owned(),
         }
     }
 }
 
+/// Every key that a node can have, always in the same order, with the values of this one.
+fn node_values(node: Option<&Node>) -> [(&'static str, Option<Value<'_>>); 11] {
+    let mut values = [("name", node.map(|node| Value::Text(node.name.as_str()))); 11];
+    let [_name, id, votes, addresses @ ..] = &mut values;
+    *id = ("nodeid", node.map(|node| Value::Number(node.id.get())));
+    *votes = ("quorum_votes", node.and_then(|node| node.quorum_votes).map(Value::Number));
+    for (address, link) in addresses.iter_mut().zip(LinkNumber::all()) {
+        let text = node.and_then(|node| node.addresses.get(&link));
+        *address = (address_key(link), text.map(|text| Value::Text(text)));
+    }
+    values
+}
+
 /// All but the nodes.
-fn other_values(config: &Config) -> Vec<(String, String)> {
-    let mut values = vec![("totem.config_version".to_owned(), config.version.to_string())];
+fn other_values(config: &Config) -> Vec<(Key, String)> {
+    let below = |tree| move |(name, value)| (Key::of(tree, name), value);
+    let mut values = vec![(Key::of("totem.", "config_version"), config.version.0.to_string())];
     for (link, interface) in &config.interfaces {
         let pairs = interface.options.pairs().into_iter();
-        values.extend(pairs.map(|(key, value)| (format!("totem.interface.{link}.{key}"), value)));
+        values.extend(
+            pairs.map(|(name, value)| (Key::of_link("totem.interface.", *link, name), value)),
+        );
     }
-    let totem = config.totem.pairs().into_iter();
-    values.extend(totem.filter_map(|(key, value)| Some((format!("totem.{key}"), value?))));
-    let logging = config.logging.pairs().into_iter();
-    values.extend(logging.map(|(key, value)| (format!("logging.{key}"), value)));
+    let totem = config.totem.pairs().into_iter().filter_map(|(name, value)| Some((name, value?)));
+    values.extend(totem.map(below("totem.")));
+    values.extend(config.logging.pairs().into_iter().map(below("logging.")));
     let device = config.quorum.device.iter().flat_map(QuorumDevice::pairs);
-    values.extend(device.map(|(key, value)| (format!("quorum.device.{key}"), value)));
-    values.extend(config.quorum.two_node.then(|| ("quorum.two_node".to_owned(), "1".to_owned())));
+    values.extend(device.map(below("quorum.device.")));
+    values.extend(config.quorum.two_node.then(|| (Key::of("quorum.", "two_node"), "1".to_owned())));
     values.extend(effective_values(config));
     values
 }
@@ -121,10 +140,11 @@ pub const IP_VERSION: &str = "totem.ip_version";
 pub const TRANSPORT: &str = "totem.transport";
 
 /// Where cmap shows what the daemon works with, not what it has read.
-const EFFECTIVE: &str = "runtime.config.";
+const EFFECTIVE: &str = "runtime.config.totem.";
+const EFFECTIVE_OF_LINK: &str = "runtime.config.totem.interface.";
 
 /// The effective numbers that a reload sets at once.
-fn effective_values(config: &Config) -> impl Iterator<Item = (String, String)> + '_ {
+fn effective_values(config: &Config) -> impl Iterator<Item = (Key, String)> + '_ {
     let TotemOptions { consensus_millis, mtu_bytes, compression, .. } = config.totem;
     let TotemOptions { compression_threshold_bytes, compression_level, .. } = config.totem;
     let totem = [
@@ -135,26 +155,30 @@ fn effective_values(config: &Config) -> impl Iterator<Item = (String, String)> +
         ("knet_compression_threshold", compression_threshold_bytes.map(|v| v.to_string())),
         ("knet_compression_level", compression_level.map(|v| v.to_string())),
     ];
-    let totem = totem.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?)));
+    let totem =
+        totem.into_iter().filter_map(|(key, value)| Some((Key::of(EFFECTIVE, key), value?)));
     let pings = config.interfaces.iter().flat_map(|(link, interface)| {
         let LinkOptions { ping_interval_millis, ping_timeout_millis, .. } = interface.options;
         pings(*link, (ping_interval_millis, ping_timeout_millis))
     });
-    totem.chain(pings).map(|(key, value)| (format!("{EFFECTIVE}totem.{key}"), value))
+    totem.chain(pings)
 }
 
 /// The effective ping values that follow from the token timeout, where the file sets none. corosync
 /// computes them anew only at the reload *after* the one that changes the timeout (corosync.md 5.4).
 #[must_use]
 pub fn derived_pings(config: &Config) -> Vec<(String, String)> {
-    let derived = config.links().into_iter().flat_map(|link| {
+    unwritten_pings(config).map(in_words).collect()
+}
+
+fn unwritten_pings(config: &Config) -> impl Iterator<Item = (Key, String)> + '_ {
+    config.links().into_iter().flat_map(|link| {
         let options = config.link_options(link);
         let unset = |set: Option<u32>, derived| set.is_none().then_some(derived);
         let (interval, timeout) = config.pings_millis(link);
         let interval = unset(options.ping_interval_millis, interval);
         pings(link, (interval, unset(options.ping_timeout_millis, timeout)))
-    });
-    derived.map(|(key, value)| (format!("{EFFECTIVE}totem.{key}"), value)).collect()
+    })
 }
 
 /// The longest that a link of a running daemon counts as connected after the last answer, in milliseconds.
@@ -166,10 +190,10 @@ pub fn ping_timeout_millis(config: &Config) -> u32 {
 fn pings(
     link: LinkNumber,
     (interval, timeout): (Option<u32>, Option<u32>),
-) -> impl Iterator<Item = (String, String)> {
+) -> impl Iterator<Item = (Key, String)> {
     let all = [("knet_ping_interval", interval), ("knet_ping_timeout", timeout)];
-    let key = move |(key, value): (&str, Option<u32>)| {
-        Some((format!("interface.{link}.{key}"), value?.to_string()))
+    let key = move |(key, value): (_, Option<u32>)| {
+        Some((Key::of_link(EFFECTIVE_OF_LINK, link, key), value?.to_string()))
     };
     all.into_iter().filter_map(key)
 }
@@ -178,42 +202,37 @@ fn pings(
 /// of them as soon as any part of it is another one, also where the parts make up for each other.
 #[must_use]
 pub fn changed_values(old: &Config, new: &Config) -> ChangedValues {
-    let parts = |config: &Config| (config.totem.token_millis, config.token_growth_millis());
-    let in_force = (format!("{EFFECTIVE}totem.token"), new.token_in_force_millis().to_string());
-    let token = (parts(old) != parts(new)).then_some(in_force);
     let (before, after) = (other_values(old), other_values(new));
-    let is_gone = |name: &String| after.iter().all(|(other, _)| other != name);
-    let mut changed = ChangedValues {
-        set: after.iter().filter(|pair| !before.contains(pair)).cloned().collect(),
-        // An effective number falls back to a default and never goes, not even with its link.
-        gone: before
-            .iter()
-            .map(|(name, _)| name)
-            .filter(|name| !name.starts_with(EFFECTIVE) && is_gone(name))
-            .cloned()
-            .collect(),
-    };
+    let is_gone = |key: &Key| after.iter().all(|(other, _)| other != key);
+    // An effective number falls back to a default and never goes, not even with its link.
+    let (fall_back, mut gone): (Vec<_>, Vec<_>) = before
+        .iter()
+        .map(|(key, _)| *key)
+        .filter(is_gone)
+        .partition(|key| key.tree.starts_with(EFFECTIVE));
+    let mut set: Vec<_> = after.into_iter().filter(|pair| !before.contains(pair)).collect();
+    let token = new.token_in_force_millis();
     // Ping times that the text no longer sets follow from the token timeout at this very reload, unless
     // that is the one which moves the token timeout (corosync.md 5.4).
-    if old.token_in_force_millis() == new.token_in_force_millis() {
-        let mut derived = derived_pings(new);
-        derived.retain(|(key, _)| before.iter().any(|(written, _)| written == key));
-        changed.set.extend(derived);
+    if !fall_back.is_empty() && old.token_in_force_millis() == token {
+        set.extend(unwritten_pings(new).filter(|(key, _)| fall_back.contains(key)));
+    }
+    let parts = |config: &Config| (config.totem.token_millis, config.token_growth_millis());
+    if parts(old) != parts(new) {
+        set.push((Key::of(EFFECTIVE, "token"), token.to_string()));
     }
     for at in 0..old.nodes.len().max(new.nodes.len()) {
-        for key in NodeKey::all() {
-            let [was, is] = [old, new].map(|config| key.value(config.nodes.get(at)?));
+        let (were, are) = (node_values(old.nodes.get(at)), node_values(new.nodes.get(at)));
+        for ((_, was), (name, is)) in were.iter().zip(&are) {
             match is {
                 _ if was == is => {}
-                Some(value) => {
-                    changed.set.insert(key.of(at), value.to_string());
-                }
-                None => {
-                    changed.gone.insert(key.of(at));
-                }
+                Some(value) => set.push((Key::of_node(at, name), (*value).into())),
+                None => gone.push(Key::of_node(at, name)),
             }
         }
     }
-    changed.set.extend(token);
-    changed
+    ChangedValues {
+        set: set.into_iter().map(in_words).collect(),
+        gone: gone.into_iter().map(String::from).collect(),
+    }
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
 
+use compact_str::{CompactString, ToCompactString as _};
 use ipnet::IpNet;
 
 use super::away;
@@ -84,13 +85,17 @@ pub(super) fn same(one: &str, other: &str) -> bool {
 }
 
 /// Only an IPv6 address has several.
-fn spelling(address: &str) -> String {
-    address.parse::<Ipv6Addr>().map_or_else(|_| address.to_ascii_lowercase(), |ip| ip.to_string())
+fn spelling(address: &str) -> CompactString {
+    let ipv6 = address.contains(':').then(|| address.parse::<Ipv6Addr>().ok()).flatten();
+    ipv6.map_or_else(
+        || CompactString::from(address).to_ascii_lowercase(),
+        |ip| ip.to_compact_string(),
+    )
 }
 
 /// Who uses which address.
 #[derive(Debug, Default)]
-pub(super) struct Owners(BTreeMap<String, NodeName>);
+pub(super) struct Owners(BTreeMap<CompactString, NodeName>);
 
 impl Owners {
     /// Everybody in a file.

@@ -4,6 +4,7 @@
 //! text that would undo it, used or not, so that whoever rolls back writes the same bytes and no
 //! number ever names two texts.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ground::InForce;
@@ -41,8 +42,8 @@ pub(super) struct Draft<'a> {
     parent: Parent,
     group: BTreeMap<NodeId, HostName>,
     conf: ConfText,
-    document: Document,
-    config: Config,
+    document: Cow<'a, Document>,
+    config: Cow<'a, Config>,
     next: ConfigVersion,
     connected: BTreeSet<LinkNumber>,
     buried: BTreeSet<Tombstone>,
@@ -55,15 +56,15 @@ impl<'a> Draft<'a> {
     pub fn new(
         desired: &'a DesiredCluster,
         observed: &ObservedCluster,
-        ground: &InForce<'_>,
+        ground: &'a InForce<'_>,
     ) -> Result<Self, Obstacle> {
         Ok(Self {
             desired,
             parent: Parent { version: ground.conf.version, digest: ground.conf.digest },
             group: ground.up().map(|(id, m)| (*id, m.node.host.clone())).collect(),
             conf: ground.conf.clone(),
-            document: ground.document.clone(),
-            config: ground.config.clone(),
+            document: Cow::Borrowed(&ground.document),
+            config: Cow::Borrowed(&ground.config),
             next: first_free(observed)?,
             connected: links::connected(ground),
             buried: ground.up().flat_map(|(_, m)| &m.view.tombstones).cloned().collect(),
@@ -136,7 +137,8 @@ impl<'a> Draft<'a> {
             limits: links::limits(self.desired, &config),
             ..self.stage(summary, Course::Write)
         });
-        (self.document, self.config, self.next) = (edited, config, undo.next());
+        (self.document, self.config, self.next) =
+            (Cow::Owned(edited), Cow::Owned(config), undo.next());
         Ok(())
     }
 
