@@ -148,7 +148,7 @@ pub(super) fn plan(
     let (now, way, later) = first(goal, ground)?;
     may_remove(&now, ground)?;
     let mut draft = Draft::new(desired, observed, ground)?;
-    stages(&now, way, &mut draft)?;
+    stages(desired, &now, way, &mut draft)?;
     let members = super::hosts(ground.up().map(|(_, member)| member.node));
     let plan = draft.finish(format!("On {members}: {}", now.summary()));
     Ok(Planned { plan, later: later.phrases() })
@@ -184,7 +184,12 @@ fn first(goal: Goal, ground: &InForce<'_>) -> Result<(Goal, Option<Way>, Goal), 
 }
 
 /// The stages of one plan.
-fn stages(goal: &Goal, way: Option<Way>, draft: &mut Draft<'_>) -> Result<(), Obstacle> {
+fn stages(
+    desired: &DesiredCluster,
+    goal: &Goal,
+    way: Option<Way>,
+    draft: &mut Draft<'_>,
+) -> Result<(), Obstacle> {
     let mut connected = draft.links().clone();
     let Goal { add, options, moves, remove } = goal;
     if !add.is_empty() {
@@ -219,10 +224,14 @@ fn stages(goal: &Goal, way: Option<Way>, draft: &mut Draft<'_>) -> Result<(), Ob
         let summary = format!("Remove {} from every node", list(remove.iter()));
         // Without link 0 the number of nodes does not count, and the file has to say the whole.
         let token = draft.config().token_in_force_millis();
+        let quick = moves::left_quick(desired, draft.config(), remove);
         draft.write(summary, &connected, |text| {
             let mut links = remove.iter();
             let text =
                 links.try_fold(text.clone(), |text, link| edit::remove_link(&text, *link))?;
+            let text = quick
+                .into_iter()
+                .try_fold(text, |text, link| edit::unset_ping_interval(&text, link))?;
             edit::hold_token(&text, token)
         })?;
     }

@@ -5,6 +5,7 @@
 //! meanwhile (corosync.md 6.2): add the helper at the new place, remove the old link, add the link again at
 //! the new place, remove the helper. The last text differs from the first one in the new place only.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::IpAddr;
@@ -17,6 +18,11 @@ use super::report::Obstacle;
 use crate::conf::{Config, Document, EditError, LinkOptions, default_port, edit};
 use crate::desired::DesiredCluster;
 use crate::ids::{LinkNumber, NodeId};
+
+/// How often a link pings while a move waits for it. knet calls it connected after `knet_pong_count` pongs, which takes
+/// some two seconds at the interval that follows from the token timeout. People write 200: by the odd figure a later plan
+/// knows what a move has left behind.
+const QUICK_MILLIS: u32 = 199;
 
 /// Where a link goes.
 #[derive(Debug)]
@@ -73,30 +79,30 @@ pub(super) fn wanted(
     link: LinkNumber,
     owners: &mut Owners,
 ) -> Result<Option<Move>, Obstacle> {
-    let (mut addresses, mut places) = (BTreeMap::new(), Vec::new());
+    let in_force = |id: &NodeId| ground.config.node(*id)?.addresses.get(&link);
+    let mut addresses = BTreeMap::new();
     for (id, member) in &ground.members {
-        let now = ground.config.node(*id).and_then(|node| node.addresses.get(&link));
-        let stays = now.filter(|now| means(desired, (link, *member), now));
-        let address = if let Some(now) = stays {
-            now.clone()
-        } else {
+        if !in_force(id).is_some_and(|now| means(desired, (link, *member), now)) {
             let new = addresses::wanted(desired, *member, link)?;
             owners.take(*member, &new)?;
-            places.push(format!("{new} on {}", member.node.host));
-            new
-        };
-        addresses.insert(*id, address);
-    }
-    if let Some(network) = addresses::network(desired, link).filter(|_| places.len() > 1) {
-        places = vec![network.to_string()];
+            addresses.insert(*id, new);
+        }
     }
     let port = links::options(desired, link).port.filter(|port| *port != ground.config.port(link));
-    if places.is_empty() && port.is_none() {
+    if addresses.is_empty() && port.is_none() {
         return Ok(None);
     }
+    let place = |(id, new)| format!("{new} on {}", ground.members[id].node.host);
+    let places = match addresses::network(desired, link) {
+        Some(network) if addresses.len() > 1 => vec![network.to_string()],
+        Some(_) | None => addresses.iter().map(place).collect(),
+    };
     // A node that stays gets its address again, on a link that is new to corosync.
-    for (member, address) in ground.members.values().zip(addresses.values()) {
-        addresses::is_on_host(*member, link, address)?;
+    for (id, member) in &ground.members {
+        if let (Entry::Vacant(stays), Some(now)) = (addresses.entry(*id), in_force(id)) {
+            addresses::is_on_host(*member, link, now)?;
+            stays.insert(now.clone());
+        }
     }
     Ok(Some(Move { addresses, port, places }))
 }
@@ -107,8 +113,9 @@ fn means(desired: &DesiredCluster, (link, member): (LinkNumber, Member<'_>), now
     match (member.node.addresses.get(&link), addresses::network(desired, link)) {
         (Some(stated), _) => addresses::same(stated, now),
         (None, Some(network)) => now.parse::<IpAddr>().is_ok_and(|ip| {
-            let here: Vec<_> = member.view.addresses_in(network).collect();
-            network.contains(&ip) && (here.len() != 1 || here == [ip])
+            let mut here = member.view.addresses_in(network);
+            network.contains(&ip)
+                && (here.next().is_none_or(|first| first == ip) || here.next().is_some())
         }),
         (None, None) => true,
     }
@@ -147,15 +154,14 @@ pub(super) fn stages(
         let summary = format!("Add link {link} again, with {to}");
         return draft.write(summary, &with(&[link]), |_| there);
     };
-    let ping_interval_millis = Some(quick_interval_millis(draft.config(), link));
+    let (interval, _) = draft.config().pings_millis(link);
     let options = LinkOptions {
         port: helper_port(draft.config(), helper, to),
-        ping_interval_millis,
+        ping_interval_millis: Some(interval.min(QUICK_MILLIS)),
         ..draft.config().link_options(link)
     };
     let add = |text: &Document| edit::add_link(text, helper, &to.addresses, &options);
-    let quick = LinkOptions { ping_interval_millis, ..LinkOptions::default() };
-    let there_quickly = there.clone().and_then(|text| edit::set_link_options(&text, link, &quick));
+    let there_quickly = there.clone().and_then(|text| quickened(text, draft.config(), link));
 
     let summary = format!("Add link {helper}{}, to carry while link {link} moves", to.at());
     old.insert(helper);
@@ -175,13 +181,32 @@ fn there(text: &Document, link: LinkNumber, to: &Move) -> Result<Document, EditE
     if to.port.is_some() { edit::set_link_options(&text, link, &port) } else { Ok(text) }
 }
 
-/// How often a link pings that a move waits for: knet calls it connected after `knet_pong_count` pongs,
-/// and at the interval that follows from the token timeout that takes some two seconds. How long a pong
-/// may take stays what it was.
-fn quick_interval_millis(config: &Config, link: LinkNumber) -> u32 {
-    const QUICK: u32 = 200;
-    let (interval, _) = config.pings_millis(link);
-    interval.min(QUICK)
+/// The text with quick pings on a link. An interval that the file states stays: after a move that ends halfway nobody would
+/// know it any more.
+fn quickened(text: Document, config: &Config, link: LinkNumber) -> Result<Document, EditError> {
+    let is_stated = config.link_options(link).ping_interval_millis.is_some();
+    if is_stated || config.pings_millis(link).0 <= QUICK_MILLIS {
+        return Ok(text);
+    }
+    let quick = LinkOptions { ping_interval_millis: Some(QUICK_MILLIS), ..LinkOptions::default() };
+    edit::set_link_options(&text, link, &quick)
+}
+
+/// The links that have their quick pings from a move which ended before its last stage, and whose helper is among those
+/// that go. Left in the file, these pings would not follow the token timeout any more.
+pub(super) fn left_quick(
+    desired: &DesiredCluster,
+    config: &Config,
+    going: &BTreeSet<LinkNumber>,
+) -> Vec<LinkNumber> {
+    let is_quick = |link: &LinkNumber| {
+        config.link_options(*link).ping_interval_millis == Some(QUICK_MILLIS)
+            && links::options(desired, *link).ping_interval_millis.is_none()
+    };
+    if !going.iter().any(is_quick) {
+        return Vec::new();
+    }
+    config.links().difference(going).copied().filter(is_quick).collect()
 }
 
 /// The helper stands where the link goes to, so that it needs a port of its own.

@@ -121,6 +121,15 @@ pub fn set_priority(
     }
 }
 
+/// Takes away a link's `knet_ping_interval`, if it has one: the interval then follows from the token timeout.
+pub fn unset_ping_interval(document: &Document, link: LinkNumber) -> Result<Document, EditError> {
+    let mut splices = Patch::of(document);
+    if let Some(view) = interface_view(document, link)? {
+        remove_key(&mut splices, &view, "knet_ping_interval");
+    }
+    applied(splices)
+}
+
 /// Gives every node another address on a link that is there.
 ///
 /// No running corosync takes such a text over one with the old addresses: it refuses the whole reload

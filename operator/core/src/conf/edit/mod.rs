@@ -10,7 +10,9 @@ mod links;
 mod transport;
 
 pub use device::{count_nodes_alone, remove_device, set_device};
-pub use links::{add_link, remove_link, set_addresses, set_link_options, set_priority};
+pub use links::{
+    add_link, remove_link, set_addresses, set_link_options, set_priority, unset_ping_interval,
+};
 pub use transport::set_transport;
 
 use super::config::{Config, Node};

@@ -28,8 +28,7 @@ fn totem() -> impl Strategy<Value = TotemOptions> {
             (Cipher::None, Hash::None),
         ]),
     );
-    // With a shorter one a link could go down between two pings of those that a move speeds up.
-    let token = prop::option::weighted(0.4, 500..9000u32);
+    let token = prop::option::weighted(0.4, 100..9000u32);
     let coefficient = prop::option::weighted(0.3, 0..900u32);
     let mtu = prop::option::weighted(0.2, 600..1500u32);
     (token, coefficient, mtu, crypto).prop_map(|(token, coefficient, mtu_bytes, crypto)| {
@@ -121,6 +120,7 @@ fn wanted_is_in_force(world: &World) -> Result<(), TestCaseError> {
         let left =
             LinkOptions { port: None, ..wanted.options.beyond(text.link_options(wanted.number)) };
         prop_assert_eq!(left, LinkOptions::default());
+        prop_assert_eq!(text.link_options(wanted.number).ping_interval_millis, None);
     }
     let totem = desired.totem;
     if let Some(base) = totem.token_millis {

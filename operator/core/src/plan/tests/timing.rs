@@ -1,7 +1,7 @@
 //! The token timeout, the ping times that follow from it, and link 0, with which the number of nodes counts for both.
 
 use super::goldens::{proven, round, settles};
-use super::world::{World, link, wanted_link};
+use super::world::{World, link, moved, wanted_link};
 use crate::conf::LinkOptions;
 use crate::guard::{Refusal, guard};
 use crate::plan::plan;
@@ -87,5 +87,24 @@ fn link_0_comes_and_the_token_timeout_grows_with_the_nodes_as_everywhere() {
         world.desired.links[0].network = Some("10.1.0.0/24".parse().unwrap());
         round(&mut world);
         assert_eq!(world.text().totem.token_millis, None);
+    }
+}
+
+/// With the move's quick pings left in the file, a short token timeout would be refused for a line that nobody wrote.
+#[test]
+fn a_move_that_ends_before_its_last_stage_leaves_the_pings_as_they_were() {
+    for by_hand in [None, Some(200), Some(500)] {
+        let mut world = World::running(3, &[0]);
+        if let Some(millis) = by_hand {
+            let pings = format!("    linknumber: 0\n    knet_ping_interval: {millis}\n");
+            world.rewrite(|text| text.replace("    linknumber: 0\n", &pings));
+        }
+        moved(&mut world.desired.links[0]);
+        let mut halfway = proven(&world);
+        halfway.stages.truncate(3);
+        world.apply(&halfway);
+        round(&mut world);
+        settles(&world);
+        assert_eq!(world.text().link_options(link(0)).ping_interval_millis, by_hand);
     }
 }
