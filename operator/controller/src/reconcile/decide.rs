@@ -9,7 +9,7 @@ use kube::ResourceExt;
 use pvecm_core::approval::{self, Need, need};
 use pvecm_core::change::{Action, Plan, Proposed, Proven, Stage};
 use pvecm_core::conf::{Config, Document};
-use pvecm_core::desired::DesiredCluster;
+use pvecm_core::desired::{DesiredCluster, HighAvailability};
 use pvecm_core::guard::{Refusal, guard};
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::HostName;
@@ -205,7 +205,9 @@ fn open_change(
     let need = of_past.or_else(|| desired.map_or(Some(Need::Always), allowed));
     let awaited = certificates::awaited(change, seen);
     let awaits = awaited.as_ref();
-    match drive(change, Surroundings { hosts, generation, paused, need, awaits }) {
+    let disarms = desired
+        .is_some_and(|desired| desired.rollout.high_availability == HighAvailability::Disarm);
+    match drive(change, Surroundings { hosts, generation, paused, disarms, need, awaits }) {
         Next::Release(1) => begin(seen, (change, object), desired),
         Next::Release(stage) => release(change, stage),
         Next::Finish(ending, why) => working(why.clone()).with(Effect::Finish(ending, why)),

@@ -5,18 +5,21 @@
 //! skips a stage and never takes a release back: the hosts bring a released stage to its end, with or
 //! without the operator.
 
-use std::cmp::Ordering;
+mod progress;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use prometheus_client::encoding::EncodeLabelValue;
 use pvecm_core::approval::Need;
-use pvecm_core::change::{Action, ConfText, Course, Parent, Risk, Stage, StageResult};
+use pvecm_core::change::{Action, Course, Parent, Risk, Stage};
 use pvecm_core::guard::Refusal;
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::{ChangeNumber, Digest, HostName};
 use pvecm_core::observed::{AppliedStage, Claim, FileView, HostView};
 
 use super::certificates::Awaited;
+pub use progress::given_up;
+use progress::{Progress, gone, progress};
 
 /// A change without an outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,6 +60,8 @@ pub struct Surroundings<'a> {
     pub generation: Option<i64>,
     /// Nothing new may start.
     pub paused: bool,
+    /// High availability may be disarmed for a change.
+    pub disarms: bool,
     /// Why the change needs a person's approval; `None`: it needs none.
     pub need: Option<Need>,
     /// What a witness has yet to do before the next stage; `None`: nothing.
@@ -226,6 +231,10 @@ fn step(change: &OpenChange, around: Surroundings<'_>, parent: Option<Digest>) -
     if around.paused && rests {
         return Next::Wait(format!("stage {} waits: paused", change.released + 1));
     }
+    if around.disarms && rests && lacks_disarming(change, around.hosts) {
+        let why = "high availability has to be disarmed for the rest, which takes another plan";
+        return Next::Finish(Ending::Superseded, why.to_owned());
+    }
     let hosts: BTreeSet<_> = stage.hosts().collect();
     let unready = hosts
         .into_iter()
@@ -275,6 +284,21 @@ fn may_reset(
     let resets = |host: &&HostName| hosts.get(*host).is_some_and(|view| view.ha.may_reset());
     let host = stage.hosts().filter(|_| exposed).find(resets)?;
     Some(Refusal::HaActive { host: host.clone() }.to_string())
+}
+
+/// Whether a stage is to come that would wait for a watchdog for ever: when the plan was made none ran, or the spec did not
+/// allow to disarm it.
+fn lacks_disarming(change: &OpenChange, hosts: &BTreeMap<HostName, HostView>) -> bool {
+    let needs_none =
+        |stage: &Stage| stage.has_action(&Action::DisarmHa {}) || stage.risk == Risk::Recovery;
+    let released = usize::try_from(change.released).unwrap_or(usize::MAX);
+    let risky = change.stages.iter().skip(released).filter(|stage| stage.risk > Risk::Live);
+    let mut members = risky.flat_map(|stage| stage.group.values().chain(stage.joining.values()));
+    !change.stages.iter().any(needs_none) && members.any(|host| runs_watchdog(hosts.get(host)))
+}
+
+fn runs_watchdog(view: Option<&HostView>) -> bool {
+    view.is_some_and(|view| view.connected && view.ha == HaState::Active)
 }
 
 /// Why a host cannot take part in a stage now.
@@ -364,12 +388,9 @@ fn was_armed_again(
     hosts: &BTreeMap<HostName, HostView>,
 ) -> bool {
     let released = usize::try_from(change.released).unwrap_or(usize::MAX);
-    let is_active = |host: &HostName| {
-        hosts.get(host).is_some_and(|view| view.connected && view.ha == HaState::Active)
-    };
     stage.risk > Risk::Live
         && Stage::disarmed_by(change.stages.iter().take(released))
-        && stage.hosts().any(is_active)
+        && stage.hosts().any(|host| runs_watchdog(hosts.get(host)))
 }
 
 /// Whether every member of a stage, and all in the same way, is past the text that it was made for:
@@ -394,188 +415,6 @@ fn has_stray(stage: &Stage, hosts: &BTreeMap<HostName, HostView>, parent: Digest
     views.any(|view| {
         is_parent(&view.pmxcfs_file) && !is_parent(&view.disk_file) && !view.drift.is_empty()
     })
-}
-
-/// Where the hosts are with the released stage.
-enum Progress {
-    Held,
-    Ended(Ending, String),
-    Running(String),
-}
-
-/// What one host says of the released stage.
-fn result(change: &OpenChange, view: &HostView) -> Option<StageResult> {
-    let applied = view.applied.as_ref()?;
-    let same = change.is_of(applied) && applied.stage == change.released;
-    same.then_some(applied.result)
-}
-
-/// Weighs what the hosts say of the released stage.
-fn progress(change: &OpenChange, stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> Progress {
-    let mut ended: Option<(Ending, String)> = None;
-    let mut running = None;
-    let mut silent = None;
-    let mut gone = None;
-    // All have confirmed it, and a person was faster than this look: it will never be seen.
-    let past = stage.course != Course::Local && replaced(stage, hosts, stage.config.digest);
-    // Of several that ended alike a joiner is asked first: the others know no more than that they do not hear it.
-    let others = stage.hosts().collect::<BTreeSet<_>>().into_iter();
-    let others = others.filter(|host| !stage.joining.values().any(|joiner| joiner == *host));
-    for host in stage.joining.values().chain(others) {
-        match word(change, stage, (host, hosts.get(host))) {
-            Word::Seen => {}
-            Word::Unseen(_) if past => {}
-            Word::Unseen(why) | Word::Working(why) => {
-                running.get_or_insert(why);
-            }
-            Word::Silent(why) => {
-                silent.get_or_insert(why);
-            }
-            Word::Gone(why) => {
-                gone.get_or_insert(why);
-            }
-            Word::Ended(ending, why) => {
-                if ended.as_ref().is_none_or(|(so_far, _)| ending.is_worse_than(*so_far)) {
-                    ended = Some((ending, why));
-                }
-            }
-        }
-    }
-    // An end is written only when no host that is heard is still at work: the next plan must not
-    // meet a host that is about to write.
-    match (ended, running, silent, gone) {
-        (_, Some(_), _, Some(gone)) if lacks_the_dead(stage, hosts) => {
-            Progress::Ended(Ending::Failed, format!("{gone}, and the others have no quorum"))
-        }
-        (_, Some(busy), _, _) => Progress::Running(busy),
-        (Some((ending, sentence)), None, _, _) => Progress::Ended(ending, sentence),
-        (None, None, Some(silent), _) => Progress::Running(silent),
-        // What is left to do without it is another plan's business.
-        (None, None, None, Some(gone)) => Progress::Ended(Ending::Superseded, gone),
-        (None, None, None, None) if past => {
-            let why = "every host confirmed it, and has another corosync.conf since then";
-            Progress::Ended(Ending::Superseded, why.to_owned())
-        }
-        (None, None, None, None) => Progress::Held,
-    }
-}
-
-/// Whether nobody who is heard has quorum, and the dead are why: they decide nothing any more, and a recovery can begin
-/// only when this stage has ended.
-fn lacks_the_dead(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> bool {
-    let views = || stage.group.values().filter_map(|host| hosts.get(host));
-    let is_dead = |view: &HostView| !view.connected && view.declared_dead().is_some();
-    views().any(is_dead) && !views().any(|view| view.connected && view.quorate)
-}
-
-/// That a host may never say anything of this change: its object is deleted, or it is not heard, and dead or away by a
-/// person's word.
-fn gone(host: &HostName, view: Option<&HostView>) -> Option<String> {
-    let Some(view) = view else { return Some(format!("PveHost {host} was deleted meanwhile")) };
-    let absence = view.absence.as_ref().filter(|_| !view.connected)?;
-    let state = if absence.is_dead { "dead" } else { "away" };
-    Some(format!("{host} was declared {state} meanwhile ({})", absence.because))
-}
-
-/// The hosts that have to end the released stage as failed, since the change ends without their word: the hosts that
-/// would decide with them are dead, or nobody waits for them, and nobody may be left to tell them the outcome when they
-/// are back.
-pub fn given_up<'a>(
-    change: &'a OpenChange,
-    hosts: &'a BTreeMap<HostName, HostView>,
-    ending: Ending,
-) -> impl Iterator<Item = &'a HostName> {
-    let stage = current_stage(change).into_iter();
-    let hosts = stage.flat_map(Stage::hosts).filter_map(|host| Some((host, hosts.get(host)?)));
-    let is_at_work = |view| {
-        let at_work = [None, Some(StageResult::Prepared), Some(StageResult::Acting)];
-        at_work.contains(&result(change, view))
-    };
-    let given_up = hosts.filter(move |(host, view)| {
-        is_at_work(view) && (ending == Ending::Failed || gone(host, Some(view)).is_some())
-    });
-    given_up.map(|(host, _)| host)
-}
-
-/// What one host's word on the released stage comes to.
-enum Word {
-    /// Confirmed, and it shows.
-    Seen,
-    /// Confirmed, and this does not show yet.
-    Unseen(String),
-    Working(String),
-    Silent(String),
-    /// It is not waited for.
-    Gone(String),
-    Ended(Ending, String),
-}
-
-fn word(change: &OpenChange, stage: &Stage, (host, view): (&HostName, Option<&HostView>)) -> Word {
-    let Some(view) = view else { return gone(host, None).map_or(Word::Seen, Word::Gone) };
-    let ending = match result(change, view) {
-        Some(StageResult::Confirmed) => {
-            return unseen(host, stage, view).map_or(Word::Seen, Word::Unseen);
-        }
-        Some(StageResult::Prepared | StageResult::Acting) if view.connected => {
-            return Word::Working(format!("{host} is working on it"));
-        }
-        Some(StageResult::Prepared | StageResult::Acting) | None => {
-            return match (outgrown(change, host, view), gone(host, Some(view))) {
-                (Some(why), _) => Word::Ended(Ending::Superseded, why),
-                (None, Some(why)) => Word::Gone(why),
-                (None, None) => Word::Silent(silence(host, view)),
-            };
-        }
-        Some(StageResult::RolledBack | StageResult::Refused) => Ending::RolledBack,
-        Some(StageResult::Failed) => Ending::Failed,
-    };
-    let said = view.applied.as_ref().map_or("", |applied| applied.message.as_str());
-    // What the group ended together names the host that it is about.
-    let named = stage.hosts().any(|host| said.starts_with(host.as_str()));
-    Word::Ended(ending, if named { said.to_owned() } else { format!("{host}: {said}") })
-}
-
-/// That a host has obeyed a newer change, or another one under this number: it never goes back, and this
-/// one, made from an API server that was restored from a backup, would be waited for without end.
-fn outgrown(change: &OpenChange, host: &HostName, view: &HostView) -> Option<String> {
-    let applied = view.applied.as_ref()?;
-    let newest = applied.change.0;
-    match applied.change.cmp(&change.number) {
-        Ordering::Less => None,
-        Ordering::Equal => (applied.digest != change.digest).then(|| {
-            format!("{host} has obeyed another change {newest} before the API server was restored")
-        }),
-        Ordering::Greater => {
-            Some(format!("{host} has obeyed change {newest} already, and obeys no older one"))
-        }
-    }
-}
-
-fn silence(host: &HostName, view: &HostView) -> String {
-    if view.connected {
-        format!("{host} has not reported yet")
-    } else {
-        format!("the agent on {host} is not heard")
-    }
-}
-
-/// What a host that says "confirmed" does not show: its two files and its daemon must be at the
-/// stage's text.
-fn unseen(host: &HostName, stage: &Stage, view: &HostView) -> Option<String> {
-    match stage.course {
-        Course::Local => return None,
-        // Who confirmed a datacenter.cfg told of it in the same breath, and a person may be faster than the next.
-        Course::Write | Course::Start | Course::Restart | Course::Outage | Course::Datacenter => {}
-    }
-    let ConfText { version, digest, text: _ } = &stage.config;
-    let files = [("/etc/pve", &view.pmxcfs_file), ("/etc/corosync", &view.disk_file)];
-    for (place, file) in files {
-        if file.as_ref().map(|file| file.digest) != Some(*digest) {
-            return Some(format!("{host} does not show version {version} in {place} yet"));
-        }
-    }
-    let runs = view.running_version == Some(*version);
-    (!runs).then(|| format!("the daemon on {host} does not run version {version} yet"))
 }
 
 #[cfg(test)]

@@ -28,6 +28,7 @@ const AGENT: &str = "operator/agent/src/agent.rs";
 const LATE: &str = "operator/agent/src/agent/late.rs";
 const STALE: &str = "operator/agent/src/agent/stale.rs";
 const DRIVE: &str = "operator/controller/src/reconcile/drive.rs";
+const PROGRESS: &str = "operator/controller/src/reconcile/drive/progress.rs";
 const DECIDE: &str = "operator/controller/src/reconcile/decide.rs";
 const DISPATCH: &str = "operator/controller/src/reconcile/dispatch.rs";
 const PASSED: &str = "operator/controller/src/reconcile/passed.rs";
@@ -246,7 +247,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a change ends while hosts are at work",
         edits: &[(
-            DRIVE,
+            PROGRESS,
             "(ended, running, silent, gone)",
             "{ let none = ended.is_none(); (ended, running.filter(|_| none), silent, gone) }",
         )],

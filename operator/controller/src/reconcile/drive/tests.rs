@@ -1,4 +1,4 @@
-use pvecm_core::change::{Action, Tombstone};
+use pvecm_core::change::{Action, ConfText, StageResult, Tombstone};
 use pvecm_core::device::DeviceView;
 use pvecm_core::drift::HostDrift;
 use pvecm_core::fitness::Fitness;
@@ -104,11 +104,20 @@ fn hosts(version: u64, applied: impl Into<Option<AppliedStage>>) -> Hosts {
     ["n1", "n2", "n3"].map(|name| (host(name), view(version, applied.clone()))).into()
 }
 
+/// The spec is the one that the change was made for, and holds nothing back.
+fn usual(hosts: &Hosts) -> Surroundings<'_> {
+    Surroundings {
+        hosts,
+        generation: Some(3),
+        paused: false,
+        disarms: false,
+        need: None,
+        awaits: None,
+    }
+}
+
 fn at(change: &OpenChange, hosts: &Hosts) -> Next {
-    drive(
-        change,
-        Surroundings { hosts, generation: Some(3), paused: false, need: None, awaits: None },
-    )
+    drive(change, usual(hosts))
 }
 
 fn waits_for(next: &Next, word: &str) {
@@ -200,13 +209,7 @@ fn a_host_whose_object_is_deleted_is_not_waited_for() {
 #[test]
 fn a_changed_spec_supersedes_only_what_has_not_begun() {
     let hosts4 = hosts(4, None);
-    let around = |hosts| Surroundings {
-        hosts,
-        generation: Some(4),
-        paused: false,
-        need: None,
-        awaits: None,
-    };
+    let around = |hosts| Surroundings { generation: Some(4), ..usual(hosts) };
     ends(&drive(&change(0), around(&hosts4)), Ending::Superseded);
     let hosts5 = hosts(5, Some(applied(1, StageResult::Confirmed)));
     assert_eq!(drive(&change(1), around(&hosts5)), Next::Release(2));
@@ -214,7 +217,7 @@ fn a_changed_spec_supersedes_only_what_has_not_begun() {
 
 fn asking(change: &OpenChange, hosts: &Hosts) -> Next {
     let need = Some(Need::Manual);
-    drive(change, Surroundings { hosts, generation: Some(3), paused: false, need, awaits: None })
+    drive(change, Surroundings { need, ..usual(hosts) })
 }
 
 #[test]
@@ -251,8 +254,7 @@ fn a_waiting_formation_is_superseded_when_the_host_got_a_cluster_meanwhile() {
 
 #[test]
 fn a_pause_holds_the_next_stage_and_no_outcome() {
-    let around =
-        |hosts| Surroundings { hosts, generation: Some(3), paused: true, need: None, awaits: None };
+    let around = |hosts| Surroundings { paused: true, ..usual(hosts) };
     let held = hosts(5, Some(applied(1, StageResult::Confirmed)));
     waits_for(&drive(&change(1), around(&held)), "paused");
     let done = hosts(7, Some(applied(2, StageResult::Confirmed)));
@@ -268,13 +270,7 @@ fn nobody_rests_where_a_vote_is_missing_and_a_change_that_has_not_begun_waits_al
             0 => hosts(4, None),
             _later => hosts(5, Some(applied(1, StageResult::Confirmed))),
         };
-        let around = Surroundings {
-            hosts: &hosts,
-            generation: Some(3),
-            paused: true,
-            need: None,
-            awaits: None,
-        };
+        let around = Surroundings { paused: true, ..usual(&hosts) };
         drive(&change, around)
     };
     let gone = Tombstone {
@@ -485,7 +481,7 @@ fn without_n3(is_dead: bool, mut hosts: Hosts) -> Hosts {
 fn a_change_that_waits_for_approval_ends_when_one_of_its_hosts_is_dead() {
     let asks = |hosts: &Hosts| {
         let need = Some(Need::Always);
-        let around = Surroundings { hosts, generation: Some(3), paused: false, need, awaits: None };
+        let around = Surroundings { need, ..usual(hosts) };
         drive(&change(0), around)
     };
     let mut hosts = hosts(4, None);
@@ -510,10 +506,7 @@ fn a_change_that_has_not_begun_ends_when_quorum_is_lost_with_dead_machines() {
     }
     let asks = |change: &OpenChange, hosts: &Hosts| {
         let need = Some(Need::Always);
-        drive(
-            change,
-            Surroundings { hosts, generation: Some(3), paused: false, need, awaits: None },
-        )
+        drive(change, Surroundings { need, ..usual(hosts) })
     };
     assert!(matches!(asks(&removes, &all), Next::Ask(_)), "nobody is dead");
     let n3 = all.get_mut(&host("n3")).unwrap();

@@ -22,9 +22,29 @@ fn a_change_does_not_rest_between_a_device_and_its_daemons() {
         let mut votes = change(1);
         votes.stages[at].actions.insert(host("n1"), vec![action]);
         for (generation, paused) in [(Some(3), true), (None, false)] {
-            let around =
-                Surroundings { hosts: &hosts, generation, paused, need: None, awaits: None };
+            let around = Surroundings { generation, paused, ..usual(&hosts) };
             assert_eq!(drive(&votes, around), Next::Release(2), "{at} {generation:?}");
+        }
+    }
+}
+
+/// Guests came under high availability after the plan was made, and `Disarm` is what the stall advises.
+#[test]
+fn a_change_that_would_wait_for_a_watchdog_makes_room_for_one_that_disarms_it() {
+    let begun = hosts(5, applied(1, StageResult::Confirmed));
+    for (released, mut hosts) in [(0, hosts(4, None)), (1, begun)] {
+        let mut restarts = change(released);
+        restarts.stages[1].risk = Risk::NodeRestart;
+        let next = |change: &OpenChange, hosts: &Hosts| {
+            drive(change, Surroundings { disarms: true, ..usual(hosts) })
+        };
+        assert_eq!(next(&restarts, &hosts), Next::Release(released + 1));
+        hosts.get_mut(&host("n2")).unwrap().ha = HaState::Active;
+        ends(&next(&restarts, &hosts), Ending::Superseded);
+        assert_eq!(next(&change(released), &hosts), Next::Release(released + 1), "all is live");
+        if released == 0 {
+            restarts.stages[0].actions.insert(host("n2"), vec![Action::DisarmHa {}]);
+            assert_eq!(next(&restarts, &hosts), Next::Release(1), "it disarms");
         }
     }
 }
