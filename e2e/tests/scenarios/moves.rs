@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 use pvecm_e2e::lab::Lab;
 use pvecm_e2e::network::Network;
 use serde_json::{Value, json};
@@ -32,6 +32,7 @@ fn move_to_net2(lab: &Lab) -> Result<()> {
     let net2 = cluster_of(lab, &json!([{"number": 0, "network": "10.52.0.0/24"}]));
     let took = apply_and_wait(lab, &net2)?;
     println!("{} hosts moved to another subnet: {took:.1} s", lab.hosts().len());
+    println!("the first stage began on n1 {} ms after the edit", first_stage_ms(lab, began)?);
     assert_addresses(lab, &[Network::Net2])?;
     assert_undisturbed(lab, began)?;
 
@@ -95,6 +96,17 @@ fn apply_and_wait(lab: &Lab, spec: &Value) -> Result<f64> {
     apply(lab, spec)?;
     wait_ready(lab, SOON)?;
     Ok(clock.elapsed().as_secs_f64())
+}
+
+/// How long after a moment the agent of n1 began a stage, by its journal.
+fn first_stage_ms(lab: &Lab, from_ms: u64) -> Result<u64> {
+    let journal = lab.host("n1")?.run(&["journalctl", "-u", "pvecm-agent", "-o", "short-unix"])?;
+    let since = |line: &str| {
+        let micros: u64 = line.split(' ').next()?.replace('.', "").parse().ok()?;
+        (micros / 1000).checked_sub(from_ms)
+    };
+    let mut begun = journal.lines().filter(|line| line.contains("a stage begins"));
+    begun.find_map(since).context("no stage began")
 }
 
 /// Every host has one address on each of these networks, link 0 first, and no other link is left.

@@ -14,6 +14,7 @@ mod late;
 mod links;
 mod lowered;
 mod measure;
+mod pace;
 mod sharing;
 mod stale;
 #[cfg(test)]
@@ -57,6 +58,7 @@ use figures::FiguresWork;
 use idle::IdleWatch;
 use links::LinkWork;
 use measure::MeasureWork;
+use pace::Pace;
 use tries::Tries;
 use witness::WitnessWork;
 
@@ -65,6 +67,8 @@ const BUSY: Duration = Duration::from_millis(200);
 const REST: Duration = Duration::from_secs(2);
 /// corosync says twenty things within a millisecond of a reload: one look is enough for all of them.
 const SETTLE: Duration = Duration::from_millis(15);
+/// The votes of one round come within a turn or two of the token, and a stage waits for four such rounds.
+const ROUND: Duration = Duration::from_millis(4);
 /// So long after the last word from either side the API server must hold what was told.
 const HELD: Duration = Duration::from_secs(15);
 /// Messages of attempts that this host has not begun yet.
@@ -122,6 +126,7 @@ pub struct Agent {
     news: bool,
     /// Since when nobody has looked whether the API server holds what was told.
     unheld: Option<Instant>,
+    pace: Pace,
     drift: Drifting,
     arm_after: Duration,
     asked_to_arm: Option<Instant>,
@@ -179,6 +184,7 @@ impl Agent {
             idle: IdleWatch::default(),
             news: true,
             unheld: None,
+            pace: Pace::default(),
             drift: Drifting::default(),
             arm_after: GRACE,
             asked_to_arm: None,
@@ -219,6 +225,7 @@ impl Agent {
             self.publish(out, *inputs.token_expiry.borrow());
             self.keep_figures();
             let pause = if self.busy() { BUSY } else { REST };
+            let in_stage = self.group_runs();
             // In a fixed order, so that a simulation repeats. What comes first cannot keep the rest
             // waiting: the timer has its period, and jobs are few.
             let look = tokio::select! {
@@ -230,24 +237,20 @@ impl Agent {
                 Some((attempt, event)) = self.job_answers.recv() => {
                     self.look()?;
                     self.event(attempt, event)?;
-                    true
+                    !self.busy()
                 }
                 Some((attempt, result)) = self.local_answers.recv() => {
                     self.local_done(attempt, result)?;
                     true
                 }
                 Some(event) = inputs.corosync.recv() => {
-                    self.corosync(event)?;
-                    tokio::time::sleep(SETTLE).await;
-                    while let Ok(event) = inputs.corosync.try_recv() {
-                        self.corosync(event)?;
-                    }
-                    true
+                    self.hear(event, &mut inputs.corosync).await? || !self.busy()
                 }
                 Some(wanted) = inputs.wanted.recv() => {
                     self.wanted(wanted);
                     false
                 }
+                () = links::changed(&self.host, &self.seen), if in_stage => true,
             };
             if look {
                 self.look()?;
@@ -256,7 +259,11 @@ impl Agent {
     }
 
     fn busy(&self) -> bool {
-        self.local_runs || self.group_run.as_ref().is_some_and(|run| run.outcome.is_none())
+        self.local_runs || self.group_runs()
+    }
+
+    fn group_runs(&self) -> bool {
+        self.group_run.as_ref().is_some_and(|run| run.outcome.is_none())
     }
 
     fn look(&mut self) -> anyhow::Result<()> {
@@ -298,7 +305,7 @@ impl Agent {
         if let Some(run) = &mut self.group_run {
             run.on(Event::Tick, &mut self.book)?;
         }
-        Ok(self.moved() || self.busy() || self.drift.is_open() || self.stale_since.is_some())
+        Ok(self.busy() || self.moved() || self.drift.is_open() || self.stale_since.is_some())
     }
 
     /// Whether anything differs that nothing tells of: FUSE, the disk, the network cards and the state of
@@ -323,7 +330,22 @@ impl Agent {
             || (seen.mounted && Ha::read(&host.ha.files()) != seen.ha)
     }
 
-    fn corosync(&mut self, event: CorosyncEvent) -> anyhow::Result<()> {
+    /// Takes in an event and those that come with it; whether a look is due.
+    async fn hear(
+        &mut self,
+        event: CorosyncEvent,
+        more: &mut mpsc::UnboundedReceiver<CorosyncEvent>,
+    ) -> anyhow::Result<bool> {
+        let mut moved = self.corosync(event)?;
+        tokio::time::sleep(if moved { SETTLE } else { ROUND }).await;
+        while let Ok(event) = more.try_recv() {
+            moved |= self.corosync(event)?;
+        }
+        Ok(moved)
+    }
+
+    /// Whether the daemon may look different now. What another agent says changes nothing on this host.
+    fn corosync(&mut self, event: CorosyncEvent) -> anyhow::Result<bool> {
         match event {
             CorosyncEvent::Changed => {}
             CorosyncEvent::Down => self.agents = BTreeSet::new(),
@@ -332,14 +354,15 @@ impl Agent {
                 self.feed()?;
             }
             CorosyncEvent::Message { from, bytes } => {
-                let Ok(message) = serde_json::from_slice::<Message>(&bytes) else { return Ok(()) };
+                let message = serde_json::from_slice::<Message>(&bytes).ok();
                 // Only corosync knows who sent it: a member must not vote in another one's name.
-                if message.from == from {
+                if let Some(message) = message.filter(|message| message.from == from) {
                     self.message(message)?;
                 }
+                return Ok(false);
             }
         }
-        Ok(())
+        Ok(true)
     }
 
     fn message(&mut self, message: Message) -> anyhow::Result<()> {

@@ -84,7 +84,8 @@ impl Observation {
     #[must_use]
     pub fn take(host: &Host) -> Self {
         let mounted = host.cluster_files.mounted();
-        let others = if mounted { others(host) } else { BTreeMap::new() };
+        let hostname = host.machine.hostname();
+        let others = if mounted { others(host, &hostname) } else { BTreeMap::new() };
         let corosync = host.corosync.view();
         let pmxcfs_conf = if mounted { found(host.cluster_files.read_conf()) } else { None };
         Self {
@@ -98,19 +99,11 @@ impl Observation {
             authkey: fingerprint(host, DiskFile::Authkey),
             ha: if mounted { Ha::read(&host.ha.files()) } else { Ha::default() },
             guests: if mounted { host.cluster_files.guests() } else { BTreeSet::new() },
-            references: if mounted {
-                referring(host, &host.machine.hostname())
-            } else {
-                BTreeSet::new()
-            },
-            shared_storages: if mounted {
-                shared(host, &host.machine.hostname())
-            } else {
-                BTreeSet::new()
-            },
-            storage_servers: if mounted { servers(host) } else { BTreeMap::new() },
+            references: if mounted { referring(host, &hostname) } else { BTreeSet::new() },
+            shared_storages: if mounted { shared(host, &hostname) } else { BTreeSet::new() },
+            storage_servers: if mounted { servers(host, &hostname) } else { BTreeMap::new() },
             addresses: host.machine.addresses(),
-            hostname: host.machine.hostname(),
+            hostname,
             resolved: host.machine.resolved(&others.keys().cloned().collect()),
             others,
             lacks_ssh: host.machine.lacks_ssh(),
@@ -175,9 +168,9 @@ fn found(read: std::io::Result<Option<Vec<u8>>>) -> Option<ConfFile> {
     read.ok().flatten().map(ConfFile::from)
 }
 
-fn others(host: &Host) -> BTreeMap<String, IpAddr> {
+fn others(host: &Host, own: &str) -> BTreeMap<String, IpAddr> {
     let mut nodes = host.cluster_files.node_addresses();
-    nodes.remove(&host.machine.hostname());
+    nodes.remove(own);
     nodes
 }
 
@@ -228,10 +221,10 @@ pub fn shared(host: &Host, node: &str) -> BTreeSet<String> {
 }
 
 /// The storages that this node reaches at an address. A file that cannot be read names none.
-fn servers(host: &Host) -> BTreeMap<IpAddr, String> {
+fn servers(host: &Host, node: &str) -> BTreeMap<IpAddr, String> {
     let text = host.cluster_files.read_naming(ReferenceKind::Storage).ok().flatten();
     let text = text.unwrap_or_default();
-    storage_servers(&String::from_utf8_lossy(&text), &host.machine.hostname())
+    storage_servers(&String::from_utf8_lossy(&text), node)
 }
 
 /// The versions of the packages that a cluster is made of.
@@ -506,7 +499,9 @@ impl Conditions {
     /// Goes on with the times that the API server holds from an earlier run.
     pub fn seed(&mut self, known: &[Condition]) {
         for condition in known {
-            self.0.entry(condition.type_.clone()).or_insert_with(|| condition.clone());
+            if !self.0.contains_key(&condition.type_) {
+                self.0.insert(condition.type_.clone(), condition.clone());
+            }
         }
     }
 
@@ -530,7 +525,9 @@ impl Conditions {
                 last_transition_time: before
                     .map_or_else(|| now.clone(), |before| before.last_transition_time.clone()),
             };
-            self.0.insert(type_.to_owned(), condition.clone());
+            if before.is_none() {
+                self.0.insert(type_.to_owned(), condition.clone());
+            }
             conditions.push(condition);
         }
         conditions

@@ -19,8 +19,8 @@ use tokio::sync::oneshot::{Receiver, channel};
 use tokio::time::Instant;
 
 use super::Agent;
-use crate::observe::link_faults;
-use crate::ports::CorosyncView;
+use crate::observe::{Observation, link_faults};
+use crate::ports::{CorosyncView, Host};
 use crate::ways::{asks, measured};
 
 /// How often knet's counters are read: several times while a link is judged, which one late answer does not decide then.
@@ -28,6 +28,9 @@ const LOOK: Duration = Duration::from_secs(10);
 /// So long a link is down before the other node is asked, and then again.
 const PATIENCE: Duration = Duration::from_secs(10);
 const AGAIN: Duration = Duration::from_secs(60);
+
+/// How often a stage asks whether a link has come. corosync sends no event for that.
+const AWAITED: Duration = Duration::from_millis(70);
 
 type At = (NodeId, LinkNumber);
 
@@ -41,6 +44,22 @@ pub(super) struct LinkWork {
     answer: Option<Receiver<BTreeMap<At, String>>>,
     /// Why links are down, as far as it was found out.
     why: BTreeMap<At, String>,
+}
+
+/// Ends when the links are no longer as they were seen; never, unless one to a member was down then.
+pub(super) async fn changed(host: &Host, seen: &Observation) {
+    let lacks_one = |corosync: &&CorosyncView| {
+        corosync.links.iter().any(|((node, _), up)| !up && corosync.members.contains(node))
+    };
+    let Some(corosync) = seen.corosync.as_ref().filter(lacks_one) else {
+        return std::future::pending().await;
+    };
+    loop {
+        tokio::time::sleep(AWAITED).await;
+        if host.corosync.links().as_ref() != Some(&corosync.links) {
+            return;
+        }
+    }
 }
 
 impl Agent {

@@ -16,6 +16,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::Span;
 
+use super::pace::Urgent;
 use super::{Agent, HELD};
 use crate::ledger::AskedBy;
 use crate::observe::{Fact, drift_status, facts, number, status};
@@ -30,17 +31,20 @@ impl Agent {
     ) {
         // Before the own object is known the transition times of its conditions are not either.
         let Some(host) = &self.wanted_host else { return };
+        if !self.pace.is_due(self.group_runs(), self.urgent()) {
+            return;
+        }
         let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
         let known = claim.and_then(|cluster| cluster.config_digest.as_deref());
         let generation = host.metadata.generation;
         let now = Time(self.host.clock.time());
         let mut status = status(&self.seen, &self.identity, known);
+        status.link_faults = self.link_faults();
         let mut all = if self.is_witness() {
             self.witness_facts()
         } else {
-            facts(&self.seen, self.drift.shown(), &self.link_faults())
+            facts(&self.seen, self.drift.shown(), &status.link_faults)
         };
-        status.link_faults = self.link_faults();
         status.measured = self.measured();
         status.device = self.device_status();
         status.witness = self.witness_status();
@@ -69,6 +73,16 @@ impl Agent {
             self.unheld = Some(Instant::now());
         }
         self.tell_again(out);
+    }
+
+    fn urgent(&self) -> Urgent {
+        let pending = self.book.ledger().pending.as_ref();
+        let acting = pending.filter(|p| progress(p.record.as_ref()).0 == StageResult::Acting);
+        Urgent {
+            acts_in: acting.map(|pending| pending.attempt),
+            quorate: self.seen.quorate(),
+            ring: self.seen.corosync.as_ref().map(|corosync| corosync.ring.clone()),
+        }
     }
 
     /// An API server that was restored from a backup, or whose object was deleted and made anew, has

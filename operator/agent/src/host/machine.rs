@@ -5,7 +5,8 @@ use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::net::IpAddr;
 use std::path::Path;
-use std::time::{Duration, SystemTime};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant, SystemTime};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -17,6 +18,9 @@ use super::resolver::Resolver;
 use crate::ports::{BootTime, CardAddress, Clock, Machine, Workers};
 
 const SSH: u16 = 22;
+/// So long a listener counts that was seen. To list sockets the kernel walks a table that grows with the machine's memory:
+/// milliseconds each time, and more than all else that a look takes.
+const LISTENS_FOR: Duration = Duration::from_secs(20);
 /// Where dpkg keeps what is installed.
 const PACKAGES: &str = "/var/lib/dpkg/status";
 
@@ -24,6 +28,7 @@ const PACKAGES: &str = "/var/lib/dpkg/status";
 #[derive(Debug, Default)]
 pub struct RealMachine {
     resolver: Resolver,
+    ssh_seen: Mutex<Option<Instant>>,
 }
 
 impl Machine for RealMachine {
@@ -44,10 +49,16 @@ impl Machine for RealMachine {
     }
 
     fn lacks_ssh(&self) -> bool {
+        let mut seen = self.ssh_seen.lock().unwrap_or_else(PoisonError::into_inner);
+        if seen.is_some_and(|at| at.elapsed() < LISTENS_FOR) {
+            return false;
+        }
         let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|table| File::open(table).ok());
         // Without IPv6 the second is missing; without both nothing is known.
         let mut there = tables.into_iter().flatten().map(BufReader::new).peekable();
-        there.peek().is_some() && !there.any(|table| is_served(table, SSH))
+        let lacks = there.peek().is_some() && !there.any(|table| is_served(table, SSH));
+        *seen = (!lacks).then(Instant::now);
+        lacks
     }
 
     fn machine_id(&self) -> Option<String> {

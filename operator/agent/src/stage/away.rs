@@ -4,6 +4,7 @@
 //! that was switched on meanwhile is a member that nobody has asked. The probes notice one that comes later,
 //! since the membership then differs from that of the stage.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use pvecm_core::change::Stage;
@@ -20,10 +21,10 @@ pub fn left_out(stage: &Stage, parent: Option<&str>) -> BTreeSet<NodeId> {
         let config = Config::read(&Document::parse(text.as_bytes()));
         config.map(|config| config.nodes.iter().map(|node| node.id).collect()).unwrap_or_default()
     };
-    let before = parent.map(ids).unwrap_or_default();
+    let before = LazyCell::new(|| parent.map(ids).unwrap_or_default());
     let mut listed = ids(&stage.config.text);
-    listed.retain(|id| before.contains(id));
     listed.retain(|id| !stage.group.contains_key(id) && !stage.joining.contains_key(id));
+    listed.retain(|id| before.contains(id));
     listed
 }
 
