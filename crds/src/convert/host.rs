@@ -35,28 +35,30 @@ pub fn host_view(
     cluster_uid: &str,
     known: Option<&ConfText>,
 ) -> Result<HostView, ConvertError> {
-    let status = host.status.clone().unwrap_or_default();
-    let fitness = fitness(&status)?;
+    let nothing = PveHostStatus::default();
+    let status = host.status.as_ref().unwrap_or(&nothing);
+    let fitness = fitness(status)?;
     let cards = cards(&status.addresses)?;
-    let files = status.files.unwrap_or_default();
+    let files = status.files.clone().unwrap_or_default();
     let file = |view: Option<host::FileView>| view.map(|v| file_view(v, known)).transpose();
-    let (ring, members) = match status.membership {
-        Some(now) => (Some(now.ring_id), now.members),
-        None => (None, Vec::new()),
+    let (ring, members) = match &status.membership {
+        Some(now) => (Some(now.ring_id.clone()), now.members.as_slice()),
+        None => (None, &[][..]),
     };
     let idle = status.conditions.iter().find(|c| tells_why_idle(c)).map(|c| c.message.clone());
     let started = status.running.iter().flat_map(|running| &running.started_with);
     let started_with = started.map(|one| (one.key.clone(), one.value.clone())).collect();
-    let running = status.running.map(|r| number("status.running.configVersion", r.config_version));
+    let running =
+        status.running.as_ref().map(|r| number("status.running.configVersion", r.config_version));
     Ok(HostView {
         connected,
         claim: claim(status.cluster.as_ref(), cluster_uid),
         paused: host.spec.paused,
         witness: host.spec.role == Role::Witness,
-        hostname: status.hostname.unwrap_or_default(),
-        machine_id: status.machine_id,
-        sealing_key: status.sealing_key,
-        authkey: status.authkey.map(authkey).transpose()?,
+        hostname: status.hostname.clone().unwrap_or_default(),
+        machine_id: status.machine_id.clone(),
+        sealing_key: status.sealing_key.clone(),
+        authkey: status.authkey.clone().map(authkey).transpose()?,
         addresses: cards.values().flatten().copied().collect(),
         cards,
         guests: status
@@ -64,34 +66,34 @@ pub fn host_view(
             .iter()
             .map(|guest| number("status.guests", *guest))
             .collect::<Result<_, _>>()?,
-        references: status.references.into_iter().map(Into::into).collect(),
+        references: status.references.iter().cloned().map(Into::into).collect(),
         pmxcfs_file: file(files.pmxcfs)?,
         disk_file: file(files.disk)?,
-        datacenter: status.datacenter.map(view_to_core).transpose()?,
+        datacenter: status.datacenter.clone().map(view_to_core).transpose()?,
         running_version: running.transpose()?.map(ConfigVersion),
         idle,
         started_with,
-        pmxcfs_writable: status.pmxcfs.is_some_and(|p| p.mounted && p.writable),
-        quorate: status.quorum.is_some_and(|quorum| quorum.quorate),
+        pmxcfs_writable: status.pmxcfs.as_ref().is_some_and(|p| p.mounted && p.writable),
+        quorate: status.quorum.as_ref().is_some_and(|quorum| quorum.quorate),
         ring,
         members: members
             .iter()
             .map(|node| id_number("status.membership.members", *node))
             .collect::<Result<_, _>>()?,
         link_faults: broken(&status.link_faults)?,
-        drift: status.drift.into_iter().map(drift).collect(),
+        drift: status.drift.iter().cloned().map(drift).collect(),
         ha: status.ha.as_ref().map(|ha| ha.state.into()).unwrap_or_default(),
-        can_disarm: status.ha.is_some_and(|ha| ha.can_disarm),
+        can_disarm: status.ha.as_ref().is_some_and(|ha| ha.can_disarm),
         tombstones: status
             .tombstones
             .iter()
             .map(|one| tombstone_to_core("status.tombstones", one))
             .collect::<Result<_, _>>()?,
-        applied: status.applied.map(applied).transpose()?,
+        applied: status.applied.clone().map(applied).transpose()?,
         fitness,
-        shared_storages: status.shared_storages.into_iter().collect(),
-        storage_servers: storage_servers(status.storage_servers)?,
-        device: device_view(status.device)?,
+        shared_storages: status.shared_storages.iter().cloned().collect(),
+        storage_servers: storage_servers(status.storage_servers.clone())?,
+        device: device_view(status.device.clone())?,
         lives_alone: host.spec.after_removal == AfterRemoval::LiveAlone,
         may_share: host.spec.shared_storages.iter().cloned().collect(),
         absence: host.spec.absence.as_ref().and_then(|stated| absence(stated, now)),

@@ -5,8 +5,8 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
+use http::header::{ACCEPT, HeaderValue};
 use k8s_openapi::NamespaceResourceScope;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams, Preconditions};
 use kube::core::Request;
 use kube::{Api, Client, Resource};
@@ -25,6 +25,9 @@ pub const CONNECTED_MANAGER: &str = "pvecm-operator-connected";
 /// A silent peer holds a call forever: kube 5 has no read timeout. Shorter than the time between a
 /// leader's last moment and its successor's first, so that no call outlives its leadership.
 pub const PATIENCE: Duration = Duration::from_secs(4);
+
+/// Asks for an answer without spec and status.
+const METADATA_ONLY: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
 
 /// Why a call did not succeed.
 #[derive(Debug, thiserror::Error)]
@@ -88,7 +91,13 @@ enum Part {
 /// What is read of the answer to a write.
 #[derive(Debug, Deserialize)]
 struct Written {
-    metadata: ObjectMeta,
+    metadata: Version,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Version {
+    resource_version: Option<String>,
 }
 
 /// The way to the API server.
@@ -183,7 +192,7 @@ impl Access {
         Ok(written.metadata.resource_version)
     }
 
-    /// Server-side apply. An `Api` would read the whole object that comes back, plans and texts included.
+    /// Server-side apply. An `Api` would have the whole object sent back, plans and texts included.
     async fn apply<K: Kind>(
         &self,
         target: Target<'_>,
@@ -197,7 +206,8 @@ impl Access {
             Part::Main => requests.patch(name, &under, &object),
             Part::Status => requests.patch_subresource("status", name, &under, &object),
         };
-        let request = request.map_err(kube::Error::BuildRequest)?;
+        let mut request = request.map_err(kube::Error::BuildRequest)?;
+        request.headers_mut().insert(ACCEPT, HeaderValue::from_static(METADATA_ONLY));
         within(self.client.request(request)).await
     }
 

@@ -10,6 +10,7 @@ use futures::future::try_join_all;
 use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt;
+use pvecm_core::change::Stage;
 use pvecm_core::ids::{ChangeNumber, HostName};
 use pvecm_core::observed::ObservedCluster;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
@@ -181,8 +182,8 @@ fn names(
         .into_iter()
         .flat_map(|cluster| cluster.spec.nodes.iter().map(pvecm_crds::cluster::Node::host));
     let stages = open.into_iter().flat_map(|(change, _)| &change.stages);
-    let working = stages.flat_map(|stage| stage.hosts().map(ToString::to_string));
-    wanted.chain(working).collect()
+    let working: BTreeSet<&HostName> = stages.flat_map(Stage::hosts).collect();
+    wanted.chain(working.into_iter().map(ToString::to_string)).collect()
 }
 
 /// Whether a host is any of this cluster's: it is named, or obeys this very one.
@@ -192,8 +193,8 @@ fn is_of(
     open: Option<&(OpenChange, Arc<PveChange>)>,
 ) -> bool {
     let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
-    let uid = cluster.and_then(ResourceExt::uid);
-    let obeys = claim.is_some_and(|claim| uid.as_deref() == Some(claim.uid.as_str()));
+    let uid = cluster.and_then(|cluster| cluster.metadata.uid.as_ref());
+    let obeys = claim.is_some_and(|claim| uid == Some(&claim.uid));
     obeys || names(cluster, open).contains(&host.name_any())
 }
 

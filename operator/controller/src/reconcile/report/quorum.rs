@@ -40,16 +40,16 @@ pub struct Question {
 
 impl Foretold {
     /// Reads it from a file.
-    fn of(text: &str, standing: &Standing) -> Self {
+    fn of(InForce { text, config, .. }: &InForce<'_>, standing: &Standing) -> Self {
         let document = Document::parse(text.as_bytes());
-        let quorum = Overview::of(&document).quorum;
         let electorate = Electorate::of(&document).ok();
         let model = electorate.as_ref().and_then(Electorate::device);
-        let row = |key: &str| quorum.device.iter().find(|row| row.key == key);
-        let device = quorum.votes.device_votes.as_ref().map(|votes| Device {
-            votes: votes.value,
-            address: row("quorum.device.net.host").map(|row| row.value.clone()).unwrap_or_default(),
-            never_votes: model.and_then(|device| device.never_votes.clone()),
+        let device = config.quorum.device.as_ref().and_then(|device| {
+            Some(Device {
+                votes: Overview::of(&document).quorum.votes.device_votes?.value,
+                address: device.host.clone().unwrap_or_default(),
+                never_votes: model.and_then(|device| device.never_votes.clone()),
+            })
         });
         let margin = electorate.and_then(|electorate| Margin::of(&electorate, standing));
         Self { device, margin }
@@ -65,9 +65,9 @@ pub fn quorum(
     let Some((view, counts)) = counted(seen) else { return (None, None) };
     let standing = standing(view, counts);
     let has_device = standing.has_device;
-    let foretold = in_force.map(|InForce { digest, text, .. }| {
-        let question = Question { digest: *digest, standing };
-        margins.of(&seen.key, question, |question| Foretold::of(text, &question.standing))
+    let foretold = in_force.map(|in_force| {
+        let question = Question { digest: in_force.digest, standing };
+        margins.of(&seen.key, question, |question| Foretold::of(in_force, &question.standing))
     });
     let Foretold { device, margin } = foretold.unwrap_or_default();
     let silent = device.iter().flat_map(|_| silent(seen, in_force)).collect::<Vec<_>>();
