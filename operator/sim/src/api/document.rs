@@ -5,11 +5,11 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
-/// A value that does not change any more.
+/// A value that does not change under those who hold it.
 #[derive(Debug, Clone, Default)]
 pub struct Document(Arc<Written>);
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Written {
     value: Value,
     text: OnceLock<Vec<u8>>,
@@ -30,6 +30,13 @@ impl Deref for Document {
 }
 
 impl Document {
+    /// The value, to make the next version of it: a copy only where somebody else holds this one.
+    pub(super) fn edit(&mut self) -> &mut Value {
+        let written = Arc::make_mut(&mut self.0);
+        written.text.take();
+        &mut written.value
+    }
+
     /// The value as it goes over the wire.
     #[must_use]
     pub fn text(&self) -> &[u8] {

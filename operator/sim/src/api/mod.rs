@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use tokio::sync::Notify;
 
 pub use document::Document;
+use rules::Edit;
 pub use service::{Caller, service};
 
 /// The one namespace.
@@ -169,11 +170,7 @@ impl Server {
 
     /// An object as its Rust type.
     pub fn typed(&mut self, kind: Kind, name: &str) -> Option<Typed> {
-        let object = self.objects.get_mut(&(kind, name.to_owned()))?;
-        if object.typed.is_none() {
-            object.typed = Some(read(kind, &object.value));
-        }
-        object.typed.clone()
+        Some(self.get_mut((kind, name)).ok()?.typed(kind))
     }
 
     /// A host's object.
@@ -186,14 +183,12 @@ impl Server {
 
     /// Every change, by name.
     pub fn changes(&mut self) -> BTreeMap<String, Arc<PveChange>> {
-        let names: Vec<String> = self.all(Kind::Change).map(|(name, _)| name.clone()).collect();
-        let mut changes = BTreeMap::new();
-        for name in names {
-            if let Some(Typed::Change(change)) = self.typed(Kind::Change, &name) {
-                changes.insert(name, change);
-            }
-        }
-        changes
+        let objects = self.objects.iter_mut().filter(|((kind, _), _)| *kind == Kind::Change);
+        let changes = objects.filter_map(|((kind, name), object)| match object.typed(*kind) {
+            Typed::Change(change) => Some((name.clone(), change)),
+            Typed::Cluster(_) | Typed::Host(_) | Typed::None => None,
+        });
+        changes.collect()
     }
 
     /// Creates an object.
@@ -214,7 +209,7 @@ impl Server {
             value: Document::default(),
             typed: None,
         };
-        object.value = object.merged().into();
+        object.merge(self.version);
         Ok(self.put((kind, name), object))
     }
 
@@ -250,49 +245,58 @@ impl Server {
         if wanted.is_some_and(|wanted| wanted != known.version.to_string()) {
             return Err(Refusal::Conflict);
         }
-        let mut next = known.clone();
-        let body = Arc::new(stripped(write.body));
-        next.parts.insert((write.manager.to_owned(), write.status), body);
+        let own = (write.manager.to_owned(), write.status);
+        let mut parts: BTreeMap<_, _> =
+            known.parts.iter().map(|(part, said)| (part, &**said)).collect();
+        let old = parts.insert(&own, &write.body).unwrap_or(&Value::Null);
+        let parts: Vec<&Value> = parts.into_values().collect();
+        let edits = rules::edits(&known.value, (old, &write.body), &parts);
+        let allowed = edits.iter().try_for_each(|edit| edit.check(kind, &known.value));
         self.count(kind);
-        self.replace((kind, name), next)
+        allowed.map_err(Refusal::Invalid)?;
+        let object = self.get_mut(write.key)?;
+        object.parts.insert(own, Arc::new(write.body));
+        if edits.is_empty() {
+            return Ok(object.value.clone());
+        }
+        self.replace(write.key, edits)
     }
 
-    /// Replaces what one manager says, as a whole; bound to the version that it read.
-    pub fn update(&mut self, write: Write<'_>) -> Result<Document, Refusal> {
-        self.apply(write)
+    fn get_mut(&mut self, (kind, name): (Kind, &str)) -> Result<&mut Object, Refusal> {
+        self.objects.get_mut(&(kind, name.to_owned())).ok_or(Refusal::NotFound)
     }
 
-    fn replace(&mut self, key: (Kind, &str), mut next: Object) -> Result<Document, Refusal> {
-        let (kind, name) = key;
-        let Some(known) = self.get(kind, name) else { return Err(Refusal::NotFound) };
-        let mut value = next.merged();
-        if value == *known.value {
-            return Ok(known.value.clone());
-        }
-        rules::keep(kind, &known.value, &value).map_err(Refusal::Invalid)?;
-        if value["spec"] != known.value["spec"] {
-            next.generation += 1;
-        }
+    /// Makes the next version of an object.
+    fn replace(
+        &mut self,
+        (kind, name): (Kind, &str),
+        edits: Vec<Edit>,
+    ) -> Result<Document, Refusal> {
         self.version += 1;
-        next.version = self.version;
-        next.typed = None;
-        next.count(&mut value);
-        next.value = value.into();
-        if next.deleted && !has_finalizers(&next.value) {
-            self.remove(kind, name);
-            return Ok(next.value);
+        let version = self.version;
+        let object = self.get_mut((kind, name))?;
+        object.generation += u64::from(edits.iter().any(|edit| edit.section == "spec"));
+        for edit in edits {
+            edit.make(object.value.edit());
         }
-        Ok(self.put(key, next))
+        object.stamp(version);
+        let value = object.value.clone();
+        if object.deleted && !has_finalizers(&value) {
+            self.remove(kind, name);
+        } else {
+            self.moved(kind, name);
+        }
+        Ok(value)
     }
 
     /// Deletes an object, or marks it while finalizers hold it.
     pub fn delete(&mut self, kind: Kind, name: &str) -> Result<Document, Refusal> {
-        let Some(known) = self.get(kind, name) else { return Err(Refusal::NotFound) };
-        let mut next = known.clone();
+        let object = self.get_mut((kind, name))?;
+        let (value, was_deleted) =
+            (object.value.clone(), std::mem::replace(&mut object.deleted, true));
         self.count(kind);
-        if has_finalizers(&next.value) {
-            next.deleted = true;
-            return self.replace((kind, name), next);
+        if has_finalizers(&value) {
+            return if was_deleted { Ok(value) } else { self.replace((kind, name), Vec::new()) };
         }
         self.version += 1;
         self.remove(kind, name);
@@ -332,9 +336,7 @@ impl Server {
             let said = now.into_iter().flat_map(|now| &now.parts);
             let by_users = said.filter(|((manager, _), _)| manager == "user");
             object.parts.extend(by_users.map(|(part, said)| (part.clone(), said.clone())));
-            object.version = self.version;
-            object.typed = None;
-            object.value = object.merged().into();
+            object.merge(self.version);
             self.put((*kind, name), object);
         }
     }
@@ -350,15 +352,6 @@ fn has_finalizers(value: &Value) -> bool {
     value["metadata"]["finalizers"].as_array().is_some_and(|list| !list.is_empty())
 }
 
-/// Without what says where the document goes and what it must be at.
-fn stripped(mut body: Value) -> Value {
-    if let Some(meta) = body.get_mut("metadata").and_then(Value::as_object_mut) {
-        meta.remove("resourceVersion");
-        meta.remove("name");
-    }
-    body
-}
-
 fn read(kind: Kind, value: &Value) -> Typed {
     let typed = match kind {
         Kind::Cluster => PveCluster::deserialize(value).map(Arc::new).map(Typed::Cluster),
@@ -370,8 +363,12 @@ fn read(kind: Kind, value: &Value) -> Typed {
 }
 
 impl Object {
-    /// All parts together.
-    fn merged(&self) -> Value {
+    fn typed(&mut self, kind: Kind) -> Typed {
+        self.typed.get_or_insert_with(|| read(kind, &self.value)).clone()
+    }
+
+    /// Puts all parts together.
+    fn merge(&mut self, version: u64) {
         let mut value = Value::Null;
         for part in self.parts.values() {
             rules::merge(&mut value, part, "");
@@ -380,17 +377,18 @@ impl Object {
         meta["name"] = json!(self.name);
         meta["namespace"] = json!(NAMESPACE);
         meta["uid"] = json!(self.uid);
+        self.value = value.into();
+        self.stamp(version);
+    }
+
+    /// Writes down which version it is from now on, and what else the server knows of it.
+    fn stamp(&mut self, version: u64) {
+        (self.version, self.typed) = (version, None);
+        let meta = &mut self.value.edit()["metadata"];
+        meta["generation"] = json!(self.generation);
+        meta["resourceVersion"] = json!(version.to_string());
         if self.deleted {
             meta["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
         }
-        self.count(&mut value);
-        value
-    }
-
-    /// Writes down which generation and version it is.
-    fn count(&self, value: &mut Value) {
-        let meta = &mut value["metadata"];
-        meta["generation"] = json!(self.generation);
-        meta["resourceVersion"] = json!(self.version.to_string());
     }
 }

@@ -20,21 +20,60 @@ pub(super) fn merge(into: &mut Value, from: &Value, key: &str) {
     }
 }
 
-/// The transition rules of a change: nothing of the plan moves, no release and no outcome goes back.
-pub(super) fn keep(kind: Kind, old: &Value, new: &Value) -> Result<(), String> {
-    if kind != Kind::Change {
-        return Ok(());
+/// What the server itself says in `metadata`, whatever is sent.
+const OWN: [&str; 6] =
+    ["name", "namespace", "uid", "generation", "resourceVersion", "deletionTimestamp"];
+
+/// A field directly below `metadata`, `spec` or `status` that a write changes.
+#[derive(Debug)]
+pub(super) struct Edit {
+    pub section: &'static str,
+    pub key: String,
+    /// Null: it goes.
+    pub value: Value,
+}
+
+/// What changes in an object when one manager's part is replaced. `parts` has the new one in the old one's place.
+pub(super) fn edits(object: &Value, (old, new): (&Value, &Value), parts: &[&Value]) -> Vec<Edit> {
+    let mut edits = Vec::new();
+    for section in ["metadata", "spec", "status"] {
+        let (old, new) = (&old[section], &new[section]);
+        let [was, is] = [old, new].map(|fields| fields.as_object().into_iter().flatten());
+        let gone = was.filter(|(key, _)| new.get(key).is_none());
+        for (key, _) in is.filter(|(key, value)| old[key] != **value).chain(gone) {
+            let mut value = Value::Null;
+            for said in parts.iter().filter_map(|part| part[section].get(key)) {
+                merge(&mut value, said, key);
+            }
+            let is_own = section == "metadata" && OWN.contains(&key.as_str());
+            if !is_own && value != object[section][key] {
+                edits.push(Edit { section, key: key.clone(), value });
+            }
+        }
     }
-    if old["spec"]["plan"] != new["spec"]["plan"] {
-        return Err("`plan` is immutable".to_owned());
+    edits
+}
+
+impl Edit {
+    /// The transition rules of a change: nothing of the plan moves, no release and no outcome goes back.
+    pub fn check(&self, kind: Kind, object: &Value) -> Result<(), String> {
+        let before = &object[self.section][&self.key];
+        let goes_down = || self.value.as_i64().unwrap_or(0) < before.as_i64().unwrap_or(0);
+        let why = match (kind, self.section, self.key.as_str()) {
+            (Kind::Change, "spec", "plan") => "`plan` is immutable",
+            (Kind::Change, "status", "releasedStage") if goes_down() => {
+                "`status.releasedStage` must never go down"
+            }
+            (Kind::Change, "status", "outcome") if !before.is_null() => "`outcome` is final",
+            _ => return Ok(()),
+        };
+        Err(why.to_owned())
     }
-    let released = |value: &Value| value["status"]["releasedStage"].as_i64().unwrap_or(0);
-    if released(new) < released(old) {
-        return Err("`status.releasedStage` must never go down".to_owned());
+
+    pub fn make(self, object: &mut Value) {
+        match (&mut object[self.section], self.value) {
+            (Value::Object(fields), Value::Null) => _ = fields.remove(&self.key),
+            (fields, value) => fields[self.key] = value,
+        }
     }
-    let (before, after) = (&old["status"]["outcome"], &new["status"]["outcome"]);
-    if !before.is_null() && before != after {
-        return Err("`outcome` is final".to_owned());
-    }
-    Ok(())
 }

@@ -4,6 +4,8 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use http::header::ACCEPT;
+use http::request::Parts;
 use http::{Method, Request, Response};
 use kube::client::Body;
 use serde_json::{Value, json};
@@ -11,7 +13,7 @@ use tokio::sync::oneshot;
 use tower::Service;
 use tower::service_fn;
 
-use super::{Document, Kind, NAMESPACE, Refusal, Server, Write};
+use super::{Kind, NAMESPACE, Refusal, Server, Write};
 use crate::world::{Shared, World};
 
 /// Who asks: its requests end with it.
@@ -38,9 +40,9 @@ pub fn service(
         let (shared, caller) = (shared.clone(), caller.clone());
         async move {
             let (head, body) = request.into_parts();
-            let bytes = body.collect_bytes().await.map(|bytes| bytes.to_vec()).unwrap_or_default();
+            let bytes = body.collect_bytes().await.unwrap_or_default();
             let body = serde_json::from_slice(&bytes).unwrap_or(Value::Null);
-            let call = Call::of(&head.method, &head.uri, body);
+            let call = Call::of(&head, body);
             let writes = head.method != Method::GET && call.kind != Kind::Lease;
             if writes {
                 caller.may_die();
@@ -54,12 +56,15 @@ pub fn service(
             if writes {
                 caller.may_die();
             }
-            let mut response = Response::new(Body::from(answer.text().to_vec()));
+            let mut response = Response::new(Body::from(answer));
             *response.status_mut() = http::StatusCode::from_u16(code).unwrap_or_default();
             Ok(response)
         }
     })
 }
+
+/// Status code and body.
+type Answer = (u16, Vec<u8>);
 
 /// What becomes of a request on its way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,7 +96,7 @@ impl World {
 }
 
 /// A request goes on its way, and is carried out whether its sender still waits or not.
-async fn travel(shared: Shared, call: Call) -> (u16, Document) {
+async fn travel(shared: Shared, call: Call) -> Answer {
     let (wait, fate) = shared.with(World::fate);
     let (answer, answered) = oneshot::channel();
     tokio::spawn(async move {
@@ -101,7 +106,7 @@ async fn travel(shared: Shared, call: Call) -> (u16, Document) {
             Fate::Fails(code) => failure(code, "InternalError"),
             Fate::Arrives | Fate::AnswerLost => shared.with(|world| call.carry_out(world)),
             Fate::Twice => {
-                let first = shared.with(|world| call.carry_out(world));
+                let first = shared.with(|world| call.clone().carry_out(world));
                 let _again = shared.with(|world| call.carry_out(world));
                 first
             }
@@ -124,11 +129,13 @@ struct Call {
     name: Option<String>,
     status: bool,
     manager: String,
+    /// The answer is to be without spec and status.
+    metadata_only: bool,
     body: Value,
 }
 
 impl Call {
-    fn of(method: &Method, uri: &http::Uri, body: Value) -> Self {
+    fn of(Parts { method, uri, headers, .. }: &Parts, body: Value) -> Self {
         let mut parts = uri.path().split('/').skip_while(|part| *part != "namespaces").skip(2);
         let kind = match parts.next().unwrap_or_default() {
             "pveclusters" => Kind::Cluster,
@@ -143,7 +150,9 @@ impl Call {
         let manager = query.split('&').find_map(|pair| pair.strip_prefix("fieldManager="));
         // What is created or replaced as a whole is owned apart from what the same manager applies.
         let manner = if *method == Method::PATCH { "apply" } else { "update" };
+        let accepts = headers.get(ACCEPT).and_then(|accepts| accepts.to_str().ok());
         Self {
+            metadata_only: accepts.is_some_and(|form| form.contains("as=PartialObjectMetadata")),
             method: method.clone(),
             kind,
             name: name.filter(|name| !name.is_empty()),
@@ -153,22 +162,20 @@ impl Call {
         }
     }
 
-    fn carry_out(&self, world: &mut World) -> (u16, Document) {
+    fn carry_out(self, world: &mut World) -> Answer {
         if self.kind == Kind::Event {
-            return (201, self.body.clone().into());
+            return (201, self.body.to_string().into());
         }
-        let Some(name) = &self.name else { return (200, self.list(&world.api).into()) };
+        let Some(name) = &self.name else { return (200, self.list(&world.api)) };
         let key = (self.kind, name.as_str());
-        let write =
-            || Write { key, manager: &self.manager, status: self.status, body: self.body.clone() };
+        let write = Write { key, manager: &self.manager, status: self.status, body: self.body };
         let done = match &self.method {
             &Method::GET => {
                 let found = world.api.get(self.kind, name).map(|object| object.value.clone());
                 found.ok_or(Refusal::NotFound)
             }
-            &Method::POST => world.api.create(write()),
-            &Method::PATCH => world.api.apply(write()),
-            &Method::PUT => world.api.update(write()),
+            &Method::POST => world.api.create(write),
+            &Method::PATCH | &Method::PUT => world.api.apply(write),
             _delete => world.api.delete(self.kind, name),
         };
         if self.method != Method::GET && self.kind != Kind::Lease {
@@ -177,7 +184,10 @@ impl Call {
             world.watch_writes(self.kind, name);
         }
         match done {
-            Ok(value) => (200, value),
+            Ok(value) if self.metadata_only => {
+                (200, format!(r#"{{"metadata":{}}}"#, value["metadata"]).into())
+            }
+            Ok(value) => (200, value.text().to_vec()),
             Err(Refusal::NotFound) => failure(404, "NotFound"),
             Err(Refusal::Exists) => failure(409, "AlreadyExists"),
             Err(Refusal::Conflict) => failure(409, "Conflict"),
@@ -185,15 +195,16 @@ impl Call {
         }
     }
 
-    fn list(&self, server: &Server) -> Value {
-        let items: Vec<&Value> = server.all(self.kind).map(|(_, object)| &*object.value).collect();
-        json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChangeList", "metadata": {},
-               "items": items})
+    fn list(&self, server: &Server) -> Vec<u8> {
+        const HEAD: &[u8] =
+            br#"{"apiVersion":"pvecm.io/v1alpha1","kind":"PveChangeList","metadata":{},"items":["#;
+        let items: Vec<_> = server.all(self.kind).map(|(_, object)| object.value.text()).collect();
+        [HEAD, &items.join(&b','), b"]}"].concat()
     }
 }
 
-fn failure(code: u16, reason: &str) -> (u16, Document) {
+fn failure(code: u16, reason: &str) -> Answer {
     let status = json!({"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": code,
         "reason": reason, "message": format!("{reason} in {NAMESPACE}")});
-    (code, status.into())
+    (code, status.to_string().into())
 }

@@ -59,7 +59,7 @@ impl ClusterFiles for Port {
         })
     }
     fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
-        self.look(|world| Ok(world.storages().filter(|_| kind == ReferenceKind::Storage)))
+        self.look(|world| Ok(if kind == ReferenceKind::Storage { world.storages() } else { None }))
     }
     fn replace_naming(&self, _: ReferenceKind, _: &[u8]) -> io::Result<()> {
         Err(denied())

@@ -315,7 +315,7 @@ impl Machine for Port {
         self.look(|world| {
             let card = |(network, address): (&u8, &String)| CardAddress {
                 interface: format!("eth{network}"),
-                cidr: format!("{address}/24"),
+                cidr: [address, "/24"].concat(),
             };
             world.hosts[self.at].cards.iter().map(card).collect()
         })
