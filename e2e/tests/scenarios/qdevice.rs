@@ -256,6 +256,29 @@ fn algorithm_witness_and_certificates_change_and_two_clusters_share_a_witness() 
     kept_quorum(&lab, &nodes, began)
 }
 
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_device_goes_on_voting_until_its_new_address_answers() -> Result<()> {
+    let lab = lab_of("waddress", 2, 1)?;
+    let (nodes, w1) = (["n1", "n2"], lab.host("w1")?);
+    let mut spec = with_device(&lab, &nodes, "w1", "Auto")?;
+    in_force(&lab, &spec, "formed with a device")?;
+    let (began, address) = (now_ms(), w1.address(Network::Net1));
+    w1.cut(Network::Net1)?;
+    spec["spec"]["quorum"]["device"]["address"] = json!(address);
+    apply(&lab, &spec)?;
+    let said = comes_to(&lab, CLUSTER, ("Reconciling", "RolledBack"))?;
+    ensure!(said.contains(&format!("does not reach the witness at {address}")), "{said}");
+    all_vote(&lab, &nodes, 3)?;
+
+    w1.heal(Network::Net1)?;
+    wait_ready(&lab, LONG)?;
+    all_vote(&lab, &nodes, 3)?;
+    let said = lab.host("n1")?.run(&["corosync-qdevice-tool", "-s"])?;
+    ensure!(said.contains(&address), "{said}");
+    kept_quorum(&lab, &nodes, began)
+}
+
 /// Waits until a condition of a cluster is true, for this reason if one is named, and returns its sentence.
 fn comes_to(lab: &Lab, cluster: &str, (kind, reason): (&str, &str)) -> Result<String> {
     wait_until(LONG, &format!("{cluster}: {kind} {reason}"), || {

@@ -347,7 +347,9 @@ fn put_on(
         let those = members.iter().filter(|(_, device)| wanted.certificate_of(device) == want);
         those.map(|(host, _)| host.clone()).collect::<Vec<_>>()
     };
-    let asking = held(Held::Not);
+    // Who asks for a certificate tries the address first. So a wrong one is found while the old device still votes.
+    let moves = draft.device_before().is_some_and(|before| before.host != wanted.entry.host);
+    let asking = if moves { draft.group().values().cloned().collect() } else { held(Held::Not) };
     if let Some(authority) = authority.filter(|_| !asking.is_empty()) {
         certify(draft, (wanted, authority), (&asking, observed))?;
     }

@@ -215,6 +215,16 @@ fn another_witness_gets_keys_of_its_own_before_the_first_one_goes() {
     settles(&world);
 }
 
+/// The outage: a typing mistake in the address leaves two nodes expecting a vote that nobody casts.
+#[test]
+fn another_address_of_the_same_witness_is_tried_before_the_device_stops() {
+    let mut world = of_two().voting(AlgorithmWish::Auto);
+    world.witness().addresses = vec!["10.9.0.10".parse().unwrap()];
+    assert_eq!(summaries(&proven(&world))[0], "Make keys on n1, n2 and ask w1 for certificates");
+    round(&mut world);
+    settles(&world);
+}
+
 #[test]
 fn certificates_are_made_anew_when_they_are_asked_for_and_when_the_witness_has_another_one() {
     let mut world = of_two().voting(AlgorithmWish::Auto);
