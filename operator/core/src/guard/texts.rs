@@ -129,7 +129,7 @@ pub(super) fn ways_back(case: &Case<'_>) -> Result<(), Refusal> {
 fn takes_off_the_list(step: &Step<'_>) -> bool {
     let (Some(old), Some(back)) = (&step.before, &step.back) else { return false };
     let Some(id) = step.stage.joining.keys().next() else { return false };
-    let text = edit::remove_node(&old.document, *id);
+    let text = edit::shorten_list(&old.document, [*id]);
     let text = text.and_then(|text| edit::set_version(&text, back.conf.version));
     text.is_ok_and(|text| text.as_bytes() == back.document.as_bytes())
 }

@@ -227,7 +227,7 @@ impl<'a> Draft<'a> {
         summary: String,
         joiner: (NodeId, HostName),
     ) -> Result<(), Obstacle> {
-        let back = edit::remove_node(&self.document, joiner.0);
+        let back = edit::shorten_list(&self.document, [joiner.0]);
         let back = back.and_then(|text| edit::set_version(&text, self.next));
         let back = text(self.next, &back.map_err(|error| not_editable(&error))?)?;
         self.next = self.next.next();
@@ -369,15 +369,9 @@ impl<'a> Draft<'a> {
         let names: Vec<_> =
             names.chain(["off the list".to_owned()]).chain(device).chain(two_node).collect();
         let summary = format!("Take {}", names.join(", "));
-        let without = |text: Document, gone: &Tombstone| edit::remove_node(&text, gone.node_id);
-        let token = self.config.token_in_force_millis();
+        let ids = gone.iter().map(|gone| gone.node_id);
         self.write(summary, &links, |text| {
-            let text = gone.iter().try_fold(edit::count_nodes_alone(text)?, without)?;
-            // The token timeout shrinks with the list, and with it the time that a ping may take. Nobody waits for the dead
-            // to leave until a spec has other pings.
-            let config = Config::read(&text)?;
-            let is_late = config.links().into_iter().any(|link| config.is_pinged_too_rarely(link));
-            if is_late { edit::hold_token(&text, token) } else { Ok(text) }
+            edit::shorten_list(&edit::count_nodes_alone(text)?, ids)
         })?;
         let bury =
             |host: &HostName| (host.clone(), gone.iter().cloned().map(Action::Bury).collect());

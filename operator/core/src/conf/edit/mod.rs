@@ -291,6 +291,19 @@ pub fn remove_node(document: &Document, id: NodeId) -> Result<Document, EditErro
     applied(splices)
 }
 
+/// Takes nodes out of a cluster that runs. The token timeout shrinks with the list, and with it the time that a ping may
+/// take: where a link would then be pinged too rarely, the timeout is held.
+pub fn shorten_list(
+    document: &Document,
+    ids: impl IntoIterator<Item = NodeId>,
+) -> Result<Document, EditError> {
+    let token = Config::borrow(document)?.token_in_force_millis();
+    let text = ids.into_iter().try_fold(document.clone(), |text, id| remove_node(&text, id))?;
+    let config = Config::borrow(&text)?;
+    let is_late = config.links().into_iter().any(|link| config.is_pinged_too_rarely(link));
+    if is_late { hold_token(&text, token) } else { Ok(text) }
+}
+
 /// Makes the splices. A line that corosync would refuse (too long) never leaves this module.
 fn applied(splices: Patch<'_>) -> Result<Document, EditError> {
     let edited = splices.apply();

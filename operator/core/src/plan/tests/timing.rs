@@ -1,7 +1,7 @@
 //! The token timeout, the ping times that follow from it, and link 0, with which the number of nodes counts for both.
 
 use super::goldens::{proven, round, settles};
-use super::world::{World, link, moved, wanted_link};
+use super::world::{World, link, moved, read, wanted_link};
 use crate::conf::LinkOptions;
 use crate::guard::{Refusal, guard};
 use crate::plan::plan;
@@ -66,6 +66,19 @@ fn pings_that_would_come_too_rarely_do_not_keep_the_dead_on_the_list() {
         assert!(said.contains("off the list"), "{said}");
         assert!(!world.text().is_pinged_too_rarely(link(0)));
     }
+}
+
+/// The outage: a start that fails is undone into a cluster whose links go down and come back without end.
+#[test]
+fn the_way_back_from_a_start_pings_often_enough() {
+    let mut world = World::running(4, &[0]);
+    world.rewrite(|text| text.replace("  token_coefficient: 125\n", ""));
+    world.desired.links[0].options.ping_interval_millis = Some(2000);
+    round(&mut world);
+    let start = proven(&world.unstarted(4)).stages.pop().unwrap();
+    let back = read(&start.back.unwrap());
+    assert_eq!(back.nodes.len(), 3);
+    assert!(!back.is_pinged_too_rarely(link(0)));
 }
 
 /// A cluster that was put on other addresses by hand may have no link 0, and its timeout no line in the file.
