@@ -280,6 +280,20 @@ pub(super) mod tests {
         agent.link_faults()
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn a_link_that_comes_is_noticed_between_two_looks() {
+        let (fake, _) = member(TEXT);
+        let (host, at) = (fake.host(), (node(3), link(1)));
+        fake.world().links.insert(at, false);
+        let mut seen = Observation::take(&host);
+        seen.corosync.as_mut().unwrap().members.insert(node(3));
+        let is_noticed =
+            async || tokio::time::timeout(AWAITED * 2, changed(&host, &seen)).await.is_ok();
+        assert!(!is_noticed().await);
+        fake.world().links.insert(at, true);
+        assert!(is_noticed().await);
+    }
+
     /// A hundred pings more on link 1 to n3, of which so many are lost.
     fn ping(fake: &FakeHost, lost: u64) {
         let mut world = fake.world();

@@ -2,9 +2,9 @@
 
 use super::*;
 use crate::fake::{FakeHost, MemoryStore};
-use crate::ledger::Ledger;
+use crate::ledger::{Ledger, Pending};
 use crate::ports::{CardAddress, DiskFile};
-use pvecm_core::change::StageResult;
+use pvecm_core::change::{Stage, StageResult};
 use pvecm_core::ids::{ChangeNumber, Digest};
 use pvecm_core::protocol::{Phase, Record};
 

@@ -69,9 +69,10 @@ pub fn of_host(places: &Places<'_>) -> Vec<HostDrift> {
     };
     let running = cmap.map(flat_cmap);
     let one = flat(&Document::parse(pmxcfs));
-    let other = if disk == pmxcfs { one.clone() } else { flat(&Document::parse(disk)) };
-    let keys: BTreeSet<&String> =
-        one.keys().chain(other.keys()).chain(running.iter().flat_map(Flat::keys)).collect();
+    let other = (disk != pmxcfs).then(|| flat(&Document::parse(disk)));
+    let other = other.as_ref().unwrap_or(&one);
+    let of_daemon = running.iter().flat_map(Flat::keys).filter(|key| !key.starts_with("runtime."));
+    let keys: BTreeSet<&String> = one.keys().chain(other.keys()).chain(of_daemon).collect();
     let differs = |key: &&&String| {
         let (pmxcfs, disk) = (one.get(**key), other.get(**key));
         let runs = running.as_ref().map(|running| running.get(**key));
