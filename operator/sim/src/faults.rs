@@ -73,7 +73,7 @@ impl World {
     pub fn fault(&mut self) {
         let at = self.dice.index(self.hosts.len());
         let other = self.dice.index(self.hosts.len());
-        match self.dice.below(14) {
+        match self.dice.below(15) {
             0 => self.cut_link(at, other),
             1 => self.isolate(at),
             2 | 3 => {
@@ -99,6 +99,7 @@ impl World {
             10 => self.crash_corosync(at),
             11 => self.forget_lock(at),
             12 => self.hosts[at].lags = !self.hosts[at].lags,
+            13 => self.upgrade_agents(),
             _backup => self.lose_history(),
         }
     }
@@ -111,6 +112,12 @@ impl World {
             2 => self.crash_corosync(at),
             _link => self.cut_link(at, 0),
         }
+    }
+
+    /// Every agent is started anew, as by a new package: what none of them has in its ledger, nobody knows any more.
+    fn upgrade_agents(&mut self) {
+        self.outside("all agents restarted", 0);
+        (0..self.hosts.len()).for_each(|at| self.kill_agent(at));
     }
 
     fn crash_corosync(&mut self, at: usize) {
@@ -186,6 +193,10 @@ impl World {
 
     /// The end of everything that goes wrong.
     pub fn heal(&mut self) {
+        // Who was cut off until now finds other agents than it left.
+        if self.rates.hosts > 0 && self.dice.chance(300) {
+            self.upgrade_agents();
+        }
         self.outside("healed", 0);
         if self.rates.api_slow > 0 {
             self.checks.slow_until = Some(self.now());

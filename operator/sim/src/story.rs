@@ -260,7 +260,8 @@ async fn settle(shared: &Shared, wish: &mut Wish) {
             if world.tale.separates() {
                 world.agree_to_part();
             }
-            if world.tale == Tale::Recovery {
+            // A single death takes quorum as well, where another node has just left.
+            if matches!(world.tale, Tale::Recovery | Tale::Dead) {
                 world.approve("Recovery");
             }
         });

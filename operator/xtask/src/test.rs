@@ -9,7 +9,7 @@ use std::thread;
 use anyhow::{Context as _, Result, ensure};
 
 use crate::step::step;
-use crate::{cargo, deny, fuzz, image, package, packages};
+use crate::{cargo, deny, fuzz, image, package, packages, planted};
 
 /// What the test runners counted.
 #[derive(Debug, Default, Clone, Copy)]
@@ -51,6 +51,7 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
         package::lint()?;
     }
     if all {
+        planted::check()?;
         image::build(false)?;
         // Here, and not by the scenario that needs it: others would have half a machine meanwhile.
         step("the version before this one", || cargo::lab(&["previous".to_owned()]))?;

@@ -25,6 +25,7 @@ const RUN: &str = "operator/agent/src/stage/run.rs";
 const SELECT: &str = "operator/agent/src/stage/select.rs";
 const ACTION: &str = "operator/agent/src/stage/action.rs";
 const AGENT: &str = "operator/agent/src/agent.rs";
+const BEGUN: &str = "operator/agent/src/agent/begun.rs";
 const LATE: &str = "operator/agent/src/agent/late.rs";
 const STALE: &str = "operator/agent/src/agent/stale.rs";
 const DRIVE: &str = "operator/controller/src/reconcile/drive.rs";
@@ -33,6 +34,7 @@ const DECIDE: &str = "operator/controller/src/reconcile/decide.rs";
 const DISPATCH: &str = "operator/controller/src/reconcile/dispatch.rs";
 const PASSED: &str = "operator/controller/src/reconcile/passed.rs";
 const HOSTS: &str = "operator/controller/src/hosts.rs";
+const STORES: &str = "operator/controller/src/stores.rs";
 const LEADER: &str = "operator/controller/src/leader.rs";
 
 const GATE: &str = "operator/core/src/gate/mod.rs";
@@ -73,8 +75,8 @@ pub const BUGS: &[Bug] = &[
         name: "sealed when one host holds",
         edits: &[(
             TALLY,
-            "find(|id| !held(id))",
-            "find(|id| !held(id)).filter(|_| !self.group.iter().any(held))",
+            "self.group.iter().chain(&self.joining).copied().find(|id| !held(id))",
+            "self.group.first().copied().filter(|_| !self.group.iter().any(held))",
         )],
     },
     Bug {
@@ -195,7 +197,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "what was under way is forgotten at a restart",
-        edits: &[(AGENT, "Some(pending) => «self.begin_group(pending)?»", "{ let _ = pending; }")],
+        edits: &[(BEGUN, "Some(pending) => «self.begin_group(pending)?»", "{ let _ = pending; }")],
     },
     Bug {
         name: "who comes late gets no answer from an agent that was started since",
@@ -274,7 +276,10 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the condition Connected is written with each heartbeat",
-        edits: &[(HOSTS, "old.is_some_and(|old| old.status == status)", "false")],
+        edits: &[
+            (HOSTS, "old.is_some_and(|old| old.status == status)", "false"),
+            (STORES, "beats.has_flipped(&key)", "true"),
+        ],
     },
     Bug {
         name: "the lease is taken from whoever holds it",

@@ -72,6 +72,9 @@ fn noticed(program: &Path, number: usize, arguments: &[&str]) -> Result<Option<S
     let said = String::from_utf8_lossy(&done.stdout);
     let first = said.lines().find(|line| line.starts_with("seed "));
     let first = first.context("the simulation failed, and no seed broke a rule")?;
+    let seed = first.split([' ', ':']).nth(1).unwrap_or_default();
+    let asleep = Command::new(program).args(arguments).args(["--seed", seed]).output()?;
+    ensure!(asleep.status.success(), "it breaks a rule without any planted bug: {first}");
     Ok(Some(first.chars().take(160).collect()))
 }
 
@@ -79,26 +82,40 @@ fn numbered() -> impl Iterator<Item = (usize, &'static Bug)> {
     BUGS.iter().enumerate().map(|(index, bug)| (index + 1, bug))
 }
 
+/// Whether the bugs still fit the code around their places.
+pub fn check() -> Result<()> {
+    // As a test of the whole workspace it has the dependencies that the lints have left.
+    step("planted bugs compile", || compile(&["check", "--workspace", "--test=seeds"]))
+}
+
 fn build() -> Result<PathBuf> {
-    let copy = target().join("planted");
-    let sources = copy.join("sources");
+    compile(&["build", "--profile", "sim", "--package", "pvecm-sim"])?;
+    // The program of the true sources has the same place.
+    let program = target().join("planted/pvecm-sim");
+    fs::copy(target().join("sim/pvecm-sim"), &program)?;
+    Ok(program)
+}
+
+/// Runs cargo on a copy of the sources that has all bugs.
+fn compile(arguments: &[&str]) -> Result<()> {
+    let sources = target().join("planted/sources");
     copy_tree(&root(), &sources)?;
     for (path, text) in planted(&root())? {
         write_if_different(&sources.join(path), &text)?;
     }
     let manifest = sources.join(MANIFEST);
     fs::write(&manifest, told_apart(&fs::read_to_string(root().join(MANIFEST))?)?)?;
-    let built = command(&["build", "--quiet", "--profile", "sim", "--package", "pvecm-sim"])
-        .current_dir(&sources)
+    // From the true root: inside the copy cargo would find its configuration twice, and compile every dependency anew.
+    let built = command(arguments)
+        .args(["--quiet", "--message-format=short", "--manifest-path"])
+        .arg(&manifest)
         .env("CARGO_TARGET_DIR", target())
         .output()
         .context("cargo does not start")?;
     let said = String::from_utf8_lossy(&built.stderr);
-    ensure!(built.status.success(), "the planted bugs do not compile:\n{said}");
-    // The program of the true sources has the same place.
-    let program = copy.join("pvecm-sim");
-    fs::copy(target().join("sim/pvecm-sim"), &program)?;
-    Ok(program)
+    let errors: Vec<&str> = said.lines().filter(|line| !line.contains("warning: ")).collect();
+    ensure!(built.status.success(), "the planted bugs do not compile:\n{}", errors.join("\n"));
+    Ok(())
 }
 
 /// The workspace's manifest under a version of its own. Cargo knows a crate by its name, its version and its
