@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::ports::{Arrival, BootTime, LedgerStore};
 
 /// Of so many stages the outcome is kept for those who were away.
-const KEPT_ANSWERS: usize = 32;
+pub(crate) const KEPT_ANSWERS: usize = 32;
 
 /// Everything that is remembered.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -322,6 +322,13 @@ impl Ledger {
         self.answers.extend(ended.answer(me));
         let too_many = self.answers.len().saturating_sub(KEPT_ANSWERS);
         self.answers.drain(..too_many);
+    }
+
+    /// Whether the answer about an attempt may have made room for newer ones.
+    #[must_use]
+    pub fn may_have_forgotten(&self, attempt: Attempt) -> bool {
+        let oldest = self.answers.first().filter(|_| self.answers.len() >= KEPT_ANSWERS);
+        oldest.is_some_and(|oldest| attempt.change <= oldest.attempt.change)
     }
 
     /// Notes that the pending stage ended so: after one that is not in force nothing more comes.

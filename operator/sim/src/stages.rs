@@ -1,5 +1,6 @@
 //! What the rules know of every stage that was planned, and what the hosts' ledgers said of it.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use memchr::memmem;
@@ -188,6 +189,19 @@ impl Stages {
         if is_news { stage.buries.clone() } else { Vec::new() }
     }
 
+    /// A host has a change on its disk, and begins no older one: that is its no to each of their stages that it never saw.
+    fn passed(&mut self, at: usize, change: u64) -> Result<(), String> {
+        let no = Phase::Unwritten { sentence: String::new() };
+        for (key, stage) in self.all().filter(|((of, _), _)| *of < change) {
+            if stage.group.contains(&at) && !stage.phases.contains_key(&at) {
+                stage.phases.insert(at, no.clone());
+                let cast = stage.votes.cast(at, None, &no);
+                cast.map_err(|why| format!("{key:?} without n{}: {why}", at + 1))?;
+            }
+        }
+        Ok(())
+    }
+
     /// A stage whose own text this is.
     #[must_use]
     pub fn writing(&self, digest: Digest) -> Option<&KnownStage> {
@@ -207,8 +221,15 @@ impl World {
     /// A host's ledger was written.
     pub fn watch_ledger(&mut self, at: usize, before: Option<&[u8]>, now: &[u8]) {
         let highest = |bytes: &[u8]| behind::<u64>(bytes, "{\"highest\":").unwrap_or(0);
-        if before.is_some_and(|before| highest(before) > highest(now)) {
-            self.broken(format!("n{} forgets the highest change that it accepted", at + 1));
+        let fenced = match before.map_or(0, highest).cmp(&highest(now)) {
+            Ordering::Greater => {
+                Err(format!("n{} forgets the highest change that it accepted", at + 1))
+            }
+            Ordering::Less => self.stages.passed(at, highest(now)),
+            Ordering::Equal => Ok(()),
+        };
+        if let Err(why) = fenced {
+            self.broken(why);
         }
         let Some(attempt) = behind::<Attempt>(now, "\"pending\":{\"attempt\":") else { return };
         let Some(Record { phase, .. }) = behind::<Record>(now, "\"record\":").filter(|_| {

@@ -69,7 +69,7 @@ impl Corosync for FakeHost {
         })
     }
     fn links(&self) -> Option<BTreeMap<(NodeId, LinkNumber), bool>> {
-        Some(BTreeMap::new())
+        self.view().map(|view| view.links)
     }
     fn pings(&self) -> BTreeMap<(NodeId, LinkNumber), Pings> {
         self.world().pings.clone()
