@@ -122,7 +122,7 @@ impl Connections {
     fn open() -> cs::Result<Self> {
         let cmap = cmap::initialize(cmap::Map::Icmap)?;
         // A reload begins and ends below `config.`.
-        track(&cmap, &[&READ[..], &["config."]].concat(), on_cmap)?;
+        track(&cmap, &[&READ[..], &["config."]].concat(), Purpose::Wake)?;
         let model = quorum::ModelData::ModelV1(quorum::Model1Data {
             flags: quorum::Model1Flags::None,
             quorum_notification_fn: Some(on_quorum),
@@ -172,11 +172,21 @@ impl Connections {
     }
 }
 
-type OnValue =
-    fn(&cmap::Handle, &cmap::TrackHandle, cmap::TrackType, &str, &cmap::Data, &cmap::Data, u64);
+/// What a connection wants to hear of cmap for.
+#[derive(Clone, Copy)]
+enum Purpose {
+    /// To have the loop look again.
+    Wake,
+    /// To keep [`CMAP`].
+    Copy,
+}
 
 /// Has corosync tell of whatever moves below these keys.
-fn track(cmap: &cmap::Handle, prefixes: &[&str], on_value: OnValue) -> cs::Result<()> {
+///
+/// All trackers share one callback. The crate finds it by the tracker's handle, whatever the connection, and two connections can
+/// get the same handles: corosync draws them from `random()`, which it seeds with the time of day at every new membership. The
+/// purpose travels as user data, which libcmap keeps apart.
+fn track(cmap: &cmap::Handle, prefixes: &[&str], purpose: Purpose) -> cs::Result<()> {
     let every = || {
         cmap::TrackType::ADD
             | cmap::TrackType::MODIFY
@@ -185,7 +195,7 @@ fn track(cmap: &cmap::Handle, prefixes: &[&str], on_value: OnValue) -> cs::Resul
     };
     let notify = cmap::NotifyCallback { notify_fn: Some(on_value) };
     prefixes.iter().try_for_each(|prefix| {
-        cmap::track_add(cmap, prefix, every(), &notify, 0)?;
+        cmap::track_add(cmap, prefix, every(), &notify, purpose as u64)?;
         Ok(())
     })
 }
@@ -203,28 +213,17 @@ fn on_value(
     key: &str,
     _old: &cmap::Data,
     new: &cmap::Data,
-    _: u64,
+    purpose: u64,
 ) {
-    if let Some(values) = lock(&CMAP).as_mut().map(Arc::make_mut) {
+    if purpose == Purpose::Wake as u64 {
+        tell(CorosyncEvent::Changed);
+    } else if let Some(values) = lock(&CMAP).as_mut().map(Arc::make_mut) {
         if event.contains(cmap::TrackType::DELETE) {
             values.remove(key);
         } else {
             values.insert(key.to_owned(), text(new));
         }
     }
-}
-
-#[expect(clippy::too_many_arguments, reason = "the library's signature")]
-fn on_cmap(
-    _: &cmap::Handle,
-    _: &cmap::TrackHandle,
-    _: cmap::TrackType,
-    _: &str,
-    _: &cmap::Data,
-    _: &cmap::Data,
-    _: u64,
-) {
-    tell(CorosyncEvent::Changed);
 }
 
 fn on_quorum(_: &quorum::Handle, _: bool, _: quorum::RingId, _: Vec<cs::NodeId>) {
@@ -286,7 +285,7 @@ impl Reader {
         });
         let icmap = cmap::initialize(cmap::Map::Icmap)?;
         // In this order: what moves meanwhile is told afterwards.
-        track(&icmap, &READ, on_value)?;
+        track(&icmap, &READ, Purpose::Copy)?;
         let values = read_all(&icmap)?;
         *lock(&CMAP) = Some(Arc::new(values));
         Ok(Self {
