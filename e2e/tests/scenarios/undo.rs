@@ -91,10 +91,11 @@ fn hosts_that_a_stage_took_quorum_from_come_back_without_anybody() -> Result<()>
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_writer_killed_with_the_lock_in_its_hand_leaves_nothing_half_done() -> Result<()> {
+    const LOCKED: &str = "test -d /etc/pve/priv/lock/file-corosync_conf";
     let lab = formed("wrkill")?;
     let began = now_ms();
     let moments = [
-        ("before the rename", "test -d /etc/pve/priv/lock/file-corosync_conf"),
+        ("before the rename", LOCKED),
         ("in the rename", "grep -q 'priority: 22' /etc/corosync/corosync.conf"),
     ];
     for ((name, moment), priority) in moments.into_iter().zip([21, 22]) {
@@ -108,6 +109,9 @@ fn a_writer_killed_with_the_lock_in_its_hand_leaves_nothing_half_done() -> Resul
         println!("writer killed {name}: ready {:.1} s later", clock.elapsed().as_secs_f64());
         let wanted = format!("knet_link_priority: {priority}");
         ensure!(file_in_force(&lab)?.contains(&wanted), "{wanted} is not in force");
+        let free = format!("while {LOCKED}; do sleep 0.1; done");
+        let waited = lab.host("n2")?.run(&["timeout", "20", "sh", "-c", &free]);
+        waited.context("the lock is left to run out")?;
     }
     assert_undisturbed(&lab, began)
 }

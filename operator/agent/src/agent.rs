@@ -15,6 +15,7 @@ mod late;
 mod links;
 mod lowered;
 mod measure;
+mod owed;
 mod pace;
 mod sharing;
 mod stale;
@@ -135,6 +136,7 @@ pub struct Agent {
     /// Restarts of corosync for the same purpose: with `two_node` a reload is not enough.
     recount: Tries,
     behind: Tries,
+    unlocking: Tries,
     device: DeviceWatch,
     witness: WitnessWork,
     /// `None` while corosync does not run.
@@ -190,6 +192,7 @@ impl Agent {
             asked_to_expect: None,
             recount: Tries::default(),
             behind: Tries::default(),
+            unlocking: Tries::default(),
             device: DeviceWatch::default(),
             witness: WitnessWork::default(),
             links: None,
@@ -415,15 +418,16 @@ impl Agent {
         self.pass_on()?;
         self.finish_group()?;
         self.reload_if_stale();
+        self.catch_up();
         if self.busy() || self.book.ledger().pending.is_some() {
             return Ok(());
         }
+        self.give_lock_back();
         self.forget_keys()?;
         self.forget_received()?;
         self.keep_armed()?;
         self.share_keys()?;
         self.keep_expected()?;
-        self.catch_up();
         self.keep_device();
         self.keep_witness()?;
         self.keep_links();

@@ -114,6 +114,7 @@ pub struct World {
     pub pings: BTreeMap<(NodeId, LinkNumber), Pings>,
     pub reloads: u32,
     pub foreign_lock: bool,
+    pub owes_lock: bool,
     /// What a person writes while the lock is waited for.
     pub meanwhile: Option<Vec<u8>>,
     pub sent: Vec<Vec<u8>>,
@@ -224,12 +225,16 @@ impl ClusterFiles for FakeHost {
     fn stamp(&self) -> Option<String> {
         None
     }
+    fn owes_lock(&self) -> bool {
+        self.world().owes_lock
+    }
     fn lock(&self, _: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
         if self.world().foreign_lock {
             let held = io::Error::new(io::ErrorKind::TimedOut, "somebody else holds the lock");
             return ready(Err(held)).boxed();
         }
         let mut world = self.world();
+        world.owes_lock = false;
         if let Some(text) = world.meanwhile.take() {
             world.pmxcfs_conf = Some(text);
         }

@@ -164,8 +164,7 @@ impl Pending {
         let (&from, _) = hosts.find(|(_, host)| *host == me)?;
         let lies = Some(if phase == Phase::Confirmed { Key::New } else { Key::Old });
         let key = keys.map(|Keys { old, new, .. }| KeyWord { old, new, lies, asks: None });
-        let (attempt, writer, over_parent) = (*attempt, None, false);
-        let answer = Message { attempt, from, phase, writable: false, writer, over_parent, key };
+        let answer = Message { key, ..Message::bare(*attempt, from, phase) };
         Some(answer).filter(|answer| answer.phase.is_outcome())
     }
 }

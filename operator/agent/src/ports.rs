@@ -154,6 +154,8 @@ pub trait ClusterFiles: Send + Sync {
     fn stamp(&self) -> Option<String>;
     /// Takes the locks of Proxmox VE, waiting at most so long. Dropping it gives them back.
     fn lock(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>>;
+    /// Whether an agent of this host has taken these locks and not given them back. [`Self::lock`] goes on with them.
+    fn owes_lock(&self) -> bool;
     /// Ids of the guests that are configured on this host.
     fn guests(&self) -> BTreeSet<u32>;
     /// The nodes, and the address that each has for its own name, as far as it has told.

@@ -23,6 +23,10 @@ impl World {
             if !daemon.quorate || !host.writable() {
                 return Err(format!("{} is not quorate and writable", host.name));
             }
+            // A person's write may be under way as well.
+            if self.owes_lock(*at) || self.is_locked(*at) {
+                return Err(format!("the lock is not given back on {}", host.name));
+            }
             let config = daemon.config().ok_or("a text is not understood")?;
             wish.holds(config).map_err(|why| format!("on {}: {why}", host.name))?;
             // The operator may have said its last word before this: nobody leads for a moment.
@@ -36,6 +40,10 @@ impl World {
         self.keys_are_let_in()?;
         if let Some(name) = self.unconnected() {
             return Err(format!("the operator does not see {name} as connected"));
+        }
+        let cluster = &self.api.get(Kind::Cluster, CLUSTER).ok_or("there is no cluster")?.value;
+        if cluster["status"]["observedGeneration"] != cluster["metadata"]["generation"] {
+            return Err("the operator has not answered the newest spec".to_owned());
         }
         let ready = self.condition("Ready");
         if ready.0 == "True" { Ok(()) } else { Err(format!("Ready is {}", ready.0)) }

@@ -78,7 +78,9 @@ impl World {
             let is_locked = host.db.lock.is_some();
             let watches =
                 host.agent.is_some() && !is_locked && now > self.checks.outside_at + KNOWN_MS;
-            watches && lowered.is_some_and(|(_, since)| now > since + GRACE_MS)
+            // A ring counts by the highest number in it: a daemon that refused the reload is overruled by one that took it.
+            let counts = |told| self.votes(*at).is_some_and(|(_, expected, _)| expected <= told);
+            watches && lowered.is_some_and(|(told, since)| now > since + GRACE_MS && counts(told))
         };
         if let Some(at) = (0..self.hosts.len()).find(is_late) {
             self.broken(format!("n{} expects fewer votes than its list has, for long", at + 1));

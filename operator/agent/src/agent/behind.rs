@@ -13,7 +13,12 @@ impl Agent {
     pub(super) fn catch_up(&mut self) {
         // Nobody is waited for who would tell: the API server may be a guest of this very host.
         let paused = self.wanted_host.as_ref().is_some_and(|host| host.spec.paused);
-        if paused || !matches!(self.seen.idle, Some(Idle::Outrun { .. })) {
+        // A stage brings its own texts. Where the others are past these, its outcome can be heard only with their file.
+        let pending = self.book.ledger().pending.as_ref();
+        let at_hand = pending.and_then(|p| p.stage.back.as_ref()).map_or(0, |back| back.version.0);
+        let is_behind =
+            matches!(self.seen.idle, Some(Idle::Outrun { theirs, .. }) if theirs > at_hand);
+        if paused || !is_behind {
             self.behind.forget();
             return;
         }
@@ -40,8 +45,10 @@ async fn follow(host: &Host) -> Result<(), String> {
 mod tests {
     use std::time::Duration;
 
+    use pvecm_core::ids::Digest;
     use pvecm_crds::host::PveHostStatus;
     use pvecm_crds::{PveHost, PveHostSpec};
+    use serde_json::json;
 
     use super::*;
     use crate::agent::links::tests::{TEXT, member};
@@ -82,5 +89,26 @@ mod tests {
         assert_eq!(ends(outrun(), Some(false), None), (false, 1));
         assert_eq!(ends(outrun(), Some(true), Some(NEWER)), (false, 0));
         assert_eq!(ends(None, Some(false), Some(NEWER)), (false, 0), "a person has stopped it");
+    }
+
+    #[test]
+    fn a_stage_that_the_others_are_past_does_not_keep_a_host_from_following_them() {
+        for (theirs, asked) in [(3, 0), (9, 1)] {
+            let (fake, mut agent) = member(TEXT);
+            let text = |version| json!({"version": version, "digest": Digest::of(b""), "text": ""});
+            let pending = serde_json::from_value(json!({
+                "attempt": {"change": 1, "stage": 1, "attempt": 1}, "hadAuthkey": true,
+                "recordedAt": agent.host.clock.now(),
+                "stage": {"summary": "", "risk": "Live", "course": "Write", "group": {"1": "n1"}, "joining": {},
+                    "config": text(2), "back": text(3), "actions": {}, "probes": [], "confirmTimeoutSecs": 30},
+            }));
+            agent.book.change(|ledger| ledger.pending = pending.unwrap()).unwrap();
+            fake.world().corosync_runs = false;
+            fake.world().idle = Some(Idle::Outrun { theirs, mine: 2 });
+            agent.look().unwrap();
+            agent.step().unwrap();
+            assert!(fake.comes(|_| !agent.behind.goes_on()));
+            assert_eq!(fake.world().gate_asked, asked, "they run version {theirs}");
+        }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use pvecm_core::change::Course;
 use pvecm_core::gate::Idle;
 use tokio::time::Instant;
 
@@ -33,8 +34,9 @@ impl Agent {
     /// Asked when corosync is gone and no stage has stopped it, until there is a reason: it takes a look into the journal.
     pub(super) fn why_idle(&mut self, before: Observation) -> Option<Idle> {
         let is_due = self.seen.corosync.is_none() && self.seen.disk_conf.is_some();
-        let in_stage = self.busy() || self.book.ledger().pending.is_some();
-        if !is_due || in_stage {
+        let pending = self.book.ledger().pending.as_ref();
+        let may_be_stopped = pending.is_some_and(|pending| pending.stage.course != Course::Write);
+        if !is_due || may_be_stopped {
             self.idle = IdleWatch::default();
             return None;
         }

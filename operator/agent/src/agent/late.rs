@@ -34,15 +34,8 @@ impl Agent {
             return None;
         }
         let sentence = format!("{} never saw this stage, and there is a newer change", self.name);
-        (ledger.highest > attempt.change).then_some(Message {
-            attempt,
-            from: self.me()?,
-            phase: Phase::Unwritten { sentence },
-            writable: false,
-            writer: None,
-            over_parent: false,
-            key: None,
-        })
+        let answer = Message::bare(attempt, self.me()?, Phase::Unwritten { sentence });
+        (ledger.highest > attempt.change).then_some(answer)
     }
 }
 
@@ -58,15 +51,7 @@ mod tests {
 
     fn said(change: u64, phase: Phase) -> Message {
         let attempt = Attempt { change: ChangeNumber(change), stage: 1, attempt: 1 };
-        Message {
-            attempt,
-            from: node(2),
-            phase,
-            writable: true,
-            writer: None,
-            over_parent: false,
-            key: None,
-        }
+        Message::bare(attempt, node(2), phase)
     }
 
     /// What a member answers whose newest change is number 5, and that keeps so many answers about number 4.

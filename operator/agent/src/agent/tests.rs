@@ -15,15 +15,8 @@ fn a_message_counts_only_when_it_comes_from_the_host_that_it_names() {
     let key = SealingKey::open(&MemoryStore::default()).unwrap();
     let own = (Identity::default(), key);
     let mut agent = Agent::new(FakeHost::fresh().host(), "n1".parse().unwrap(), own, book);
-    let message = Message {
-        attempt: Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 },
-        from: node(2),
-        phase: Phase::Going,
-        writable: true,
-        writer: None,
-        over_parent: false,
-        key: None,
-    };
+    let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
+    let message = Message::bare(attempt, node(2), Phase::Going);
     let bytes = serde_json::to_vec(&message).unwrap();
     agent.corosync(CorosyncEvent::Message { from: node(3), bytes: bytes.clone() }).unwrap();
     assert!(agent.early.is_empty());
@@ -93,9 +86,8 @@ fn told_late(meanwhile: impl FnOnce(&mut Ledger)) {
     agent.look().unwrap();
     agent.recover().unwrap();
     assert!(!agent.busy());
-    let writable = true;
-    let (phase, from, key) = (Phase::Going, node(2), None);
-    let asks = Message { attempt, from, phase, writable, writer: None, over_parent: false, key };
+    let from = node(2);
+    let asks = Message::bare(attempt, from, Phase::Going);
     let bytes = serde_json::to_vec(&asks).unwrap();
     agent.corosync(CorosyncEvent::Message { from, bytes }).unwrap();
     let said: Vec<Message> =

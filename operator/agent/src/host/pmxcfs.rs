@@ -136,6 +136,10 @@ impl ClusterFiles for RealPmxcfs {
         async move { self.take_lock(at_most_ms) }.boxed()
     }
 
+    fn owes_lock(&self) -> bool {
+        self.note.exists()
+    }
+
     fn guests(&self) -> BTreeSet<u32> {
         let list = self.told(".vmlist");
         let ids = list.as_ref().and_then(|list| list["ids"].as_object());

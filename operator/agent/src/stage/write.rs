@@ -106,7 +106,13 @@ pub async fn restore_own_disk(
     };
     own_disk_is_of(host, stage, parent)?;
     // The journal is asked about the file that the daemon had.
-    let is_outrun = matches!(why_idle(host)?, Some(Idle::Outrun { .. }));
+    let is_outrun = match why_idle(host)? {
+        // They are past this stage, and the gate has to ask them for their file.
+        Some(idle @ Idle::Outrun { theirs, .. }) if theirs > back.version.0 => {
+            return Err(idle.sentence());
+        }
+        idle => matches!(idle, Some(Idle::Outrun { .. })),
+    };
     let put = put_on_disk(host, back.text.as_bytes());
     if is_outrun { host.services.start(Unit::Corosync).await } else { put }
 }

@@ -42,6 +42,8 @@ pub struct OpenChange {
     pub released: u32,
     /// Its object, or its cluster, is being deleted.
     pub ending: bool,
+    /// There is a change with a higher number, and hosts look at the highest alone.
+    pub overtaken: bool,
 }
 
 impl OpenChange {
@@ -114,6 +116,9 @@ pub enum Next {
 /// Decides what becomes of an open change.
 #[must_use]
 pub fn drive(change: &OpenChange, around: Surroundings<'_>) -> Next {
+    if change.overtaken && change.released == 0 {
+        return Next::Finish(Ending::Superseded, "a newer change was made meanwhile".to_owned());
+    }
     if was_released_further(change, around.hosts) {
         return Next::Release(change.released + 1);
     }

@@ -88,7 +88,8 @@ pub async fn observe(
     let changes = read_changes(key, sight, context).await?;
     let uid = cluster.as_ref().and_then(|cluster| cluster.uid());
     let open_object = changes.iter().find(|change| change.outcome().is_none()).cloned();
-    let open = open_object.map(|object| open_change(&object, uid.as_deref()).map(|o| (o, object)));
+    let open = open_object
+        .map(|object| open_change(&object, &changes, uid.as_deref()).map(|o| (o, object)));
     let open = open.transpose()?;
     let mut names = names(cluster.as_deref(), open.as_ref());
     names.extend(context.stores.claimed(key));
@@ -230,7 +231,11 @@ pub(super) fn not_understood(
     ObserveError::NotUnderstood { object, why: why.to_string() }
 }
 
-fn open_change(object: &PveChange, uid: Option<&str>) -> Result<OpenChange, ObserveError> {
+fn open_change(
+    object: &PveChange,
+    all: &[Arc<PveChange>],
+    uid: Option<&str>,
+) -> Result<OpenChange, ObserveError> {
     let refused = |why: &dyn std::fmt::Display| not_understood("PveChange", object, why);
     let spec = &object.spec;
     let (parent, stages) = convert::plan_stages(&spec.plan).map_err(|why| refused(&why))?;
@@ -246,6 +251,9 @@ fn open_change(object: &PveChange, uid: Option<&str>) -> Result<OpenChange, Obse
         stages,
         released: u32::try_from(released).map_err(|why| refused(&why))?,
         ending: foreign || object.metadata.deletion_timestamp.is_some(),
+        overtaken: all
+            .iter()
+            .any(|other| of_cluster(other, uid) && other.spec.number > spec.number),
     })
 }
 

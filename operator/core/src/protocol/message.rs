@@ -159,6 +159,18 @@ pub struct Message {
     /// In a stage that exchanges the authkey.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<KeyWord>,
+    /// What did not hold there at the last look, in words. It decides nothing: whoever undoes the stage quotes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unheld: Option<String>,
+}
+
+impl Message {
+    /// The word of a host that has no more to say than how far it is.
+    #[must_use]
+    pub const fn bare(attempt: Attempt, from: NodeId, phase: Phase) -> Self {
+        let (writable, over_parent) = (false, false);
+        Self { attempt, from, phase, writable, writer: None, over_parent, key: None, unheld: None }
+    }
 }
 
 /// What goes into the ledger, fsynced before the next effect is carried out.

@@ -15,6 +15,7 @@ struct Standing {
     over_parent: bool,
     prepared_writable: Option<bool>,
     held: bool,
+    unheld: Option<String>,
     key: Option<KeyWord>,
 }
 
@@ -38,7 +39,8 @@ impl Tally {
 
     /// Takes a message in; strangers are not counted.
     pub(super) fn hear(&mut self, message: Message) {
-        let Message { attempt: _, from, phase, writable, writer: _, over_parent, key } = message;
+        let Message { attempt: _, from, phase, writable, writer: _, over_parent, key, unheld } =
+            message;
         if !self.group.contains(&from) && !self.joining.contains(&from) {
             return;
         }
@@ -49,7 +51,8 @@ impl Tally {
         };
         let held = matches!(phase, Phase::Holds | Phase::Sealed | Phase::Confirmed)
             || before.is_some_and(|standing| standing.held);
-        let standing = Standing { phase, writable, over_parent, prepared_writable, held, key };
+        let standing =
+            Standing { phase, writable, over_parent, prepared_writable, held, unheld, key };
         self.heard.insert(from, standing);
     }
 
@@ -119,6 +122,11 @@ impl Tally {
     pub(super) fn unheld(&self) -> Option<NodeId> {
         let held = |id: &NodeId| self.heard.get(id).is_some_and(|standing| standing.held);
         self.group.iter().chain(&self.joining).copied().find(|id| !held(id))
+    }
+
+    /// What a host said last that it misses.
+    pub(super) fn missed_by(&self, id: NodeId) -> Option<&str> {
+        self.heard.get(&id)?.unheld.as_deref()
     }
 
     /// The first host not heard to be prepared, of those that all wait for.

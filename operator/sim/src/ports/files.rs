@@ -49,6 +49,9 @@ impl ClusterFiles for Port {
     fn lock(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
         self.take_lock(at_most_ms, World::take_conf_lock).boxed()
     }
+    fn owes_lock(&self) -> bool {
+        self.look(|world| world.owes_lock(self.at))
+    }
     fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
         BTreeMap::new()
     }

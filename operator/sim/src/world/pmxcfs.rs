@@ -189,16 +189,21 @@ impl World {
         });
     }
 
+    /// Whether there is a lock that has not run out.
+    #[must_use]
+    pub fn is_locked(&self, at: usize) -> bool {
+        self.hosts[at].db.lock.is_some_and(|lock| self.now() < lock.renewed + LOCK_ENDS_MS)
+    }
+
     /// Makes the lock if nobody has it; an old one is dropped first.
     pub fn take_lock(&mut self, at: usize) -> Result<Option<u64>, std::io::Error> {
         if !self.hosts[at].writable() || self.is_stuck(at) {
             return Err(denied());
         }
-        let now = self.now();
-        if self.hosts[at].db.lock.is_some_and(|lock| now < lock.renewed + LOCK_ENDS_MS) {
+        if self.is_locked(at) {
             return Ok(None);
         }
-        let inode = self.next_number();
+        let (now, inode) = (self.now(), self.next_number());
         self.set_lock(at, Some(Lock { holder: at, inode, renewed: now }));
         Ok(Some(inode))
     }
@@ -212,6 +217,14 @@ impl World {
         let taken = self.take_lock(at)?;
         self.hosts[at].noted_lock = taken;
         Ok(taken)
+    }
+
+    /// Whether the lock is one that an agent of this host took, and nobody has it in hand.
+    #[must_use]
+    pub fn owes_lock(&self, at: usize) -> bool {
+        let host = &self.hosts[at];
+        let is_noted = host.db.lock.is_some_and(|lock| host.noted_lock == Some(lock.inode));
+        is_noted && host.local_lock.is_none()
     }
 
     /// Whether a lock is still this one; asking renews it.

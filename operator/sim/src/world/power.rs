@@ -53,6 +53,8 @@ impl World {
         host.read_only = false;
         host.slow = false;
         host.lags = false;
+        // The time without power was no time at work.
+        host.works = None;
         host.gate = Some(life);
         if !host.is_held() {
             host.told.clear();

@@ -196,7 +196,7 @@ impl World {
             self.hosts[*other].daemon.as_ref().is_none_or(|d| d.ring != daemon.ring)
         };
         members.iter().any(gone)
-            || members.iter().any(|a| members.iter().any(|b| !self.passes(*a, *b)))
+            || members.iter().any(|a| members.range(a..).any(|b| !self.passes(*a, *b)))
     }
 
     /// Counts the votes on every host of a ring.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use pvecm_operator::leader::LEASE;
 use serde_json::Value;
 
-use super::{Host, World};
+use super::{Daemon, Host, World};
 use crate::api::Kind;
 use crate::stages::{StageKey, digest_of};
 
@@ -104,7 +104,10 @@ impl World {
         // Who is left without those who died in the stage is told how it ended.
         let is_left = self.hosts.iter().any(|host| host.stated.is_some_and(|stated| stated.dead));
         let works = |host: &Host| {
-            if is_left && !host.quorate() {
+            let is_few = |daemon: &Daemon| {
+                daemon.config().is_some_and(|list| 2 * daemon.members.len() < list.nodes.len())
+            };
+            if is_left && (!host.quorate() || host.daemon.as_ref().is_some_and(is_few)) {
                 return false;
             }
             let since = host.works.filter(|(known, _)| *known == stage).map(|(_, since)| since);

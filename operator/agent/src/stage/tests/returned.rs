@@ -37,3 +37,14 @@ fn a_newer_file_on_the_disk_ends_the_undoing_of_an_older_stage() {
     assert_eq!(written(9), (Ok(InForce::Other), Some(text(2).into())));
     assert_eq!(written(2), (Ok(InForce::Back), Some(text(3).into())));
 }
+
+/// Once they have moved a link it would run alone with that text, and never learn that it is behind.
+#[test]
+fn corosync_is_not_started_with_a_back_text_that_the_others_are_past() {
+    let fake = FakeHost::member(&text(2));
+    let outrun = Idle::Outrun { theirs: 4, mine: 2 };
+    (fake.world().corosync_runs, fake.world().idle) = (false, Some(outrun));
+    assert!(block_on(restore_own_disk(&fake.host(), &stage(Course::Write), None)).is_err());
+    assert!(!fake.world().corosync_runs);
+    assert_eq!(on_disk(&fake), text(2));
+}

@@ -62,7 +62,7 @@ pub(super) fn progress(
     // meet a host that is about to write.
     match (ended, running, silent, gone) {
         (_, Some(_), _, Some(gone)) if lacks_the_dead(stage, hosts) => {
-            Progress::Ended(Ending::Failed, format!("{gone}, and the others have no quorum"))
+            Progress::Ended(Ending::Failed, format!("{gone}, and the others are too few to decide"))
         }
         (_, Some(busy), _, _) => Progress::Running(busy),
         (Some((ending, sentence)), None, _, _) => Progress::Ended(ending, sentence),
@@ -77,12 +77,14 @@ pub(super) fn progress(
     }
 }
 
-/// Whether nobody who is heard has quorum, and the dead are why: they decide nothing any more, and a recovery can begin
-/// only when this stage has ended.
+/// Whether those who are left decide nothing any more, and the dead are why: nobody has quorum, or most of the hosts that
+/// vote on the stage are dead. A recovery or a removal can begin only when this stage has ended.
 fn lacks_the_dead(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> bool {
     let views = || stage.group.values().filter_map(|host| hosts.get(host));
     let is_dead = |view: &HostView| !view.connected && view.declared_dead().is_some();
-    views().any(is_dead) && !views().any(|view| view.connected && view.quorate)
+    let dead = views().filter(|view| is_dead(view)).count();
+    let has_quorum = views().any(|view| view.connected && view.quorate);
+    2 * dead > stage.group.len() || (dead > 0 && !has_quorum)
 }
 
 /// That a host may never say anything of this change: its object is deleted, or it is not heard, and dead or away by a

@@ -47,6 +47,7 @@ fn change(released: u32) -> OpenChange {
         stages: vec![stage(5, Course::Write), stage(7, Course::Write)],
         released,
         ending: false,
+        overtaken: false,
     }
 }
 
@@ -561,12 +562,14 @@ fn a_stage_that_needs_a_host_which_died_before_is_not_begun() {
 #[test]
 fn a_stage_whose_majority_died_has_failed() {
     let mut hosts = without_n3(true, hosts(4, applied(1, StageResult::Acting)));
-    hosts.insert(host("n2"), hosts[&host("n3")].clone());
-    let n1 = host("n1");
     waits_for(&at(&change(1), &hosts), "n1 is working on it");
-    hosts.get_mut(&n1).unwrap().quorate = false;
+    let mut without_quorum = hosts.clone();
+    without_quorum.values_mut().for_each(|view| view.quorate = false);
+    ends(&at(&change(1), &without_quorum), Ending::Failed);
+    // n1 keeps quorum by votes of its own.
+    hosts.insert(host("n2"), hosts[&host("n3")].clone());
     let Next::Finish(Ending::Failed, why) = at(&change(1), &hosts) else { panic!() };
-    assert!(why.ends_with("(PDU port 7 off), and the others have no quorum"), "{why}");
+    assert!(why.ends_with("(PDU port 7 off), and the others are too few to decide"), "{why}");
     let open = change(1);
     let told = |ending| given_up(&open, &hosts, ending).cloned().collect::<Vec<_>>();
     assert_eq!(told(Ending::Failed), ["n1", "n2", "n3"].map(host), "nobody else tells them");

@@ -366,6 +366,7 @@ impl Machine {
                 writer: self.writer,
                 over_parent: self.must_write_over_parent(),
                 key,
+                unheld: self.unheld.clone(),
             }));
         }
     }

@@ -61,11 +61,14 @@ impl Machine {
     }
 
     /// Ends the stage as failed after the control plane has ended the change without this host: the hosts that would
-    /// decide are dead, or this one was taken for dead. Only without quorum, since a quorate host has others to decide
-    /// with, and only some time after the deadline, so that a host that has just booted can find them.
+    /// decide are dead, or this one was taken for dead. Only where it has nobody to decide with, and only some time after
+    /// the deadline, so that a host that has just booted can find them. Hosts are counted here, not corosync's votes: with
+    /// several of those, or a QDevice, a few hosts keep quorum and can still decide nothing.
     pub(super) fn give_up(&mut self) -> bool {
         let deadline = self.deadline.unwrap_or(self.prepared_at + PREPARE_MS);
-        let is_alone = !self.view.quorate && self.now >= deadline + ALONE_MS;
+        let group = &self.setup.group;
+        let are_few = || 2 * group.intersection(&self.view.members).count() < group.len();
+        let is_alone = self.now >= deadline + ALONE_MS && (!self.view.quorate || are_few());
         let why = self.given_up.clone().filter(|_| is_alone && !self.writing);
         let Some(sentence) = why else { return false };
         self.finish(&Phase::Failed { sentence });
@@ -145,7 +148,10 @@ impl Machine {
     fn loss_or_deadline(&self) -> String {
         let late = || match (&self.unheld, self.tally.unheld()) {
             (Some(why), _) => format!("{}: not in time: {why}", self.me()),
-            (None, Some(id)) => format!("not everything held in time on {}", self.setup.name(id)),
+            (None, Some(id)) => match self.tally.missed_by(id) {
+                Some(why) => format!("{}: not in time: {why}", self.setup.name(id)),
+                None => format!("not everything held in time on {}", self.setup.name(id)),
+            },
             (None, None) => "not everything held in time".to_owned(),
         };
         self.lost.clone().unwrap_or_else(late)

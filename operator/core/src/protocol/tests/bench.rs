@@ -117,25 +117,22 @@ impl Bench {
     /// The same in a stage that exchanges the authkey.
     pub(super) fn hear_key(&mut self, from: u32, phase: Phase, key: impl Into<Option<KeyWord>>) {
         let writer = (!matches!(phase, Phase::Prepared { .. })).then(|| id(1));
-        let message = Message {
-            attempt: ATTEMPT,
-            from: id(from),
-            phase,
-            writable: true,
-            writer,
-            over_parent: false,
-            key: key.into(),
-        };
+        let bare = Message::bare(ATTEMPT, id(from), phase);
+        let message = Message { writable: true, writer, key: key.into(), ..bare };
         self.on(Event::Delivered(message));
     }
 
     /// Hands the own words back, as the group does.
     pub(super) fn hear_itself(&mut self) {
+        self.on(Event::Delivered(self.last_word()));
+    }
+
+    pub(super) fn last_word(&self) -> Message {
         let said = self.done.iter().rev().find_map(|effect| match effect {
             Effect::Send(message) => Some(message.clone()),
             _other => None,
         });
-        self.on(Event::Delivered(said.expect("it has said something")));
+        said.expect("it has said something")
     }
 
     pub(super) fn forget(&mut self) {

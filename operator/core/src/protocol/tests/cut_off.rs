@@ -130,3 +130,14 @@ fn the_last_one_of_a_group_gives_up_when_the_change_has_ended_and_takes_the_clus
     restored.on(given_up());
     assert!(restored.did(&Effect::TakeClusterFile), "a recovery starts from one text");
 }
+
+/// It has three of corosync's five votes, and one of the three that decide a stage.
+#[test]
+fn the_last_one_gives_up_as_well_where_it_has_kept_quorum() {
+    let mut bench = Bench::start(recovered(1, 3, undo()));
+    bench.on(Event::View(view([1], true)));
+    bench.tick_at(60_000);
+    assert_eq!(bench.outcome(), None, "the others may come back");
+    bench.on(given_up());
+    assert_eq!(bench.outcome(), Some(Outcome::Failed(WHY.to_owned())));
+}

@@ -57,6 +57,21 @@ fn what_is_undone_at_the_deadline_says_on_whom_everybody_waited() {
 }
 
 #[test]
+fn what_another_host_missed_is_quoted_when_the_stage_is_undone() {
+    let mut other = Bench::start(setup(2, 3));
+    other.on(Event::Checks(Ok(())));
+    other.on(Event::Probes(Err("link 1 is down".to_owned())));
+    other.tick_at(2_000);
+    let mut bench = written(3);
+    bench.on(Event::Probes(Ok(())));
+    bench.hear_itself();
+    bench.on(Event::Delivered(other.last_word()));
+    bench.tick_at(30_000);
+    let sentence = "host 2: not in time: link 1 is down".to_owned();
+    assert_eq!(bench.phase(), Phase::RollingBack { sentence });
+}
+
+#[test]
 fn failed_checks_on_one_host_end_the_stage_for_all() {
     let mut bench = Bench::start(setup(2, 3));
     bench.on(Event::Checks(Err("no such address".to_owned())));

@@ -48,3 +48,12 @@ fn a_change_that_would_wait_for_a_watchdog_makes_room_for_one_that_disarms_it() 
         }
     }
 }
+
+/// The request that made it was given up for lost, and arrived when the next change was under way.
+#[test]
+fn a_change_that_appears_behind_a_newer_one_never_begins() {
+    let late = OpenChange { overtaken: true, ..change(0) };
+    ends(&at(&late, &hosts(4, None)), Ending::Superseded);
+    let before_a_restore = hosts(4, applied(1, StageResult::Prepared));
+    ends(&at(&late, &before_a_restore), Ending::Superseded);
+}
