@@ -5,7 +5,7 @@ use pvecm_core::conf::{Config, Document};
 use pvecm_core::observed::ObservedCluster;
 use pvecm_core::quorum::Votes;
 
-use super::observed::{left, read};
+use super::observed::{left, read, released};
 use crate::change::{ConfigText, PveChange};
 
 /// Goes through the changes of this very cluster, in the order of their numbers: what one of them left above what it
@@ -15,8 +15,15 @@ pub(super) fn lent(changes: &[&PveChange], uid: &str, observed: &ObservedCluster
     if !has_votes_to_spare(observed) {
         return lent;
     }
+    let in_force = observed.file_in_force().map(|file| file.digest.to_string());
+    let parents = changes.iter().filter_map(|change| change.spec.plan.parent.as_ref());
+    let rested: Vec<&String> = parents.map(|parent| &parent.digest).chain(&in_force).collect();
     for change in changes.iter().filter(|change| change.outcome().is_some()) {
-        let Some(now) = left(&[change], uid).and_then(|text| votes(&text.text)) else { continue };
+        let Some(left) = left(&[change], uid) else { continue };
+        // The text of a stage that failed may have stayed.
+        let stayed = released(change, 0).filter(|stage| rested.contains(&&stage.config.digest));
+        let text = stayed.map_or(&left.text, |stage| &stage.config.text);
+        let Some(now) = votes(text) else { continue };
         let end = change.spec.plan.stages.last().and_then(|stage| planned(&stage.config));
         let end = end.unwrap_or_else(|| now.clone());
         for (id, votes) in &now {

@@ -105,11 +105,13 @@ fn obeyed_generation(ledgers: &[&Ledger], uid: &str) -> Option<i64> {
     asked.max().map(|(_, generation)| generation)
 }
 
-/// The text in force, where an open change of this very cluster wrote it. Between its stages that text is not what the spec
+/// The text in force, where an open or a failed change of this very cluster wrote it. That text is not yet what the spec
 /// wants, and nobody has edited it.
 fn under_way(changes: &[&PveChange], uid: &str, observed: &ObservedCluster) -> Option<ConfText> {
-    let is_open = |c: &&PveChange| c.outcome().is_none() && c.spec.cluster_ref.uid == uid;
-    let written = texts(changes.iter().copied().filter(is_open));
+    let is_unfinished = |c: &&PveChange| {
+        matches!(c.outcome(), None | Some(Outcome::Failed)) && c.spec.cluster_ref.uid == uid
+    };
+    let written = texts(changes.iter().copied().filter(is_unfinished));
     let in_force = observed.file_in_force()?.digest.to_string();
     written.get(in_force.as_str()).and_then(|text| read(text))
 }
@@ -160,7 +162,7 @@ pub(super) fn read(text: &ConfigText) -> Option<ConfText> {
 }
 
 /// The stage that was released last, or the one so many before it.
-fn released(change: &PveChange, before: usize) -> Option<&Stage> {
+pub(super) fn released(change: &PveChange, before: usize) -> Option<&Stage> {
     let stages = &change.spec.plan.stages;
     let released = change.status.as_ref().map_or(0, |status| status.released_stage);
     let released = usize::try_from(released).unwrap_or(0).min(stages.len());

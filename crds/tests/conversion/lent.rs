@@ -19,10 +19,10 @@ fn votes_that_were_lent_are_known_until_a_change_has_taken_them_back() {
             ended(number, "u1", &texts, (outcome, *released))
         };
         let changes: Vec<PveChange> = (1..).zip(ends).map(change).collect();
-        let in_force = text(9, 2);
+        let in_force = text(7, 2);
         let report = reporting(&json!({
             "cluster": { "name": "prod", "uid": "u1" },
-            "files": { "pmxcfs": { "version": 9, "digest": Digest::of(in_force.as_bytes()).to_string(), "text": in_force } },
+            "files": { "pmxcfs": { "version": 7, "digest": Digest::of(in_force.as_bytes()).to_string(), "text": in_force } },
             "quorum": { "quorate": true, "expectedVotes": 1, "totalVotes": 1, "quorumVotes": 1 },
         }));
         let changes: Vec<&PveChange> = changes.iter().collect();
@@ -32,6 +32,7 @@ fn votes_that_were_lent_are_known_until_a_change_has_taken_them_back() {
     let (whole, broken) = ((&[2, 1][..], "Succeeded", 2), (&[2, 1][..], "Superseded", 1));
     assert_eq!(lent(&[whole]), 0);
     assert_eq!(lent(&[broken]), 1);
+    assert_eq!(lent(&[(&[1, 2, 1], "Failed", 2)]), 1, "its text has stayed");
     assert_eq!(lent(&[broken, (&[2], "Succeeded", 1)]), 1, "a change of something else");
     assert_eq!(lent(&[broken, (&[1], "Superseded", 0)]), 1, "one that was not begun");
     assert_eq!(lent(&[broken, (&[1], "Succeeded", 1)]), 0);

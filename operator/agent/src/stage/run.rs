@@ -24,7 +24,7 @@ use super::leave::{the_gone_are_not_needed, the_gone_have_stopped};
 use super::probe::{holds, links_carry, parent_in_force, text_run, which};
 use super::reach::new_ways_are_fit;
 use super::turns::{Turn, Turns};
-use super::write::{restore_own_disk, take_cluster_file, write, write_back};
+use super::write::{quorum_rests_on, restore_own_disk, take_cluster_file, write, write_back};
 use crate::agent::traced::{Step, step};
 use crate::ledger::{Book, LedgerError, Pending};
 use crate::observe::Observation;
@@ -356,7 +356,7 @@ async fn job(
         }))),
         Effect::Write => Some(Event::Written(written(host, pending, exchange).await)),
         Effect::WriteBack { over_parent } => {
-            Some(Event::WrittenBack(written_back(host, pending, (over_parent, exchange)).await))
+            Some(written_back(host, pending, (over_parent, exchange)).await)
         }
         Effect::Lock => Some(Event::Locked(exchange.lock(host, LOCK_MS).await)),
         Effect::Lay(key) => Some(Event::Laid(exchange.lay(host, pending.keys.as_ref(), key))),
@@ -396,12 +396,15 @@ async fn written_back(
     host: &Host,
     pending: &Pending,
     (over_parent, exchange): (bool, &Exchange),
-) -> Result<InForce, String> {
+) -> Event {
     let (stage, parent) = (&pending.stage, pending.parent.as_deref());
     if stage.course == Course::Datacenter {
-        return datacenter::write_back(host, pending).await;
+        return Event::WrittenBack(datacenter::write_back(host, pending).await);
     }
-    write_back(host, stage, parent, (over_parent, exchange.take_lock())).await
+    match write_back(host, stage, parent, (over_parent, exchange.take_lock())).await {
+        Ok(InForce::New) if quorum_rests_on(host, stage) => Event::MustStay,
+        written => Event::WrittenBack(written),
+    }
 }
 
 /// What a host of `joining` does by itself.

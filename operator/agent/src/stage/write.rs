@@ -1,9 +1,10 @@
 //! Writing corosync.conf: under the locks, over the expected bytes only, and read back.
 
-use pvecm_core::change::Stage;
-use pvecm_core::conf::Document;
+use pvecm_core::change::{ConfText, Course, Risk, Stage};
+use pvecm_core::conf::{Config, Document};
 use pvecm_core::gate::Idle;
 use pvecm_core::protocol::InForce;
+use pvecm_core::quorum::{self, Votes};
 
 use super::probe::which;
 use crate::ports::{ConfLock, DiskFile, Host, Unit};
@@ -45,9 +46,37 @@ pub async fn write_back(
     if version.is_some_and(|version| version > back.version) {
         return Ok(InForce::Other);
     }
-    let over = |found: InForce| found == InForce::New || (over_parent && found == InForce::Parent);
+    let over = |found: InForce| match found {
+        InForce::New => !quorum_rests_on(host, stage),
+        InForce::Parent => over_parent,
+        InForce::Back | InForce::Other => false,
+    };
     let lock = locked(host, kept, 10_000).await?;
     put(host, stage, parent, (&back.text, InForce::Back, lock, &over)).await
+}
+
+/// Whether those who are here would lose quorum by the votes of the back text: of four hosts one has stopped to leave, say, and
+/// another one dies. A recovery is undone all the same, since nobody had quorum before it (ADR 0011).
+#[must_use]
+pub fn quorum_rests_on(host: &Host, stage: &Stage) -> bool {
+    let votes = |conf: &ConfText| -> Option<Votes> {
+        let config = Config::read(&Document::parse(conf.text.as_bytes())).ok()?;
+        Some(config.nodes.iter().map(|node| (node.id, node.votes())).collect())
+    };
+    let may_stay = stage.course == Course::Write && stage.risk != Risk::Recovery;
+    let back = stage.back.as_ref().filter(|_| may_stay).and_then(votes);
+    let (Some(new), Some(back), Some(here)) = (votes(&stage.config), back, host.corosync.view())
+    else {
+        return false;
+    };
+    let of_device = |counts: bool| if counts { u64::from(here.device.votes) } else { 0 };
+    let is_quorate = |list: &Votes| {
+        let present: u64 =
+            here.members.iter().filter_map(|id| list.get(id)).copied().map(u64::from).sum();
+        let expected = quorum::expected(list) + of_device(here.device.registered);
+        quorum::is_quorate(present + of_device(here.device.casts), expected)
+    };
+    is_quorate(&new) && !is_quorate(&back)
 }
 
 /// The locks, where this host holds them already.

@@ -31,7 +31,8 @@
 //! an even number of hosts. So it can decide to undo, unless some of its hosts have voted otherwise:
 //! then it waits for the others. Two more have to wait like that: the last survivor with a
 //! last-man-standing device, and a partition that is quorate only by the vote of the joining host, or of
-//! a host that was away and came back while the stage ran without it.
+//! a host that was away and came back while the stage ran without it. Once most of the voters are declared
+//! dead, the control plane ends that wait ([`Event::GivenUp`]).
 //!
 //! Both questions may end in no: of two hosts, one voted to begin and the other gave up. The first then
 //! reports "rolled back" and the other "refused"; both mean that the stage is not in force.
@@ -218,6 +219,8 @@ pub enum Event {
     Acted(Result<(), String>),
     /// [`Effect::WriteBack`] ended: what is in force now, or why the attempt failed (it is repeated).
     WrittenBack(Result<InForce, String>),
+    /// [`Effect::WriteBack`] wrote nothing: those who are left have quorum only by the stage's own text.
+    MustStay,
     /// [`Effect::Undo`] ended, or one sentence why it could not.
     Undone(Result<(), String>),
     /// [`Effect::Lock`] ended: the lock is held, or one sentence why not.
@@ -254,7 +257,7 @@ pub enum Effect {
     /// Joining host: carry out this host's actions. Answer: [`Event::Acted`].
     Act,
     /// Under the locks: write the back text over the stage's own text, and over nothing else except as
-    /// said here. Answer: [`Event::WrittenBack`].
+    /// said here. Answer: [`Event::WrittenBack`] or [`Event::MustStay`].
     WriteBack {
         /// Write it over the parent too, since a write of the new text may still be under way.
         over_parent: bool,

@@ -8,6 +8,7 @@ use pvecm_core::references::ReferenceKind;
 use super::*;
 use crate::ports::Arrival;
 use crate::stage::leave::{the_gone_are_not_needed, the_gone_have_stopped};
+use crate::stage::write::write_back;
 
 pub(super) fn listing(version: u64, nodes: &[u32]) -> ConfText {
     let node = |id: &u32| {
@@ -331,4 +332,19 @@ fn the_ledger_notes_before_a_stage_begins_that_it_brings_a_key() {
     assert_eq!(noted(Action::LayAuthkey {}), (Some(change), None));
     assert_eq!(noted(Action::ReceiveAuthkey { generation: 0 }), (None, Some(change)));
     assert_eq!(noted(Action::Reload {}), (None, None));
+}
+
+/// The outage: n4 has stopped to leave and n3 dies. Two of three have quorum, and undoing would make them two of four.
+#[test]
+fn one_that_has_left_is_not_listed_again_at_the_cost_of_quorum() {
+    let undone = |others: &[u32], risk: Risk| {
+        let (config, back) = (listing(2, &[1, 2, 3]), Some(listing(3, &[1, 2, 3, 4])));
+        let fake = FakeHost::member(&config.text);
+        fake.world().others = others.iter().copied().map(node).collect();
+        let stage = Stage { config, back, risk, ..stage(Course::Write) };
+        block_on(write_back(&fake.host(), &stage, None, (true, None)))
+    };
+    assert_eq!(undone(&[2], Risk::Live), Ok(InForce::New));
+    assert_eq!(undone(&[2, 3], Risk::Live), Ok(InForce::Back));
+    assert_eq!(undone(&[2], Risk::Recovery), Ok(InForce::Back));
 }

@@ -564,7 +564,9 @@ fn a_stage_whose_majority_died_has_failed() {
     let mut hosts = without_n3(true, hosts(4, applied(1, StageResult::Acting)));
     waits_for(&at(&change(1), &hosts), "n1 is working on it");
     let mut without_quorum = hosts.clone();
-    without_quorum.values_mut().for_each(|view| view.quorate = false);
+    for view in without_quorum.values_mut() {
+        view.quorate = false;
+    }
     ends(&at(&change(1), &without_quorum), Ending::Failed);
     // n1 keeps quorum by votes of its own.
     hosts.insert(host("n2"), hosts[&host("n3")].clone());

@@ -148,6 +148,7 @@ impl Machine {
             Event::InForce(what) => self.setup.in_force = what,
             Event::Acted(result) => self.acted(result),
             Event::WrittenBack(result) => self.written_back(&result),
+            Event::MustStay => self.must_stay(),
             Event::Undone(result) => self.was_undone(result),
             Event::Locked(result) => self.locked(result),
             Event::Laid(result) => self.laid(result),

@@ -57,6 +57,16 @@ impl Machine {
         self.setup.has_back && self.setup.course != Course::Datacenter
     }
 
+    /// Quorum comes before undoing. The next plan starts from the text that stays.
+    pub(super) fn must_stay(&mut self) {
+        self.writing_back = false;
+        if let Some(Phase::RollingBack { sentence: why }) = &self.phase {
+            let sentence =
+                format!("{why}; the new file stays, since the old one would cost quorum");
+            self.finish(&Phase::Failed { sentence });
+        }
+    }
+
     fn may_write_back(&self) -> bool {
         !self.writing_back && self.now >= self.write_back_again_at
     }

@@ -459,3 +459,14 @@ fn a_person_who_was_faster_in_datacenter_cfg_is_not_written_over() {
     bench.on(Event::WrittenBack(Ok(InForce::Other)));
     assert!(matches!(bench.outcome(), Some(Outcome::Failed(_))));
 }
+
+#[test]
+fn a_stage_whose_text_must_stay_has_failed_and_is_not_written_over_later() {
+    let mut bench = written(3);
+    (2..=3).for_each(|from| bench.hear(from, undo()));
+    bench.forget();
+    bench.on(Event::MustStay);
+    bench.tick_at(100_000);
+    assert!(matches!(bench.outcome(), Some(Outcome::Failed(why)) if why.ends_with("cost quorum")));
+    assert!(!bench.did(&OVER_BOTH) && !bench.did(&OVER_NEW));
+}
