@@ -272,7 +272,7 @@ impl Agent {
         // While a stage runs the places differ because it makes them differ.
         if self.busy() || self.book.ledger().pending.is_some() {
             self.drift.pause();
-        } else if !(self.drift.is_level() && seen.has_places_of(&self.seen)) {
+        } else if self.drift.is_due(!seen.has_places_of(&self.seen)) {
             self.drift.look(drift(&seen));
         }
         let before = std::mem::replace(&mut self.seen, seen);
@@ -306,7 +306,7 @@ impl Agent {
         if let Some(run) = &mut self.group_run {
             run.on(Event::Tick, &mut self.book)?;
         }
-        Ok(self.busy() || self.moved() || self.drift.is_open() || self.stale_since.is_some())
+        Ok(self.busy() || self.moved() || self.drift.is_due(false) || self.stale_since.is_some())
     }
 
     /// Whether anything differs that nothing tells of: FUSE, the disk, the network cards and the state of

@@ -9,6 +9,9 @@ use tokio::time::Instant;
 /// How long a difference lasts before it is told.
 const SETTLED: Duration = Duration::from_secs(5);
 
+/// The next stage of a change begins sooner than this after the one before.
+const BETWEEN_STAGES: Duration = Duration::from_millis(500);
+
 /// The differences, over time.
 #[derive(Debug, Default)]
 pub struct Drifting {
@@ -16,6 +19,8 @@ pub struct Drifting {
     shown: Vec<HostDrift>,
     /// The last look found nothing.
     level: bool,
+    /// When a stage was last seen to run.
+    paused: Option<Instant>,
 }
 
 impl Drifting {
@@ -34,22 +39,17 @@ impl Drifting {
 
     /// A stage runs. What was told stays until a look after it; what was not yet begins anew.
     pub fn pause(&mut self) {
-        self.level = false;
+        (self.level, self.paused) = (false, Some(Instant::now()));
         if self.shown.is_empty() {
             self.since = None;
         }
     }
 
-    /// Whether the places were equal at the last look, so that a further one at the same finds nothing.
+    /// Whether comparing the places may change something. `moved`: they are not as at the last look.
     #[must_use]
-    pub const fn is_level(&self) -> bool {
-        self.level
-    }
-
-    /// Whether a further look may change something.
-    #[must_use]
-    pub fn is_open(&self) -> bool {
-        self.since.is_some()
+    pub fn is_due(&self, moved: bool) -> bool {
+        let waits = self.paused.is_some_and(|at| at.elapsed() < BETWEEN_STAGES);
+        self.since.is_some() || (!waits && (moved || !self.level))
     }
 
     /// What has differed for a while.
@@ -75,13 +75,13 @@ mod tests {
         drifting.look(token("8000"));
         tokio::time::advance(Duration::from_secs(4)).await;
         drifting.look(token("8000"));
-        assert!(drifting.is_open() && drifting.shown().is_empty());
+        assert!(drifting.is_due(false) && drifting.shown().is_empty());
         drifting.look(Vec::new());
-        assert!(!drifting.is_open() && drifting.is_level());
+        assert!(!drifting.is_due(false) && drifting.is_due(true));
         drifting.look(token("8000"));
         tokio::time::advance(Duration::from_secs(4)).await;
         drifting.look(token("8000"));
-        assert!(!drifting.is_level());
+        assert!(drifting.is_due(false));
         assert!(drifting.shown().is_empty(), "the earlier difference is over");
         tokio::time::advance(Duration::from_secs(1)).await;
         drifting.look(token("9000"));
@@ -99,7 +99,9 @@ mod tests {
         tokio::time::advance(Duration::from_secs(4)).await;
         drifting.look(Vec::new());
         drifting.pause();
-        assert!(!drifting.is_level(), "what a stage left behind is looked at");
+        assert!(!drifting.is_due(true), "the next stage may follow");
+        tokio::time::advance(BETWEEN_STAGES).await;
+        assert!(drifting.is_due(false), "what a stage left behind is looked at");
         drifting.look(token("8000"));
         tokio::time::advance(Duration::from_secs(4)).await;
         drifting.pause();

@@ -151,8 +151,8 @@ impl<K: Kept> Shelf<K> {
         missing.iter().filter_map(|place| rooms.take(place)).collect()
     }
 
-    /// Puts an object in its place, and returns it if it is news.
-    pub fn put(&self, object: K) -> Option<Arc<K>> {
+    /// Puts an object in its place, and returns what is news: itself, and another one that had its name until now.
+    pub fn put(&self, object: K) -> Vec<Arc<K>> {
         let place = place(&object);
         let version = object.resource_version().map(String::into_boxed_str);
         let mut rooms = self.rooms();
@@ -161,7 +161,7 @@ impl<K: Kept> Shelf<K> {
         let known = slots.and_then(|slots| slots.get_mut(&place.1));
         if let Some(same) = known.filter(|slot| slot.version.is_some() && slot.version == version) {
             same.list = list;
-            return None;
+            return Vec::new();
         }
         let object = Arc::new(object);
         let before = rooms.take(&place);
@@ -169,7 +169,11 @@ impl<K: Kept> Shelf<K> {
         room.marks.extend(object.marks().into_iter().map(|mark| (mark, place.1.clone())));
         room.slots.insert(place.1.clone(), Slot { version, list, packed: None });
         rooms.open(place, object.clone());
-        before.is_none_or(|before| object.is_news(&before)).then_some(object)
+        match before {
+            Some(before) if before.meta().uid != object.meta().uid => vec![before, object],
+            Some(before) if !object.is_news(&before) => Vec::new(),
+            Some(_) | None => vec![object],
+        }
     }
 
     /// Takes an object away.
@@ -291,10 +295,10 @@ mod tests {
     fn an_object_comes_out_as_it_went_in_and_is_found_by_what_it_says_now() {
         let shelf = Shelf::default();
         let (free, claimed) = (host("n1", "1", None), host("n1", "2", Some("prod")));
-        assert!(shelf.put(free).is_some());
+        assert_eq!(shelf.put(free).len(), 1);
         assert_eq!(shelf.marked("pve", &of("prod")), [""; 0]);
-        assert!(shelf.put(claimed.clone()).is_some());
-        assert!(shelf.put(host("n2", "3", Some("prod"))).is_some());
+        assert_eq!(shelf.put(claimed.clone()).len(), 1);
+        assert_eq!(shelf.put(host("n2", "3", Some("prod"))).len(), 1);
         assert_eq!(shelf.get("pve", "n1").as_deref(), Some(&claimed));
         assert_eq!(shelf.marked("pve", &of("prod")), ["n1", "n2"]);
         assert_eq!(shelf.marked("pve", &of("pro")), [""; 0]);
@@ -308,12 +312,12 @@ mod tests {
     #[test]
     fn a_status_is_news_as_often_as_it_changes() {
         let shelf = Shelf::default();
-        assert!(shelf.put(cluster("1", 1, &json!({}))).is_some());
+        assert_eq!(shelf.put(cluster("1", 1, &json!({}))).len(), 1);
         let reported = cluster("2", 1, &json!({"configVersion": 7}));
-        assert!(shelf.put(reported.clone()).is_some());
+        assert_eq!(shelf.put(reported.clone()).len(), 1);
         assert_eq!(shelf.get("pve", "prod").as_deref(), Some(&reported));
-        assert!(shelf.put(cluster("2b", 1, &json!({"configVersion": 7}))).is_none());
-        assert!(shelf.put(cluster("3", 2, &json!({}))).is_some());
+        assert!(shelf.put(cluster("2b", 1, &json!({"configVersion": 7}))).is_empty());
+        assert_eq!(shelf.put(cluster("3", 2, &json!({}))).len(), 1);
     }
 
     #[test]
@@ -323,8 +327,8 @@ mod tests {
             shelf.put(host(name, "1", None));
         }
         shelf.begin_list();
-        assert!(shelf.put(host("n1", "1", None)).is_none());
-        assert!(shelf.put(host("n2", "2", None)).is_some());
+        assert!(shelf.put(host("n1", "1", None)).is_empty());
+        assert_eq!(shelf.put(host("n2", "2", None)).len(), 1);
         assert!(shelf.get("pve", "n3").is_some(), "the list may still have it");
         let gone: Vec<_> = shelf.end_list().iter().map(|gone| gone.name_any()).collect();
         assert_eq!(gone, ["n3"]);

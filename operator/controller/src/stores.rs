@@ -167,9 +167,9 @@ impl Kept for PveCluster {
     /// The status as well, though it is our own word: a pass that came before it was seen here went by an older one, and
     /// may have left what is wrong by now.
     fn is_news(&self, before: &Self) -> bool {
-        fn gist(cluster: &PveCluster) -> (Option<&String>, Option<i64>, bool) {
+        fn gist(cluster: &PveCluster) -> (Option<i64>, bool) {
             let meta = &cluster.metadata;
-            (meta.uid.as_ref(), meta.generation, meta.deletion_timestamp.is_some())
+            (meta.generation, meta.deletion_timestamp.is_some())
         }
         gist(self) != gist(before) || self.status != before.status
     }
@@ -375,8 +375,10 @@ pub fn intakes(scopes: usize, news: &News) -> (Arc<Stores>, Vec<Intake>) {
         // Hosts do not hear by themselves that the cluster which has claimed them is gone.
         let about_cluster = move |cluster: &PveCluster| {
             let key = cluster_key(cluster);
-            let claimed = known.claimed(&key).into_iter();
-            claimed.for_each(|name| to.hosts.now(HostKey::new(&key.namespace, &name)));
+            if known.cluster(&key).is_none_or(|now| now.metadata.uid != cluster.metadata.uid) {
+                let claimed = known.claimed(&key).into_iter();
+                claimed.for_each(|name| to.hosts.now(HostKey::new(&key.namespace, &name)));
+            }
             to.clusters.now(key);
         };
         let (to, known) = (news.clone(), stores.clone());
@@ -436,9 +438,7 @@ impl<K: Kept> Follower<K> {
         match event {
             Event::Init => self.shelf.begin_list(),
             Event::InitApply(object) | Event::Apply(object) => {
-                if let Some(news) = self.shelf.put(object) {
-                    (self.touched)(&news);
-                }
+                self.shelf.put(object).iter().for_each(|news| (self.touched)(news));
             }
             Event::Delete(object) => {
                 self.shelf.remove(&object);

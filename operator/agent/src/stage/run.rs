@@ -268,6 +268,8 @@ impl GroupRun {
         let begins = step(&record.phase)
             .filter(|next| self.steps.last().map(|(step, _)| step) != Some(next));
         self.steps.extend(begins.map(|step| (step, self.jobs.host.clock.time())));
+        // That it holds is never withdrawn.
+        self.probing &= record.phase == Phase::Going;
         self.pending.record = Some(record);
         self.pending.recorded_at = self.jobs.host.clock.now();
         let pending = self.pending.clone();

@@ -55,6 +55,8 @@ pub const DISSOLVES: &str = "pvecm.io/dissolve";
 const AT_REST: Duration = Duration::from_mins(10);
 /// A cluster that waits for a report, or for a person.
 const WAITING: Duration = Duration::from_secs(30);
+/// About so long hosts take to begin a released stage.
+const BEGUN: Duration = Duration::from_millis(100);
 /// From so many failures in a row on, a user is told.
 const TOLD_FROM: u32 = 3;
 
@@ -95,9 +97,11 @@ async fn pass_over(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
         Ok(Done { seen, verdict, sent }) => {
             context.stages.passed(&seen, &sent, (context.time)());
             events::tell(&seen, &sent, &context).await;
-            // Let go, the object is no longer there to report in.
             let reported = match sent {
+                // The object is no longer there to report in.
                 Sent::LetEnd => Ok(()),
+                // What was seen is of the stage before. The release asks for the next pass, which finds the hosts at work.
+                Sent::Released(..) => tokio::time::sleep(BEGUN).map(Ok).await,
                 _ => report(&seen, &verdict, &context).await.map_err(Error::Report),
             };
             (Some((verdict, sent)), reported.err())

@@ -47,9 +47,16 @@ async fn the_hosts_of_a_cluster_that_goes_are_looked_at() {
     clusters.take(Event::Apply(gone.clone()));
     hosts.take(Event::Apply(host));
     assert_eq!(asked.asked().await.unwrap().0, HostKey::new("pve", "n1"));
-    clusters.take(Event::Delete(gone));
-    let again = tokio::time::timeout(Duration::from_secs(1), asked.asked()).await;
-    assert_eq!(again.unwrap().unwrap().0, HostKey::new("pve", "n1"));
+    let (mut edited, mut another) = (gone.clone(), gone);
+    edited.metadata.generation = Some(2);
+    another.metadata.uid = Some("u-2".to_owned());
+    let events = [Event::Apply(edited), Event::InitApply(another.clone()), Event::Delete(another)];
+    for (event, is_gone) in events.into_iter().zip([false, true, true]) {
+        clusters.take(event);
+        let again = tokio::time::timeout(Duration::from_secs(1), asked.asked()).await;
+        let again = again.ok().flatten().map(|(host, _)| host);
+        assert_eq!(again, is_gone.then(|| HostKey::new("pve", "n1")));
+    }
 }
 
 fn nowhere() -> News {
