@@ -9,14 +9,12 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use clap::Parser;
+// Takes the place of `malloc`: a seed is millions of small allocations, all by one thread.
+use mimalloc as _;
 use pvecm_sim::absence::Tale;
 use pvecm_sim::agreement::simulate;
 use pvecm_sim::faults::Rates;
 use pvecm_sim::story::{Options, Report, run};
-
-/// A seed is millions of small allocations, all by one thread.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The simulation: production operator and agents on simulated hosts.
 #[derive(Debug, Parser)]

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use memchr::memmem;
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::change::ConfText;
 use pvecm_core::ids::{Digest, NodeId};
 use pvecm_core::protocol::{Attempt, Phase, Record};
 use serde::de::DeserializeOwned;
@@ -239,7 +238,8 @@ impl World {
             return;
         };
         let stage = (attempt.change.0, attempt.stage);
-        let text = behind::<ConfText>(now, "\"config\":").map(|config| config.digest);
+        let text =
+            memmem::find(now, b"\"config\":").and_then(|at| behind(&now[at..], "\"digest\":"));
         if let Err(why) = self.judge(at, (stage, text), &phase) {
             self.broken(format!("{stage:?} on n{}: {why}", at + 1));
         }

@@ -60,7 +60,6 @@ impl Agent {
             ledger.note_end(result, now);
             ledger.last = Some(last);
         })?;
-        self.news = true;
         self.device.forget();
         Ok(())
     }

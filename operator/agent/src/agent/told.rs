@@ -92,7 +92,8 @@ impl Agent {
             return;
         }
         let held = self.wanted_host.as_ref().and_then(|host| host.status.as_ref());
-        let same = own_part(out.borrow().as_ref()) == own_part(held);
+        let (told, held) = (own_part(out.borrow().as_ref()), own_part(held));
+        let same = told == held || sorted(told) == sorted(held);
         self.unheld = (!same).then(Instant::now);
         if !same {
             out.send_modify(|_| ());
@@ -167,13 +168,18 @@ impl Agent {
     }
 }
 
-/// What the agent says, without what the operator adds, in whatever order the server keeps lists.
-fn own_part(status: Option<&PveHostStatus>) -> Option<Value> {
+/// What the agent says, without what the operator adds.
+fn own_part(status: Option<&PveHostStatus>) -> Option<PveHostStatus> {
     let mut own = status.cloned()?;
     own.cluster = None;
     own.clusters = Vec::new();
     own.conditions.retain(|condition| condition.type_ != kind::CONNECTED);
-    let mut value = serde_json::to_value(own).ok()?;
+    Some(own)
+}
+
+/// The server keeps lists in an order of its own.
+fn sorted(status: Option<PveHostStatus>) -> Option<Value> {
+    let mut value = serde_json::to_value(status?).ok()?;
     sort(&mut value);
     Some(value)
 }

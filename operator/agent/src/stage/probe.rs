@@ -24,7 +24,10 @@ pub fn holds(stage: &Stage, me: Option<NodeId>, seen: &Observation) -> Result<()
     let members = stage.group.keys().chain(stage.joining.keys());
     let others: Vec<NodeId> = members.copied().filter(|node| Some(*node) != me).collect();
     let starts = outage || me.is_some_and(|me| stage.joining.contains_key(&me));
-    stage.probes.iter().try_for_each(|probe| match probe {
+    // Links first: they are what is waited for, while dozens of values hold from the reload on.
+    let is_link = |probe: &&Probe| matches!(probe, Probe::LinkConnected { .. });
+    let rest = stage.probes.iter().filter(|probe| !is_link(probe));
+    stage.probes.iter().filter(is_link).chain(rest).try_for_each(|probe| match probe {
         Probe::StartedWith { key, value } if starts => {
             let started = seen.started.get(key);
             if started == Some(value) {

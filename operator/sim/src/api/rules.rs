@@ -37,10 +37,7 @@ pub(super) struct Edit {
 pub(super) fn edits(object: &Value, (old, new): (&Value, &Value), parts: &[&Value]) -> Vec<Edit> {
     let mut edits = Vec::new();
     for section in ["metadata", "spec", "status"] {
-        let (old, new) = (&old[section], &new[section]);
-        let [was, is] = [old, new].map(|fields| fields.as_object().into_iter().flatten());
-        let gone = was.filter(|(key, _)| new.get(key).is_none());
-        for (key, _) in is.filter(|(key, value)| old[key] != **value).chain(gone) {
+        for key in differing(&old[section], &new[section]) {
             let mut value = Value::Null;
             for said in parts.iter().filter_map(|part| part[section].get(key)) {
                 merge(&mut value, said, key);
@@ -52,6 +49,18 @@ pub(super) fn edits(object: &Value, (old, new): (&Value, &Value), parts: &[&Valu
         }
     }
     edits
+}
+
+/// The fields in which two objects differ.
+fn differing<'a>(old: &'a Value, new: &'a Value) -> Vec<&'a String> {
+    let fields = |value: &'a Value| value.as_object().into_iter().flatten();
+    // Mostly both have the same fields, and none has to be looked up.
+    if fields(old).map(|(key, _)| key).eq(fields(new).map(|(key, _)| key)) {
+        let pairs = fields(old).zip(fields(new));
+        return pairs.filter(|(was, is)| was.1 != is.1).map(|(was, _)| was.0).collect();
+    }
+    let gone = fields(old).filter(|(key, _)| new.get(key).is_none());
+    fields(new).filter(|(key, value)| old[key] != **value).chain(gone).map(|(key, _)| key).collect()
 }
 
 impl Edit {

@@ -58,9 +58,12 @@ impl World {
         let (Some(one), Some(other)) = networks else { return false };
         let keys = |at: usize| {
             let daemon = self.hosts[at].daemon.as_ref()?;
-            Some((&daemon.key, daemon.running.crypto()))
+            Some((&daemon.key, &*daemon.running))
         };
-        one == other && self.network.connects(one, a, b) && keys(a) == keys(b)
+        let understood = keys(a).zip(keys(b)).is_some_and(|((key, here), (theirs, there))| {
+            key == theirs && (std::ptr::eq(here, there) || here.crypto() == there.crypto())
+        });
+        one == other && self.network.connects(one, a, b) && understood
     }
 
     /// Looks at every link again after something changed.

@@ -228,6 +228,9 @@ pub fn is_section(section: &str) -> bool {
 }
 
 fn is_path(known: &str, path: &str) -> bool {
+    if !known.as_bytes().contains(&b'*') {
+        return known == path;
+    }
     let (mut known, mut steps) = (known.split('.'), path.split('.'));
     loop {
         match (known.next(), steps.next()) {
