@@ -1,6 +1,6 @@
 //! corosync names a tracker of cmap by `random()`, and seeds that with the time of day at every new membership. Two
 //! connections that are opened within one second, each after such a change, can get the same names. That is rare, so here
-//! corosync draws one number only.
+//! corosync draws one number only for its handles.
 
 use std::fs;
 use std::process::Command;
@@ -12,6 +12,24 @@ use pvecm_e2e::command;
 use crate::support::{apply_sample, changes, lab, wait_ready};
 
 const LIBRARY: &str = "/usr/lib/one-number.so";
+/// libqb's timers and lists need numbers that differ.
+const SOURCE: &str = r#"
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <stdlib.h>
+
+static __thread int for_handle;
+
+long random(void) { return for_handle ? 4 : lrand48(); }
+
+int qb_hdb_handle_create(void *db, int size, void *handle) {
+    int (*create)(void *, int, void *) = dlsym(RTLD_NEXT, "qb_hdb_handle_create");
+    for_handle = 1;
+    int result = create(db, size, handle);
+    for_handle = 0;
+    return result;
+}
+"#;
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
@@ -31,12 +49,12 @@ fn an_agent_follows_a_corosync_that_gives_its_connections_the_same_trackers() ->
     Ok(())
 }
 
-/// A library whose `random()` always says the same.
+/// The library, compiled.
 fn one_number() -> Result<Vec<u8>> {
     let folder = tempfile::tempdir()?;
     let made = folder.path().join("library");
     let mut cc = Command::new("cc");
     cc.args(["-shared", "-fPIC", "-xc", "-", "-o"]).arg(&made);
-    command::run_with_input(&mut cc, b"long random(void) { return 4; }")?;
+    command::run_with_input(&mut cc, SOURCE.as_bytes())?;
     Ok(fs::read(made)?)
 }
