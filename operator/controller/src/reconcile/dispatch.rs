@@ -345,7 +345,10 @@ async fn hold(
     seen: &Observation,
     access: &Access,
 ) -> Result<Option<String>, AccessError> {
-    let target = Target { namespace: &seen.key.namespace, name, version: None, manager: MANAGER };
+    // After a restore from a backup, a change that was read as ended may be under way again.
+    let read = seen.changes.iter().find(|change| change.name_any() == name);
+    let version = read.and_then(|change| change.metadata.resource_version.as_deref());
+    let target = Target { namespace: &seen.key.namespace, name, version, manager: MANAGER };
     access.apply_finalizers::<PveChange>(target, finalizers).await
 }
 

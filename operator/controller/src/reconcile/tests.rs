@@ -27,6 +27,7 @@ mod dissolution;
 mod elsewhere;
 mod links;
 mod quorum;
+mod restored;
 mod secret;
 mod witness;
 

@@ -1,0 +1,19 @@
+//! An API server that is restored in the middle of a pass.
+
+use super::super::decide::Effect;
+use super::*;
+
+/// The change is under way again, and could be deleted from under its hosts.
+#[tokio::test]
+async fn a_change_that_has_moved_since_it_was_read_keeps_its_finalizer() {
+    let server = world();
+    for _ in 0..3 {
+        pass(&server).await;
+    }
+    let context = context(&server, Leadership::always());
+    let seen = observe(&ClusterKey::new("pve", "prod"), Sight::Live, &context).await.unwrap();
+    edit(&server, "pvechanges/prod-42", |it| it["metadata"]["resourceVersion"] = json!("900"));
+    let _conflict = dispatch(Effect::Unhold("prod-42".to_owned()), &seen, &context.access).await;
+    let change: PveChange = object(&server, "pvechanges/prod-42").unwrap();
+    assert_eq!(change.metadata.finalizers.unwrap(), [IN_FLIGHT]);
+}
