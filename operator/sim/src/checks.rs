@@ -21,6 +21,8 @@ pub struct Checks {
     pub slow_until: Option<u64>,
     /// Who was taken off the list.
     pub graves: Graves,
+    /// What a person has approved, as number and plan: an API server that is restored forgets it.
+    pub approved: BTreeSet<(i64, String)>,
     /// No text may be written: the cluster is adopted, or at rest.
     pub at_rest: bool,
     /// The highest change of which a text has landed.

@@ -55,6 +55,10 @@ impl World {
         if let Some(host) = self.hosts.iter().find(|host| !runs(host)) {
             return Err(format!("{} does not run", host.name));
         }
+        // A successor may find something left to tidy up.
+        if !self.is_led() {
+            return Err("no operator leads".to_owned());
+        }
         match self.held() {
             Some(name) => Err(format!("{name} has its outcome and is still held")),
             None => Ok(()),

@@ -24,7 +24,7 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use crate::api::{Kind, Typed, Watch, service};
-use crate::world::{Crash, OperatorProcess, Shared};
+use crate::world::{Crash, OperatorProcess, Shared, World};
 
 /// The lease's times, as the flags have them by default.
 const TIMES: LeaseTimes = LeaseTimes {
@@ -263,4 +263,13 @@ fn lease(shared: &Shared, name: &str) -> Option<Lease> {
         let object = world.api.get(Kind::Lease, name)?;
         Lease::deserialize(&*object.value).ok()
     })
+}
+
+impl World {
+    /// Whether the lease names an operator that runs.
+    pub(crate) fn is_led(&self) -> bool {
+        let Some(lease) = self.api.get(Kind::Lease, LEASE) else { return false };
+        let mut running = self.operators.iter().flatten();
+        running.any(|process| lease.value["spec"]["holderIdentity"] == identity(process.life))
+    }
 }

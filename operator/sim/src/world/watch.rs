@@ -40,7 +40,10 @@ impl World {
         self.watch_dead_released(&gone);
         let risk = spec["plan"]["risk"].as_str().unwrap_or_default();
         let asks = risk == "Recovery" || risk == "Dissolution";
-        if asks && stage.1 > 0 && spec["approved"] != true {
+        let this = || (number, spec["plan"].to_string());
+        if asks && spec["approved"] == true {
+            self.checks.approved.insert(this());
+        } else if asks && stage.1 > 0 && !self.checks.approved.contains(&this()) {
             self.broken(format!("{name} begins, which is a {risk}, and nobody approved it"));
         }
         if status["outcome"] == "Succeeded" {
