@@ -82,7 +82,7 @@ pub mod reason {
             act: "The condition's message names the host and what did not work there: fix that. The operator tries the change twice more by itself, and after that when the spec changes or you delete the PveChange."
         }
         FAILED = "Failed" {
-            means: "The last change is neither in force nor undone: the hosts found something else in force than what they wrote, or so many were lost that the rest could not undo it.",
+            means: "The last change is neither in force nor undone: the hosts found something else in force than what they wrote, or hosts or links were lost without which it cannot be undone.",
             act: "Compare corosync.conf on the hosts with `kubectl pvecm plan CLUSTER --diff`, correct what differs, and then delete that PveChange."
         }
         PAUSED = "Paused" {

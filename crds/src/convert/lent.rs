@@ -19,10 +19,10 @@ pub(super) fn lent(changes: &[&PveChange], uid: &str, observed: &ObservedCluster
     let parents = changes.iter().filter_map(|change| change.spec.plan.parent.as_ref());
     let rested: Vec<&String> = parents.map(|parent| &parent.digest).chain(&in_force).collect();
     for change in changes.iter().filter(|change| change.outcome().is_some()) {
-        let Some(left) = left(&[change], uid) else { continue };
+        let Some(last) = left(&[change], uid) else { continue };
         // The text of a stage that failed may have stayed.
         let stayed = released(change, 0).filter(|stage| rested.contains(&&stage.config.digest));
-        let text = stayed.map_or(&left.text, |stage| &stage.config.text);
+        let text = stayed.map_or(&last.text, |stage| &stage.config.text);
         let Some(now) = votes(text) else { continue };
         let end = change.spec.plan.stages.last().and_then(|stage| planned(&stage.config));
         let end = end.unwrap_or_else(|| now.clone());

@@ -24,7 +24,7 @@ use super::leave::{the_gone_are_not_needed, the_gone_have_stopped};
 use super::probe::{holds, links_carry, parent_in_force, text_run, which};
 use super::reach::new_ways_are_fit;
 use super::turns::{Turn, Turns};
-use super::write::{quorum_rests_on, restore_own_disk, take_cluster_file, write, write_back};
+use super::write::{must_stay, restore_own_disk, take_cluster_file, write, write_back};
 use crate::agent::traced::{Step, step};
 use crate::ledger::{Book, LedgerError, Pending};
 use crate::observe::Observation;
@@ -404,7 +404,7 @@ async fn written_back(
         return Event::WrittenBack(datacenter::write_back(host, pending).await);
     }
     match write_back(host, stage, parent, (over_parent, exchange.take_lock())).await {
-        Ok(InForce::New) if quorum_rests_on(host, stage) => Event::MustStay,
+        Ok(InForce::New) if must_stay(host, stage) => Event::MustStay,
         written => Event::WrittenBack(written),
     }
 }

@@ -1,13 +1,13 @@
 //! Writing corosync.conf: under the locks, over the expected bytes only, and read back.
 
 use pvecm_core::change::{ConfText, Course, Risk, Stage};
-use pvecm_core::conf::{Config, Document};
+use pvecm_core::conf::{Config, Document, Node};
 use pvecm_core::gate::Idle;
 use pvecm_core::protocol::InForce;
-use pvecm_core::quorum::{self, Votes};
+use pvecm_core::quorum;
 
 use super::probe::which;
-use crate::ports::{ConfLock, DiskFile, Host, Unit};
+use crate::ports::{ConfLock, CorosyncView, DiskFile, Host, Unit};
 
 /// Writes the stage's text over its parent.
 pub async fn write(
@@ -47,7 +47,7 @@ pub async fn write_back(
         return Ok(InForce::Other);
     }
     let over = |found: InForce| match found {
-        InForce::New => !quorum_rests_on(host, stage),
+        InForce::New => !must_stay(host, stage),
         InForce::Parent => over_parent,
         InForce::Back | InForce::Other => false,
     };
@@ -55,28 +55,39 @@ pub async fn write_back(
     put(host, stage, parent, (&back.text, InForce::Back, lock, &over)).await
 }
 
-/// Whether those who are here would lose quorum by the votes of the back text: of four hosts one has stopped to leave, say, and
-/// another one dies. A recovery is undone all the same, since nobody had quorum before it (ADR 0011).
+/// Whether those who are here need the stage's own text by now, since something failed while it was in force. A recovery is
+/// undone all the same: nobody had quorum before it (ADR 0011).
 #[must_use]
-pub fn quorum_rests_on(host: &Host, stage: &Stage) -> bool {
-    let votes = |conf: &ConfText| -> Option<Votes> {
-        let config = Config::read(&Document::parse(conf.text.as_bytes())).ok()?;
-        Some(config.nodes.iter().map(|node| (node.id, node.votes())).collect())
-    };
+pub fn must_stay(host: &Host, stage: &Stage) -> bool {
+    let read = |conf: &ConfText| Config::read(&Document::parse(conf.text.as_bytes())).ok();
     let may_stay = stage.course == Course::Write && stage.risk != Risk::Recovery;
-    let back = stage.back.as_ref().filter(|_| may_stay).and_then(votes);
-    let (Some(new), Some(back), Some(here)) = (votes(&stage.config), back, host.corosync.view())
+    let back = stage.back.as_ref().filter(|_| may_stay).and_then(read);
+    let (Some(new), Some(back), Some(here)) = (read(&stage.config), back, host.corosync.view())
     else {
         return false;
     };
+    (is_quorate(&here, &new) && !is_quorate(&here, &back)) || is_cut_off(&here, &back)
+}
+
+/// Whether a member is reached only over links that a text does not have.
+fn is_cut_off(here: &CorosyncView, by: &Config) -> bool {
+    let kept = by.links();
+    here.members.iter().any(|member| {
+        let up = || here.links.iter().filter(|((node, _), up)| node == member && **up);
+        up().next().is_some() && !up().any(|((_, link), _)| kept.contains(link))
+    })
+}
+
+/// Whether the members have quorum by the votes of a text.
+fn is_quorate(here: &CorosyncView, by: &Config) -> bool {
     let of_device = |counts: bool| if counts { u64::from(here.device.votes) } else { 0 };
-    let is_quorate = |list: &Votes| {
-        let present: u64 =
-            here.members.iter().filter_map(|id| list.get(id)).copied().map(u64::from).sum();
-        let expected = quorum::expected(list) + of_device(here.device.registered);
-        quorum::is_quorate(present + of_device(here.device.casts), expected)
-    };
-    is_quorate(&new) && !is_quorate(&back)
+    let votes = |node: &Node| u64::from(node.votes());
+    let present: u64 = here.members.iter().filter_map(|id| by.node(*id)).map(votes).sum();
+    let listed: u64 = by.nodes.iter().map(votes).sum();
+    quorum::is_quorate(
+        present + of_device(here.device.casts),
+        listed + of_device(here.device.registered),
+    )
 }
 
 /// The locks, where this host holds them already.

@@ -219,7 +219,7 @@ pub enum Event {
     Acted(Result<(), String>),
     /// [`Effect::WriteBack`] ended: what is in force now, or why the attempt failed (it is repeated).
     WrittenBack(Result<InForce, String>),
-    /// [`Effect::WriteBack`] wrote nothing: those who are left have quorum only by the stage's own text.
+    /// [`Effect::WriteBack`] wrote nothing: by now some host has quorum only by the stage's own text.
     MustStay,
     /// [`Effect::Undo`] ended, or one sentence why it could not.
     Undone(Result<(), String>),

@@ -348,3 +348,18 @@ fn one_that_has_left_is_not_listed_again_at_the_cost_of_quorum() {
     assert_eq!(undone(&[2, 3], Risk::Live), Ok(InForce::Back));
     assert_eq!(undone(&[2], Risk::Recovery), Ok(InForce::Back));
 }
+
+/// The outage: the old network fails while a new link is added, and undoing takes the only one that carries.
+#[test]
+fn a_new_link_stays_that_has_become_the_last_one_to_a_member() {
+    for (old_carries, left) in [(true, InForce::Back), (false, InForce::New)] {
+        let (config, back) = (listing(2, &[1, 2]), Some(listing(3, &[1, 2])));
+        let fake = FakeHost::member(&config.text);
+        fake.world().others = [node(2)].into();
+        let links = [(0, old_carries), (1, true)];
+        fake.world().links =
+            links.map(|(link, up)| ((node(2), link.try_into().unwrap()), up)).into();
+        let stage = Stage { config, back, ..stage(Course::Write) };
+        assert_eq!(block_on(write_back(&fake.host(), &stage, None, (true, None))), Ok(left));
+    }
+}
