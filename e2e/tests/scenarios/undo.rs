@@ -109,9 +109,9 @@ fn a_writer_killed_with_the_lock_in_its_hand_leaves_nothing_half_done() -> Resul
         println!("writer killed {name}: ready {:.1} s later", clock.elapsed().as_secs_f64());
         let wanted = format!("knet_link_priority: {priority}");
         ensure!(file_in_force(&lab)?.contains(&wanted), "{wanted} is not in force");
-        let free = format!("while {LOCKED}; do sleep 0.1; done");
-        let waited = lab.host("n2")?.run(&["timeout", "20", "sh", "-c", &free]);
-        waited.context("the lock is left to run out")?;
+        let watch = format!("while {LOCKED}; do sleep 0.1; done");
+        let freed = lab.host("n2")?.run(&["timeout", "20", "sh", "-c", &watch]);
+        freed.context("the lock is left to run out")?;
     }
     assert_undisturbed(&lab, began)
 }
