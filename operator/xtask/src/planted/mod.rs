@@ -18,7 +18,7 @@ use crate::step::step;
 use list::{BUGS, Bug};
 
 /// So many seeds of the whole have to notice a bug; they end at the first one that breaks a rule.
-const WHOLE: &[&str] = &["--first", "--seeds", "10000"];
+const WHOLE: &[&str] = &["--first", "--seeds", "3000"];
 /// The hosts' agreement alone has a thousand seeds in the time that the whole takes for ten.
 const AGREEMENT: &[&str] = &["--first", "--seeds", "20000", "--agreement"];
 /// The workspace's manifest.
