@@ -426,9 +426,9 @@ fn the_text_that_the_last_change_left_is_the_one_it_ended_with() {
 #[test]
 fn what_a_stage_under_way_has_written_is_left_by_us() {
     let first = ended(1, "u1", &["old"], ("Succeeded", 1));
-    let left = |uid: &str, in_force: &str| {
+    let left_after = |outcome, uid: &str, in_force: &str| {
         let mut open = ended(2, uid, &["a", "b"], ("Succeeded", 1));
-        open.status.as_mut().expect("a status").outcome = None;
+        open.status.as_mut().expect("a status").outcome = outcome;
         let digest = Digest::of(in_force.as_bytes()).to_string();
         let report = reporting(&json!({
             "cluster": { "name": "prod", "uid": "u1" },
@@ -438,6 +438,9 @@ fn what_a_stage_under_way_has_written_is_left_by_us() {
         let hosts = [(&host("n1"), &report, true)];
         observed(hosts, &[&first, &open], ("u1", NOW)).expect("a view").left.expect("a text").text
     };
+    let failed = Some(change::Outcome::Failed);
+    assert_eq!(left_after(failed, "u1", "a"), "a", "it could not be undone");
+    let left = |uid, in_force| left_after(None, uid, in_force);
     assert_eq!(left("u1", "a"), "a");
     assert_eq!(left("u1", "before a"), "before a", "it is being undone");
     assert_eq!(left("u1", "edited by hand"), "old");

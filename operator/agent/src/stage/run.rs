@@ -376,7 +376,7 @@ async fn job(
         // Somebody else in the ring would read another key.
         Effect::RestoreOwnDisk if stage.exchanges_authkey() && keys::has_quorum(host) => None,
         Effect::RestoreOwnDisk => silent(restore_own_disk(host, stage, parent).await),
-        Effect::TakeClusterFile => silent(take_cluster_file(host)),
+        Effect::TakeClusterFile => silent(take_cluster_file(host, stage)),
         Effect::Persist(_)
         | Effect::Send(_)
         | Effect::StartProbing

@@ -3,6 +3,7 @@
 use pvecm_core::change::{ConfText, Course, Risk, Stage};
 use pvecm_core::conf::{Config, Document, Node};
 use pvecm_core::gate::Idle;
+use pvecm_core::ids::ConfigVersion;
 use pvecm_core::protocol::InForce;
 use pvecm_core::quorum;
 
@@ -40,10 +41,7 @@ pub async fn write_back(
     let Some(back) = &stage.back else {
         return Err("the stage has no text to go back to".to_owned());
     };
-    // The gate took it from the others when this host booted: the stage is of the past.
-    let on_disk = host.disk.read(DiskFile::Conf).ok().flatten();
-    let version = on_disk.and_then(|bytes| Document::parse(&bytes).version());
-    if version.is_some_and(|version| version > back.version) {
+    if later_on_disk(host, stage).is_some() {
         return Ok(InForce::Other);
     }
     let over = |found: InForce| match found {
@@ -53,6 +51,13 @@ pub async fn write_back(
     };
     let lock = locked(host, kept, 10_000).await?;
     put(host, stage, parent, (&back.text, InForce::Back, lock, &over)).await
+}
+
+/// The version on the own disk, if it is past all texts of a stage: the gate took it from the others when this host booted.
+fn later_on_disk(host: &Host, stage: &Stage) -> Option<ConfigVersion> {
+    let last = stage.back.as_ref().unwrap_or(&stage.config).version;
+    let bytes = host.disk.read(DiskFile::Conf).ok()??;
+    Document::parse(&bytes).version().filter(|version| *version > last)
 }
 
 /// Whether those who are here need the stage's own text by now, since something failed while it was in force. A recovery is
@@ -178,10 +183,15 @@ pub fn own_disk_is_of(host: &Host, stage: &Stage, parent: Option<&str>) -> Resul
 }
 
 /// Takes the cluster's file over the own disk's.
-pub fn take_cluster_file(host: &Host) -> Result<(), String> {
+pub fn take_cluster_file(host: &Host, stage: &Stage) -> Result<(), String> {
     why_idle(host)?;
     let bytes = host.cluster_files.read_conf().map_err(|error| error.to_string())?;
-    put_on_disk(host, &bytes.ok_or("/etc/pve holds no corosync.conf")?)
+    let bytes = bytes.ok_or("/etc/pve holds no corosync.conf")?;
+    // Until this host has met the others, its /etc/pve is as it was when it went off.
+    if later_on_disk(host, stage) > Document::parse(&bytes).version() {
+        return Err("the corosync.conf on this disk is newer than that in /etc/pve".to_owned());
+    }
+    put_on_disk(host, &bytes)
 }
 
 fn put_on_disk(host: &Host, bytes: &[u8]) -> Result<(), String> {

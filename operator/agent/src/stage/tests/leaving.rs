@@ -363,3 +363,16 @@ fn a_new_link_stays_that_has_become_the_last_one_to_a_member() {
         assert_eq!(block_on(write_back(&fake.host(), &stage, None, (true, None))), Ok(left));
     }
 }
+
+/// The outage: n3 has stopped to leave and n2 dies. With the device n1 has two votes of three, and undoing would make them four.
+#[test]
+fn the_votes_of_a_device_count_when_a_text_has_to_stay() {
+    for (casts, left) in [(true, InForce::New), (false, InForce::Back)] {
+        let (config, back) = (listing(2, &[1, 2]), Some(listing(3, &[1, 2, 3])));
+        let fake = FakeHost::member(&config.text);
+        fake.world().others.clear();
+        (fake.world().device.registered, fake.world().device.runs) = (true, casts);
+        let stage = Stage { config, back, ..stage(Course::Write) };
+        assert_eq!(block_on(write_back(&fake.host(), &stage, None, (true, None))), Ok(left));
+    }
+}

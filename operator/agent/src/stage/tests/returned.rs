@@ -16,7 +16,7 @@ fn the_file_with_which_corosync_is_held_stays_on_the_disk() {
     fake.world().pmxcfs_conf = Some(text(1).into());
     let refused = block_on(restore_own_disk(&fake.host(), &stage(Course::Write), None));
     assert_eq!(refused, Err("corosync is held: version 9 does not list n1".to_owned()));
-    assert!(take_cluster_file(&fake.host()).is_err());
+    assert!(take_cluster_file(&fake.host(), &stage(Course::Write)).is_err());
     let started = block_on(start_with(&fake.host(), &stage(Course::Outage), None, InForce::Back));
     assert_eq!(started, refused);
     assert!(!fake.world().corosync_runs);
@@ -47,4 +47,18 @@ fn corosync_is_not_started_with_a_back_text_that_the_others_are_past() {
     assert!(block_on(restore_own_disk(&fake.host(), &stage(Course::Write), None)).is_err());
     assert!(!fake.world().corosync_runs);
     assert_eq!(on_disk(&fake), text(2));
+}
+
+/// With the file of its own /etc/pve it would look for the others where they were before they moved.
+#[test]
+fn what_the_gate_fetched_gives_way_to_no_older_file() {
+    let left = |(in_pmxcfs, before): (u64, u64)| {
+        let fake = FakeHost::member(&text(in_pmxcfs));
+        fake.world().disk.insert(DiskFile::Conf, text(before).into());
+        (take_cluster_file(&fake.host(), &stage(Course::Write)).is_ok(), on_disk(&fake))
+    };
+    assert_eq!(left((2, 9)), (false, text(9)));
+    assert_eq!(left((2, 3)), (true, text(2)), "this host alone had gone back");
+    assert_eq!(left((9, 9)), (true, text(9)));
+    assert_eq!(left((10, 9)), (true, text(10)));
 }
