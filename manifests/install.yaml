@@ -1945,6 +1945,7 @@ spec:
                 required:
                 - generation
                 type: object
+                x-kubernetes-map-type: atomic
               change:
                 description: The change that is being carried out.
                 nullable: true
@@ -1977,6 +1978,7 @@ spec:
                 - stage
                 - stages
                 type: object
+                x-kubernetes-map-type: atomic
               clusterName:
                 description: Name of the cluster in corosync.
                 maxLength: 15
@@ -2029,6 +2031,7 @@ spec:
                   - status
                   - type
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 16
                 type: array
                 x-kubernetes-list-map-keys:
@@ -2157,6 +2160,7 @@ spec:
                 - configDigest
                 - generation
                 type: object
+                x-kubernetes-map-type: atomic
               nodes:
                 description: Every node of the cluster or of the spec.
                 items:
@@ -2250,6 +2254,7 @@ spec:
                   - name
                   - online
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 128
                 type: array
                 x-kubernetes-list-map-keys:
@@ -2285,6 +2290,7 @@ spec:
                 required:
                 - sentence
                 type: object
+                x-kubernetes-map-type: atomic
               quorum:
                 description: Votes and margin.
                 nullable: true
@@ -2345,6 +2351,7 @@ spec:
                 - needed
                 - present
                 type: object
+                x-kubernetes-map-type: atomic
             type: object
         required:
         - spec
@@ -2575,6 +2582,7 @@ spec:
                 - result
                 - stage
                 type: object
+                x-kubernetes-map-type: atomic
               authkey:
                 description: /etc/corosync/authkey; absent when there is none.
                 nullable: true
@@ -2596,6 +2604,7 @@ spec:
                 - fingerprint
                 - generation
                 type: object
+                x-kubernetes-map-type: atomic
               bootId:
                 description: 'The kernel''s boot id: another one means that the machine
                   was started again.'
@@ -2661,6 +2670,7 @@ spec:
                 - name
                 - uid
                 type: object
+                x-kubernetes-map-type: atomic
               clusters:
                 description: 'On a witness: the clusters that it votes for. Written
                   by the operator; a name is of the first that has it.'
@@ -2706,6 +2716,7 @@ spec:
                   - name
                   - uid
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 64
                 type: array
                 x-kubernetes-list-map-keys:
@@ -2758,6 +2769,7 @@ spec:
                   - status
                   - type
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 16
                 type: array
                 x-kubernetes-list-map-keys:
@@ -2828,6 +2840,7 @@ spec:
                 required:
                 - digest
                 type: object
+                x-kubernetes-map-type: atomic
               device:
                 description: This host's part of the `QDevice`; absent when it has
                   none.
@@ -2904,6 +2917,7 @@ spec:
                     nullable: true
                     type: string
                 type: object
+                x-kubernetes-map-type: atomic
               drift:
                 description: |-
                   Settings that differ between /etc/pve, this host's disk and its running daemon, and have done so for some
@@ -2998,6 +3012,7 @@ spec:
                     - digest
                     type: object
                 type: object
+                x-kubernetes-map-type: atomic
               guests:
                 description: Ids of the guests configured on this machine.
                 items:
@@ -3027,6 +3042,7 @@ spec:
                 required:
                 - state
                 type: object
+                x-kubernetes-map-type: atomic
               hostname:
                 description: The machine's host name up to the first dot.
                 maxLength: 64
@@ -3070,6 +3086,7 @@ spec:
                 required:
                 - highestChange
                 type: object
+                x-kubernetes-map-type: atomic
               linkFaults:
                 description: Links to other members that are configured and not connected,
                   or not good.
@@ -3235,6 +3252,7 @@ spec:
                 required:
                 - request
                 type: object
+                x-kubernetes-map-type: atomic
               membership:
                 description: Who is in the current membership; absent while corosync
                   does not run.
@@ -3266,6 +3284,7 @@ spec:
                 - members
                 - ringId
                 type: object
+                x-kubernetes-map-type: atomic
               missing:
                 description: Members that this machine, which has quorum, does not
                   see. What they told of themselves last may be old.
@@ -3321,6 +3340,7 @@ spec:
                   required:
                   - name
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 64
                 type: array
                 x-kubernetes-list-map-keys:
@@ -3364,6 +3384,7 @@ spec:
                 - mounted
                 - writable
                 type: object
+                x-kubernetes-map-type: atomic
               quorum:
                 description: Votes; absent while corosync does not run.
                 nullable: true
@@ -3395,6 +3416,7 @@ spec:
                 - quorumVotes
                 - totalVotes
                 type: object
+                x-kubernetes-map-type: atomic
               references:
                 description: What in the cluster's own files names this machine's
                   node.
@@ -3464,6 +3486,7 @@ spec:
                 required:
                 - configVersion
                 type: object
+                x-kubernetes-map-type: atomic
               sealed:
                 description: Secrets that this host encrypted for other hosts, until
                   those have them.
@@ -3491,6 +3514,7 @@ spec:
                   - data
                   - to
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 64
                 type: array
                 x-kubernetes-list-map-keys:
@@ -3530,6 +3554,7 @@ spec:
                   - address
                   - name
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 64
                 type: array
                 x-kubernetes-list-map-keys:
@@ -3611,6 +3636,7 @@ spec:
                   - name
                   - nodeId
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 256
                 type: array
                 x-kubernetes-list-map-keys:
@@ -3693,6 +3719,7 @@ spec:
                 required:
                 - serves
                 type: object
+                x-kubernetes-map-type: atomic
             type: object
         required:
         - spec

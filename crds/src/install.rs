@@ -1,6 +1,8 @@
 //! The definitions that a Kubernetes API server needs, in the order in which they are installed.
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
+    CustomResourceDefinition, JSONSchemaProps, JSONSchemaPropsOrArray,
+};
 use kube::CustomResourceExt as _;
 
 use crate::{PveChange, PveCluster, PveHost};
@@ -8,7 +10,28 @@ use crate::{PveChange, PveCluster, PveHost};
 /// All three definitions.
 #[must_use]
 pub fn definitions() -> Vec<CustomResourceDefinition> {
-    vec![PveCluster::crd(), PveHost::crd(), PveChange::crd()]
+    let mut reported = [PveCluster::crd(), PveHost::crd()];
+    reported.iter_mut().filter_map(parts_of_status).flatten().for_each(make_atomic);
+    reported.into_iter().chain([PveChange::crd()]).collect()
+}
+
+fn parts_of_status(
+    definition: &mut CustomResourceDefinition,
+) -> Option<impl Iterator<Item = &mut JSONSchemaProps>> {
+    let schema = definition.spec.versions.first_mut()?.schema.as_mut()?;
+    let parts = schema.open_api_v3_schema.as_mut()?.properties.as_mut()?;
+    Some(parts.get_mut("status")?.properties.as_mut()?.values_mut())
+}
+
+/// Each part of these statuses has one writer, and so has each entry of a list with keys. Else the API server notes an
+/// owner for every field in them, which is half of the object, and sends all of that in every list.
+fn make_atomic(part: &mut JSONSchemaProps) {
+    let has_keys = part.x_kubernetes_list_map_keys.is_some();
+    match &mut part.items {
+        Some(JSONSchemaPropsOrArray::Schema(entry)) if has_keys => make_atomic(entry),
+        None if part.properties.is_some() => part.x_kubernetes_map_type = Some("atomic".to_owned()),
+        Some(_) | None => {}
+    }
 }
 
 /// Name of the file below `crds/yaml` that holds this definition.

@@ -742,6 +742,7 @@ spec:
                 required:
                 - generation
                 type: object
+                x-kubernetes-map-type: atomic
               change:
                 description: The change that is being carried out.
                 nullable: true
@@ -773,6 +774,7 @@ spec:
                 - stage
                 - stages
                 type: object
+                x-kubernetes-map-type: atomic
               clusterName:
                 description: Name of the cluster in corosync.
                 maxLength: 15
@@ -810,6 +812,7 @@ spec:
                   - status
                   - type
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 16
                 type: array
                 x-kubernetes-list-map-keys:
@@ -934,6 +937,7 @@ spec:
                 - configDigest
                 - generation
                 type: object
+                x-kubernetes-map-type: atomic
               nodes:
                 description: Every node of the cluster or of the spec.
                 items:
@@ -1023,6 +1027,7 @@ spec:
                   - name
                   - online
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 128
                 type: array
                 x-kubernetes-list-map-keys:
@@ -1058,6 +1063,7 @@ spec:
                 required:
                 - sentence
                 type: object
+                x-kubernetes-map-type: atomic
               quorum:
                 description: Votes and margin.
                 nullable: true
@@ -1114,6 +1120,7 @@ spec:
                 - needed
                 - present
                 type: object
+                x-kubernetes-map-type: atomic
             type: object
         required:
         - spec

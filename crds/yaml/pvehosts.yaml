@@ -206,6 +206,7 @@ spec:
                 - result
                 - stage
                 type: object
+                x-kubernetes-map-type: atomic
               authkey:
                 description: /etc/corosync/authkey; absent when there is none.
                 nullable: true
@@ -225,6 +226,7 @@ spec:
                 - fingerprint
                 - generation
                 type: object
+                x-kubernetes-map-type: atomic
               bootId:
                 description: 'The kernel''s boot id: another one means that the machine was started again.'
                 maxLength: 64
@@ -286,6 +288,7 @@ spec:
                 - name
                 - uid
                 type: object
+                x-kubernetes-map-type: atomic
               clusters:
                 description: 'On a witness: the clusters that it votes for. Written by the operator; a name is of the first that has it.'
                 items:
@@ -327,6 +330,7 @@ spec:
                   - name
                   - uid
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 64
                 type: array
                 x-kubernetes-list-map-keys:
@@ -364,6 +368,7 @@ spec:
                   - status
                   - type
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 16
                 type: array
                 x-kubernetes-list-map-keys:
@@ -432,6 +437,7 @@ spec:
                 required:
                 - digest
                 type: object
+                x-kubernetes-map-type: atomic
               device:
                 description: This host's part of the `QDevice`; absent when it has none.
                 nullable: true
@@ -499,6 +505,7 @@ spec:
                     nullable: true
                     type: string
                 type: object
+                x-kubernetes-map-type: atomic
               drift:
                 description: |-
                   Settings that differ between /etc/pve, this host's disk and its running daemon, and have done so for some
@@ -584,6 +591,7 @@ spec:
                     - digest
                     type: object
                 type: object
+                x-kubernetes-map-type: atomic
               guests:
                 description: Ids of the guests configured on this machine.
                 items:
@@ -613,6 +621,7 @@ spec:
                 required:
                 - state
                 type: object
+                x-kubernetes-map-type: atomic
               hostname:
                 description: The machine's host name up to the first dot.
                 maxLength: 64
@@ -653,6 +662,7 @@ spec:
                 required:
                 - highestChange
                 type: object
+                x-kubernetes-map-type: atomic
               linkFaults:
                 description: Links to other members that are configured and not connected, or not good.
                 items:
@@ -807,6 +817,7 @@ spec:
                 required:
                 - request
                 type: object
+                x-kubernetes-map-type: atomic
               membership:
                 description: Who is in the current membership; absent while corosync does not run.
                 nullable: true
@@ -836,6 +847,7 @@ spec:
                 - members
                 - ringId
                 type: object
+                x-kubernetes-map-type: atomic
               missing:
                 description: Members that this machine, which has quorum, does not see. What they told of themselves last may be old.
                 items:
@@ -887,6 +899,7 @@ spec:
                   required:
                   - name
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 64
                 type: array
                 x-kubernetes-list-map-keys:
@@ -929,6 +942,7 @@ spec:
                 - mounted
                 - writable
                 type: object
+                x-kubernetes-map-type: atomic
               quorum:
                 description: Votes; absent while corosync does not run.
                 nullable: true
@@ -960,6 +974,7 @@ spec:
                 - quorumVotes
                 - totalVotes
                 type: object
+                x-kubernetes-map-type: atomic
               references:
                 description: What in the cluster's own files names this machine's node.
                 items:
@@ -1027,6 +1042,7 @@ spec:
                 required:
                 - configVersion
                 type: object
+                x-kubernetes-map-type: atomic
               sealed:
                 description: Secrets that this host encrypted for other hosts, until those have them.
                 items:
@@ -1053,6 +1069,7 @@ spec:
                   - data
                   - to
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 64
                 type: array
                 x-kubernetes-list-map-keys:
@@ -1089,6 +1106,7 @@ spec:
                   - address
                   - name
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 64
                 type: array
                 x-kubernetes-list-map-keys:
@@ -1165,6 +1183,7 @@ spec:
                   - name
                   - nodeId
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 256
                 type: array
                 x-kubernetes-list-map-keys:
@@ -1243,6 +1262,7 @@ spec:
                 required:
                 - serves
                 type: object
+                x-kubernetes-map-type: atomic
             type: object
         required:
         - spec
