@@ -25,6 +25,7 @@ fn a_host_comes_back_after_its_token_the_certificates_and_its_object_were_gone()
     println!("{said}");
     ensure!(is_well, "something is wrong with a healthy host:\n{said}");
     a_file_for_another_host_changes_nothing(&lab)?;
+    the_certificate_has_to_have_the_name_that_was_given(&lab)?;
 
     let expired = expired_token(&lab)?;
     lab.host("n1")?.write_file(TOKEN, expired.as_bytes(), 0o600)?;
@@ -82,6 +83,22 @@ fn a_file_for_another_host_changes_nothing(lab: &Lab) -> Result<()> {
     let said = refused.stderr;
     ensure!(refused.code == 1 && said.contains("this file is for n2"), "{said}");
     ensure!(n1.run(&["sha256sum", BOOTSTRAP, TOKEN])? == before, "a refused file was taken");
+    Ok(())
+}
+
+fn the_certificate_has_to_have_the_name_that_was_given(lab: &Lab) -> Result<()> {
+    let pasted = |name: &str| {
+        let line = lab.enrol("n1", &["--renew", "--tls-server-name", name])?;
+        lab.host("n1")?.exec(&["sh", "-c", &line])
+    };
+    let refused = pasted("elsewhere.example.net")?;
+    ensure!(!refused.success() && refused.stderr.contains("is not accepted"), "{}", refused.stderr);
+    let taken = pasted("kubernetes")?;
+    ensure!(taken.success(), "{}", taken.stderr);
+    // The agent that was started renews its token at once.
+    let given = format!("! grep -qFf {TOKEN} {BOOTSTRAP} && [ {TOKEN} -nt {BOOTSTRAP} ]");
+    let n1 = lab.host("n1")?;
+    wait_until(SOON, "a token of its own", || n1.sh(&given).map_err(|error| format!("{error:#}")))?;
     Ok(())
 }
 

@@ -8,7 +8,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
+use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use k8s_openapi::jiff::Timestamp;
 use parking_lot::Mutex;
@@ -53,58 +53,56 @@ impl Beat {
 }
 
 #[derive(Debug, Default)]
-struct Hosts {
-    beats: HashMap<HostKey, Beat>,
-    told: HashMap<HostKey, Heard>,
+struct Host {
+    beat: Option<Beat>,
+    /// What was last told of it.
+    told: Option<Heard>,
 }
 
-impl Hosts {
-    fn heard(&self, key: &HostKey, now: Instant) -> Heard {
-        self.beats.get(key).map_or(Heard::Silent, |beat| beat.heard(now))
+impl Host {
+    fn heard(&self, now: Instant) -> Heard {
+        self.beat.map_or(Heard::Silent, |beat| beat.heard(now))
     }
 
-    fn has_flipped(&self, key: &HostKey, now: Instant) -> bool {
-        self.told.get(key) != Some(&self.heard(key, now))
+    fn has_flipped(&self, now: Instant) -> bool {
+        self.told != Some(self.heard(now))
     }
 }
 
 /// The last heartbeat of every host.
 #[derive(Debug, Default)]
-pub struct Heartbeats(Mutex<Hosts>);
+pub struct Heartbeats(Mutex<HashMap<HostKey, Host>>);
 
 impl Heartbeats {
     /// Takes in a Lease as the watch brought it. `listed`: it comes from a list, so that its age is
     /// not known; else the host has just created or renewed it.
     pub fn saw(&self, key: &HostKey, lease: &Lease, listed: bool) {
-        let LeaseSpec { renew_time, lease_duration_seconds, .. } =
-            lease.spec.clone().unwrap_or_default();
+        let Some(spec) = &lease.spec else { return };
         // Enrolment made it, and no host has renewed it yet.
-        let Some(MicroTime(renewed)) = renew_time else { return };
-        let duration = lease_duration_seconds
+        let Some(MicroTime(renewed)) = spec.renew_time else { return };
+        let duration = spec
+            .lease_duration_seconds
             .and_then(|seconds| u64::try_from(seconds).ok())
             .map_or(USUAL_DURATION, Duration::from_secs);
         let mut hosts = self.0.lock();
-        match hosts.beats.get_mut(key) {
+        match &mut hosts.entry(key.clone()).or_default().beat {
             Some(beat) if beat.renewed == renewed => beat.duration = duration,
             known => {
                 let moved = known.is_some() || !listed;
                 let prompt = !listed;
-                let beat = Beat { renewed, since: Instant::now(), moved, prompt, duration };
-                hosts.beats.insert(key.clone(), beat);
+                *known = Some(Beat { renewed, since: Instant::now(), moved, prompt, duration });
             }
         }
     }
 
     /// Forgets a host whose Lease is gone.
     pub fn forget(&self, key: &HostKey) {
-        let mut hosts = self.0.lock();
-        hosts.beats.remove(key);
+        self.0.lock().remove(key);
     }
 
     /// Whether a host is heard now. A host without a Lease is silent.
     pub fn heard(&self, key: &HostKey) -> Heard {
-        let hosts = self.0.lock();
-        hosts.heard(key, Instant::now())
+        self.0.lock().get(key).map_or(Heard::Silent, |host| host.heard(Instant::now()))
     }
 
     /// By how many whole seconds the clock of each of these hosts is ahead of what most of them have; of a
@@ -113,7 +111,7 @@ impl Heartbeats {
         let hosts = self.0.lock();
         let now = Instant::now();
         let clock = |key: &HostKey| {
-            let beat = hosts.beats.get(key).filter(|beat| beat.prompt)?;
+            let beat = hosts.get(key)?.beat.filter(|beat| beat.prompt)?;
             let age = i64::try_from(now.duration_since(beat.since).as_millis()).ok()?;
             beat.renewed.as_millisecond().checked_add(age)
         };
@@ -127,27 +125,29 @@ impl Heartbeats {
 
     /// Whether the answer for this host differs from the last time that it was told.
     pub fn has_flipped(&self, key: &HostKey) -> bool {
-        let hosts = self.0.lock();
-        hosts.has_flipped(key, Instant::now())
+        self.0.lock().get(key).is_none_or(|host| host.has_flipped(Instant::now()))
     }
 
     /// The hosts for which the answer differs from the last time that it was told: silence sends no word.
     pub fn flips(&self) -> Vec<HostKey> {
         let hosts = self.0.lock();
         let now = Instant::now();
-        hosts.beats.keys().filter(|key| hosts.has_flipped(key, now)).cloned().collect()
+        hosts.iter().filter(|(_, host)| host.has_flipped(now)).map(|(key, _)| key.clone()).collect()
     }
 
     /// The same as [`Heartbeats::has_flipped`], and from now on it is told.
     pub fn tell_flip(&self, key: &HostKey) -> bool {
         let mut hosts = self.0.lock();
-        let heard = hosts.heard(key, Instant::now());
-        hosts.told.insert(key.clone(), heard) != Some(heard)
+        let host = hosts.entry(key.clone()).or_default();
+        let heard = host.heard(Instant::now());
+        host.told.replace(heard) != Some(heard)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use k8s_openapi::api::coordination::v1::LeaseSpec;
+
     use super::*;
 
     fn lease(second: i64) -> Lease {

@@ -36,11 +36,13 @@ pub async fn notice_silence(News { beats, hosts, .. }: News) {
 
 /// One pass over a host; when to come back.
 pub async fn pass(key: HostKey, context: Arc<Context>) -> Option<Duration> {
-    if context.beats.tell_flip(&key) {
-        context.stores.concerned(&key).into_iter().for_each(|key| context.clusters.now(key));
-    }
+    let has_flipped = context.beats.tell_flip(&key);
+    // Whoever begins to lead looks at every cluster anyway.
     if !context.access.leads() {
         return None;
+    }
+    if has_flipped {
+        context.stores.concerned(&key).into_iter().for_each(|key| context.clusters.now(key));
     }
     let host = context.stores.host(&key)?;
     match write(&key, &host, &context).await {

@@ -3,7 +3,8 @@
 use clap::Parser;
 use pvecm_operator::flags::Flags;
 
-#[tokio::main]
+// A thousand clusters take a few percent of one core. With a thread per core of the node, each has a heap of its own.
+#[tokio::main(flavor = "current_thread")]
 async fn main() -> anyhow::Result<()> {
     // With two providers in the tree the first TLS connection would panic: choose before anything.
     let provider = rustls::crypto::ring::default_provider().install_default();

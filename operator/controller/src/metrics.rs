@@ -1,7 +1,7 @@
 //! What is counted, for Prometheus: of this process, and of each cluster what its status says. The labels are names of
 //! objects and words of the API, never texts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use parking_lot::Mutex;
 use prometheus_client::encoding::text::encode;
@@ -99,6 +99,7 @@ pub struct Metrics {
     passes: Family<PassLabels, Counter>,
     changes: Family<ChangeLabels, Counter>,
     clusters: Mutex<BTreeMap<ClusterKey, Figures>>,
+    unseen: Mutex<BTreeSet<ClusterKey>>,
 }
 
 impl Default for Metrics {
@@ -111,7 +112,7 @@ impl Default for Metrics {
         for outcome in Ending::ALL {
             drop(changes.get_or_create(&ChangeLabels { outcome }));
         }
-        Self { passes, changes, clusters: Mutex::default() }
+        Self { passes, changes, clusters: Mutex::default(), unseen: Mutex::default() }
     }
 }
 
@@ -119,6 +120,16 @@ impl Metrics {
     /// Counts a pass.
     pub fn passed(&self, outcome: Pass) {
         self.passes.get_or_create(&PassLabels { outcome }).inc();
+    }
+
+    /// This process begins to lead, and finds these clusters.
+    pub fn took_over(&self, clusters: BTreeSet<ClusterKey>) {
+        *self.unseen.lock() = clusters;
+    }
+
+    /// A pass over this cluster came to its end.
+    pub fn seen(&self, key: &ClusterKey) {
+        self.unseen.lock().remove(key);
     }
 
     /// Counts a change that ended.
@@ -147,6 +158,10 @@ impl Metrics {
         registry.register("reconciles", "Passes over clusters by outcome", self.passes.clone());
         registry.register("changes", "Changes that ended, by outcome", self.changes.clone());
         if leads {
+            let unseen = Gauge::<i64>::default();
+            unseen.set(count(self.unseen.lock().len()));
+            let help = "Clusters without a complete pass since this process began to lead";
+            registry.register("unseen_clusters", help, unseen);
             let clusters = self.clusters.lock();
             Gauges::of(&clusters).register(&mut registry);
         }
@@ -154,6 +169,10 @@ impl Metrics {
         encode(&mut text, &registry)?;
         Ok(text)
     }
+}
+
+fn count(number: usize) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
 }
 
 impl Figures {
@@ -164,7 +183,6 @@ impl Figures {
             _ => -1,
         };
         let conditions = status.conditions.iter().map(|c| (c.type_.clone(), condition(&c.status)));
-        let count = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
         let votes = status.quorum.iter().flat_map(|quorum| {
             let device = quorum.device.map(|votes| (Votes::Device, votes));
             let (present, expected) = (Votes::Present, Votes::Expected);
@@ -252,7 +270,9 @@ mod tests {
 
     fn told() -> Metrics {
         let metrics = Metrics::default();
+        metrics.took_over(["prod", "test"].map(|name| ClusterKey::new("pve", name)).into());
         metrics.passed(Pass::Idle);
+        metrics.seen(&ClusterKey::new("pve", "prod"));
         metrics.ended(Ending::Succeeded);
         let condition = |kind: &str, status: &str| {
             json!({"type": kind, "status": status, "reason": "Some", "message": "",

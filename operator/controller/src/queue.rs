@@ -7,7 +7,9 @@
 
 use std::collections::{HashSet, VecDeque};
 use std::fmt::Display;
+use std::future::pending;
 use std::hash::Hash;
+use std::iter;
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 use std::time::Duration;
@@ -82,37 +84,75 @@ impl<K: Hash + Eq + Clone + Display + Send + Unpin + 'static> Queue<K> {
         let mut waiting = pin!(scheduler(stream::unfold(requests, async |mut requests| {
             requests.recv().await.map(|request| (request, requests))
         })));
-        let mut busy = HashSet::new();
-        // In the order in which they had their passes.
-        let mut resting: VecDeque<(Instant, K)> = VecDeque::new();
+        let mut line = Line::<K>::new();
         let mut passes = JoinSet::new();
         loop {
-            let full = passes.len() >= concurrency;
-            let rested = resting.front().map(|(until, _)| *until);
-            let mut next = waiting.as_mut().hold_unless(|key| !full && !busy.contains(key));
+            for key in iter::from_fn(|| line.call()).take(concurrency - passes.len()) {
+                passes.spawn(contained(key.clone(), work(key)));
+            }
             tokio::select! {
                 () = &mut stop => break,
-                () = tokio::time::sleep_until(rested.unwrap_or_else(Instant::now)), if rested.is_some() => {
-                    if let Some((_, key)) = resting.pop_front() {
-                        busy.remove(&key);
-                    }
-                }
-                Some(key) = next.next() => {
-                    busy.insert(key.clone());
-                    passes.spawn(contained(key.clone(), work(key)));
-                }
+                () = line.one_has_rested() => {}
+                Some(key) = waiting.next() => line.join(key),
                 Some(done) = passes.join_next() => {
                     // Cannot fail: the pass catches its panics, and nobody aborts one.
                     if let Ok((key, back)) = done {
                         if let Some(wait) = back {
                             triggers.at(key.clone(), Instant::now() + wait);
                         }
-                        resting.push_back((Instant::now() + REST, key));
+                        line.rest(key);
                     }
                 }
             }
         }
         while passes.join_next().await.is_some() {}
+    }
+}
+
+/// Objects whose time has come, each once, in the order in which it did. The scheduler would hold them in the order of
+/// their hashes, where a few restless objects keep the others waiting for ever.
+struct Line<K> {
+    order: VecDeque<K>,
+    standing: HashSet<K>,
+    /// Those that have a pass, or rest from it.
+    busy: HashSet<K>,
+    /// Until when, in the order in which they had their passes.
+    resting: VecDeque<(Instant, K)>,
+}
+
+impl<K: Hash + Eq + Clone> Line<K> {
+    fn new() -> Self {
+        Self {
+            order: VecDeque::new(),
+            standing: HashSet::new(),
+            busy: HashSet::new(),
+            resting: VecDeque::new(),
+        }
+    }
+
+    fn join(&mut self, key: K) {
+        if self.standing.insert(key.clone()) {
+            self.order.push_back(key);
+        }
+    }
+
+    /// Takes out the first one that may have a pass.
+    fn call(&mut self) -> Option<K> {
+        let first = self.order.iter().position(|key| !self.busy.contains(key))?;
+        let key = self.order.remove(first)?;
+        self.busy.extend(self.standing.take(&key));
+        Some(key)
+    }
+
+    fn rest(&mut self, key: K) {
+        self.resting.push_back((Instant::now() + REST, key));
+    }
+
+    async fn one_has_rested(&mut self) {
+        let Some((until, key)) = self.resting.front().cloned() else { return pending().await };
+        tokio::time::sleep_until(until).await;
+        self.resting.pop_front();
+        self.busy.remove(&key);
     }
 }
 
@@ -176,6 +216,21 @@ mod tests {
             })
             .await;
         assert_eq!(count.load(Ordering::SeqCst), 2);
+    }
+
+    /// The outage: in a fleet some clusters have news all the time, and a change of another one is never carried on.
+    #[tokio::test(start_paused = true)]
+    async fn nobody_has_a_second_pass_while_another_waits_for_its_first() {
+        let (queue, triggers) = Queue::new();
+        (0..100).for_each(|key| triggers.now(key));
+        let looks = Mutex::new(Vec::new());
+        let passes = queue.run(2, tokio::time::sleep(Duration::from_secs(60)), |key: u32| {
+            looks.lock().unwrap().push(key);
+            tokio::time::sleep(Duration::from_secs(1)).map(|()| Some(Duration::ZERO))
+        });
+        passes.await;
+        let first: HashSet<_> = looks.lock().unwrap()[..100].iter().copied().collect();
+        assert_eq!(first.len(), 100);
     }
 
     #[tokio::test(start_paused = true)]

@@ -21,10 +21,10 @@ use crate::queue::Queue;
 use crate::stores::{News, Source, watch_all};
 use crate::{hosts, http, reconcile};
 
-/// Clusters that are worked on at once. A pass is mostly waiting for the API server.
-const CLUSTERS_AT_ONCE: usize = 16;
+/// Clusters that are worked on at once. A pass is mostly waiting for the API server, with a connection for each host.
+const CLUSTERS_AT_ONCE: usize = 8;
 /// Hosts that are written at once.
-const HOSTS_AT_ONCE: usize = 16;
+const HOSTS_AT_ONCE: usize = 8;
 /// Longer than an idle watch, which the API server ends.
 const SILENT: Duration = Duration::from_secs(40);
 
@@ -99,6 +99,7 @@ async fn keep_once_warm(
 pub async fn start_over(mut leadership: Leadership, news: News, context: Arc<Context>) {
     while leadership.gained().await.is_some() {
         let (clusters, hosts) = context.stores.everything();
+        context.metrics.took_over(clusters.clone());
         for key in clusters {
             news.clusters.now(key);
         }

@@ -5,12 +5,9 @@
 //! stands beside it, so that nothing is unpacked to look for something else. Decides nothing.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::io::Read as _;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use flate2::bufread::DeflateDecoder;
-use flate2::{Compress, Compression, FlushCompress};
 use kube::ResourceExt as _;
 use lru::LruCache;
 use parking_lot::{Mutex, MutexGuard};
@@ -70,7 +67,6 @@ struct Rooms<K> {
     by_namespace: HashMap<Box<str>, Room>,
     /// Those that were looked at last.
     open: LruCache<Place, Arc<K>>,
-    packer: Packer,
     /// Counts the lists.
     list: u64,
 }
@@ -81,12 +77,7 @@ pub struct Shelf<K>(Mutex<Rooms<K>>);
 
 impl<K> Default for Shelf<K> {
     fn default() -> Self {
-        Self(Mutex::new(Rooms {
-            by_namespace: HashMap::new(),
-            open: LruCache::new(OPEN),
-            packer: Packer::default(),
-            list: 0,
-        }))
+        Self(Mutex::new(Rooms { by_namespace: HashMap::new(), open: LruCache::new(OPEN), list: 0 }))
     }
 }
 
@@ -199,7 +190,7 @@ impl<K: Kept> Rooms<K> {
         let room = self.by_namespace.get_mut(&namespace);
         let slot = room.and_then(|room| room.slots.get_mut(&name));
         if let Some(slot) = slot.filter(|slot| slot.packed.is_none()) {
-            slot.packed = Some(self.packer.pack(last.as_ref()));
+            slot.packed = Some(pack(last.as_ref()));
         }
     }
 
@@ -223,41 +214,18 @@ fn place(object: &impl Kind) -> Place {
     (object.namespace().unwrap_or_default().into(), object.name_any().into())
 }
 
-/// Makes objects small. Its tables are larger than what it packs, so it is kept.
-#[derive(Debug)]
-struct Packer {
-    compress: Compress,
-    json: Vec<u8>,
-    packed: Vec<u8>,
-}
-
-impl Default for Packer {
-    fn default() -> Self {
-        let compress = Compress::new(Compression::fast(), false);
-        Self { compress, json: Vec::new(), packed: Vec::new() }
-    }
-}
-
-impl Packer {
-    fn pack<K: Kept>(&mut self, object: &K) -> Box<[u8]> {
-        let Self { compress, json, packed } = self;
-        json.clear();
-        serde_json::to_writer(&mut *json, object).expect("what was read as JSON can be written so");
-        packed.clear();
-        // What cannot be made smaller grows by five bytes per block.
-        packed.reserve(json.len() + json.len() / 1000 + 64);
-        compress.reset();
-        compress
-            .compress_vec(json, packed, FlushCompress::Finish)
-            .expect("there is room for all of it");
-        packed.as_slice().into()
-    }
+/// With LZ4: a start packs and unpacks the whole fleet, and nobody is served until then.
+fn pack<K: Kept>(object: &K) -> Box<[u8]> {
+    let json = serde_json::to_vec(object).expect("what was read as JSON can be written so");
+    // A copy of the right size: a buffer that is shrunk leaves a hole behind each object.
+    lz4_flex::block::compress_prepend_size(&json).as_slice().into()
 }
 
 fn unpack<K: Kept>(packed: &[u8]) -> K {
-    let mut json = Vec::new();
-    DeflateDecoder::new(packed).read_to_end(&mut json).expect("the packer made it");
-    serde_json::from_slice(&json).expect("the same type was packed")
+    let json = lz4_flex::block::decompress_size_prepended(packed).expect("it was packed here");
+    // As text, like what the API server sends: the program then has one parser of each type.
+    let json = String::from_utf8(json).expect("JSON is UTF-8");
+    serde_json::from_str(&json).expect("the same type was packed")
 }
 
 #[cfg(test)]
@@ -366,7 +334,7 @@ mod tests {
         let mut host = serde_json::to_value(host("n1", "1", Some("prod"))).unwrap();
         host["status"]["files"] = json!({"pmxcfs": file, "disk": file});
         let host: PveHost = serde_json::from_value(host).unwrap();
-        let packed = Packer::default().pack(&host).len();
+        let packed = pack(&host).len();
         assert!(packed < 2048, "{packed}");
     }
 
@@ -380,6 +348,6 @@ mod tests {
                      "plan": {"generation": 1, "summary": random, "risk": "Live", "stages": []}},
         }))
         .unwrap();
-        assert_eq!(unpack::<PveChange>(&Packer::default().pack(&change)), change);
+        assert_eq!(unpack::<PveChange>(&pack(&change)), change);
     }
 }

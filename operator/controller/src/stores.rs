@@ -4,51 +4,25 @@
 //! server first. Triggers come after the copy has the new object, so that no pass works with an older
 //! one than the one that started it; nobody writes before all first lists are complete.
 
+mod items;
+mod lean;
+mod reflector;
+mod watches;
+
 use std::collections::BTreeSet;
-use std::future::{pending, ready};
-use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::time::Duration;
 
-use futures::{Stream, StreamExt, stream};
 use k8s_openapi::api::coordination::v1::Lease;
-use kube::runtime::WatchStreamExt;
-use kube::runtime::utils::Backoff;
-use kube::runtime::watcher::{self, DefaultBackoff, Event, watcher};
-use kube::{Api, Client, ResourceExt};
+use kube::ResourceExt;
+use kube::runtime::watcher::Event;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost};
-use tokio::sync::watch;
-use tokio::task::JoinSet;
 
-use crate::access::Kind;
 use crate::heartbeat::Heartbeats;
 use crate::keys::{ClusterKey, HostKey};
 use crate::queue::Triggers;
 use crate::shelf::{Kept, Mark, Shelf};
 
-/// A dead watch is noticed after so many seconds and five more; kube's own choice is 290.
-const WATCH_SECONDS: u32 = 30;
-const LONGEST_PAUSE: Duration = Duration::from_secs(5);
-
-/// kube's own backoff, cut at five seconds. An API server that comes back answers the first watches
-/// with "expired", and hosts would count as silent until their Leases are watched again.
-#[derive(Default)]
-struct Soon(DefaultBackoff);
-
-impl Iterator for Soon {
-    type Item = Duration;
-
-    fn next(&mut self) -> Option<Duration> {
-        self.0.next().map(|pause| pause.min(LONGEST_PAUSE))
-    }
-}
-
-impl Backoff for Soon {
-    fn reset(&mut self) {
-        self.0.reset();
-    }
-}
+pub use watches::{Source, watch_all};
 
 /// The objects served, one shelf of each kind per namespace, or one for all of them.
 #[derive(Debug, Default)]
@@ -224,129 +198,6 @@ pub struct News {
     pub beats: Arc<Heartbeats>,
 }
 
-/// Counts the watches whose first list has not come yet; tells when there are none.
-#[derive(Debug, Clone)]
-struct Warmth {
-    cold: Arc<AtomicUsize>,
-    warm: watch::Sender<bool>,
-}
-
-impl Warmth {
-    fn one_more(&self) {
-        if self.cold.fetch_sub(1, Ordering::SeqCst) == 1 {
-            self.warm.send_replace(true);
-        }
-    }
-
-    /// The first list of one more watch.
-    fn first(&self) -> First {
-        First { came: Arc::default(), warmth: self.clone() }
-    }
-}
-
-/// The first list of a watch, which all wait for.
-#[derive(Debug, Clone)]
-struct First {
-    came: Arc<AtomicBool>,
-    warmth: Warmth,
-}
-
-impl First {
-    fn came(&self) {
-        if !self.came.swap(true, Ordering::SeqCst) {
-            self.warmth.one_more();
-        }
-    }
-}
-
-/// Where objects come from.
-#[derive(Clone)]
-pub struct Source {
-    /// The way to the API server.
-    pub client: Client,
-    /// How often that was found to be restored from a backup.
-    pub restores: watch::Receiver<u64>,
-}
-
-impl std::fmt::Debug for Source {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Source").field("restores", &self.restores).finish_non_exhaustive()
-    }
-}
-
-impl Source {
-    /// What becomes of the objects of a kind, for ever, without what is pruned. After a restore all of them are
-    /// listed again: a watch would go on from where it was, and the store is not there yet.
-    ///
-    /// Nobody waits for the `first` list of a namespace that is closed to the operator: it was deleted, with the Role in
-    /// it, and those in the others go on.
-    fn events<K: Kind + Send + Sync + 'static>(
-        &self,
-        scope: Option<&str>,
-        prune: fn(&mut K),
-        first: First,
-    ) -> impl Stream<Item = Event<K>> + Send + use<K> {
-        let is_one_of_several = scope.is_some();
-        let api: Api<K> = api(&self.client, scope);
-        let anew = move |mut restores: watch::Receiver<u64>| {
-            let config = watcher::Config::default().timeout(WATCH_SECONDS);
-            let watching = watcher(api.clone(), config).backoff(Soon::default());
-            restores.mark_unchanged();
-            let watching = watching.take_until(another(restores.clone()));
-            ready(Some((watching, restores)))
-        };
-        let watching = stream::unfold(self.restores.clone(), anew).flatten();
-        let pruned = watching.modify(move |object| {
-            object.managed_fields_mut().clear();
-            prune(object);
-        });
-        pruned.filter_map(move |event| {
-            if is_one_of_several && event.as_ref().is_err_and(is_forbidden) {
-                first.came();
-            }
-            ready(received(event))
-        })
-    }
-}
-
-async fn another(mut restores: watch::Receiver<u64>) {
-    // Nobody looks any more: the process ends.
-    if restores.changed().await.is_err() {
-        pending::<()>().await;
-    }
-}
-
-/// Starts all watches. They run until the set is dropped, and begin anew with each restore that is counted; `warm`
-/// turns true once all first lists have come.
-#[must_use]
-pub fn watch_all(
-    source: &Source,
-    namespaces: &[String],
-    news: &News,
-    warm: watch::Sender<bool>,
-) -> (Arc<Stores>, JoinSet<()>) {
-    let scopes: Vec<Option<&str>> = if namespaces.is_empty() {
-        vec![None]
-    } else {
-        namespaces.iter().map(|name| Some(name.as_str())).collect()
-    };
-    let (stores, intakes) = intakes(scopes.len(), news);
-    let warmth = Warmth { cold: Arc::new(AtomicUsize::new(4 * scopes.len())), warm };
-    let mut watches = JoinSet::new();
-    for (scope, intake) in scopes.into_iter().zip(intakes) {
-        let Intake { clusters, hosts, changes, beats } = intake;
-        let first = warmth.first();
-        watches.spawn(follow(source.events(scope, |_| (), first.clone()), clusters, first));
-        let first = warmth.first();
-        watches.spawn(follow(source.events(scope, forget_figures, first.clone()), hosts, first));
-        let first = warmth.first();
-        watches.spawn(follow(source.events(scope, |_| (), first.clone()), changes, first));
-        let first = warmth.first();
-        watches.spawn(listen(source.events(scope, |_| (), first.clone()), beats, first));
-    }
-    (stores, watches)
-}
-
 /// Where the events of one namespace's watches go in, or of one watch over all of them.
 #[derive(Debug)]
 pub struct Intake {
@@ -409,13 +260,6 @@ fn new_shelf<K: Kept>(shelves: &mut Vec<Arc<Shelf<K>>>) -> Arc<Shelf<K>> {
     shelf
 }
 
-fn api<K: Kind>(client: &Client, scope: Option<&str>) -> Api<K> {
-    match scope {
-        Some(namespace) => Api::namespaced(client.clone(), namespace),
-        None => Api::all(client.clone()),
-    }
-}
-
 /// Keeps a shelf filled and says which objects moved.
 pub struct Follower<K: Kept> {
     shelf: Arc<Shelf<K>>,
@@ -449,42 +293,6 @@ impl<K: Kept> Follower<K> {
     }
 }
 
-/// What was measured on request is for people, and may be most of an object.
-fn forget_figures(host: &mut PveHost) {
-    if let Some(status) = &mut host.status {
-        status.measured = None;
-    }
-}
-
-/// Follows the objects of one kind for ever.
-async fn follow<K: Kept>(
-    events: impl Stream<Item = Event<K>>,
-    mut follower: Follower<K>,
-    first: First,
-) {
-    let mut events = pin!(events);
-    while let Some(event) = events.next().await {
-        let listed = matches!(event, Event::InitDone);
-        follower.take(event);
-        if listed {
-            first.came();
-        }
-    }
-}
-
-fn is_forbidden(error: &watcher::Error) -> bool {
-    matches!(error, watcher::Error::InitialListFailed(kube::Error::Api(status)) if status.is_forbidden())
-}
-
-/// A broken watch is logged; it begins again by itself.
-fn received<K: Kind>(event: watcher::Result<Event<K>>) -> Option<Event<K>> {
-    event
-        .inspect_err(|error| {
-            tracing::warn!(kind = %K::kind(&()), error = crate::chain(error), "watch broke");
-        })
-        .ok()
-}
-
 /// Hears the agents' heartbeats. A Lease has the name of its host.
 #[derive(Debug)]
 pub struct Listener(News);
@@ -509,16 +317,6 @@ impl Listener {
         // One more heartbeat of a host that is heard is no news.
         if beats.has_flipped(&key) {
             hosts.now(key);
-        }
-    }
-}
-
-async fn listen(events: impl Stream<Item = Event<Lease>>, mut listener: Listener, first: First) {
-    let mut events = pin!(events);
-    while let Some(event) = events.next().await {
-        listener.take(&event);
-        if matches!(event, Event::InitDone) {
-            first.came();
         }
     }
 }

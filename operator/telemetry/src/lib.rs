@@ -8,13 +8,16 @@ use std::fmt;
 
 use serde_json::{Map, Value};
 use tracing::{Event, Subscriber};
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::fmt as lines;
 use tracing_subscriber::fmt::format::{JsonFields, Writer};
 use tracing_subscriber::fmt::time::{FormatTime as _, SystemTime};
 use tracing_subscriber::fmt::{
     FmtContext, FormatEvent, FormatFields as _, FormattedFields, MakeWriter,
 };
+use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::registry::{LookupSpan, Scope};
-use tracing_subscriber::{EnvFilter, fmt as lines};
+use tracing_subscriber::util::SubscriberInitExt as _;
 
 /// How lines are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,12 +33,21 @@ pub fn start<W>(format: Format, host: Option<String>, writer: W)
 where
     W: for<'w> MakeWriter<'w> + Send + Sync + 'static,
 {
-    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
-    let log = lines().with_env_filter(filter).with_writer(writer);
+    let log =
+        tracing_subscriber::registry().with(levels(std::env::var("RUST_LOG").ok().as_deref()));
+    let lines = lines::layer().with_writer(writer);
     match format {
-        Format::Json => log.fmt_fields(JsonFields::new()).event_format(Flat { host }).init(),
-        Format::Text => log.init(),
+        Format::Json => {
+            log.with(lines.fmt_fields(JsonFields::new()).event_format(Flat { host })).init();
+        }
+        Format::Text => log.with(lines).init(),
     }
+}
+
+/// Levels by module, or `info` for all. Filters by the fields of spans would bring regular expressions onto every host.
+fn levels(wanted: Option<&str>) -> Targets {
+    let wanted = wanted.filter(|wanted| !wanted.is_empty()).and_then(|wanted| wanted.parse().ok());
+    wanted.unwrap_or_else(|| Targets::new().with_default(LevelFilter::INFO))
 }
 
 /// One flat JSON object per event.
@@ -86,7 +98,7 @@ mod tests {
     use std::io;
     use std::sync::{Arc, Mutex};
 
-    use tracing::{info, info_span};
+    use tracing::{Level, info, info_span};
 
     use super::*;
 
@@ -100,6 +112,16 @@ mod tests {
 
         fn flush(&mut self) -> io::Result<()> {
             Ok(())
+        }
+    }
+
+    #[test]
+    fn a_module_has_a_level_of_its_own_and_nonsense_silences_nobody() {
+        let told = levels(Some("warn,pvecm_operator::leader=debug"));
+        assert!(told.would_enable("pvecm_operator::leader", &Level::DEBUG));
+        assert!(!told.would_enable("pvecm_operator::hosts", &Level::INFO));
+        for wanted in [None, Some(""), Some("kube=loud")] {
+            assert_eq!(levels(wanted).default_level(), Some(LevelFilter::INFO), "{wanted:?}");
         }
     }
 

@@ -1,15 +1,27 @@
 //! From the bootstrap file to a client.
+//!
+//! The client is put together from kube's own parts, and not from a kubeconfig: that way brings login helpers that are run,
+//! a query language, regular expressions and a second YAML parser onto every host, a fifth of the program.
 
-use std::fs;
 use std::path::Path;
 use std::time::Duration;
+use std::{fs, io};
 
-use anyhow::Context;
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
-use kube::config::{KubeConfigOptions, Kubeconfig};
+use anyhow::{Context, ensure};
+use http::header::AUTHORIZATION;
+use http::{HeaderValue, Request, Uri};
+use hyper_rustls::{FixedServerNameResolver, HttpsConnector, HttpsConnectorBuilder};
+use hyper_timeout::TimeoutConnector;
+use hyper_util::client::legacy::{self, connect::HttpConnector};
+use hyper_util::rt::TokioExecutor;
+use kube::Client;
+use kube::client::Body;
+use kube::client::middleware::BaseUriLayer;
 use pvecm_crds::bootstrap::Bootstrap;
-use serde_json::{Value, json};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
+use rustls::{ClientConfig, RootCertStore};
+use tower::{BoxError, ServiceBuilder};
 
 use crate::STATE_FOLDER;
 use crate::host::replace_file;
@@ -17,6 +29,9 @@ use crate::host::replace_file;
 /// Where every renewal puts the newest token and certificates.
 pub(super) const TOKEN: &str = "token";
 pub(super) const AUTHORITY: &str = "ca.crt";
+
+/// Longer than an idle watch. A server that is gone without a word would be waited for as long as TCP does.
+const SILENT: Duration = Duration::from_secs(40);
 
 /// Reads the bootstrap file.
 pub fn read_bootstrap(path: &Path) -> anyhow::Result<Bootstrap> {
@@ -26,16 +41,16 @@ pub fn read_bootstrap(path: &Path) -> anyhow::Result<Bootstrap> {
 }
 
 /// A client that reads its token from the state folder.
-pub async fn client(bootstrap: &Bootstrap, bootstrap_path: &Path) -> anyhow::Result<kube::Client> {
+pub fn client(bootstrap: &Bootstrap, bootstrap_path: &Path) -> anyhow::Result<Client> {
     let state = Path::new(STATE_FOLDER);
     let (authority, token) = (state.join(AUTHORITY), state.join(TOKEN));
     if is_newer(bootstrap_path) {
         replace_file(&token, bootstrap.token.as_bytes(), 0o600)?;
         replace_file(&authority, bootstrap.certificate_authority.as_bytes(), 0o644)?;
     }
-    let authority = json!({"certificate-authority": authority});
-    let config = config(bootstrap, authority, json!({"tokenFile": token})).await?;
-    Ok(kube::Client::try_from(config)?)
+    let authority = fs::read_to_string(&authority)
+        .with_context(|| format!("cannot read {}", authority.display()))?;
+    assemble(bootstrap, &authority, move || fs::read_to_string(&token))
 }
 
 /// Whether a bootstrap file is younger than the token that is kept: a new enrolment.
@@ -56,36 +71,82 @@ pub fn renewed(bootstrap: &Bootstrap, bootstrap_path: &Path) -> Bootstrap {
     now
 }
 
-/// What a client with exactly this token and these certificates is made of. Nothing is read or written.
-pub(super) async fn config_of(bootstrap: &Bootstrap) -> anyhow::Result<kube::Config> {
-    let authority = BASE64_STANDARD.encode(&bootstrap.certificate_authority);
-    let authority = json!({"certificate-authority-data": authority});
-    config(bootstrap, authority, json!({"token": bootstrap.token.trim()})).await
+/// A client with exactly this token and these certificates. Nothing is read or written.
+pub(super) fn client_of(bootstrap: &Bootstrap) -> anyhow::Result<Client> {
+    let token = bootstrap.token.clone();
+    assemble(bootstrap, &bootstrap.certificate_authority, move || Ok(token.clone()))
 }
 
-async fn config(
+/// Where the API server is. No token travels in the clear.
+pub(super) fn server(bootstrap: &Bootstrap) -> anyhow::Result<Uri> {
+    let server = bootstrap.server.parse::<Uri>().ok();
+    let server = server.filter(|server| server.scheme_str() == Some("https"));
+    server.with_context(|| format!("`server` is {}, no https address", bootstrap.server))
+}
+
+/// Asks for the token before each request, and tries nothing twice: every caller has its own backoff.
+fn assemble(
     bootstrap: &Bootstrap,
-    authority: Value,
-    user: Value,
-) -> anyhow::Result<kube::Config> {
-    let mut cluster = authority;
-    cluster["server"] = json!(bootstrap.server);
-    cluster["tls-server-name"] = json!(bootstrap.tls_server_name);
-    let kubeconfig: Kubeconfig = serde_json::from_value(json!({
-        "clusters": [{"name": "cluster", "cluster": cluster}],
-        "users": [{"name": "agent", "user": user}],
-        "contexts": [{"name": "agent", "context": {
-            "cluster": "cluster", "user": "agent", "namespace": bootstrap.namespace,
-        }}],
-        "current-context": "agent",
-    }))?;
-    let mut config =
-        kube::Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
-    config.connect_timeout = Some(super::CALL_TIMEOUT);
-    // The library would go on for a quarter of an hour; every caller here has its own backoff.
-    config.default_retry = false;
-    // Longer than an idle watch. A server that is gone without a word would be waited for as long as TCP does.
-    config.read_timeout = Some(Duration::from_secs(40));
-    config.reset_reader_on_write = true;
-    Ok(config)
+    authority: &str,
+    token: impl Fn() -> io::Result<String> + Clone + Send + 'static,
+) -> anyhow::Result<Client> {
+    let base = BaseUriLayer::new(server(bootstrap)?);
+    let mut connector = TimeoutConnector::new(tls(authority, bootstrap.tls_server_name.clone())?);
+    connector.set_connect_timeout(Some(super::CALL_TIMEOUT));
+    connector.set_read_timeout(Some(SILENT));
+    connector.set_write_timeout(Some(SILENT));
+    connector.set_reset_reader_on_write(true);
+    let sign = move |mut request: Request<Body>| {
+        let token = token().context("cannot read the token")?;
+        request.headers_mut().insert(AUTHORIZATION, bearer(&token)?);
+        Ok::<_, BoxError>(request)
+    };
+    let http = legacy::Builder::new(TokioExecutor::new()).build(connector);
+    let service = ServiceBuilder::new().layer(base).filter(sign).service(http);
+    Ok(Client::new(service, &bootstrap.namespace))
+}
+
+fn bearer(token: &str) -> anyhow::Result<HeaderValue> {
+    let header = HeaderValue::try_from(format!("Bearer {}", token.trim()));
+    let mut header = header.context("the token is not one line of text")?;
+    header.set_sensitive(true);
+    Ok(header)
+}
+
+/// Trusts these certificates, and none of the host's own.
+fn tls(authority: &str, name: Option<String>) -> anyhow::Result<HttpsConnector<HttpConnector>> {
+    const DAMAGED: &str = "a certificate of the API server's authority is damaged";
+    let mut roots = RootCertStore::empty();
+    for certificate in CertificateDer::pem_slice_iter(authority.as_bytes()) {
+        roots.add(certificate.context(DAMAGED)?).context(DAMAGED)?;
+    }
+    ensure!(!roots.is_empty(), "there is no certificate by which the API server is known");
+    let config = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+    let mut connector = HttpsConnectorBuilder::new().with_tls_config(config).https_only();
+    if let Some(name) = name {
+        let name = name.try_into().context("`tlsServerName` is no name of a host")?;
+        connector = connector.with_server_name_resolver(FixedServerNameResolver::new(name));
+    }
+    Ok(connector.enable_http1().build())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_a_sound_certificate_nobody_is_trusted() {
+        let refused = |authority| tls(authority, None).unwrap_err().to_string();
+        assert!(refused("").starts_with("there is no certificate"));
+        let damaged = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
+        assert!(refused(damaged).ends_with("is damaged"));
+    }
+
+    #[test]
+    fn a_token_is_sent_without_the_end_of_its_line_and_shown_to_nobody() {
+        let header = bearer("secret\n").unwrap();
+        assert_eq!(header, "Bearer secret");
+        assert!(!format!("{header:?}").contains("secret"));
+        assert!(!format!("{:#}", bearer("secret\nmore").unwrap_err()).contains("secret"));
+    }
 }

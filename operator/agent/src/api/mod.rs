@@ -57,7 +57,7 @@ pub async fn serve(
     outlets: Outlets,
 ) -> anyhow::Result<()> {
     loop {
-        let client = client(&bootstrap, &path).await?;
+        let client = client(&bootstrap, &path)?;
         let own = || (client.clone(), bootstrap.clone());
         let mut tasks = JoinSet::new();
         tasks.spawn(watch::watch_host(own(), outlets.wanted.clone()));

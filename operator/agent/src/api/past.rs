@@ -15,7 +15,7 @@ use super::{client, in_time, read_bootstrap};
 /// it lets go of a host that was removed, and whose file it is the one who asks can tell.
 pub async fn left_by_changes(bootstrap_path: &Path) -> anyhow::Result<Vec<Said>> {
     let bootstrap = read_bootstrap(bootstrap_path)?;
-    let client = client(&bootstrap, bootstrap_path).await?;
+    let client = client(&bootstrap, bootstrap_path)?;
     let hosts: Api<PveHost> = Api::namespaced(client.clone(), &bootstrap.namespace);
     let changes: Api<PveChange> = Api::namespaced(client, &bootstrap.namespace);
     let host = in_time(hosts.get(bootstrap.host.as_str())).await?;

@@ -16,7 +16,7 @@ use pvecm_crds::bootstrap::{Bootstrap, account_name};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::connect::config_of;
+use super::connect::{client_of, server};
 use super::in_time;
 
 const TAKES_CONNECTION: Duration = Duration::from_secs(5);
@@ -117,12 +117,9 @@ pub struct Reached {
 /// Goes as far as one gets with exactly this token and these certificates.
 pub async fn reach(bootstrap: &Bootstrap) -> Result<Reached, Unreached> {
     let file = |error: anyhow::Error| Unreached::File(format!("{error:#}"));
-    let config = config_of(bootstrap).await.map_err(file)?;
-    if config.cluster_url.scheme_str() != Some("https") {
-        return Err(Unreached::File(format!("`server` is {}, no https address", bootstrap.server)));
-    }
-    connect(config.cluster_url.host(), config.cluster_url.port_u16()).await?;
-    let client = Client::try_from(config).map_err(|error| file(error.into()))?;
+    let server = server(bootstrap).map_err(file)?;
+    connect(server.host(), server.port_u16()).await?;
+    let client = client_of(bootstrap).map_err(file)?;
     let api: Api<PveHost> = Api::namespaced(client.clone(), &bootstrap.namespace);
     let found = in_time(api.get(bootstrap.host.as_str())).await;
     let host = found.map_err(|error| unreached(bootstrap, &error))?;

@@ -114,6 +114,7 @@ async fn pass_over(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
         (Some(error), _) => stumble(&key, &error, &context).await,
         (None, Some((verdict, sent))) => {
             context.cluster_backoff.reset(&key);
+            context.metrics.seen(&key);
             Some(next_look(&verdict, &sent, &context))
         }
         (None, None) => None,

@@ -1,7 +1,13 @@
 //! The watches against an API server without objects.
 
+use std::future::pending;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
 use http::{Request, Response};
+use kube::Client;
 use kube::client::Body;
+use tokio::sync::watch;
 
 use super::*;
 

@@ -1,0 +1,250 @@
+//! Lists the objects of one kind and watches them from there on.
+//!
+//! Not kube's `watcher`, which reads a list in pages or as a watch. This one asks for all at once, which the API server
+//! answers from its memory, and takes each object in as it arrives (ADR 0018).
+
+use std::marker::PhantomData;
+use std::pin::pin;
+use std::time::Duration;
+
+use futures::{AsyncBufReadExt as _, Stream, StreamExt as _, stream};
+use kube::api::{ListParams, WatchEvent, WatchParams};
+use kube::core::{ListMeta, Request};
+use kube::runtime::watcher::Event;
+use kube::{Client, ResourceExt as _};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use tokio::time::{sleep, timeout};
+
+use super::items::Items;
+use super::lean::{Lean, Watched};
+
+/// After so long the API server ends a watch.
+const WATCH_SECONDS: u32 = 30;
+/// One that goes on for so long is dead.
+const DEAD: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 5);
+/// Events that have gathered come one by one, each within this time.
+const DRAINED: Duration = Duration::from_millis(1);
+/// The API server no longer knows what has happened since a version.
+const GONE: u16 = 410;
+
+/// Why a request did not come to its end.
+#[derive(Debug, thiserror::Error)]
+pub enum Broken {
+    /// The API server refused, or its answer broke off.
+    #[error(transparent)]
+    Request(#[from] kube::Error),
+    /// It neither went on nor ended.
+    #[error("the API server did not end a watch within {} s", DEAD.as_secs())]
+    Silent,
+    /// There is nothing to watch from.
+    #[error("a list has no resourceVersion")]
+    NoVersion,
+    /// No API server wrote it.
+    #[error("a list is no text")]
+    NoText(#[from] std::str::Utf8Error),
+}
+
+impl Broken {
+    /// The HTTP status with which the API server refused.
+    pub fn code(&self) -> Option<u16> {
+        if let Self::Request(kube::Error::Api(status)) = self { Some(status.code) } else { None }
+    }
+}
+
+#[derive(Deserialize)]
+struct Frame {
+    metadata: ListMeta,
+}
+
+/// How far the objects of one kind have been followed.
+pub struct Reflector<K> {
+    client: Client,
+    objects: Request,
+    /// `None`: they have to be listed.
+    version: Option<String>,
+    kind: PhantomData<K>,
+}
+
+impl<K: Watched> Reflector<K> {
+    /// Of one namespace, or of all.
+    pub fn new(client: Client, scope: Option<&str>) -> Self {
+        let objects = Request::new(K::url_path(&(), scope));
+        Self { client, objects, version: None, kind: PhantomData }
+    }
+
+    /// The next request is for a list.
+    pub fn forget(&mut self) {
+        self.version = None;
+    }
+
+    /// One request to its end, a list or a watch. Whenever it fails or is dropped, the next one misses nothing.
+    pub async fn go_on(&mut self, take: &mut impl FnMut(Event<K>)) -> Result<(), Broken> {
+        let Some(version) = self.version.clone() else { return self.list(take).await };
+        let went = timeout(DEAD, self.watch(&version, take)).await.unwrap_or(Err(Broken::Silent));
+        if went.as_ref().is_err_and(|broken| broken.code() == Some(GONE)) {
+            self.forget();
+        }
+        went
+    }
+
+    async fn list(&mut self, take: &mut impl FnMut(Event<K>)) -> Result<(), Broken> {
+        let request =
+            self.objects.list(&ListParams::default()).map_err(kube::Error::BuildRequest)?;
+        let mut body = pin!(self.client.request_stream(request).await?);
+        let mut items = Items::default();
+        take(Event::Init);
+        while let bytes @ [_, ..] = body.fill_buf().await.map_err(kube::Error::ReadEvents)? {
+            items.feed(bytes, |item| {
+                parse(item).map(|Lean(object)| take(Event::InitApply(object)))
+            })?;
+            let length = bytes.len();
+            body.consume_unpin(length);
+        }
+        let Frame { metadata } = parse(items.frame())?;
+        self.version = Some(metadata.resource_version.ok_or(Broken::NoVersion)?);
+        take(Event::InitDone);
+        tracing::info!(kind = %K::kind(&()), "list complete");
+        Ok(())
+    }
+
+    async fn watch(&mut self, from: &str, take: &mut impl FnMut(Event<K>)) -> Result<(), Broken> {
+        let params = WatchParams::default().timeout(WATCH_SECONDS);
+        let request = self.objects.watch(&params, from).map_err(kube::Error::BuildRequest)?;
+        let events = self.client.request_events::<Lean<K>>(request).await?;
+        let mut events = pin!(gathered(events, K::GATHERED));
+        while let Some(event) = events.next().await {
+            match event {
+                Ok(WatchEvent::Added(Lean(object)) | WatchEvent::Modified(Lean(object))) => {
+                    self.version = object.resource_version();
+                    take(Event::Apply(object));
+                }
+                Ok(WatchEvent::Deleted(Lean(object))) => {
+                    self.version = object.resource_version();
+                    take(Event::Delete(object));
+                }
+                Ok(WatchEvent::Bookmark(mark)) => {
+                    self.version = Some(mark.metadata.resource_version);
+                }
+                Ok(WatchEvent::Error(status)) => return Err(kube::Error::Api(status).into()),
+                // So kube tells of an object that it cannot read. The next watch would end at the same one.
+                Err(kube::Error::Api(status)) if status.code == 0 => pass_over::<K>(),
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(())
+    }
+}
+
+fn pass_over<K: Watched>() {
+    tracing::warn!(kind = %K::kind(&()), "an object is not understood");
+}
+
+fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, Broken> {
+    Ok(serde_json::from_str(str::from_utf8(json)?).map_err(kube::Error::SerdeError)?)
+}
+
+/// The same events, with a pause wherever they have run dry.
+fn gathered<T>(events: impl Stream<Item = T>, pause: Duration) -> impl Stream<Item = T> {
+    stream::unfold(Box::pin(events), move |mut events| async move {
+        if let Ok(event) = timeout(DRAINED, events.next()).await {
+            return Some((event?, events));
+        }
+        sleep(pause).await;
+        Some((events.next().await?, events))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use http::Response;
+    use k8s_openapi::api::coordination::v1::Lease;
+    use kube::client::Body;
+    use parking_lot::Mutex;
+    use serde_json::{Value, json};
+    use tokio::time::{Instant, sleep_until};
+
+    use super::*;
+
+    fn lease(version: &str) -> Value {
+        json!({"apiVersion": "v1", "kind": "Lease", "metadata": {"resourceVersion": version}})
+    }
+
+    fn list(version: &str) -> String {
+        format!(r#"{{"metadata": {}, "items": [{}]}}"#, lease(version)["metadata"], lease("1"))
+    }
+
+    fn event(what: &str, object: &Value) -> String {
+        format!("{}\n", json!({"type": what, "object": object}))
+    }
+
+    fn failure(code: u16) -> String {
+        event("ERROR", &json!({"status": "Failure", "code": code}))
+    }
+
+    /// What is asked and taken in, with one request for each answer. An empty one never comes.
+    async fn story(answers: &[String]) -> String {
+        let told = Arc::new(Mutex::new(Vec::new()));
+        let (asked, mut left) = (told.clone(), Vec::from(answers).into_iter());
+        let server = tower::service_fn(move |request: http::Request<Body>| {
+            let mut query = request.uri().query().unwrap_or_default().split('&');
+            let from = query.find_map(|pair| pair.strip_prefix("resourceVersion="));
+            asked.lock().push(from.map_or("list".to_owned(), |from| format!("watch {from}")));
+            let answer = left.next().unwrap();
+            async move {
+                if answer.is_empty() {
+                    sleep(DEAD * 100).await;
+                }
+                Response::builder().body(Body::from(answer.into_bytes()))
+            }
+        });
+        let mut reflector = Reflector::<Lease>::new(Client::new(server, "pve"), None);
+        let tell = |text: &str| told.lock().push(text.to_owned());
+        let mut take = |event| tell(format!("{event:?}").split('(').next().unwrap());
+        for _ in answers {
+            reflector.go_on(&mut take).await.unwrap_or_else(|_| tell("broken"));
+        }
+        told.lock().join(", ").replace("list, Init, InitApply, InitDone", "listed")
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn each_watch_goes_on_where_the_last_one_ended() {
+        let moved = [("ADDED", "6"), ("DELETED", "7"), ("BOOKMARK", "8"), ("MODIFIED", "9")];
+        let moved = moved.map(|(what, version)| event(what, &lease(version)));
+        let told = story(&[&[list("5")], &moved[..]].concat()).await;
+        assert_eq!(told, "listed, watch 5, Apply, watch 6, Delete, watch 7, watch 8, Apply");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_version_that_is_gone_costs_a_list() {
+        let told = story(&[list("5"), failure(500), String::new(), failure(GONE), list("9")]).await;
+        assert_eq!(told, "listed, watch 5, broken, watch 5, broken, watch 5, broken, listed");
+    }
+
+    /// The outage: the hosts that did not come any more are taken for deleted.
+    #[tokio::test(start_paused = true)]
+    async fn a_list_that_breaks_off_or_has_no_version_is_not_complete() {
+        for bad in [list("5").replace("]}", ""), list("5").replacen("resourceVersion", "x", 1)] {
+            assert_eq!(story(&[bad, list("6")]).await, "list, Init, InitApply, broken, listed");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_object_that_is_not_understood_holds_up_no_other() {
+        let strange = event("ADDED", &json!({"metadata": {}, "spec": 7}));
+        let told = story(&[list("5"), strange + &event("ADDED", &lease("7"))]).await;
+        assert_eq!(told, "listed, watch 5, Apply");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn many_events_are_read_together_and_a_lone_one_at_once() {
+        let begun = Instant::now();
+        let at = |millis| sleep_until(begun + Duration::from_millis(millis));
+        let events =
+            gathered(stream::iter([0, 20, 30, 150, 900]).then(at), Duration::from_millis(200));
+        let read: Vec<_> = events.map(|()| begun.elapsed().as_millis()).collect().await;
+        assert_eq!(read, [0, 201, 201, 201, 900]);
+    }
+}

@@ -1,0 +1,120 @@
+//! The watches that fill the stores: one per kind and scope, for ever.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use kube::Client;
+use kube::runtime::watcher::{DefaultBackoff, Event};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use super::lean::Watched;
+use super::reflector::{Broken, Reflector};
+use super::{Intake, News, Stores, intakes};
+
+/// Where kube's own backoff is cut. An API server that comes back answers the first watches with "expired", and hosts would
+/// count as silent until their Leases are watched again.
+const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+
+const FORBIDDEN: u16 = 403;
+
+/// Counts the watches whose first list has not come yet; tells when there are none.
+#[derive(Debug, Clone)]
+struct Warmth {
+    cold: Arc<AtomicUsize>,
+    warm: watch::Sender<bool>,
+}
+
+impl Warmth {
+    fn one_more(&self) {
+        if self.cold.fetch_sub(1, Ordering::SeqCst) == 1 {
+            self.warm.send_replace(true);
+        }
+    }
+}
+
+/// Where objects come from.
+#[derive(Clone)]
+pub struct Source {
+    /// The way to the API server.
+    pub client: Client,
+    /// How often that was found to be restored from a backup.
+    pub restores: watch::Receiver<u64>,
+}
+
+impl std::fmt::Debug for Source {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Source").field("restores", &self.restores).finish_non_exhaustive()
+    }
+}
+
+impl Source {
+    /// Follows the objects of a kind for ever.
+    fn follow<K: Watched, T: FnMut(Event<K>) + Send>(
+        &self,
+        scope: Option<&str>,
+        warmth: &Warmth,
+        mut take: T,
+    ) -> impl Future<Output = ()> + Send + use<K, T> {
+        let mut reflector = Reflector::new(self.client.clone(), scope);
+        let (mut restores, mut cold) = (self.restores.clone(), Some(warmth.clone()));
+        // Nobody waits for a namespace that was deleted, with the Role in it: the clusters in the others go on.
+        let is_one_of_several = scope.is_some();
+        let is_closed =
+            move |broken: &Broken| is_one_of_several && broken.code() == Some(FORBIDDEN);
+        async move {
+            let mut pauses = DefaultBackoff::default();
+            loop {
+                let went = tokio::select! {
+                    went = reflector.go_on(&mut take) => went,
+                    // A watch would go on from where it was, and the restored store is not there yet.
+                    Ok(()) = restores.changed() => {
+                        reflector.forget();
+                        continue;
+                    }
+                };
+                let is_over = went.as_ref().err().is_none_or(is_closed);
+                cold.take_if(|_| is_over).iter().for_each(Warmth::one_more);
+                back_off::<K>(went, &mut pauses).await;
+            }
+        }
+    }
+}
+
+async fn back_off<K: Watched>(went: Result<(), Broken>, pauses: &mut DefaultBackoff) {
+    let Err(broken) = went else {
+        *pauses = DefaultBackoff::default();
+        return;
+    };
+    tracing::warn!(kind = %K::kind(&()), error = crate::chain(&broken), "watch broke");
+    sleep(pauses.next().unwrap_or(LONGEST_PAUSE).min(LONGEST_PAUSE)).await;
+}
+
+/// Starts all watches. They run until the set is dropped, and begin anew with each restore that is counted; `warm`
+/// turns true once all first lists have come.
+#[must_use]
+pub fn watch_all(
+    source: &Source,
+    namespaces: &[String],
+    news: &News,
+    warm: watch::Sender<bool>,
+) -> (Arc<Stores>, JoinSet<()>) {
+    let scopes: Vec<Option<&str>> = if namespaces.is_empty() {
+        vec![None]
+    } else {
+        namespaces.iter().map(|name| Some(name.as_str())).collect()
+    };
+    let (stores, intakes) = intakes(scopes.len(), news);
+    let warmth = Warmth { cold: Arc::new(AtomicUsize::new(4 * scopes.len())), warm };
+    let mut watches = JoinSet::new();
+    for (scope, intake) in scopes.into_iter().zip(intakes) {
+        let Intake { mut clusters, mut hosts, mut changes, mut beats } = intake;
+        watches.spawn(source.follow(scope, &warmth, move |event| clusters.take(event)));
+        watches.spawn(source.follow(scope, &warmth, move |event| hosts.take(event)));
+        watches.spawn(source.follow(scope, &warmth, move |event| changes.take(event)));
+        watches.spawn(source.follow(scope, &warmth, move |event| beats.take(&event)));
+    }
+    (stores, watches)
+}
