@@ -24,18 +24,24 @@ pub fn find(name: &str) -> Result<PathBuf> {
 /// The agent's Debian package, as `cargo xtask package` left it.
 pub fn package() -> Result<PathBuf> {
     let name = format!("debian/pvecm-agent_{}_{ARCHITECTURE}.deb", env!("CARGO_PKG_VERSION"));
-    let directory = directory()?;
-    let path = directory.parent().unwrap_or(Path::new("/")).join(name);
-    ensure!(path.is_file(), "{} is not built (cargo xtask package)", path.display());
-    Ok(path)
+    left_by("package", &name)
 }
 
 /// The operator's image, as `cargo xtask image` left it.
 pub fn image() -> Result<PathBuf> {
     let name = format!("image/pvecm-operator_{}_{ARCHITECTURE}.tar", env!("CARGO_PKG_VERSION"));
+    left_by("image", &name)
+}
+
+/// The program in that image.
+pub fn shipped_operator() -> Result<PathBuf> {
+    left_by("image", "image/pvecm-operator")
+}
+
+fn left_by(task: &str, name: &str) -> Result<PathBuf> {
     let directory = directory()?;
     let path = directory.parent().unwrap_or(Path::new("/")).join(name);
-    ensure!(path.is_file(), "{} is not built (cargo xtask image)", path.display());
+    ensure!(path.is_file(), "{} is not built (cargo xtask {task})", path.display());
     Ok(path)
 }
 

@@ -2,10 +2,12 @@
 //! account, the arguments and the environment of the rendered Deployment. Only the kubelet is missing.
 
 use std::collections::BTreeMap;
+use std::io::{self, Write as _};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
 use serde_json::Value;
 
@@ -17,6 +19,7 @@ use crate::supervisor::{Process, Supervisor};
 use crate::{binaries, command};
 
 const STOP_WITHIN: Duration = Duration::from_secs(10);
+const ANSWERS_WITHIN: Duration = Duration::from_secs(30);
 
 /// A handle on the operator of a lab.
 #[derive(Clone, Copy, Debug)]
@@ -99,10 +102,17 @@ impl<'lab> Operator<'lab> {
         format!("127.0.0.1:{}", port(pod))
     }
 
-    /// What a pod answers on its HTTP port.
+    /// What a pod answers on its HTTP port. No program is started for it: who measures the operator asks all the time.
     pub fn ask(&self, pod: u16, path: &str) -> Result<String> {
-        let server = format!("--server=http://{}", Self::address(pod));
-        self.kubectl(&["get", &server, "--raw", path])
+        let answer = self.supervisor.within_network(|| {
+            let mut stream = TcpStream::connect(Self::address(pod)).context("nobody listens")?;
+            stream.set_read_timeout(Some(ANSWERS_WITHIN))?;
+            stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes())?;
+            io::read_to_string(stream).context("no answer")
+        })?;
+        let (head, body) = answer.split_once("\r\n\r\n").context("the answer is not HTTP")?;
+        ensure!(head.split(' ').nth(1) == Some("200"), "{path} answers: {answer}");
+        Ok(body.to_owned())
     }
 
     /// Has the program stand still, or go on.

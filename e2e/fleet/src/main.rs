@@ -10,6 +10,7 @@ mod objects;
 mod one;
 mod process;
 mod rest;
+mod shipped;
 
 use anyhow::{Result, ensure};
 use clap::Parser;

@@ -14,6 +14,7 @@ use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Patch, PatchParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
+use kube::core::Request;
 use kube::{Api, Client, Config, Resource, ResourceExt as _};
 use pvecm_crds::{PveChange, PveCluster, PveHost};
 use pvecm_e2e::Lab;
@@ -21,12 +22,15 @@ use pvecm_sim::settled::{Settled, settled};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::sync::watch;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::interval;
 
 use crate::Args;
 
 /// Requests under way at once: enough for two cores of an API server.
 const AT_ONCE: usize = 24;
+
+/// Heartbeats that are late by less are made up for. An agent gives its call up then, and never sends two for one.
+const MADE_UP_FOR: Duration = Duration::from_secs(10);
 
 const AGENT: &str = "pvecm-agent";
 const OPERATOR: &str = "pvecm-operator";
@@ -117,24 +121,31 @@ impl Fleet {
             .flat_map(|namespace| names.iter().map(move |name| (namespace.clone(), name.clone())));
         let hosts: Vec<(String, String)> = hosts.collect();
         let all = u32::try_from(hosts.len()).context("too many hosts")?;
-        let mut ticks = interval(Duration::from_secs(self.heartbeat_secs.into()) / all);
-        // Late ones are made up for.
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
+        let ticks = interval(Duration::from_secs(self.heartbeat_secs.into()) / all);
         let ticks = stream::unfold(ticks, async |mut ticks| {
-            ticks.tick().await;
+            if ticks.tick().await.elapsed() > MADE_UP_FOR {
+                ticks.reset();
+            }
             Some(((), ticks))
         });
         let beats = ticks.zip(stream::iter(hosts.iter().cycle()));
         let beating = beats.for_each_concurrent(AT_ONCE, async |((), (namespace, name))| {
-            let api = Api::<Lease>::namespaced(client.clone(), namespace);
             // An API server that is away has its agents try again as well.
-            let _ = apply(&api, self.lease(name), AGENT).await;
+            let _ = self.renew(&client, namespace, name).await;
         });
         tokio::select! {
             () = beating => {}
             _ = end.wait_for(|end| *end) => {}
         }
         Ok(())
+    }
+
+    /// The answer is not parsed: real agents do not work on the operator's cores either.
+    async fn renew(&self, client: &Client, namespace: &str, host: &str) -> Result<String> {
+        let lease = Patch::Apply(typed::<Lease>(self.lease(host)));
+        let leases = Request::new(Lease::url_path(&(), Some(namespace)));
+        let request = leases.patch(host, &PatchParams::apply(AGENT).force(), &lease)?;
+        Ok(client.request_text(request).await?)
     }
 
     fn lease(&self, host: &str) -> Value {
@@ -154,7 +165,7 @@ pub fn with_client<F: Future<Output = Result<()>>>(
 ) -> Result<()> {
     let kubeconfig = lab.control_plane()?.kubeconfig();
     lab.supervisor().within_network(|| {
-        tokio::runtime::Runtime::new()?.block_on(async {
+        tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
             let options = KubeConfigOptions::default();
             let config = Kubeconfig::read_from(kubeconfig)?;
             let config = Config::from_custom_kubeconfig(config, &options).await?;

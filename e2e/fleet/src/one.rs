@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
-use pvecm_e2e::{Host, Lab, Options};
+use pvecm_e2e::{Host, Lab, Options, wait_until};
 
 use crate::process::Process;
+use crate::shipped::Shipped;
 use crate::{Args, rest, row};
 
 const SAMPLE: &str = "manifests/samples/three-nodes.yaml";
@@ -15,21 +16,26 @@ const SAMPLE: &str = "manifests/samples/three-nodes.yaml";
 /// Measures the agent, and the operator that has nothing else.
 pub fn measure(args: &Args) -> Result<()> {
     let lab = Lab::up(Options::scenario("bench-one"), &mut |_| ())?;
-    let sample = pvecm_e2e::operator::repository().join(SAMPLE);
-    kubectl(&lab, &["apply", "-f", &sample.display().to_string()])?;
-    kubectl(
-        &lab,
-        &["wait", "-f", &sample.display().to_string(), "--for=condition=Ready", "--timeout=120s"],
-    )?;
+    let operator = Shipped::new(&lab)?;
+    operator.stop()?;
+    operator.start(0)?;
+    wait_until(Duration::from_secs(60), "the operator", || operator.ask(0, "/ready"))?;
     // A lab's agents beat every two seconds, those of a fleet do not.
     let slower = format!(
         "sed -i 's/^heartbeatSeconds:.*/heartbeatSeconds: {}/' {BOOTSTRAP_PATH}; systemctl restart pvecm-agent",
         args.heartbeat
     );
     lab.hosts().iter().try_for_each(|host| host.sh(&slower).map(|_| ()))?;
+    // The very processes that form the cluster are measured, with all that they keep of it.
+    let sample = pvecm_e2e::operator::repository().join(SAMPLE);
+    kubectl(&lab, &["apply", "-f", &sample.display().to_string()])?;
+    kubectl(
+        &lab,
+        &["wait", "-f", &sample.display().to_string(), "--for=condition=Ready", "--timeout=120s"],
+    )?;
     rest::wait(&lab, Duration::from_secs(120))?;
     let agent = agent(lab.host("n1")?)?;
-    let operator = operator(&lab)?;
+    let operator = operator.process()?;
     let (seen, writes) = rest::watch(&lab, &[&agent, &operator], Duration::from_secs(args.rest))?;
     let [agent_rest, operator_rest] = seen[..] else { return Ok(()) };
     let memory = |(now, most): (f64, f64)| format!("{now:.1} MiB (at most {most:.1})");
@@ -40,14 +46,12 @@ pub fn measure(args: &Args) -> Result<()> {
     let started = if agent_rest.started { "some" } else { "none" };
     row("agent: processes started at rest", "none", started);
     row("agent: written to disk at rest", "0 B", &format!("{} B", agent_rest.written));
-    row("1 cluster: writes to the API at rest, Leases aside", "0", &writes.len().to_string());
+    row(
+        "1 cluster: writes to the API at rest, Leases aside",
+        "0",
+        &writes.others.len().to_string(),
+    );
     Ok(())
-}
-
-/// The process of a lab's operator.
-pub fn operator(lab: &Lab) -> Result<Process> {
-    let pid = lab.supervisor().outer_pid("operator")?;
-    Ok(Process::new(PathBuf::from(format!("/proc/{pid}"))))
 }
 
 /// The agent of a host, through that host's own /proc.

@@ -7,8 +7,10 @@ use pvecm_e2e::Lab;
 
 use crate::process::{Process, Work};
 
+const LEASES: &str = "/registry/leases/";
+
 /// Not ours, or heartbeats: Leases, and the API server's own note of how far it has compacted its store.
-const EXPECTED: [&str; 3] = ["/registry/leases/", "/registry/peerserverleases/", "compact_rev_key"];
+const EXPECTED: [&str; 3] = [LEASES, "/registry/peerserverleases/", "compact_rev_key"];
 
 /// Silence for so long counts as rest.
 const SILENCE: Duration = Duration::from_secs(10);
@@ -24,18 +26,27 @@ pub struct Rest {
     pub written: u64,
 }
 
-/// The keys that are written in some time, Leases aside.
-fn writes(lab: &Lab, duration: Duration) -> Result<Vec<String>> {
+/// What was written to the API server in some time.
+#[derive(Debug)]
+pub struct Writes {
+    /// How often a Lease was.
+    pub leases: usize,
+    /// The keys of everything else.
+    pub others: Vec<String>,
+}
+
+fn writes(lab: &Lab, duration: Duration) -> Result<Writes> {
     let mut written = lab.etcd()?.watch_writes(duration)?;
+    let leases = written.iter().filter(|key| key.starts_with(LEASES)).count();
     written.retain(|key| !EXPECTED.iter().any(|expected| key.starts_with(expected)));
-    Ok(written)
+    Ok(Writes { leases, others: written })
 }
 
 /// Waits until nobody has anything more to say.
 pub fn wait(lab: &Lab, deadline: Duration) -> Result<()> {
     let end = Instant::now() + deadline;
     loop {
-        let written = writes(lab, SILENCE)?;
+        let written = writes(lab, SILENCE)?.others;
         if written.is_empty() {
             return Ok(());
         }
@@ -44,12 +55,8 @@ pub fn wait(lab: &Lab, deadline: Duration) -> Result<()> {
     }
 }
 
-/// Watches processes at rest; also what was written to the API server, Leases aside.
-pub fn watch(
-    lab: &Lab,
-    processes: &[&Process],
-    duration: Duration,
-) -> Result<(Vec<Rest>, Vec<String>)> {
+/// Watches processes at rest; also what was written to the API server.
+pub fn watch(lab: &Lab, processes: &[&Process], duration: Duration) -> Result<(Vec<Rest>, Writes)> {
     let work = || processes.iter().map(|process| process.work()).collect::<Result<Vec<Work>>>();
     let (before, began) = (work()?, Instant::now());
     let written = writes(lab, duration)?;

@@ -12,7 +12,7 @@ use std::time::Instant;
 use anyhow::{Context as _, Result, bail, ensure};
 
 use crate::step::step;
-use crate::{cargo, package, packages};
+use crate::{cargo, image, package, packages};
 
 /// Nodes and links of the files, as both programs name them.
 const SIZES: [&str; 5] = ["3x2", "16x2", "32x2", "64x2", "64x8"];
@@ -66,18 +66,12 @@ pub fn plan() -> Result<()> {
     Ok(())
 }
 
-/// Builds everything as it is shipped, and has the lab measure it.
+/// Builds operator and agent as they are shipped, and has the lab measure them.
 pub fn fleet(arguments: &[String]) -> Result<ExitCode> {
-    step("building the operator and what the lab needs", || {
-        let programs = ["pvecm-operator", "kubectl-pvecm", "pvecm-e2e"];
-        let programs =
-            programs.into_iter().chain(["pmxcfs-standin", "pvecm-recorder", "pvecm-fleet"]);
-        let programs = programs.flat_map(|program| ["--package", program]);
-        let build = ["build", "--quiet", "--locked", "--release"].into_iter().chain(programs);
-        cargo::run(&build.collect::<Vec<_>>())
-    })?;
-    step("building the agent", || package::build(true).map(|_| ()))?;
-    let program = cargo::target().join("release/pvecm-fleet");
+    cargo::build_what_hosts_run()?;
+    image::program(true)?;
+    package::build_shipped()?;
+    let program = cargo::target().join("debug/pvecm-fleet");
     let done = Command::new(program).args(arguments).status().context("it does not start")?;
     Ok(if done.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

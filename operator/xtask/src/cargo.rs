@@ -42,7 +42,7 @@ pub fn build_what_hosts_run() -> Result<()> {
     step("building operator, agent, plugin and what the lab needs", || {
         run(&["build", "--quiet", "--locked", "--workspace", "--bins", "--test=scenarios"])
     })?;
-    step("packing the agent", || package::pack("debug").map(|_| ()))
+    step("packing the agent", || package::pack("debug"))
 }
 
 /// Runs the lab with these arguments; its exit code is ours. A lab that is up is spoken to by the

@@ -11,6 +11,19 @@ use crate::step::step;
 
 /// Builds the operator for an image from nothing, and the image; its files are named on stdout.
 pub fn build(release: bool) -> Result<()> {
+    let program = program(release)?;
+    step("packing the image", || {
+        let pack = ["run", "--quiet", "--locked", "--package=pvecm-image", "--"];
+        let mut pack = cargo::command(&pack);
+        pack.arg("--program").arg(&program).arg("--out").arg(folder());
+        let done = pack.args(["--target", &host()?, "--profile", profile(release)]).status()?;
+        ensure!(done.success(), "{pack:?} failed");
+        Ok(())
+    })
+}
+
+/// Builds the one file of the image.
+pub fn program(release: bool) -> Result<PathBuf> {
     let host = host()?;
     step("building the operator, statically linked", || {
         let build = ["build", "--quiet", "--locked", "--package=pvecm-operator", "--target", &host];
@@ -20,31 +33,32 @@ pub fn build(release: bool) -> Result<()> {
         ensure!(done.success(), "{cargo:?} failed");
         Ok(())
     })?;
-    let profile = if release { "release" } else { "debug" };
-    let built = cargo::target().join(&host).join(profile).join("pvecm-operator");
-    let folder = cargo::target().join("image");
-    fs::create_dir_all(&folder)?;
-    let program = folder.join("pvecm-operator");
+    let built = cargo::target().join(&host).join(profile(release)).join("pvecm-operator");
+    fs::create_dir_all(folder())?;
+    let program = folder().join("pvecm-operator");
     let stripped = Command::new("strip").arg("-o").arg(&program).arg(&built).status();
     ensure!(stripped.context("strip does not start")?.success(), "strip failed");
-    step("packing the image", || {
-        let pack = ["run", "--quiet", "--locked", "--package=pvecm-image", "--"];
-        let mut pack = cargo::command(&pack);
-        pack.arg("--program").arg(&program).arg("--out").arg(&folder);
-        let done = pack.args(["--target", &host, "--profile", profile]).status()?;
-        ensure!(done.success(), "{pack:?} failed");
-        Ok(())
-    })
+    Ok(program)
 }
 
-/// The same program from whatever folder: paths of this machine do not get into it.
+fn folder() -> PathBuf {
+    cargo::target().join("image")
+}
+
+const fn profile(release: bool) -> &'static str {
+    if release { "release" } else { "debug" }
+}
+
+/// The same program from whatever folder: paths of this machine do not get into it. These flags take the place of those
+/// in `.cargo/config.toml`.
 fn flags() -> Result<String> {
     let cargo_home = env::var_os("CARGO_HOME").map(PathBuf::from);
     let home = || env::var_os("HOME").map(|home| Path::new(&home).join(".cargo"));
     let cargo_home = cargo_home.or_else(home).context("neither CARGO_HOME nor HOME is set")?;
     let (root, registry) = (cargo::root(), cargo_home.join("registry/src"));
     Ok(format!(
-        "-C target-feature=+crt-static --remap-path-prefix={}=/src --remap-path-prefix={}=/crates",
+        "-C target-feature=+crt-static -C link-arg=-Wl,-z,pack-relative-relocs \
+         --remap-path-prefix={}=/src --remap-path-prefix={}=/crates",
         root.display(),
         registry.display()
     ))

@@ -16,29 +16,23 @@ const UNITS: [&str; 2] = ["pvecm-agent.service", "pvecm-agent-gate.service"];
 /// What the units read before they start the agent.
 const SETTINGS: &str = "etc/default/pvecm-agent";
 
-/// Builds the agent and its package, and prints the package's path on stdout.
+/// Builds the agent and its package, as it is shipped or as labs have it, and prints the package's path on stdout.
 pub fn package(release: bool) -> anyhow::Result<()> {
-    println!("{}", build(release)?.display());
+    if release { build_shipped() } else { cargo::build_what_hosts_run() }?;
+    println!("{}", path().display());
     Ok(())
 }
 
-/// Builds the agent and its package, as it is shipped or quickly.
-pub fn build(release: bool) -> anyhow::Result<PathBuf> {
-    let (profile, folder) = if release { ("agent", "agent") } else { ("dev", "debug") };
-    cargo::run(&[
-        "build",
-        "--quiet",
-        "--locked",
-        "--package",
-        "pvecm-agent",
-        "--profile",
-        profile,
-    ])?;
-    pack(folder)
+/// Builds the agent and its package as they are shipped.
+pub fn build_shipped() -> anyhow::Result<()> {
+    step("building the agent", || {
+        cargo::run(&["build", "--quiet", "--locked", "--package=pvecm-agent", "--profile=agent"])?;
+        pack("agent")
+    })
 }
 
-/// Packs the agent that lies in this folder of what was built, and returns the package's path.
-pub fn pack(folder: &str) -> anyhow::Result<PathBuf> {
+/// Packs the agent that lies in this folder of what was built.
+pub fn pack(folder: &str) -> anyhow::Result<()> {
     let target = cargo::target();
     let out = target.join("debian");
     fs::create_dir_all(&out)?;
@@ -47,12 +41,13 @@ pub fn pack(folder: &str) -> anyhow::Result<PathBuf> {
         fs::remove_dir_all(&staging)?;
     }
     stage(&cargo::root(), &target.join(folder).join("pvecm-agent"), &staging)?;
-    let package = path();
+    // A lab may be installing the last one just now.
+    let package = out.join("unfinished");
     let mut command = Command::new("dpkg-deb");
     // The lab installs it at once: a fast compression beats a small file.
     command.args(["--build", "--root-owner-group", "-Zgzip", "-z1"]).arg(&staging).arg(&package);
     run(command)?;
-    Ok(package)
+    Ok(fs::rename(package, path())?)
 }
 
 /// Where the package of this tree lies.
