@@ -22,6 +22,7 @@ const PACKAGES: &str = "systemd,systemd-sysv,dbus,corosync,corosync-qdevice,coro
     ca-certificates,chrony,fuse,\
     libglib2.0-0,libsqlite3-0,librrd8";
 
+/// The Debian of Proxmox VE 8, unless `PVECM_DEBIAN` names another: that of 9 is `trixie`.
 const SUITE: &str = "bookworm";
 
 /// Root's key, which Proxmox VE's installer makes.
@@ -46,13 +47,14 @@ const RECORDER_UNIT: &str = include_str!("units/pvecm-recorder.service");
 
 /// The cached root, made first where it is missing (about a minute).
 pub fn base() -> Result<PathBuf> {
-    let name = format!("root-{}", tag(&format!("{SUITE} {PACKAGES} {ROOT_KEY:?}")));
+    let suite = std::env::var("PVECM_DEBIAN").unwrap_or_else(|_| SUITE.to_owned());
+    let name = format!("root-{}", tag(&format!("{suite} {PACKAGES} {ROOT_KEY:?}")));
     Cache::open()?.once(&name, |making| {
         let mut mmdebstrap = Command::new("mmdebstrap");
         mmdebstrap
             .args(["--quiet", "--variant=apt", "--format=directory"])
             .arg(format!("--include={PACKAGES}"))
-            .arg(SUITE)
+            .arg(&suite)
             .arg(making)
             // Debian's package tools need the directories of root in their search path.
             .env("PATH", command::PATH);

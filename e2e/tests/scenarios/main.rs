@@ -42,6 +42,7 @@ mod separation;
 mod stored;
 mod support;
 mod totem;
+mod tour;
 mod trackers;
 mod transport;
 mod undo;
