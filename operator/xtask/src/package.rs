@@ -42,7 +42,7 @@ pub fn pack(folder: &str) -> anyhow::Result<()> {
     }
     stage(&cargo::root(), &target.join(folder).join("pvecm-agent"), &staging)?;
     // A lab may be installing the last one just now.
-    let package = out.join("unfinished");
+    let package = path().with_added_extension("new");
     let mut command = Command::new("dpkg-deb");
     // The lab installs it at once: a fast compression beats a small file.
     command.args(["--build", "--root-owner-group", "-Zgzip", "-z1"]).arg(&staging).arg(&package);

@@ -18,6 +18,7 @@ use pvecm_core::ids::{LinkNumber, NodeId};
 use rust_corosync::{self as cs, DispatchFlags, TrackFlags, cfg, cmap, cpg, quorum, votequorum};
 use tokio::sync::mpsc::UnboundedSender;
 
+use super::renewed::Renewed;
 use super::services::run;
 use crate::ports::{
     Corosync, CorosyncError, CorosyncEvent, CorosyncView, DeviceState, Votes, runs_on,
@@ -67,10 +68,11 @@ type Values = Arc<BTreeMap<String, String>>;
 #[derive(Default)]
 struct Reader {
     icmap: Option<cmap::Handle>,
-    stats: Option<cmap::Handle>,
+    stats: Option<Renewed<cmap::Handle, cs::CsError>>,
+    /// Never renewed: by this one a view notices that `icmap` is of a daemon that has ended.
     quorum: Option<quorum::Handle>,
-    cfg: Option<cfg::Handle>,
-    votes: Option<votequorum::Handle>,
+    cfg: Option<Renewed<cfg::Handle, cs::CsError>>,
+    votes: Option<Renewed<votequorum::Handle, cs::CsError>>,
 }
 
 /// The running corosync.
@@ -290,10 +292,10 @@ impl Reader {
         *lock(&CMAP) = Some(Arc::new(values));
         Ok(Self {
             icmap: Some(icmap),
-            stats: Some(cmap::initialize(cmap::Map::Stats)?),
+            stats: Some(Renewed::open(|| cmap::initialize(cmap::Map::Stats))?),
             quorum: Some(quorum::initialize(&model, 0)?.0),
-            cfg: Some(cfg::initialize(&NO_CALLBACKS)?),
-            votes: votequorum::initialize(&NO_VOTE_CALLBACKS).ok(),
+            cfg: Some(Renewed::open(|| cfg::initialize(&NO_CALLBACKS))?),
+            votes: Renewed::open(|| votequorum::initialize(&NO_VOTE_CALLBACKS)).ok(),
         })
     }
 
@@ -314,7 +316,8 @@ impl Reader {
         let (_, members) = lock(&MEMBERSHIP).clone();
         let connected = |(node, link): (NodeId, LinkNumber)| {
             let key = format!("stats.knet.node{node}.link{link}.connected");
-            let connected = || matches!(cmap::get(stats, &key), Ok(cmap::Data::UInt8(1)));
+            let connected =
+                || matches!(stats.ask(|stats| cmap::get(stats, &key)), Ok(cmap::Data::UInt8(1)));
             ((node, link), if is_knet { connected() } else { members.contains(&node) })
         };
         let others = configured_links(values).filter(|(node, _)| Some(*node) != local);
@@ -323,7 +326,8 @@ impl Reader {
 
     fn pings(&self, values: &BTreeMap<String, String>) -> Option<Counted> {
         let stats = self.stats.as_ref()?;
-        let number = |at: &str, name: &str| match cmap::get(stats, &format!("{at}.{name}")) {
+        let get = |key: String| stats.ask(|stats| cmap::get(stats, &key));
+        let number = |at: &str, name: &str| match get(format!("{at}.{name}")) {
             Ok(cmap::Data::UInt64(value)) => Some(value),
             Ok(cmap::Data::UInt32(value)) => Some(value.into()),
             Ok(_) | Err(_) => None,
@@ -347,13 +351,13 @@ impl Reader {
     /// Asked of the daemon itself: its key `nodelist.local_node_pos` can be gone after a reload, until
     /// the next one.
     fn local(&self) -> Option<NodeId> {
-        let id = cfg::local_get(self.cfg.as_ref()?).ok()?;
+        let id = self.cfg.as_ref()?.ask(cfg::local_get).ok()?;
         NodeId::try_from(u32::from(id)).ok()
     }
 
     fn votes(&self, members: &BTreeSet<NodeId>) -> Option<Votes> {
         let handle = self.votes.as_ref()?;
-        let info = |id: u32| votequorum::get_info(handle, cs::NodeId::from(id)).ok();
+        let info = |id: u32| handle.ask(|votes| votequorum::get_info(votes, id.into())).ok();
         let own = info(0)?;
         let device = device(&own);
         // The crate leaves the library's own total out.
@@ -365,7 +369,7 @@ impl Reader {
     /// There is no device where corosync runs without votequorum.
     fn device(&self) -> Option<DeviceState> {
         let Some(handle) = &self.votes else { return Some(DeviceState::default()) };
-        votequorum::get_info(handle, cs::NodeId::from(0)).ok().as_ref().map(device)
+        handle.ask(|votes| votequorum::get_info(votes, 0.into())).ok().as_ref().map(device)
     }
 }
 

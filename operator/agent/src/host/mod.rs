@@ -10,6 +10,7 @@ mod naming;
 mod network;
 mod nss;
 mod pmxcfs;
+mod renewed;
 mod resolver;
 mod services;
 mod trust;
