@@ -18,8 +18,8 @@ use kube::Client;
 use kube::client::Body;
 use kube::client::middleware::BaseUriLayer;
 use pvecm_crds::bootstrap::Bootstrap;
-use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tower::{BoxError, ServiceBuilder};
 
@@ -116,6 +116,8 @@ fn bearer(token: &str) -> anyhow::Result<HeaderValue> {
 /// Trusts these certificates, and none of the host's own.
 fn tls(authority: &str, name: Option<String>) -> anyhow::Result<HttpsConnector<HttpConnector>> {
     const DAMAGED: &str = "a certificate of the API server's authority is damaged";
+    let name = name.map(ServerName::try_from).transpose();
+    let name = name.context("`tlsServerName` is no name of a host")?;
     let mut roots = RootCertStore::empty();
     for certificate in CertificateDer::pem_slice_iter(authority.as_bytes()) {
         roots.add(certificate.context(DAMAGED)?).context(DAMAGED)?;
@@ -124,7 +126,6 @@ fn tls(authority: &str, name: Option<String>) -> anyhow::Result<HttpsConnector<H
     let config = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
     let mut connector = HttpsConnectorBuilder::new().with_tls_config(config).https_only();
     if let Some(name) = name {
-        let name = name.try_into().context("`tlsServerName` is no name of a host")?;
         connector = connector.with_server_name_resolver(FixedServerNameResolver::new(name));
     }
     Ok(connector.enable_http1().build())
@@ -140,6 +141,12 @@ mod tests {
         assert!(refused("").starts_with("there is no certificate"));
         let damaged = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
         assert!(refused(damaged).ends_with("is damaged"));
+    }
+
+    #[test]
+    fn a_name_that_no_certificate_can_have_is_refused() {
+        let refused = tls("", Some("two words".to_owned())).unwrap_err();
+        assert_eq!(refused.to_string(), "`tlsServerName` is no name of a host");
     }
 
     #[test]

@@ -238,6 +238,11 @@ mod tests {
         assert_eq!(told, "listed, watch 5, Apply");
     }
 
+    #[test]
+    fn bytes_that_are_no_text_are_not_guessed_at() {
+        assert!(matches!(parse::<String>(b"\"n\xff\""), Err(Broken::NoText(_))));
+    }
+
     #[tokio::test(start_paused = true)]
     async fn many_events_are_read_together_and_a_lone_one_at_once() {
         let begun = Instant::now();

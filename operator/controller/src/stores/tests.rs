@@ -97,3 +97,19 @@ async fn after_a_restore_every_kind_is_listed_again() {
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert_eq!(lists.load(Ordering::SeqCst), 8);
 }
+
+/// The outage: an operator that could read nothing begins to lead, and takes every object for gone.
+#[tokio::test(start_paused = true)]
+async fn a_list_that_failed_is_waited_for() {
+    for (code, namespaces) in [(403_u16, vec![]), (500, vec!["pve".to_owned()])] {
+        let failing = tower::service_fn(move |_: Request<Body>| async move {
+            Response::builder().status(code).body(Body::empty())
+        });
+        let restored = watch::Sender::new(0);
+        let source = Source { client: Client::new(failing, "pve"), restores: restored.subscribe() };
+        let (warm, mut is_warm) = watch::channel(false);
+        let (_stores, _watches) = watch_all(&source, &namespaces, &nowhere(), warm);
+        let came = tokio::time::timeout(Duration::from_secs(60), is_warm.wait_for(|warm| *warm));
+        assert!(came.await.is_err(), "warm after {code}");
+    }
+}
