@@ -14,6 +14,7 @@ mod foreign;
 mod formation;
 mod gate;
 mod gitops;
+mod guides;
 mod ha;
 mod image;
 mod install;

@@ -25,7 +25,12 @@ fn lab_of(name: &str, hosts: u8, witnesses: u8) -> Result<Lab> {
 }
 
 /// The cluster of these nodes with the vote of a witness.
-fn with_device(lab: &Lab, nodes: &[&str], witness: &str, algorithm: &str) -> Result<Value> {
+pub(crate) fn with_device(
+    lab: &Lab,
+    nodes: &[&str],
+    witness: &str,
+    algorithm: &str,
+) -> Result<Value> {
     let mut spec = of(nodes);
     let address = lab.host(witness)?.address(Network::Mgmt);
     spec["spec"]["quorum"] = json!({"device": {"type": "Managed", "hostRef": {"name": witness},

@@ -170,14 +170,24 @@ fn lives_alone(lab: &Lab, name: &str, guest: u32) -> Result<()> {
     Ok(())
 }
 
+/// Another machine is installed under the name of a dead one, and `host replace` lets it in.
+pub(crate) fn takes_the_place(lab: &Lab, name: &str) -> Result<()> {
+    lab.reinstall(name)?;
+    wait_until(LONG, &format!("another machine to be heard as {name}"), || {
+        ask(lab, &["host", "replace", name]).map_err(|error| format!("{error:#}"))?;
+        let host = get(lab, &["pvehost", name]).map_err(|error| format!("{error:#}"))?;
+        let taken_back = host["spec"]["absence"].is_null();
+        if taken_back { Ok(()) } else { Err(host["spec"].to_string()) }
+    })
+}
+
 #[test]
 fn another_machine_takes_the_place_of_one_that_is_gone_under_its_name() -> Result<()> {
     let lab = formed("replace")?;
     apply(&lab, &of(&HOSTS))?;
     wait_ready(&lab, LONG)?;
     let n1 = lab.host("n1")?;
-    let replace = ["host", "replace", "n3"];
-    let because = [&replace[..], &["--because", "disk died, unplugged"]].concat();
+    let because = ["host", "replace", "n3", "--because", "disk died, unplugged"];
     let refused = ask(&lab, &because).err().context("n3 is heard")?.to_string();
     ensure!(refused.contains("power the machine off first"), "{refused}");
     let began = now_ms();
@@ -189,13 +199,7 @@ fn another_machine_takes_the_place_of_one_that_is_gone_under_its_name() -> Resul
     ensure!(votes(&n1) == Some((2, 2)), "{:?}", votes(&n1));
 
     let before = field(&lab, "n3", "machineId").map_err(anyhow::Error::msg)?;
-    lab.reinstall("n3")?;
-    wait_until(LONG, "another machine to be heard as n3", || {
-        ask(&lab, &replace).map_err(|error| format!("{error:#}"))?;
-        let host = get(&lab, &["pvehost", "n3"]).map_err(|error| format!("{error:#}"))?;
-        let taken_back = host["spec"]["absence"].is_null();
-        if taken_back { Ok(()) } else { Err(host["spec"].to_string()) }
-    })?;
+    takes_the_place(&lab, "n3")?;
     let asked = now_ms();
     wait_until(2 * LONG, "the new machine to be a member", || match votes(&n1) {
         Some((3, 3)) => Ok(()),

@@ -1,0 +1,268 @@
+//! The life of one cluster, from the installation to the way back to `pvecm`, by the commands of the book.
+
+mod reader;
+
+use std::fs;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use pvecm_e2e::lab::Level;
+use pvecm_e2e::{Lab, Options, agents, binaries, trust, wait_until};
+use serde_json::{Value, json};
+
+use self::reader::Reader;
+use crate::outage::{ask, on_disk};
+use crate::qdevice::with_device;
+use crate::recovery::{silent, wait_votes, writes};
+use crate::removal::{of, stands_alone};
+use crate::separation::takes_the_place;
+use crate::support::{CLUSTER, HOSTS, changes, get, kubectl, wait_ready};
+
+const LONG: Duration = Duration::from_secs(120);
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn every_command_of_the_book_does_what_its_page_says() -> Result<()> {
+    let options = Options { level: Level::Bare, witnesses: 1, ..Options::scenario("guides") };
+    let lab = Lab::up(options, &mut |_| ())?;
+    trust::as_installed(&lab.hosts())?;
+    let mut reader = Reader::of(&lab)?;
+    let chapters = [
+        installs,
+        forms,
+        looks,
+        adopts,
+        approves,
+        upgrades,
+        loses_one,
+        loses_two,
+        replaces,
+        trades_a_node_for_a_witness,
+        lends_a_certificate,
+        loses_one_and_the_witness,
+        goes_back,
+    ];
+    for chapter in chapters {
+        let explained = || ask(&lab, &["explain", CLUSTER]).unwrap_or_default();
+        chapter(&mut reader).with_context(explained)?;
+    }
+    ensure!(reader.left().is_empty(), "nobody has typed {:#?}", reader.left());
+    Ok(())
+}
+
+fn installs(reader: &mut Reader<'_>) -> Result<()> {
+    let lab = reader.lab;
+    reader.types("helm install")?;
+    lab.operator()?.start_installed()?;
+    reader.types("config set-context")?;
+    let package = binaries::package()?;
+    let there = format!("/root/{}", package.file_name().context("no package")?.display());
+    for host in ["n1", "w1"] {
+        lab.host(host)?.write_file(&there, &fs::read(&package)?, 0o644)?;
+    }
+    let n1 = lab.host("n1")?;
+    reader.types_on("n1", "apt install ./")?;
+    reader.types("--output n1.yaml")?;
+    n1.write_file("/root/n1.yaml", &fs::read(reader.desk().join("n1.yaml"))?, 0o600)?;
+    reader.types_on("n1", "pvecm-agent enrol")?;
+    // The other way, for the same host.
+    kubectl(lab, &["delete", "pvehost", "n1", "--cascade=foreground"])?;
+    n1.sh(&reader.types("n1 --one-line")?)?;
+    // These die several times: with a lab's heartbeat that is noticed sooner.
+    for host in ["n2", "n3"] {
+        agents::install(lab.supervisor(), &lab.control_plane()?, &lab.host(host)?)?;
+    }
+    kubectl(lab, &["wait", "pvehosts", "--all", "--for=condition=Connected", "--timeout=60s"])?;
+    reader.sees("get pvehosts --namespace pve", "True")
+}
+
+fn forms(reader: &mut Reader<'_>) -> Result<()> {
+    fs::write(reader.desk().join(format!("{CLUSTER}.yaml")), serde_yaml::to_string(&of(&HOSTS))?)?;
+    reader.types("> hosts.yaml")?;
+    reader.sees("plan --file", "Stage 1 of")?;
+    reader.types("apply --namespace")?;
+    reader.types("--for=condition=Ready")?;
+    wait_votes(&reader.lab.host("n1")?, (3, 3))
+}
+
+fn looks(reader: &mut Reader<'_>) -> Result<()> {
+    reader.types("--for=condition=LinksHealthy")?;
+    reader.types_on("n1", "pvecm-agent doctor")?;
+    let shown = [
+        ("status prod --links", "Good"),
+        ("status CLUSTER", "n3"),
+        ("whatif CLUSTER", "n3"),
+        ("explain CLUSTER", CLUSTER),
+        ("plan CLUSTER", CLUSTER),
+        ("get pveclusters -A", "QUORATE"),
+        ("get pveclusters,pvehosts", "pvehost.pvecm.io/n3"),
+        ("get pods,lease", "lease.coordination.k8s.io/pvecm-operator"),
+    ];
+    shown.into_iter().try_for_each(|(words, shown)| reader.sees(words, shown))
+}
+
+fn adopts(reader: &mut Reader<'_>) -> Result<()> {
+    let before = on_disk(reader.lab, "n1")?;
+    reader.types("delete pvecluster")?;
+    reader.types("import prod >")?;
+    reader.types("apply -f")?;
+    wait_ready(reader.lab, LONG)?;
+    ensure!(on_disk(reader.lab, "n1")? == before, "the adoption changed corosync.conf");
+    Ok(())
+}
+
+fn approves(reader: &mut Reader<'_>) -> Result<()> {
+    let lab = reader.lab;
+    let mut manual = of(&HOSTS);
+    manual["spec"]["rollout"]["approval"] = json!("Manual");
+    manual["spec"]["links"][0]["priority"] = json!(9);
+    wants(lab, &manual)?;
+    comes_to(lab, "Reconciling", "WaitingForApproval")?;
+    reader.sees("plan prod --diff", "knet_link_priority: 9")?;
+    reader.types("approve prod-7")?;
+    wait_ready(lab, LONG)?;
+    ensure!(on_disk(lab, "n1")?.contains("knet_link_priority: 9"), "it is not in force");
+    reader.sees("history prod", "Succeeded")?;
+    let trace = reader.types("{.metadata.uid}")?;
+    ensure!(trace.len() == 32, "{trace} is no id of a trace");
+    wants(lab, &json!({"spec": {"rollout": {"approval": "Automatic"}}}))?;
+    wait_ready(lab, LONG).map(drop)
+}
+
+fn upgrades(reader: &mut Reader<'_>) -> Result<()> {
+    let lab = reader.lab;
+    let rollout = || get(lab, &["pvecluster", CLUSTER]).map(|it| it["spec"]["rollout"].clone());
+    reader.types("pause prod")?;
+    ensure!(rollout()?["paused"] == true);
+    reader.sees("helm upgrade", "REVISION: 2")?;
+    reader.types_on("n1", "apt install --reinstall")?;
+    reader.types("resume prod")?;
+    ensure!(rollout()?["paused"] != true);
+    wait_ready(lab, LONG).map(drop)
+}
+
+fn loses_one(reader: &mut Reader<'_>) -> Result<()> {
+    let lab = reader.lab;
+    die(lab, &["n3"])?;
+    reader.types("host away n3")?;
+    comes_to(lab, "Ready", "HostAway")?;
+    reader.types("host dead n3")?;
+    go_on_with(lab, 2)?;
+    lab.host("n3")?.boot()?;
+    stands_alone(lab, "n3")?;
+    ask(lab, &["host", "back", "n3"])?;
+    is_whole(lab)
+}
+
+fn loses_two(reader: &mut Reader<'_>) -> Result<()> {
+    let lab = reader.lab;
+    die(lab, &["n2", "n3"])?;
+    reader.answers("--dead n2,n3", &["n2", "n3", CLUSTER])?;
+    go_on_with(lab, 1)?;
+    for name in ["n2", "n3"] {
+        lab.host(name)?.boot()?;
+        stands_alone(lab, name)?;
+    }
+    reader.types("host back n2")?;
+    wait_votes(&lab.host("n1")?, (2, 2))?;
+    ask(lab, &["host", "back", "n3"])?;
+    is_whole(lab)
+}
+
+fn replaces(reader: &mut Reader<'_>) -> Result<()> {
+    let lab = reader.lab;
+    die(lab, &["n2"])?;
+    reader.types("host replace n2")?;
+    go_on_with(lab, 2)?;
+    takes_the_place(lab, "n2")?;
+    is_whole(lab)
+}
+
+fn trades_a_node_for_a_witness(reader: &mut Reader<'_>) -> Result<()> {
+    let lab = reader.lab;
+    reader.types("LiveAlone")?;
+    reader.types_on("w1", "apt install corosync-qnetd")?;
+    lab.host("w1")?.sh(&reader.types("host enrol w1")?)?;
+    wants(lab, &with_device(lab, &["n1", "n2"], "w1", "Auto")?)?;
+    stands_alone(lab, "n3")?;
+    wait_ready(lab, LONG)?;
+    wait_votes(&lab.host("n1")?, (3, 3))
+}
+
+/// The witness plays both machines of that page. That nodes vote by such a Secret is shown in `qdevice::external`.
+fn lends_a_certificate(reader: &mut Reader<'_>) -> Result<()> {
+    let w1 = reader.lab.host("w1")?;
+    let (of_qnetd, of_node) = ("/etc/corosync/qnetd/nssdb", "/etc/corosync/qdevice/net/nssdb");
+    w1.sh(&format!("cp {of_qnetd}/qnetd-cacert.crt ."))?;
+    reader.types_on("w1", "certutil -i")?;
+    reader.types_on("w1", "certutil -r")?;
+    w1.sh(&format!("cp {of_node}/qdevice-net-node.crq ."))?;
+    reader.types_on("w1", "certutil -s")?;
+    w1.sh(&format!("cp {of_qnetd}/cluster-{CLUSTER}.crt ."))?;
+    reader.types_on("w1", "certutil -M")?;
+    for (folder, file) in [(of_qnetd, "qnetd-cacert.crt"), (of_node, "qdevice-net-node.p12")] {
+        let coded = w1.run(&["base64", "--wrap=0", &format!("{folder}/{file}")])?;
+        fs::write(reader.desk().join(file), BASE64_STANDARD.decode(coded)?)?;
+    }
+    for words in ["create secret", "create role ", "create rolebinding"] {
+        reader.types(words)?;
+    }
+    let operator = "--as=system:serviceaccount:pvecm-system:pvecm-operator";
+    wait_until(LONG, "the operator to be let at the Secret", || {
+        get(reader.lab, &["secret", "qnetd", operator])
+            .map(drop)
+            .map_err(|error| format!("{error:#}"))
+    })
+}
+
+fn loses_one_and_the_witness(reader: &mut Reader<'_>) -> Result<()> {
+    die(reader.lab, &["n2", "w1"])?;
+    reader.answers("--dead n2,w1", &["n2", "w1", CLUSTER])?;
+    go_on_with(reader.lab, 1)
+}
+
+fn goes_back(reader: &mut Reader<'_>) -> Result<()> {
+    let (n1, before) = (reader.lab.host("n1")?, on_disk(reader.lab, "n1")?);
+    reader.types("delete pvecluster")?;
+    reader.types("delete pvehost")?;
+    reader.types_on("n1", "apt-mark")?;
+    reader.types_on("n1", "apt purge")?;
+    reader.types("helm uninstall")?;
+    n1.sh("! command -v pvecm-agent")?;
+    ensure!(on_disk(reader.lab, "n1")? == before && writes(&n1)?, "the cluster does not run on");
+    Ok(())
+}
+
+/// Sets the fields of this spec, whoever wrote them before.
+fn wants(lab: &Lab, cluster: &Value) -> Result<()> {
+    let patch = json!({"spec": cluster["spec"]}).to_string();
+    kubectl(lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "--patch", &patch]).map(drop)
+}
+
+fn comes_to(lab: &Lab, kind: &str, reason: &str) -> Result<()> {
+    let wanted =
+        format!("--for=jsonpath={{.status.conditions[?(@.type==\"{kind}\")].reason}}={reason}");
+    kubectl(lab, &["wait", "pvecluster", CLUSTER, &wanted, "--timeout=120s"]).map(drop)
+}
+
+fn die(lab: &Lab, hosts: &[&str]) -> Result<()> {
+    hosts.iter().try_for_each(|host| lab.host(host)?.crash())?;
+    silent(lab, hosts)
+}
+
+/// Waits until so many nodes are the cluster, with an authkey that the dead do not have.
+fn go_on_with(lab: &Lab, nodes: u32) -> Result<()> {
+    wait_votes(&lab.host("n1")?, (nodes, nodes))?;
+    wait_until(LONG, "another authkey", || {
+        let last = changes(lab).map_err(|error| format!("{error:#}"))?.pop().unwrap_or_default();
+        let summary = last["spec"]["plan"]["summary"].to_string();
+        let is_done = summary.contains("authkey") && last["status"]["outcome"] == "Succeeded";
+        if is_done { Ok(()) } else { Err(summary) }
+    })
+}
+
+fn is_whole(lab: &Lab) -> Result<()> {
+    wait_votes(&lab.host("n1")?, (3, 3))?;
+    wait_ready(lab, LONG).map(drop)
+}
