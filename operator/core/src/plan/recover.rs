@@ -42,8 +42,11 @@ pub(super) fn plan(
     refuse_witness(desired, observed, ground)?;
     let of_living = held(ground, false);
     let Some(of_living) = u32::try_from(of_living).ok().filter(|votes| *votes > 0) else {
-        let sentence =
-            format!("no vote is left on {}: there is nothing to be quorate by", living(ground));
+        let sentence = if ground.up().next().is_none() {
+            "every member is declared dead: nobody is left to recover the cluster".to_owned()
+        } else {
+            format!("no vote is left on {}: there is nothing to be quorate by", living(ground))
+        };
         return Obstacle::stop(Blocker::NoVotes, sentence);
     };
     let mut draft = Draft::new(desired, observed, ground)?;

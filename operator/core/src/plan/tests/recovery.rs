@@ -326,3 +326,10 @@ fn options_that_a_reload_does_not_take_back_are_for_a_person() {
         assert!(sentence.contains("pvecm expected"), "{sentence}");
     }
 }
+
+#[test]
+fn where_all_are_dead_that_is_said() {
+    let (found, said) = blocker(&World::running(2, &[0]).without(&[1, 2]));
+    assert_eq!(found, Blocker::NoVotes, "{said}");
+    assert!(said.contains("every member is declared dead"), "{said}");
+}
