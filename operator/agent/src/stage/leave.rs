@@ -148,8 +148,8 @@ fn the_gone(stage: &Stage) -> impl Iterator<Item = &Tombstone> {
 /// That the nodes which a stage takes off the list have stopped: of one that runs the others hear only when
 /// the token is lost, and everybody stalls for seconds (facts/corosync.md 5.1). Of the dead no link is connected
 /// either: a machine that is switched on is seen by that first.
-pub fn the_gone_have_stopped(stage: &Stage, seen: &Observation) -> Result<(), String> {
-    let Some(corosync) = &seen.corosync else { return Ok(()) };
+pub fn the_gone_have_stopped(stage: &Stage, corosync: Option<&CorosyncView>) -> Result<(), String> {
+    let Some(corosync) = corosync else { return Ok(()) };
     let is_seen = |gone: &Tombstone| match gone.keeps_key {
         Some(_dead) => is_seen(corosync, gone.node_id),
         None => corosync.members.contains(&gone.node_id),

@@ -212,7 +212,7 @@ impl GroupRun {
     fn returned(&self, seen: &Observation) -> Option<String> {
         let Pending { stage, record, .. } = &self.pending;
         let prepared = matches!(record.as_ref()?.phase, Phase::Prepared { .. });
-        the_gone_have_stopped(stage, seen).err().filter(|_| prepared)
+        the_gone_have_stopped(stage, seen.corosync.as_ref()).err().filter(|_| prepared)
     }
 
     fn carry_out(&mut self, effects: Vec<Effect>, book: &mut Book) -> Result<(), LedgerError> {
@@ -444,7 +444,7 @@ fn checks(host: &Host, pending: &Pending, me: NodeId) -> Result<(), String> {
     match stage.course {
         Course::Write => {
             host.corosync.check(&stage.config.text)?;
-            the_gone_have_stopped(stage, &seen)?;
+            the_gone_have_stopped(stage, seen.corosync.as_ref())?;
             the_gone_are_not_needed(host, stage)?;
             if stage.exchanges_authkey() {
                 keys::set_aside(host, pending.keys.as_ref())?;

@@ -7,6 +7,7 @@ use pvecm_core::ids::ConfigVersion;
 use pvecm_core::protocol::InForce;
 use pvecm_core::quorum;
 
+use super::leave::the_gone_have_stopped;
 use super::probe::which;
 use crate::ports::{ConfLock, CorosyncView, DiskFile, Host, Unit};
 
@@ -19,6 +20,8 @@ pub async fn write(
 ) -> Result<(), String> {
     let at_most_ms = u64::from(stage.confirm_timeout_secs) * 1000;
     let lock = locked(host, kept, at_most_ms).await?;
+    // The lock may have taken seconds, and does so just when a machine that was switched on joins the ring.
+    the_gone_have_stopped(stage, host.corosync.view().as_ref())?;
     let over = |found: InForce| found == InForce::Parent;
     let wish: Wish<'_> = (&stage.config.text, InForce::New, lock, &over);
     match put(host, stage, parent, wish).await? {
@@ -182,14 +185,14 @@ pub fn own_disk_is_of(host: &Host, stage: &Stage, parent: Option<&str>) -> Resul
     Ok(())
 }
 
-/// Takes the cluster's file over the own disk's.
+/// Takes the cluster's file over the own disk's, and has the daemon read it and the authkey.
 pub fn take_cluster_file(host: &Host, stage: &Stage) -> Result<(), String> {
     why_idle(host)?;
     let bytes = host.cluster_files.read_conf().map_err(|error| error.to_string())?;
     let bytes = bytes.ok_or("/etc/pve holds no corosync.conf")?;
     // Until this host has met the others, its /etc/pve is as it was when it went off.
     if later_on_disk(host, stage) > Document::parse(&bytes).version() {
-        return Err("the corosync.conf on this disk is newer than that in /etc/pve".to_owned());
+        return host.corosync.reload().map_err(|error| error.to_string());
     }
     put_on_disk(host, &bytes)
 }

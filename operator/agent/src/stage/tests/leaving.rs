@@ -8,7 +8,7 @@ use pvecm_core::references::ReferenceKind;
 use super::*;
 use crate::ports::Arrival;
 use crate::stage::leave::{the_gone_are_not_needed, the_gone_have_stopped};
-use crate::stage::write::write_back;
+use crate::stage::write::{write, write_back};
 
 pub(super) fn listing(version: u64, nodes: &[u32]) -> ConfText {
     let node = |id: &u32| {
@@ -170,10 +170,21 @@ fn bury() -> Stage {
 #[test]
 fn a_node_that_still_runs_is_not_taken_off_the_list() {
     let fake = member();
-    let refused = the_gone_have_stopped(&bury(), &Observation::take(&fake.host()));
+    let refused = the_gone_have_stopped(&bury(), fake.host().corosync.view().as_ref());
     assert_eq!(refused, Err("n2 is to be taken off the list and still runs".to_owned()));
     fake.world().others.clear();
-    assert_eq!(the_gone_have_stopped(&bury(), &Observation::take(&fake.host())), Ok(()));
+    assert_eq!(the_gone_have_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
+}
+
+/// It was switched on after the vote, while the writer waited for the lock.
+#[test]
+fn the_writer_looks_once_more_whether_the_node_runs() {
+    let (fake, parent) = (member(), listing(1, &[1, 2]).text);
+    let written = || block_on(write(&fake.host(), &bury(), Some(&parent), None));
+    assert_eq!(written(), Err("n2 is to be taken off the list and still runs".to_owned()));
+    assert_eq!(fake.world().pmxcfs_conf, Some(parent.clone().into()));
+    fake.world().others.clear();
+    assert_eq!(written(), Ok(()));
 }
 
 /// A machine that is switched on is seen by its link first; one that has stopped by itself may be up.
@@ -182,14 +193,14 @@ fn a_dead_node_whose_link_is_connected_is_not_taken_off_the_list() {
     let fake = member();
     fake.world().others.clear();
     fake.world().links = [((node(2), 0.try_into().unwrap()), true)].into();
-    assert_eq!(the_gone_have_stopped(&bury(), &Observation::take(&fake.host())), Ok(()));
+    assert_eq!(the_gone_have_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
     let mut dead = bury();
     for action in dead.actions.values_mut().flatten() {
         if let Action::Bury(gone) = action {
             gone.keeps_key = Some(0);
         }
     }
-    let refused = the_gone_have_stopped(&dead, &Observation::take(&fake.host()));
+    let refused = the_gone_have_stopped(&dead, fake.host().corosync.view().as_ref());
     assert_eq!(refused, Err("n2 is to be taken off the list and still runs".to_owned()));
 }
 

@@ -55,10 +55,12 @@ fn what_the_gate_fetched_gives_way_to_no_older_file() {
     let left = |(in_pmxcfs, before): (u64, u64)| {
         let fake = FakeHost::member(&text(in_pmxcfs));
         fake.world().disk.insert(DiskFile::Conf, text(before).into());
-        (take_cluster_file(&fake.host(), &stage(Course::Write)).is_ok(), on_disk(&fake))
+        assert_eq!(take_cluster_file(&fake.host(), &stage(Course::Write)), Ok(()));
+        assert_eq!(fake.world().reloads, 1, "the daemon may have another authkey than the disk");
+        on_disk(&fake)
     };
-    assert_eq!(left((2, 9)), (false, text(9)));
-    assert_eq!(left((2, 3)), (true, text(2)), "this host alone had gone back");
-    assert_eq!(left((9, 9)), (true, text(9)));
-    assert_eq!(left((10, 9)), (true, text(10)));
+    assert_eq!(left((2, 9)), text(9));
+    assert_eq!(left((2, 3)), text(2), "this host alone had gone back");
+    assert_eq!(left((9, 9)), text(9));
+    assert_eq!(left((10, 9)), text(10));
 }

@@ -336,6 +336,8 @@ impl Machine {
         self.unlock();
         let key = self.final_key();
         let Some(exchange) = &mut self.exchange else { return };
+        // The stage's text brought the new key, and no text has followed with which the old one was read.
+        exchange.late |= key == Key::Old && self.setup.in_force == InForce::New;
         if exchange.lies != Some(key) {
             exchange.late = true;
             exchange.laying = true;

@@ -355,3 +355,17 @@ fn a_key_that_is_none_of_the_two_is_laid_over_before_the_text_that_undoes_is_wri
     (2..=3).for_each(|from| bench.hear_key(from, undo(), word(Key::Old, None)));
     assert!(bench.did(&Effect::Lay(Key::Old)) && !bench.did(&WRITE_BACK));
 }
+
+/// The others boot with the old key, which they had laid as well, and would never hear this host.
+#[test]
+fn the_old_key_is_read_where_the_exchange_ends_before_the_text_that_undoes_it() {
+    for (in_force, reloads) in [(InForce::New, true), (InForce::Parent, false)] {
+        let before = Setup { keys: Some(keys(Key::Old)), ..recovered(2, 3, undo()) };
+        let mut bench = Bench::start(Setup { in_force, ..before });
+        bench.on(Event::View(view([2], false)));
+        bench.on(Event::GivenUp("host 3 is dead".to_owned()));
+        bench.tick_at(60_000);
+        assert!(matches!(bench.outcome(), Some(Outcome::Failed(_))));
+        assert_eq!(bench.did(&Effect::TakeClusterFile), reloads, "{in_force:?}");
+    }
+}
