@@ -197,6 +197,10 @@ impl World {
         if self.rates.hosts > 0 && self.dice.chance(300) {
             self.upgrade_agents();
         }
+        // No backup is worse: it asks the hosts for a stage of their past. By chance it would be used once in thousands of seeds.
+        if self.backup.as_ref().is_some_and(|backup| self.api.has_overtaken(backup)) {
+            self.lose_history();
+        }
         self.outside("healed", 0);
         if self.rates.api_slow > 0 {
             self.checks.slow_until = Some(self.now());

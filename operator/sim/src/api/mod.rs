@@ -319,6 +319,17 @@ impl Server {
         Backup(objects.map(|(key, object)| (key.clone(), object.clone())).collect())
     }
 
+    /// Whether a backup was made in the middle of a change, and a later one has begun since.
+    #[must_use]
+    pub fn has_overtaken(&self, backup: &Backup) -> bool {
+        let has_begun =
+            |object: &Object| object.value["status"]["releasedStage"].as_u64() > Some(0);
+        let runs =
+            |object: &Object| has_begun(object) && object.value["status"]["outcome"].is_null();
+        let mut later = self.objects.iter().filter(|(key, _)| !backup.0.contains_key(key));
+        backup.0.values().any(runs) && later.any(|(_, object)| has_begun(object))
+    }
+
     /// Puts a backup in the place of what is there now, but for what users say of hosts: that comes again from
     /// where they keep it. Watches see it as ordinary news.
     pub fn restore(&mut self, backup: &Backup) {

@@ -256,6 +256,10 @@ impl World {
         let reached = if self.hosts[at].mode == Mode::Cluster { self.level(at) } else { vec![at] };
         let version = self.hosts[at].db.version + 1;
         for other in reached {
+            // Who has just come gets it with all that it missed. With the number alone its database would pass for the newest.
+            if self.hosts[other].synchronised != self.hosts[at].synchronised {
+                continue;
+            }
             let db = &mut self.hosts[other].db;
             db.version = version;
             edit(db);
