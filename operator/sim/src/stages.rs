@@ -134,8 +134,10 @@ impl Stages {
     pub fn lands(&mut self, at: usize, digest: Digest) -> Result<(), String> {
         let wrote = |(_, s): &(StageKey, &mut KnownStage)| s.writes && s.digest == Some(digest);
         // The same text comes again in a later change when the first one wrote nothing, or when what undoes the first one
-        // was lost with the API server's store.
-        if let Some((key, stage)) = self.all().find(wrote) {
+        // was lost with the API server's store. It is that of the stage which the writer is in, else of the latest.
+        let is_not_in =
+            |(_, s): &(StageKey, &mut KnownStage)| s.phases.get(&at).is_none_or(Phase::is_outcome);
+        if let Some((key, stage)) = self.all().filter(wrote).min_by_key(is_not_in) {
             let writer = *stage.writer.get_or_insert(at);
             if !stage.votes.begins() {
                 return Err(format!("{key:?} is written before the vote to begin was won"));

@@ -198,6 +198,21 @@ fn happen(shared: &Shared, wish: &mut Wish) {
     }
 }
 
+/// The user does what the cluster's condition asks for, where that is to name a node.
+fn lists_who_is_missed(world: &mut World, wish: &mut Wish) {
+    match world.stalled().as_deref() {
+        Some("NobodyStays") => world.name_a_member(wish),
+        // To an API server from before its join, a node has joined by hand.
+        Some("MemberNotManaged") if world.checks.restored_at.is_some() => {
+            for at in (0..world.hosts.len()).filter(|at| world.hosts[*at].daemon.is_some()) {
+                wish.nodes.entry(at).or_default();
+            }
+        }
+        _ => return,
+    }
+    world.want(wish);
+}
+
 fn wants(world: &mut World, wish: &mut Wish) {
     let separates = world.tale == Tale::Separation;
     let turns = separates && world.dice.chance(500);
@@ -247,10 +262,7 @@ async fn settle(shared: &Shared, wish: &mut Wish) {
         if round % 6 == 2 {
             shared.with(|world| {
                 world.repair();
-                if world.stalled().is_some_and(|reason| reason == "NobodyStays") {
-                    world.name_a_member(wish);
-                    world.want(wish);
-                }
+                lists_who_is_missed(world, wish);
                 if world.tale == Tale::Separation {
                     world.move_guests(wish);
                 }

@@ -79,10 +79,10 @@ fn the_dead_are_held_who_was_away_follows_and_quorum_is_recovered() {
     }
 }
 
-/// Rare ones, each of which has shown a defect.
+/// Rare ones, each of which has shown a defect: of the agent, or of the simulation itself.
 #[test]
 fn the_seeds_that_broke_a_rule_once_do_not_any_more() {
-    for seed in [42_731, 76_462, 88_159, 97_699] {
+    for seed in [3_748, 6_551, 42_731, 76_462, 88_159, 97_699] {
         assert_eq!(run(seed, Options::default()).broken, None, "cargo xtask sim --seed {seed}");
     }
 }
