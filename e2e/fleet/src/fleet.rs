@@ -72,9 +72,7 @@ impl Bench<'_> {
         let hosts = u64::from(self.args.clusters) * u64::from(self.args.hosts);
         let due = hosts * self.args.rest / u64::from(beat);
         row("Leases renewed in that time", &due.to_string(), &writes.leases.to_string());
-        let writes = writes.others;
-        let first = writes.first().map(|key| format!(", such as {key}")).unwrap_or_default();
-        row("writes to the API at rest, Leases aside", "0", &format!("{}{first}", writes.len()));
+        row("writes to the API at rest, Leases aside", "0", &writes.unexpected());
         Ok(())
     }
 

@@ -30,7 +30,8 @@ pub struct Args {
     /// Seconds between two heartbeats of a host.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u32).range(2..))]
     heartbeat: u32,
-    /// For how many seconds somebody at rest is watched.
+    /// For how many seconds somebody at rest is watched. After ten minutes Kubernetes itself writes once, to the
+    /// Deployment of the operator: a lab has no nodes for its pods.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(5..))]
     rest: u64,
     /// Leave out the one cluster of real hosts with their agents.

@@ -46,11 +46,7 @@ pub fn measure(args: &Args) -> Result<()> {
     let started = if agent_rest.started { "some" } else { "none" };
     row("agent: processes started at rest", "none", started);
     row("agent: written to disk at rest", "0 B", &format!("{} B", agent_rest.written));
-    row(
-        "1 cluster: writes to the API at rest, Leases aside",
-        "0",
-        &writes.others.len().to_string(),
-    );
+    row("1 cluster: writes to the API at rest, Leases aside", "0", &writes.unexpected());
     Ok(())
 }
 

@@ -32,7 +32,15 @@ pub struct Writes {
     /// How often a Lease was.
     pub leases: usize,
     /// The keys of everything else.
-    pub others: Vec<String>,
+    others: Vec<String>,
+}
+
+impl Writes {
+    /// How many were no Leases, and the first of them.
+    pub fn unexpected(&self) -> String {
+        let first = self.others.first().map(|key| format!(", such as {key}")).unwrap_or_default();
+        format!("{}{first}", self.others.len())
+    }
 }
 
 fn writes(lab: &Lab, duration: Duration) -> Result<Writes> {
