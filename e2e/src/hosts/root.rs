@@ -43,6 +43,9 @@ const MASKED: [&str; 9] = [
 
 const PVE_CLUSTER_UNIT: &str = include_str!("units/pve-cluster.service");
 const COROSYNC_DROP_IN: &str = include_str!("units/corosync.conf");
+const AGENT_DROP_IN: &str = include_str!("units/pvecm-agent.conf");
+/// Has systemd-tmpfiles make, at each boot, the copy that this drop-in binds.
+const COPY_BOOT_ID: &str = "C /run/boot_id - - - - /proc/sys/kernel/random/boot_id\n";
 const RECORDER_UNIT: &str = include_str!("units/pvecm-recorder.service");
 
 /// The cached root, made first where it is missing (about a minute).
@@ -82,6 +85,8 @@ pub fn write_layer(layer: &Path, hosts_file: &str) -> Result<()> {
     write(&layer.join("etc/hosts"), hosts_file, 0o644)?;
     let units = layer.join("etc/systemd/system");
     write(&units.join("corosync.service.d/lab.conf"), COROSYNC_DROP_IN, 0o644)?;
+    write(&units.join("pvecm-agent.service.d/lab.conf"), AGENT_DROP_IN, 0o644)?;
+    write(&layer.join("etc/tmpfiles.d/lab.conf"), COPY_BOOT_ID, 0o644)?;
     for unit in MASKED {
         fs::create_dir_all(&units)?;
         symlink("/dev/null", units.join(unit))?;
