@@ -112,10 +112,14 @@ impl Lab {
         let state = StateDir::of(&options.name)?;
         // Before anything is up: what is missing is said in words and leaves nothing behind.
         let programs = (options.level >= Level::Hosts).then(Programs::find).transpose()?;
-        if options.level >= Level::Bare {
-            tools::build_missing()?;
-        }
-        let disk = Disk { base: root::base()?, programs };
+        let base = thread::scope(|scope| {
+            let base = scope.spawn(root::base);
+            if options.level >= Level::Bare {
+                tools::build_missing()?;
+            }
+            base.join().map_err(|_| anyhow!("making the hosts' root panicked"))?
+        })?;
+        let disk = Disk { base, programs };
         let supervisor = start_supervisor(&state, &options)?;
         let machines = machines(options.hosts, options.witnesses);
         let lab = Self { options, state, supervisor, machines };

@@ -5,8 +5,9 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::thread;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 
 use crate::cache::{Cache, tag};
 use crate::command;
@@ -90,10 +91,17 @@ pub fn path(tool: Tool) -> Result<PathBuf> {
     }
 }
 
-/// Builds whatever is missing.
+/// Builds whatever is missing. Kubernetes takes longest, and leaves a core idle while it is fetched and linked: the
+/// others are built beside it.
 pub fn build_missing() -> Result<()> {
-    let mut programs = MODULES.iter().flat_map(|module| module.programs);
-    programs.try_for_each(|(tool, _)| path(*tool).map(|_| ()))
+    let build =
+        |module: &Module| module.programs.iter().try_for_each(|(tool, _)| path(*tool).map(drop));
+    let [kubernetes, others @ ..] = &MODULES;
+    thread::scope(|scope| {
+        let beside = scope.spawn(|| others.iter().try_for_each(build));
+        build(kubernetes)?;
+        beside.join().map_err(|_| anyhow!("a build panicked"))?
+    })
 }
 
 /// Kubebuilder's own archives have no controller manager and no helm: those are built.
@@ -138,6 +146,8 @@ fn cached(cache: &Cache, module: &Module, (tool, package): (Tool, &str)) -> Resu
             ])
             .arg(making.join(name))
             .arg(package)
+            // The compiler collects no garbage below this, which saves a tenth.
+            .envs([("GOGC", "off"), ("GOMEMLIMIT", "1500MiB")])
             .current_dir(&source);
             command::run(&mut go).map(|_| ()).with_context(|| format!("could not build {package}"))
         })?;
