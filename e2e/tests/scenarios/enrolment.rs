@@ -24,6 +24,9 @@ fn a_host_comes_back_after_its_token_the_certificates_and_its_object_were_gone()
     let (said, is_well) = doctor(&lab, "n1")?;
     println!("{said}");
     ensure!(is_well, "something is wrong with a healthy host:\n{said}");
+    let (own, given) =
+        (lab.host("n1")?.run(&["cat", TOKEN])?, lab.host("n1")?.run(&["cat", BOOTSTRAP])?);
+    ensure!(!given.contains(own.trim()), "the agent has not renewed the token that it was given");
     a_file_for_another_host_changes_nothing(&lab)?;
     the_certificate_has_to_have_the_name_that_was_given(&lab)?;
 

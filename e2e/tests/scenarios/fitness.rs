@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::outage::ask;
 use crate::removal::undisturbed_but_for;
 use crate::support::{
-    CLUSTER, HOSTS, apply, changes, condition, get, lab, now_ms, wait_ready, with_links,
+    CLUSTER, HOSTS, apply, changes, condition, get, lab, now_ms, two_links, wait_ready, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(60);
@@ -127,12 +127,6 @@ fn faults(lab: &Lab) -> Result<Vec<String>, String> {
         ["number", "from", "to", "class"].map(|key| word(fault, key)).join(" ")
     };
     Ok(links.iter().map(told).collect())
-}
-
-fn two_links() -> serde_json::Value {
-    with_links(&json!([
-        {"number": 0, "network": "10.50.0.0/24"}, {"number": 1, "network": "10.51.0.0/24"},
-    ]))
 }
 
 fn in_force(lab: &Lab) -> Result<String> {

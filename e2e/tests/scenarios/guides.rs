@@ -17,7 +17,7 @@ use crate::qdevice::with_device;
 use crate::recovery::{silent, wait_votes, writes};
 use crate::removal::{of, stands_alone};
 use crate::separation::takes_the_place;
-use crate::support::{CLUSTER, HOSTS, changes, get, kubectl, wait_ready};
+use crate::support::{CLUSTER, HOSTS, changes, comes_to, get, kubectl, wait_ready};
 
 const LONG: Duration = Duration::from_secs(120);
 
@@ -238,12 +238,6 @@ fn goes_back(reader: &mut Reader<'_>) -> Result<()> {
 fn wants(lab: &Lab, cluster: &Value) -> Result<()> {
     let patch = json!({"spec": cluster["spec"]}).to_string();
     kubectl(lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "--patch", &patch]).map(drop)
-}
-
-fn comes_to(lab: &Lab, kind: &str, reason: &str) -> Result<()> {
-    let wanted =
-        format!("--for=jsonpath={{.status.conditions[?(@.type==\"{kind}\")].reason}}={reason}");
-    kubectl(lab, &["wait", "pvecluster", CLUSTER, &wanted, "--timeout=120s"]).map(drop)
 }
 
 fn die(lab: &Lab, hosts: &[&str]) -> Result<()> {

@@ -89,7 +89,7 @@ fn prioritised(priority: u8) -> Value {
 }
 
 /// Waits until a host's agent says that it has this version.
-fn runs(lab: &Lab, host: &str, version: &str) -> Result<()> {
+pub fn runs(lab: &Lab, host: &str, version: &str) -> Result<()> {
     wait_until(SOON, &format!("{version} on {host}"), || {
         let found = get(lab, &["pvehost", host]).map_err(|error| format!("{error:#}"))?;
         let told = &found["status"]["agentVersion"];

@@ -9,8 +9,8 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::support::{
-    apply, assert_undisturbed, changes, file_in_force, formed, kubectl, now_ms, wait_ready,
-    wait_stalled, with_links,
+    apply, assert_undisturbed, changes, file_in_force, formed, kubectl, now_ms, two_links,
+    wait_ready, wait_stalled, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(40);
@@ -23,10 +23,7 @@ fn with_a_host_unreachable_nothing_is_changed_until_it_is_back() -> Result<()> {
 
     lab.host("n2")?.cut(Network::Mgmt)?;
     kubectl(&lab, &["wait", "pvehost/n2", "--for=condition=Connected=False", "--timeout=30s"])?;
-    let two_links = with_links(&json!([
-        {"number": 0, "network": "10.50.0.0/24"}, {"number": 1, "network": "10.51.0.0/24"},
-    ]));
-    apply(&lab, &two_links)?;
+    apply(&lab, &two_links())?;
     let sentence = wait_stalled(&lab, "HostNotConnected")?;
     println!("Stalled: {sentence}");
     ensure!(sentence.contains("n2"), "the sentence does not name the host: {sentence}");
@@ -44,10 +41,7 @@ fn a_network_that_is_dead_on_one_host_is_refused_before_anything_is_written() ->
     let lab = formed("deadnet")?;
     let (before, began) = (file_in_force(&lab)?, now_ms());
     lab.host("n3")?.cut(Network::Net1)?;
-    let two_links = with_links(&json!([
-        {"number": 0, "network": "10.50.0.0/24"}, {"number": 1, "network": "10.51.0.0/24"},
-    ]));
-    apply(&lab, &two_links)?;
+    apply(&lab, &two_links())?;
     let ended = wait_until(SOON, "the change to end", || {
         let last = changes(&lab).map_err(|error| format!("{error:#}"))?.pop().unwrap_or_default();
         let ended = !last["status"]["outcome"].is_null();

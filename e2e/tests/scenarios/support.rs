@@ -69,6 +69,13 @@ pub fn with_links(links: &Value) -> Value {
     cluster(&HOSTS, links)
 }
 
+/// The sample cluster with a second link.
+pub fn two_links() -> Value {
+    with_links(&json!([
+        {"number": 0, "network": "10.50.0.0/24"}, {"number": 1, "network": "10.51.0.0/24"},
+    ]))
+}
+
 /// A cluster of all hosts of a lab with these links.
 pub fn cluster_of(lab: &Lab, links: &Value) -> Value {
     let hosts = lab.hosts();
@@ -162,6 +169,13 @@ pub fn condition(lab: &Lab, kind: &str) -> Result<(String, String, String)> {
         .find(|c| c["type"] == kind && c["observedGeneration"].as_i64() == generation);
     let text = |key: &str| found.and_then(|c| c[key].as_str()).unwrap_or_default().to_owned();
     Ok((text("status"), text("reason"), text("message")))
+}
+
+/// Waits until a condition of the cluster has this reason.
+pub fn comes_to(lab: &Lab, kind: &str, reason: &str) -> Result<()> {
+    let wanted =
+        format!("--for=jsonpath={{.status.conditions[?(@.type==\"{kind}\")].reason}}={reason}");
+    kubectl(lab, &["wait", "pvecluster", CLUSTER, &wanted, "--timeout=120s"]).map(drop)
 }
 
 /// Waits until the cluster is stalled for this reason and returns the sentence.

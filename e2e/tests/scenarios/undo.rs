@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::support::{
     CLUSTER, HOSTS, apply, assert_undisturbed, changes, file_in_force, formed, get, kubectl,
-    now_ms, record, wait_ready, with_links,
+    now_ms, record, two_links, wait_ready, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(90);
@@ -165,14 +165,8 @@ fn a_stage_that_one_agent_hears_of_too_late_is_not_begun_without_it() -> Result<
     assert_undisturbed(&lab, began)
 }
 
-fn two_links() -> Value {
-    with_links(&json!([
-        {"number": 0, "network": "10.50.0.0/24"}, {"number": 1, "network": "10.51.0.0/24"},
-    ]))
-}
-
 /// Waits until the new link is in the file on every host's disk.
-fn wait_written(lab: &Lab) -> Result<()> {
+pub fn wait_written(lab: &Lab) -> Result<()> {
     wait_until(SOON, "link 1 to be written", || {
         let written = |host: &str| {
             lab.host(host)?.exec(&["grep", "-q", "ring1_addr", "/etc/corosync/corosync.conf"])
@@ -188,7 +182,7 @@ fn wait_written(lab: &Lab) -> Result<()> {
 }
 
 /// Waits until every file on every host is the old text under a higher number, and that runs.
-fn wait_undone(lab: &Lab, before: &str, deadline: Duration) -> Result<Duration> {
+pub fn wait_undone(lab: &Lab, before: &str, deadline: Duration) -> Result<Duration> {
     let began = Instant::now();
     wait_until(deadline, "the old text to be in force under a higher number", || {
         let now = file_in_force(lab).map_err(|error| format!("{error:#}"))?;

@@ -1,73 +1,93 @@
-//! Another version of the agent is installed while a stage is under way.
+//! The agent of the version before takes the place of today's while a stage is under way, and the other way round: each
+//! ends what the other has begun, by the ledger that it finds.
 
-use std::process::{Child, Stdio};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use pvecm_e2e::binaries;
 use pvecm_e2e::lab::Lab;
-use serde_json::json;
+use pvecm_e2e::network::Network;
+use pvecm_e2e::previous::{Previous, VERSION};
+use serde_json::Value;
 
-use crate::interruptions::UNTIL_PENDING;
+use crate::previous::runs;
 use crate::support::{
-    HOSTS, apply, assert_undisturbed, changes, file_in_force, formed, now_ms, wait_ready,
-    with_links,
+    apply, apply_sample, assert_undisturbed, changes, file_in_force, formed, now_ms, two_links,
+    wait_ready,
 };
+use crate::undo::{wait_undone, wait_written};
 
 const SOON: Duration = Duration::from_secs(90);
 
-/// Makes packages of the one that the host was given, with other versions.
-const REPACK: &str = "cd /root; for version in 99.0 0.0.1; do rm -rf unpacked; \
-    dpkg-deb --raw-extract pvecm-agent.deb unpacked; \
-    sed -i \"s/^Version: .*/Version: $version/\" unpacked/DEBIAN/control; \
-    dpkg-deb -Zgzip -z1 --build unpacked $version.deb; done";
+/// Time for two installations, one after the other, on a busy machine.
+const CONFIRM_SECONDS: u32 = 30;
+
+/// The host with the lowest id: it writes the file, and writes it back.
+const LEADER: [&str; 1] = ["n1"];
+const OTHERS: [&str; 2] = ["n2", "n3"];
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn an_upgrade_and_a_downgrade_in_the_middle_of_a_stage_end_it_well() -> Result<()> {
+    let older = (VERSION, Previous::find()?.package());
+    let newer = (env!("CARGO_PKG_VERSION"), binaries::package()?);
     let lab = formed("upgrade")?;
-    for host in HOSTS {
-        lab.host(host)?.sh(REPACK)?;
-    }
     let began = now_ms();
-    let rounds = [
-        ("99.0", &HOSTS[..1]),
-        ("0.0.1", &HOSTS[..1]),
-        ("99.0", &HOSTS[..]),
-        ("0.0.1", &HOSTS[..]),
-    ];
-    for (round, (version, hosts)) in (1_u64..).zip(rounds) {
-        let installing = hosts
-            .iter()
-            .map(|host| install_when_pending(&lab, host, version))
-            .collect::<Result<Vec<_>>>()?;
-        let link = json!([{"number": 0, "network": "10.50.0.0/24", "priority": 10 + round}]);
-        apply(&lab, &with_links(&link))?;
-        for (installation, host) in installing.into_iter().zip(hosts) {
-            let done = installation.wait_with_output().context("the installation is gone")?;
-            let said = String::from_utf8_lossy(&done.stderr);
-            ensure!(done.status.success(), "{version} was not installed on {host}: {said}");
-        }
-        wait_ready(&lab, SOON)?;
-        let wanted = format!("knet_link_priority: {}", 10 + round);
-        ensure!(file_in_force(&lab)?.contains(&wanted), "{wanted} is not in force");
-        for host in hosts {
-            let installed = ["dpkg-query", "--show", "--showformat=${Version}", "pvecm-agent"];
-            let installed = lab.host(host)?.run(&installed)?;
-            ensure!(installed == version, "{host} has {installed}");
-        }
-        println!("{version} on {hosts:?}: {:?}", outcomes(&lab)?);
+    for (version, package) in [older, newer] {
+        let agent = (version, package.as_path());
+        is_confirmed(&lab, agent).with_context(|| format!("{version} comes to {OTHERS:?}"))?;
+        is_undone(&lab, agent).with_context(|| format!("{version} comes to {LEADER:?}"))?;
     }
     assert_undisturbed(&lab, began)
 }
 
-fn outcomes(lab: &Lab) -> Result<Vec<String>> {
-    let outcome = |change: &serde_json::Value| change["status"]["outcome"].to_string();
-    Ok(changes(lab)?.iter().map(outcome).collect())
+/// Agents of two versions agree that the stage stays.
+fn is_confirmed(lab: &Lab, agent: (&str, &Path)) -> Result<()> {
+    let before = changes(lab)?.len();
+    install_in_a_stage(lab, &OTHERS, agent)?;
+    let outcomes = go_on(lab, before)?;
+    ensure!(outcomes == ["Succeeded"], "{outcomes:?}");
+    Ok(())
 }
 
-fn install_when_pending(lab: &Lab, host: &str, version: &str) -> Result<Child> {
-    let script = format!("{UNTIL_PENDING}; dpkg --install --force-downgrade /root/{version}.deb");
-    let mut shell = lab.host(host)?.command(&["timeout", "90", "sh", "-ec", &script])?;
-    shell.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
-    shell.spawn().context("cannot watch the agent's ledger")
+/// One version writes back what the other has written, with no operator to tell it how.
+fn is_undone(lab: &Lab, agent: (&str, &Path)) -> Result<()> {
+    let (before, text) = (changes(lab)?.len(), file_in_force(lab)?);
+    install_in_a_stage(lab, &LEADER, agent)?;
+    lab.operator()?.kill()?;
+    wait_undone(lab, &text, SOON)?;
+    lab.operator()?.start()?;
+    let outcomes = go_on(lab, before)?;
+    ensure!(outcomes == ["RolledBack", "Succeeded"], "{outcomes:?}");
+    Ok(())
+}
+
+/// A stage is over sooner than an installation, so this one waits for a link that cannot connect yet.
+fn install_in_a_stage(lab: &Lab, hosts: &[&str], (version, package): (&str, &Path)) -> Result<()> {
+    lab.host("n3")?.block_udp(Network::Net1)?;
+    let mut cluster = two_links();
+    cluster["spec"]["rollout"]["confirmTimeoutSeconds"] = CONFIRM_SECONDS.into();
+    apply(lab, &cluster)?;
+    wait_written(lab)?;
+    for host in hosts {
+        lab.put_agent(host, package)?;
+        runs(lab, host, version)?;
+        let ledger = lab.host(host)?.run(&["cat", "/var/lib/pvecm-agent/ledger.json"])?;
+        let ledger: Value = serde_json::from_str(&ledger)?;
+        ensure!(ledger["pending"].is_object(), "{host} is in no stage: {}", ledger["last"]);
+    }
+    Ok(())
+}
+
+/// Lets the link connect, and says how the changes after so many have ended. Then the link goes again.
+fn go_on(lab: &Lab, before: usize) -> Result<Vec<Value>> {
+    lab.host("n3")?.heal(Network::Net1)?;
+    wait_ready(lab, SOON)?;
+    ensure!(file_in_force(lab)?.contains("ring1_addr"), "the link is not in force");
+    let ended = changes(lab)?.into_iter().skip(before);
+    let outcomes = ended.map(|mut change| change["status"]["outcome"].take()).collect();
+    apply_sample(lab, "three-nodes.yaml")?;
+    wait_ready(lab, SOON)?;
+    Ok(outcomes)
 }
