@@ -1920,6 +1920,8 @@ spec:
                 : 0) >= (has(oldSelf.totem) && has(oldSelf.totem.keyGeneration) ?
                 oldSelf.totem.keyGeneration : 0)'
           status:
+            default:
+              observedGeneration: 0
             description: What is so, as far as the operator knows.
             nullable: true
             properties:
@@ -2266,7 +2268,8 @@ spec:
                 nullable: true
                 type: string
               observedGeneration:
-                description: '`metadata.generation` that everything here speaks of.'
+                description: '`metadata.generation` that everything here speaks of;
+                  0: the operator has said nothing yet.'
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
@@ -2506,6 +2509,8 @@ spec:
                 x-kubernetes-list-type: set
             type: object
           status:
+            default:
+              observedGeneration: 0
             description: |-
               What is so on this machine. `cluster`, `clusters` and the condition `Connected` are the operator's,
               all else is the agent's.
@@ -3359,7 +3364,7 @@ spec:
                 type: array
               observedGeneration:
                 description: '`metadata.generation` of the spec that the agent has
-                  seen.'
+                  seen; 0: it has said nothing yet.'
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0

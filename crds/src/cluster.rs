@@ -150,6 +150,12 @@ impl PveCluster {
     pub fn effective_name(&self) -> String {
         self.spec.cluster_name.clone().unwrap_or_else(|| self.name_any())
     }
+
+    /// The status, if the operator has written one: until then the API server fills in one of generation 0.
+    #[must_use]
+    pub fn reported(&self) -> Option<&PveClusterStatus> {
+        self.status.as_ref().filter(|status| status.observed_generation != Some(0))
+    }
 }
 
 /// One wanted member.

@@ -1,9 +1,12 @@
 //! The definitions that a Kubernetes API server needs, in the order in which they are installed.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
-    CustomResourceDefinition, JSONSchemaProps, JSONSchemaPropsOrArray,
+    CustomResourceDefinition, JSON, JSONSchemaProps, JSONSchemaPropsOrArray,
 };
 use kube::CustomResourceExt as _;
+use serde_json::json;
 
 use crate::{PveChange, PveCluster, PveHost};
 
@@ -11,16 +14,17 @@ use crate::{PveChange, PveCluster, PveHost};
 #[must_use]
 pub fn definitions() -> Vec<CustomResourceDefinition> {
     let mut reported = [PveCluster::crd(), PveHost::crd()];
-    reported.iter_mut().filter_map(parts_of_status).flatten().for_each(make_atomic);
+    for status in reported.iter_mut().filter_map(status) {
+        // Flux, and whoever else goes by kstatus, takes an object without a status for ready. No spec has generation 0.
+        status.default = Some(JSON(json!({"observedGeneration": 0})));
+        status.properties.iter_mut().flat_map(BTreeMap::values_mut).for_each(make_atomic);
+    }
     reported.into_iter().chain([PveChange::crd()]).collect()
 }
 
-fn parts_of_status(
-    definition: &mut CustomResourceDefinition,
-) -> Option<impl Iterator<Item = &mut JSONSchemaProps>> {
+fn status(definition: &mut CustomResourceDefinition) -> Option<&mut JSONSchemaProps> {
     let schema = definition.spec.versions.first_mut()?.schema.as_mut()?;
-    let parts = schema.open_api_v3_schema.as_mut()?.properties.as_mut()?;
-    Some(parts.get_mut("status")?.properties.as_mut()?.values_mut())
+    schema.open_api_v3_schema.as_mut()?.properties.as_mut()?.get_mut("status")
 }
 
 /// Each part of these statuses has one writer, and so has each entry of a list with keys. Else the API server notes an

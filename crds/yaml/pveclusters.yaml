@@ -720,6 +720,8 @@ spec:
             - message: '`totem.keyGeneration` must not go down, nor be left out once it was more than 0'
               rule: '(has(self.totem) && has(self.totem.keyGeneration) ? self.totem.keyGeneration : 0) >= (has(oldSelf.totem) && has(oldSelf.totem.keyGeneration) ? oldSelf.totem.keyGeneration : 0)'
           status:
+            default:
+              observedGeneration: 0
             description: What is so, as far as the operator knows.
             nullable: true
             properties:
@@ -1039,7 +1041,7 @@ spec:
                 nullable: true
                 type: string
               observedGeneration:
-                description: '`metadata.generation` that everything here speaks of.'
+                description: '`metadata.generation` that everything here speaks of; 0: the operator has said nothing yet.'
                 format: int64
                 maximum: 9007199254740991.0
                 minimum: 0.0

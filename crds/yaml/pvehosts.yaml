@@ -132,6 +132,8 @@ spec:
                 x-kubernetes-list-type: set
             type: object
           status:
+            default:
+              observedGeneration: 0
             description: |-
               What is so on this machine. `cluster`, `clusters` and the condition `Connected` are the operator's,
               all else is the agent's.
@@ -917,7 +919,7 @@ spec:
                 nullable: true
                 type: array
               observedGeneration:
-                description: '`metadata.generation` of the spec that the agent has seen.'
+                description: '`metadata.generation` of the spec that the agent has seen; 0: it has said nothing yet.'
                 format: int64
                 maximum: 9007199254740991.0
                 minimum: 0.0

@@ -13,7 +13,7 @@ use crate::host::{Absence, LinkClass};
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PveClusterStatus {
-    /// `metadata.generation` that everything here speaks of.
+    /// `metadata.generation` that everything here speaks of; 0: the operator has said nothing yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub observed_generation: Option<i64>,

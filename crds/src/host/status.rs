@@ -15,7 +15,7 @@ use crate::cluster::TransferType;
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PveHostStatus {
-    /// `metadata.generation` of the spec that the agent has seen.
+    /// `metadata.generation` of the spec that the agent has seen; 0: it has said nothing yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub observed_generation: Option<i64>,

@@ -9,69 +9,159 @@ use anyhow::{Context, Result, ensure};
 use pvecm_e2e::command;
 use pvecm_e2e::controlplane::tools::{self, Tool};
 use pvecm_e2e::lab::Lab;
+use pvecm_e2e::network::Network;
 use pvecm_e2e::operator::repository;
 use serde_json::{Value, json};
 
 use crate::approval::{inside, plugin, wait_for_question};
+use crate::recovery::silent;
 use crate::restarts::one_at_a_time;
-use crate::support::{CLUSTER, get, kubectl, lab, now_ms, wait_ready, wait_stalled, with_links};
+use crate::support::{
+    CLUSTER, HOSTS, changes, comes_to, get, kubectl, lab, now_ms, two_links, wait_ready,
+    wait_stalled, with_links,
+};
+use crate::undo::wait_written;
 
 const SOON: Duration = Duration::from_secs(60);
 
+/// Goes through every row of the tables in guides/gitops.md.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn flux_and_argo_see_what_is_so_and_the_operator_leaves_their_fields_alone() -> Result<()> {
     let lab = lab("gitops")?;
     let git = Git { lab: &lab, program: tools::path(Tool::GitOps)? };
-    let one = with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}]));
-    git.judges_what_nobody_has_looked_at(&one)?;
+    let mut cluster = with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}]));
+    is_waited_for_from_the_start(&git, &cluster)?;
+    git.leaves_alone(&cluster)?;
+    gains_a_link_at_the_second_try(&git)?;
+    loses_that_link(&git, &cluster)?;
+    is_approved_by_a_commit(&git, &mut cluster)?;
+    asks_for_what_cannot_be(&git, cluster.clone())?;
+    is_paused(&git, cluster.clone())?;
+    git.apply(&cluster)?;
+    git.waits(&cluster)?;
+    enrols_a_host_of_git(&git)?;
+    loses_a_host(&git)
+}
 
-    ensure!(git.apply(&one)?.starts_with("created"), "not created");
-    git.waits(&one)?;
-    wait_ready(&lab, SOON)?;
-    let began = now_ms();
-    git.sees("Current", "Healthy")?;
-    git.leaves_alone(&one)?;
-    let hosts = get(&lab, &["pvehosts"])?["items"].as_array().cloned().unwrap_or_default();
-    for host in &hosts {
-        let health = git.health(host)?;
-        ensure!(health.starts_with("Healthy"), "{host}: {health}");
+/// The outage: whatever depends on the cluster is applied while no operator has so much as looked at it.
+fn is_waited_for_from_the_start(git: &Git<'_>, cluster: &Value) -> Result<()> {
+    git.lab.operator()?.kill()?;
+    for object in [cluster, &host_in_git()] {
+        ensure!(git.apply(object)?.starts_with("created"), "not created");
+        let waited = git.flux("wait", object, &["2s"])?;
+        ensure!(!waited.success(), "Flux takes for ready what nobody has looked at: {object}");
     }
-
-    // What is riskier than `maxRisk` waits for a person: in Git, that is a commit with a higher one.
-    let mut risky = one.clone();
-    risky["spec"]["totem"] = json!({"linkMode": "RoundRobin"});
-    ensure!(git.apply(&risky)?.starts_with("configured"), "not configured");
-    println!("{}", wait_for_question(&lab)?);
-    git.sees("InProgress", "Suspended")?;
-    risky["spec"]["rollout"]["maxRisk"] = json!("NodeRestart");
-    git.apply(&risky)?;
-    git.waits(&risky)?;
+    git.sees("InProgress", "Progressing")?;
+    git.sees_host("n9", "InProgress", "Progressing")?;
+    git.lab.operator()?.start()?;
+    git.waits(cluster)?;
+    wait_ready(git.lab, SOON)?;
     git.sees("Current", "Healthy")?;
+    HOSTS.iter().try_for_each(|host| git.sees_host(host, "Current", "Healthy"))
+}
 
-    let mut impossible = risky.clone();
-    impossible["spec"]["links"][0]["network"] = json!("10.99.0.0/24");
-    git.apply(&impossible)?;
-    println!("{}", wait_stalled(&lab, "AddressMissing")?);
+/// Of a machine that the lab does not have.
+fn host_in_git() -> Value {
+    json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+           "metadata": {"name": "n9", "namespace": "pve"}, "spec": {"role": "Witness"}})
+}
+
+fn enrols_a_host_of_git(git: &Git<'_>) -> Result<()> {
+    git.sees_host("n9", "InProgress", "Degraded")?;
+    let admin = git.lab.control_plane()?.kubeconfig();
+    let enrolled = plugin(git.lab, &admin, &["host", "enrol", "n9", "--namespace", "pve"])?;
+    ensure!(enrolled.success(), "not enrolled: {}", enrolled.stderr);
+    let again = git.apply(&host_in_git())?;
+    ensure!(again.starts_with("unchanged"), "Flux finds a difference: {again}");
+    Ok(())
+}
+
+fn gains_a_link_at_the_second_try(git: &Git<'_>) -> Result<()> {
+    let (lab, cluster) = (git.lab, two_links());
+    lab.host("n3")?.block_udp(Network::Net1)?;
+    git.apply(&cluster)?;
+    wait_written(lab)?;
+    git.sees("InProgress", "Progressing")?;
+    let change = git.sees_newest_change("Progressing")?;
+    let undone = "--for=jsonpath={.status.outcome}=RolledBack";
+    kubectl(lab, &["wait", "pvechange", &change, undone, "--timeout=60s"])?;
+    lab.host("n3")?.heal(Network::Net1)?;
+    let mut change = get(lab, &["pvechange", &change])?;
+    git.argo_says(&change, "Degraded")?;
+    // It takes a person's edit in the middle of a stage to get one, and it differs in nothing else.
+    change["status"]["outcome"] = json!("Failed");
+    git.argo_says(&change, "Degraded")?;
+    git.waits(&cluster)?;
+    git.sees_newest_change("Healthy").map(drop)
+}
+
+fn loses_that_link(git: &Git<'_>, without: &Value) -> Result<()> {
+    git.lab.host("n3")?.cut(Network::Net1)?;
+    comes_to(git.lab, "Ready", "LinkNotConnected")?;
+    git.sees("InProgress", "Degraded")?;
+    git.lab.host("n3")?.heal(Network::Net1)?;
+    git.apply(without)?;
+    git.waits(without)
+}
+
+/// What is riskier than `maxRisk` waits for a person: in Git, that is a commit with a higher one.
+fn is_approved_by_a_commit(git: &Git<'_>, cluster: &mut Value) -> Result<()> {
+    let began = now_ms();
+    cluster["spec"]["totem"] = json!({"linkMode": "RoundRobin"});
+    ensure!(git.apply(cluster)?.starts_with("configured"), "not configured");
+    println!("{}", wait_for_question(git.lab)?);
+    git.sees("InProgress", "Suspended")?;
+    let asked = git.sees_newest_change("Suspended")?;
+    cluster["spec"]["rollout"]["maxRisk"] = json!("NodeRestart");
+    git.apply(cluster)?;
+    git.waits(cluster)?;
+    git.sees("Current", "Healthy")?;
+    let asked = get(git.lab, &["pvechange", &asked])?;
+    ensure!(asked["status"]["outcome"] == "Superseded", "{}", asked["status"]);
+    git.argo_says(&asked, "Healthy")?;
+    one_at_a_time(git.lab, began)
+}
+
+fn asks_for_what_cannot_be(git: &Git<'_>, mut cluster: Value) -> Result<()> {
+    cluster["spec"]["links"][0]["network"] = json!("10.99.0.0/24");
+    git.apply(&cluster)?;
+    println!("{}", wait_stalled(git.lab, "AddressMissing")?);
     git.sees("Failed", "Degraded")?;
-    let waited = git.flux("wait", &impossible, &["30s"])?;
+    let waited = git.flux("wait", &cluster, &["30s"])?;
     ensure!(!waited.success(), "waited for what cannot be: {waited:?}");
+    Ok(())
+}
 
-    let mut paused = risky.clone();
-    paused["spec"]["rollout"]["paused"] = json!(true);
-    git.apply(&paused)?;
-    kubectl(&lab, &["wait", "pvecluster", CLUSTER, "--for=condition=Paused", "--timeout=30s"])?;
+fn is_paused(git: &Git<'_>, mut cluster: Value) -> Result<()> {
+    let lab = git.lab;
+    cluster["spec"]["rollout"]["paused"] = json!(true);
+    git.apply(&cluster)?;
+    kubectl(lab, &["wait", "pvecluster", CLUSTER, "--for=condition=Paused", "--timeout=30s"])?;
     git.sees("Current", "Suspended")?;
     let admin = lab.control_plane()?.kubeconfig();
-    let refused = plugin(&lab, &admin, &["resume", CLUSTER, "--namespace", "pve"])?;
+    let refused = plugin(lab, &admin, &["resume", CLUSTER, "--namespace", "pve"])?;
     println!("{}", refused.stderr.trim());
     ensure!(refused.code == 1 && refused.stderr.contains("kustomize-controller"), "{refused:?}");
-    let changes = get(&lab, &["pvechanges"])?["items"].as_array().cloned().unwrap_or_default();
-    let words = changes.iter().map(|change| git.health(change)).collect::<Result<Vec<_>>>()?;
-    ensure!(words.iter().all(|word| word.starts_with("Healthy")), "{words:?}");
-    git.apply(&risky)?;
-    git.waits(&risky)?;
-    one_at_a_time(&lab, began)
+    cluster["spec"]["links"][0]["priority"] = json!(9);
+    git.apply(&cluster)?;
+    comes_to(lab, "Ready", "Paused")?;
+    git.sees("InProgress", "Suspended")
+}
+
+fn loses_a_host(git: &Git<'_>) -> Result<()> {
+    let lab = git.lab;
+    lab.host("n3")?.crash()?;
+    silent(lab, &["n3"])?;
+    wait_stalled(lab, "HostNotConnected")?;
+    git.sees("Failed", "Degraded")?;
+    git.sees_host("n3", "Current", "Degraded")?;
+    let away = ["host", "away", "n3", "--because", "new board", "--namespace", "pve"];
+    let stated = plugin(lab, &lab.control_plane()?.kubeconfig(), &away)?;
+    ensure!(stated.success(), "{stated:?}");
+    git.sees_host("n3", "InProgress", "Suspended")?;
+    comes_to(lab, "Ready", "HostAway")?;
+    git.sees("InProgress", "Degraded")
 }
 
 /// What applies from Git.
@@ -111,29 +201,35 @@ impl Git<'_> {
         Ok(command::run(&mut judge)?.trim().to_owned())
     }
 
-    fn health(&self, object: &Value) -> Result<String> {
+    fn argo_says(&self, object: &Value, wanted: &str) -> Result<()> {
         let kind = object["kind"].as_str().context("an object without a kind")?;
-        let folder = repository().join("manifests/components/argocd-health");
-        let script = folder.join(format!("{kind}.lua"));
-        self.judged("health", object, Some(&script))
+        let script = repository().join(format!("manifests/components/argocd-health/{kind}.lua"));
+        let health = self.judged("health", object, Some(&script))?;
+        println!("Argo CD on a {kind}: {health}");
+        ensure!(health.starts_with(wanted), "Argo CD says {health}, not {wanted}: {object}");
+        Ok(())
+    }
+
+    fn both_say(&self, object: &Value, flux: &str, argo: &str) -> Result<()> {
+        let kstatus = self.judged("kstatus", object, None)?;
+        ensure!(kstatus == flux, "Flux says {kstatus}, not {flux}: {object}");
+        self.argo_says(object, argo)
     }
 
     /// The cluster as it is now, by both.
     fn sees(&self, flux: &str, argo: &str) -> Result<()> {
-        let cluster = get(self.lab, &["pvecluster", CLUSTER])?;
-        let (kstatus, health) = (self.judged("kstatus", &cluster, None)?, self.health(&cluster)?);
-        println!("Flux: {kstatus}; Argo CD: {health}");
-        ensure!(kstatus == flux, "Flux says {kstatus}, not {flux}: {cluster}");
-        ensure!(health.starts_with(argo), "Argo CD says {health}, not {argo}: {cluster}");
-        Ok(())
+        self.both_say(&get(self.lab, &["pvecluster", CLUSTER])?, flux, argo)
     }
 
-    fn judges_what_nobody_has_looked_at(&self, fresh: &Value) -> Result<()> {
-        let mut fresh = fresh.clone();
-        fresh["metadata"]["generation"] = json!(1);
-        let health = self.health(&fresh)?;
-        ensure!(health.starts_with("Progressing"), "Argo CD says {health} of what is new");
-        Ok(())
+    fn sees_host(&self, name: &str, flux: &str, argo: &str) -> Result<()> {
+        self.both_say(&get(self.lab, &["pvehost", name])?, flux, argo)
+    }
+
+    /// By Argo CD, which shows changes below their cluster; Flux never looks at one. Returns its name.
+    fn sees_newest_change(&self, argo: &str) -> Result<String> {
+        let change = changes(self.lab)?.pop().context("there is no change")?;
+        self.argo_says(&change, argo)?;
+        Ok(change["metadata"]["name"].as_str().unwrap_or_default().to_owned())
     }
 
     /// Nothing that the operator wrote is a difference to Flux, to kubectl or to one more who applies the same.

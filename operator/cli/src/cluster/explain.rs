@@ -119,7 +119,7 @@ fn explain(cluster: &PveCluster) -> Explanation {
 
 /// That the status says nothing of the spec as it is now.
 pub(super) fn stale(cluster: &PveCluster) -> Option<String> {
-    let seen = cluster.status.as_ref().and_then(|status| status.observed_generation);
+    let seen = cluster.reported().and_then(|status| status.observed_generation);
     match (seen, cluster.metadata.generation) {
         (None, _) => Some(
             "the operator has said nothing of it yet: is it running, and does it serve this \

@@ -98,7 +98,7 @@ async fn follow(api: Api<PveCluster>, args: &Args) -> anyhow::Result<()> {
 pub(super) fn shown(cluster: &PveCluster, colours: bool) -> String {
     let name = cluster.name_any();
     let mut out = explain::stale(cluster).map(|why| format!("{name}: {why}\n")).unwrap_or_default();
-    let Some(status) = &cluster.status else { return out };
+    let Some(status) = cluster.reported() else { return out };
     out += &headline(&name, status, colours);
     out.push_str(&table(
         ["NODE", "ID", "VOTES", "ONLINE", "ADDRESSES", "MESSAGE"],
@@ -214,6 +214,15 @@ mod tests {
         assert_eq!(told(missing).as_deref(), Some(wanted));
         let none = json!({"present": 3, "expected": 3, "needed": 2, "failuresSurvived": 1});
         assert_eq!(told(none), None);
+    }
+
+    #[test]
+    fn a_status_that_the_api_server_filled_in_is_no_word_of_the_operator() {
+        let mut cluster = fake::cluster();
+        cluster["status"] = json!({"observedGeneration": 0});
+        let said = shown(&serde_json::from_value(cluster).unwrap(), false);
+        assert!(said.starts_with("prod: the operator has said nothing of it yet"), "{said}");
+        assert_eq!(said.lines().count(), 1, "{said}");
     }
 
     #[test]
