@@ -28,6 +28,9 @@ fn a_screen_follows_a_change_and_a_report_holds_everything_but_secrets() -> Resu
     let wanted = HOSTS.map(|host| format!("pvehost.pvecm.io/{host}\n")).concat();
     ensure!(names.stdout == wanted, "{names:?}");
     println!("{}", ask(&["hosts", "-o", "wide"])?.stdout);
+    let names = ask(&["history", CLUSTER, "-o", "name"])?;
+    let wanted = [3, 2, 1].map(|number| format!("pvechange.pvecm.io/{CLUSTER}-{number}\n"));
+    ensure!(names.stdout == wanted.concat(), "{names:?}");
 
     follows(&lab)?;
     reported(&lab)?;

@@ -86,7 +86,7 @@ fn commands(block: &str) -> Vec<String> {
 }
 
 /// The call in a line, up to what a shell makes of the rest.
-fn call(line: &str) -> Option<String> {
+pub fn call(line: &str) -> Option<String> {
     let at = CALLS.iter().filter_map(|call| line.find(call)).min()?;
     let ends = [" | ", " > ", " #", " && ", "; "];
     let end = ends.iter().filter_map(|end| line[at..].find(end)).min();
@@ -94,7 +94,7 @@ fn call(line: &str) -> Option<String> {
 }
 
 /// What the program has against a command.
-fn parse(command: &str) -> Option<(ErrorKind, String)> {
+pub fn parse(command: &str) -> Option<(ErrorKind, String)> {
     let words = shlex::split(command).unwrap_or_default();
     let words = words.iter().skip_while(|word| !word.ends_with("pvecm"));
     let error = Args::try_parse_from(words).err()?;

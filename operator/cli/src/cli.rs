@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::{Args as ClapArgs, Parser, Subcommand};
 use jiff::SignedDuration;
-use kube::config::KubeConfigOptions;
+use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 use pvecm_crds::host::AbsenceKind;
 
@@ -14,6 +14,7 @@ use crate::cluster::Verb;
 use crate::completion;
 use crate::conf::Conf;
 use crate::exit::{Verdict, code};
+use crate::help;
 use crate::host::enrol::Form;
 use crate::host::{absence, enrol, list, replace};
 use crate::output::{Listing, print_bytes};
@@ -21,6 +22,7 @@ use crate::output::{Listing, print_bytes};
 /// Proxmox VE clusters described by custom resources.
 #[derive(Debug, Parser)]
 #[command(name = "kubectl-pvecm", bin_name = "kubectl pvecm", version)]
+#[command(after_help = help::EXIT_CODES, mut_subcommands = help::with_examples)]
 pub struct Args {
     #[command(flatten)]
     connection: Connection,
@@ -37,6 +39,9 @@ pub struct Connection {
     /// The context to use from the kubeconfig.
     #[arg(long, global = true)]
     pub context: Option<String>,
+    /// The kubeconfig to use. Default: what `KUBECONFIG` names, else ~/.kube/config.
+    #[arg(long, global = true, value_name = "FILE")]
+    pub kubeconfig: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -59,8 +64,7 @@ enum Command {
     Cluster(Verb),
     /// Print the program through which a shell completes `kubectl pvecm`.
     ///
-    /// kubectl (1.26 and later, with its own completion set up) looks for it on the PATH:
-    /// `kubectl pvecm completion > ~/.local/bin/kubectl_complete-pvecm && chmod +x ~/.local/bin/kubectl_complete-pvecm`.
+    /// kubectl (1.26 and later, with its own completion set up) looks for it on the PATH.
     Completion,
 }
 
@@ -237,6 +241,37 @@ impl Connection {
     async fn config(&self) -> anyhow::Result<Config> {
         let options =
             KubeConfigOptions { context: self.context.clone(), ..KubeConfigOptions::default() };
-        Config::from_kubeconfig(&options).await.context("no usable kubeconfig")
+        let found = self.kubeconfig.as_ref().map_or_else(Kubeconfig::read, Kubeconfig::read_from);
+        let config = async { Config::from_custom_kubeconfig(found?, &options).await };
+        config.await.context("no usable kubeconfig")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KUBECONFIG: &str = "
+current-context: office
+clusters: [{name: here, cluster: {server: 'https://127.0.0.1:6443'}}]
+contexts:
+- {name: office, context: {cluster: here, namespace: pve}}
+- {name: lab, context: {cluster: here, namespace: trials}}
+";
+
+    async fn config(flags: &[&str]) -> anyhow::Result<Config> {
+        let words = ["kubectl-pvecm", "hosts"].iter().chain(flags);
+        Args::parse_from(words).connection.config().await
+    }
+
+    #[tokio::test]
+    async fn the_kubeconfig_and_its_context_are_those_that_were_named() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, KUBECONFIG).unwrap();
+        let named = ["--kubeconfig", file.path().to_str().unwrap(), "--context", "lab"];
+        assert_eq!(config(&named[..2]).await.unwrap().default_namespace, "pve");
+        assert_eq!(config(&named).await.unwrap().default_namespace, "trials");
+        let missing = config(&["--kubeconfig", "/no/where"]).await.unwrap_err();
+        assert!(format!("{missing:#}").contains("/no/where"), "{missing:#}");
     }
 }

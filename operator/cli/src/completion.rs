@@ -103,7 +103,11 @@ fn connection(words: &[OsString]) -> Connection {
         let within = || words.iter().find_map(|word| assigned(word, names));
         Some(behind.or_else(within)?.to_string_lossy().into_owned())
     };
-    Connection { namespace: value(&["-n", "--namespace"]), context: value(&["--context"]) }
+    Connection {
+        namespace: value(&["-n", "--namespace"]),
+        context: value(&["--context"]),
+        kubeconfig: value(&["--kubeconfig"]).map(Into::into),
+    }
 }
 
 /// What a word like `--namespace=pve` says.
@@ -128,7 +132,7 @@ mod tests {
         assert!(said("host d").starts_with("dead\tState that a machine"));
         assert!(said("history prod --out").starts_with("--output\t"));
         assert_eq!(
-            said("history prod --output y"),
+            said("status prod --output y"),
             "yaml\tFor programs, and people who like it\n:4\n"
         );
     }
@@ -137,11 +141,12 @@ mod tests {
     fn the_namespace_is_the_one_that_was_typed() {
         let of = |line: &str| {
             let words: Vec<_> = line.split(' ').map(OsString::from).collect();
-            let Connection { namespace, context } = connection(&words);
-            (namespace, context)
+            let Connection { namespace, context, kubeconfig } = connection(&words);
+            (namespace, context, kubeconfig)
         };
-        assert_eq!(of("-n pve status --context lab "), (Some("pve".into()), Some("lab".into())));
-        assert_eq!(of("status --namespace=pve "), (Some("pve".into()), None));
-        assert_eq!(of("status "), (None, None));
+        let pve = || Some("pve".into());
+        assert_eq!(of("-n pve status --context lab "), (pve(), Some("lab".into()), None));
+        assert_eq!(of("status --namespace=pve --kubeconfig k "), (pve(), None, Some("k".into())));
+        assert_eq!(of("status "), (None, None, None));
     }
 }

@@ -7,6 +7,7 @@ mod cluster;
 mod completion;
 mod conf;
 mod exit;
+mod help;
 mod host;
 mod output;
 mod owner;

@@ -149,6 +149,16 @@ pub fn table<const N: usize>(header: [&str; N], rows: &[[String; N]]) -> String 
     grid(&all)
 }
 
+/// A table of some columns alone, counted from 0.
+pub fn table_of<const N: usize, const ALL: usize>(
+    columns: [usize; N],
+    header: [&str; ALL],
+    rows: &[[String; ALL]],
+) -> String {
+    let rows: Vec<_> = rows.iter().map(|row| columns.map(|column| row[column].clone())).collect();
+    table(columns.map(|column| header[column]), &rows)
+}
+
 /// Rows of one length, in such columns.
 pub fn grid(rows: &[Vec<String>]) -> String {
     let width =

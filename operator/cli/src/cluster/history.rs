@@ -1,44 +1,37 @@
 //! `kubectl pvecm history`: the changes of a cluster.
 
 use jiff::Timestamp;
+use kube::ResourceExt as _;
 use pvecm_crds::PveChange;
-use serde::Serialize;
+use pvecm_crds::change::Outcome;
 
 use super::read;
 use crate::cli::Connection;
 use crate::exit::Verdict;
-use crate::output::{Format, age, print, table};
-
-/// One change.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Line {
-    name: String,
-    number: i64,
-    /// The outcome, or what goes on.
-    outcome: String,
-    risk: String,
-    approved: bool,
-    /// Released and all stages.
-    stages: String,
-    age_secs: i64,
-    summary: String,
-    /// Why it ended so.
-    message: String,
-}
+use crate::output::{Listing, age, print_listing, table, table_of};
 
 /// Prints the changes, the newest first.
-pub async fn run(name: &str, output: Format, connection: &Connection) -> anyhow::Result<Verdict> {
+pub async fn run(name: &str, output: Listing, connection: &Connection) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
     read::cluster(&client, &namespace, name).await?;
-    let changes = read::changes(&client, &namespace, name).await?;
-    let now = Timestamp::now();
-    let lines: Vec<_> = changes.iter().rev().map(|change| line(change, now)).collect();
-    print(output, &lines, || shown(&lines).into_bytes())?;
+    let mut changes = read::changes(&client, &namespace, name).await?;
+    changes.reverse();
+    print_listing(output, &changes, |wide| shown(&changes, wide, Timestamp::now()))?;
     Ok(Verdict::Fine)
 }
 
-fn line(change: &PveChange, now: Timestamp) -> Line {
+const COLUMNS: [&str; 9] =
+    ["NUMBER", "OUTCOME", "RISK", "STAGES", "AGE", "NAME", "GENERATION", "APPROVED", "SUMMARY"];
+
+/// The columns that are always shown.
+const NARROW: [usize; 6] = [0, 1, 2, 3, 4, 8];
+
+fn shown(changes: &[PveChange], wide: bool, now: Timestamp) -> String {
+    let rows: Vec<_> = changes.iter().map(|change| row(change, now)).collect();
+    if wide { table(COLUMNS, &rows) } else { table_of(NARROW, COLUMNS, &rows) }
+}
+
+fn row(change: &PveChange, now: Timestamp) -> [String; 9] {
     let status = change.status.clone().unwrap_or_default();
     let plan = &change.spec.plan;
     let outcome = match (status.outcome, status.released_stage) {
@@ -46,32 +39,19 @@ fn line(change: &PveChange, now: Timestamp) -> Line {
         (None, 0) => "Waiting".to_owned(),
         (None, _) => "InProgress".to_owned(),
     };
-    let created = change.metadata.creation_timestamp.as_ref();
-    Line {
-        name: change.metadata.name.clone().unwrap_or_default(),
-        number: change.spec.number,
+    let created = change.creation_timestamp();
+    let why = status.message.filter(|_| status.outcome != Some(Outcome::Succeeded));
+    [
+        change.spec.number.to_string(),
         outcome,
-        risk: format!("{:?}", plan.risk),
-        approved: change.spec.approved,
-        stages: format!("{}/{}", status.released_stage, plan.stages.len()),
-        age_secs: created.map_or(0, |created| now.as_second() - created.0.as_second()),
-        summary: plan.summary.clone(),
-        message: status.message.unwrap_or_default(),
-    }
-}
-
-fn shown(lines: &[Line]) -> String {
-    let row = |line: &Line| {
-        let why = if line.message.is_empty() || line.outcome == "Succeeded" {
-            line.summary.clone()
-        } else {
-            format!("{} ({})", line.summary, line.message)
-        };
-        let Line { number, outcome, risk, stages, age_secs, .. } = line;
-        [number.to_string(), outcome.clone(), risk.clone(), stages.clone(), age(*age_secs), why]
-    };
-    let header = ["NUMBER", "OUTCOME", "RISK", "STAGES", "AGE", "SUMMARY"];
-    table(header, &lines.iter().map(row).collect::<Vec<_>>())
+        format!("{:?}", plan.risk),
+        format!("{}/{}", status.released_stage, plan.stages.len()),
+        age(created.map_or(0, |created| now.as_second() - created.0.as_second())),
+        change.name_any(),
+        plan.generation.to_string(),
+        if change.spec.approved { "yes" } else { "-" }.to_owned(),
+        why.map_or_else(|| plan.summary.clone(), |why| format!("{} ({why})", plan.summary)),
+    ]
 }
 
 #[cfg(test)]
@@ -88,8 +68,9 @@ mod tests {
         changes[1]["status"] =
             json!({"releasedStage": 1, "outcome": "RolledBack", "message": "n2: link 1 is down"});
         changes[2]["status"] = json!({"releasedStage": 1});
+        changes[2]["spec"]["approved"] = json!(true);
         let now = "2026-01-01T03:00:00Z".parse().unwrap();
-        let lines = changes.map(|change| line(&serde_json::from_value(change).unwrap(), now));
+        let changes = changes.map(|change| serde_json::from_value(change).unwrap());
         let wanted = "\
 NUMBER   OUTCOME      RISK   STAGES   AGE   SUMMARY
 1        Succeeded    Live   1/1      3h    Add link 1
@@ -97,6 +78,12 @@ NUMBER   OUTCOME      RISK   STAGES   AGE   SUMMARY
 3        InProgress   Live   1/1      3h    Add link 1
 4        Waiting      Live   0/1      3h    Add link 1
 ";
-        assert_eq!(shown(&lines), wanted);
+        assert_eq!(shown(&changes, false, now), wanted);
+        let wanted = "\
+NUMBER   OUTCOME      RISK   STAGES   AGE   NAME     GENERATION   APPROVED   SUMMARY
+3        InProgress   Live   1/1      3h    prod-3   1            yes        Add link 1
+4        Waiting      Live   0/1      3h    prod-4   1            -          Add link 1
+";
+        assert_eq!(shown(&changes[2..], true, now), wanted);
     }
 }

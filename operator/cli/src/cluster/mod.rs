@@ -28,15 +28,14 @@ pub use self::read::{heard, nobody_says};
 use crate::cli::{Connection, online};
 use crate::completion;
 use crate::exit::Verdict;
-use crate::output::Format;
+use crate::output::Listing;
 
 /// What people do with a cluster.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
     /// Show what the operator does next: stages, risk, who is interrupted, and the file's differences.
     ///
-    /// Writes nothing. Without a cluster's name it works on files alone:
-    /// `kubectl pvecm plan --file SPEC.yaml --conf corosync.conf`.
+    /// Writes nothing. Without a cluster's name it works on files alone.
     Plan(plan::Args),
     /// Approve a change that waits, so that it begins.
     Approve {
@@ -66,21 +65,20 @@ pub enum Verb {
         /// The `PveCluster`.
         #[arg(add = completion::clusters())]
         cluster: String,
-        /// Print data instead of a table.
+        /// What to print of them.
         #[arg(short, long, value_enum, default_value_t)]
-        output: Format,
+        output: Listing,
     },
     /// Print a `PveCluster` for a cluster that already runs, with the findings as comments above it.
     ///
-    /// Applies nothing. Offline it takes a file: `kubectl pvecm import prod --conf corosync.conf`.
+    /// Applies nothing.
     Import(import::Args),
     /// Answer "why is nothing happening?": reasons, what they mean, what to do.
     Explain(explain::Args),
     /// Predict who keeps quorum when something fails: each node, each link, the witness, or the failures that you name.
     ///
     /// Changes nothing. The exit code is 1 if a failure is not survived, because no part of the cluster keeps quorum or
-    /// because two parts do. It is also 1 if corosync.conf allows any split in which two parts keep quorum. Offline it
-    /// takes a file: `kubectl pvecm whatif --conf corosync.conf`.
+    /// because two parts do. It is also 1 if corosync.conf allows any split in which two parts keep quorum.
     Whatif(whatif::Args),
     /// Show a cluster on one screen: quorum, nodes, links that are not as they should be, change, next action.
     Status(status::Args),

@@ -10,7 +10,7 @@ use pvecm_crds::host::{FileView, HaState, PveHostStatus, Role};
 
 use crate::cli::Connection;
 use crate::exit::Verdict;
-use crate::output::{Listing, age, print_listing, table};
+use crate::output::{Listing, age, print_listing, table, table_of};
 
 /// Prints the hosts; of one cluster where one is named.
 pub async fn run(
@@ -53,11 +53,7 @@ const NARROW: [usize; 7] = [0, 1, 2, 3, 4, 5, 12];
 
 fn shown(hosts: &[PveHost], wide: bool, now: Timestamp) -> String {
     let rows: Vec<_> = hosts.iter().map(|host| row(host, now)).collect();
-    if wide {
-        return table(COLUMNS, &rows);
-    }
-    let narrow = rows.iter().map(|row| NARROW.map(|column| row[column].clone()));
-    table(NARROW.map(|column| COLUMNS[column]), &narrow.collect::<Vec<_>>())
+    if wide { table(COLUMNS, &rows) } else { table_of(NARROW, COLUMNS, &rows) }
 }
 
 fn row(host: &PveHost, now: Timestamp) -> [String; 13] {
