@@ -26,8 +26,8 @@ const FUZZ_SECONDS: u32 = 10;
 const LINES_OF_A_FAILURE: usize = 80;
 
 /// Scenarios wait for timers most of their time, so that two cores carry two labs; with more,
-/// hosts that boot take from corosync what its timers need.
-const LABS_AT_ONCE: &str = "--test-threads=2";
+/// hosts that boot take from corosync what its timers need. `RUST_TEST_THREADS` says another number.
+const LABS_AT_ONCE: &str = "2";
 
 /// What cannot run where the API server's store is somebody else's.
 const NEED_OWN_STORE: [&str; 5] = [
@@ -56,9 +56,10 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
         // Here, and not by the scenario that needs it: others would have half a machine meanwhile.
         step("the version before this one", || cargo::lab(&["previous".to_owned()]))?;
     }
+    let labs = std::env::var("RUST_TEST_THREADS").unwrap_or_else(|_| LABS_AT_ONCE.to_owned());
     // A cluster holds one lab.
-    let at_once = if use_cluster { "--test-threads=1" } else { LABS_AT_ONCE };
-    let asked = ["test", "--workspace", "--test", "scenarios", "--", "--nocapture", at_once];
+    let at_once = format!("--test-threads={}", if use_cluster { "1" } else { &labs });
+    let asked = ["test", "--workspace", "--test", "scenarios", "--", "--nocapture", &at_once];
     let only: Vec<&str> = only.iter().map(String::as_str).collect();
     let mut scenarios = [&asked[..], more, &only].concat();
     if cluster.is_some() {
