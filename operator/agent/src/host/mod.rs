@@ -5,6 +5,7 @@ mod corosync;
 mod disk;
 mod ha;
 mod issuer;
+mod lock_folder;
 mod machine;
 mod naming;
 mod network;

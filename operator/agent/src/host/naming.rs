@@ -11,6 +11,7 @@ use pvecm_core::ids::NodeName;
 use pvecm_core::references::ReferenceKind;
 
 use super::disk::read_optional;
+use super::lock_folder::{lock_folder, with_path};
 use super::pmxcfs::{RealPmxcfs, ask_for, keep, unix_time};
 use crate::gate::QUESTION;
 use crate::ports::ConfLock;
@@ -41,16 +42,6 @@ pub(super) fn lock(
     take(root, lock_name(kind), at_most_ms)
 }
 
-/// Where locks lie. Made without what it lies in: where pmxcfs is down that is not there, and pmxcfs starts over no folder
-/// that has anything in it.
-pub(super) fn lock_folder(root: &Path) -> io::Result<PathBuf> {
-    let folder = root.join("priv/lock");
-    match fs::create_dir(&folder) {
-        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
-        Ok(()) | Err(_) => Ok(folder),
-    }
-}
-
 /// Takes a lock of this name. One that a killed agent left is given free by pmxcfs after two minutes.
 pub(super) fn take(root: &Path, name: &str, at_most_ms: u64) -> io::Result<Box<dyn ConfLock>> {
     let end = Instant::now() + Duration::from_millis(at_most_ms);
@@ -59,10 +50,10 @@ pub(super) fn take(root: &Path, name: &str, at_most_ms: u64) -> io::Result<Box<d
         match fs::create_dir(&path) {
             Ok(()) => return Ok(Box::new(FolderLock(path))),
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => ask_for(&path),
-            Err(error) => return Err(error),
+            Err(error) => return Err(with_path(&path, &error)),
         }
         if Instant::now() >= end {
-            let held = "another program holds Proxmox VE's lock";
+            let held = format!("another program holds Proxmox VE's lock {}", path.display());
             return Err(io::Error::new(io::ErrorKind::TimedOut, held));
         }
         std::thread::sleep(Duration::from_millis(200));

@@ -19,7 +19,8 @@ use pvecm_core::references::ReferenceKind;
 use serde_json::Value;
 
 use super::disk::read_optional;
-use super::naming::{self, lock_folder};
+use super::lock_folder::{lock_folder, with_path};
+use super::naming;
 use crate::STATE_FOLDER;
 use crate::ports::{ClusterFiles, ConfLock};
 
@@ -58,12 +59,16 @@ impl RealPmxcfs {
     fn replace(&self, text: Option<&[u8]>) -> io::Result<()> {
         match text {
             Some(text) => self.put(&self.conf(), text),
-            None => fs::remove_file(self.conf()),
+            None => fs::remove_file(self.conf()).map_err(|error| with_path(&self.conf(), &error)),
         }
     }
 
     /// Replaces a file. Two hosts that share a temporary name rename each other's content (facts/pmxcfs.md 2).
     pub(super) fn put(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
+        self.write_and_rename(path, bytes).map_err(|error| with_path(path, &error))
+    }
+
+    fn write_and_rename(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let mut temporary = path.as_os_str().to_owned();
         temporary.push(format!(".pvecm-{}", self.hostname));
         let mut file = File::create(&temporary)?;
@@ -87,7 +92,7 @@ impl RealPmxcfs {
 
     fn take_lock(&self, at_most_ms: u64) -> io::Result<Box<dyn ConfLock>> {
         let end = Instant::now() + Duration::from_millis(at_most_ms);
-        let local = local_lock(end)?;
+        let local = local_lock(end).map_err(|error| with_path(Path::new(LOCAL_LOCK), &error))?;
         let path = lock_folder(&self.root)?.join("file-corosync_conf");
         while !try_to_take(&path, &self.note)? {
             if Instant::now() >= end {
@@ -250,7 +255,7 @@ fn try_to_take(path: &Path, note: &Path) -> io::Result<bool> {
         Err(error) => {
             let _ = fs::remove_file(note);
             if error.kind() != io::ErrorKind::AlreadyExists {
-                return Err(error);
+                return Err(with_path(path, &error));
             }
             ask_for(path);
             Ok(false)
@@ -286,7 +291,9 @@ fn renew(path: &Path, note: &Path, time: i64, set: impl FnOnce(&Path) -> bool) -
 
 fn write_note(note: &Path, times: &str) -> io::Result<()> {
     let next = note.with_extension("new");
-    fs::write(&next, times).and_then(|()| fs::rename(&next, note))
+    fs::write(&next, times)
+        .and_then(|()| fs::rename(&next, note))
+        .map_err(|error| with_path(note, &error))
 }
 
 struct HeldLock {
