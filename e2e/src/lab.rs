@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::agents;
 use crate::controlplane::{ControlPlane, tools};
 use crate::etcd::Etcd;
+use crate::hosts::overlay::Overlay;
 use crate::hosts::root::{self, Programs};
 use crate::hosts::{Host, Machine, hosts_file, machines};
 use crate::network;
@@ -89,6 +90,7 @@ impl Options {
 struct Disk {
     base: PathBuf,
     programs: Option<Programs>,
+    overlay: Option<Overlay>,
 }
 
 /// A lab that is up.
@@ -112,6 +114,7 @@ impl Lab {
         let state = StateDir::of(&options.name)?;
         // Before anything is up: what is missing is said in words and leaves nothing behind.
         let programs = (options.level >= Level::Hosts).then(Programs::find).transpose()?;
+        let overlay = Overlay::from_environment()?;
         let base = thread::scope(|scope| {
             let base = scope.spawn(root::base);
             if options.level >= Level::Bare {
@@ -119,7 +122,7 @@ impl Lab {
             }
             base.join().map_err(|_| anyhow!("making the hosts' root panicked"))?
         })?;
-        let disk = Disk { base, programs };
+        let disk = Disk { base, programs, overlay };
         let supervisor = start_supervisor(&state, &options)?;
         let machines = machines(options.hosts, options.witnesses);
         let lab = Self { options, state, supervisor, machines };
@@ -220,6 +223,9 @@ impl Lab {
         if let Some(programs) = &disk.programs {
             programs.write(&layer)?;
         }
+        if let Some(overlay) = &disk.overlay {
+            overlay.write(&layer)?;
+        }
         progress("powering the hosts on");
         for host in self.hosts() {
             host.create(&disk.base, &layer)?;
@@ -231,6 +237,9 @@ impl Lab {
         }
         for host in self.hosts() {
             host.wait_until_booted()?;
+            if disk.programs.is_some() {
+                host.check_first_boot()?;
+            }
         }
         if self.options.level == Level::Full {
             progress("installing and enrolling the operator and the agents");

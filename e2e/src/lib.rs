@@ -29,7 +29,6 @@ pub mod record;
 pub mod relay;
 pub mod state;
 pub mod supervisor;
-pub mod trust;
 pub mod wait;
 
 pub use hosts::Host;

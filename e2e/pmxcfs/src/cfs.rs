@@ -3,6 +3,7 @@
 //! Owns the lock around the tree and the path of an operation from its caller to the tree and the disk. Never talks to the
 //! kernel; the rules are in `tree`.
 
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -19,6 +20,8 @@ use crate::tree::{self, Op, Origin, Tree};
 pub struct Setup {
     /// This host's node name.
     pub host: String,
+    /// The address that this name resolved to at the start.
+    pub address: IpAddr,
     /// The host's own corosync.conf.
     pub corosync_conf: PathBuf,
     pub store: Store,
@@ -86,20 +89,6 @@ impl Cfs {
         let link = clustered.then(Link::default);
         let state = State { tree, counters: Counters::new(now()), link };
         Self { setup, state: Mutex::new(state), changed: Condvar::new() }
-    }
-
-    /// The directories that every host has; what is there already stays.
-    pub fn lay_out(&self) -> Result<(), Errno> {
-        for path in layout(&self.setup.host) {
-            if self.state().tree.get(&path).is_some() {
-                continue;
-            }
-            match self.submit(&Op::Mkdir { path }) {
-                Ok(()) | Err(Errno::EEXIST) => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(())
     }
 
     /// Carries a change out; when this returns it is in the tree and in the database.
@@ -226,13 +215,6 @@ impl State {
     pub(crate) fn writable(&self) -> bool {
         self.link.as_ref().is_none_or(Link::quorate)
     }
-}
-
-/// The directories that every host has, parents first.
-pub(crate) fn layout(host: &str) -> Vec<String> {
-    let own =
-        ["", "/qemu-server", "/lxc", "/openvz", "/priv"].map(|dir| format!("nodes/{host}{dir}"));
-    ["priv", "priv/lock", "nodes"].map(String::from).into_iter().chain(own).collect()
 }
 
 /// Whether one of the paths is a link or a made-up file, which nobody changes.

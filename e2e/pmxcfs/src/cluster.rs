@@ -4,6 +4,7 @@
 //! connections in `group`.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::thread;
@@ -12,7 +13,7 @@ use std::time::Duration;
 use nix::errno::Errno;
 use parking_lot::MutexGuard;
 
-use crate::cfs::{Cfs, State, layout, now};
+use crate::cfs::{Cfs, State, now};
 use crate::confsync;
 use crate::group::{self, Event, Outlet, Runtime};
 use crate::merge::{Member, Merge, Next, Standing};
@@ -39,6 +40,8 @@ pub(crate) struct Link {
     waiting: BTreeMap<u64, Option<Answer>>,
     ticket: u64,
     runtime: Option<Runtime>,
+    /// The address that each node has announced, by node ID.
+    addresses: BTreeMap<u32, IpAddr>,
 }
 
 /// What became of an own operation.
@@ -62,11 +65,11 @@ impl Link {
     pub(crate) fn cluster(&self) -> Option<Cluster> {
         let runtime = self.runtime.as_ref()?;
         let online: Vec<u32> = self.merge.view().iter().map(|member| member.node).collect();
-        let peer = |(id, (name, ip)): (&u32, &(String, String))| Peer {
+        let peer = |(id, name): (&u32, &String)| Peer {
             name: name.clone(),
             id: *id,
             online: online.contains(id),
-            ip: Some(ip.clone()).filter(|ip| !ip.is_empty()),
+            ip: self.addresses.get(id).map(ToString::to_string),
         };
         Some(Cluster {
             name: runtime.name.clone(),
@@ -78,8 +81,7 @@ impl Link {
 
     /// Names of the nodes in the running configuration.
     pub(crate) fn names(&self) -> Vec<String> {
-        let nodes = self.runtime.iter().flat_map(|runtime| runtime.nodes.values());
-        nodes.map(|(name, _)| name.clone()).collect()
+        self.runtime.iter().flat_map(|runtime| runtime.nodes.values()).cloned().collect()
     }
 
     /// The membership whose members' trees still differ, and the way to them.
@@ -109,8 +111,6 @@ pub fn enter(cfs: &Arc<Cfs>) {
             engine.handle(event);
         }
     });
-    let keeper = Arc::clone(cfs);
-    thread::spawn(move || keeper.keep_layout());
     let merger = Arc::clone(cfs);
     thread::spawn(move || merger.insist_on_merging());
     group::connect(sender);
@@ -177,6 +177,8 @@ impl Cfs {
         let mut state = self.state();
         let Some(link) = state.link.as_mut() else { return };
         let mut reply = None;
+        let announcement =
+            matches!(event, Event::View(_)).then_some(Message::Address(self.setup.address));
         match event {
             Event::Joined { me, sender } => (link.me, link.outlet) = (Some(me), Some(sender)),
             Event::Left => leave(&mut state),
@@ -198,10 +200,8 @@ impl Cfs {
         }
         drop(state);
         self.changed.notify_all();
-        if let (Some(message), Some(outlet)) = (reply, outlet)
-            && let Err(error) = outlet.send(&message)
-        {
-            tracing::warn!("[dcdb] crit: sending to the group failed: {error}");
+        if let Some(outlet) = outlet {
+            announcement.iter().chain(&reply).for_each(|message| send(&outlet, message));
         }
     }
 
@@ -220,6 +220,11 @@ impl Cfs {
                     (link.me == Some(leader)).then(|| Message::Tree(state.tree.clone()))
                 }
             },
+            Message::Address(address) => {
+                link.addresses.insert(from.node, address);
+                state.counters.note_members();
+                None
+            }
             Message::Again { view } => {
                 (view == link.merge.view()).then(|| change_view(state, &view)).flatten()
             }
@@ -294,27 +299,12 @@ impl Cfs {
             }
         }
     }
-
-    /// Makes this host's directories again whenever the group's tree lacks them.
-    fn keep_layout(&self) {
-        let wanted = layout(&self.setup.host);
-        loop {
-            let mut state = self.state();
-            while !can_write(&state) || wanted.iter().all(|path| state.tree.get(path).is_some()) {
-                self.changed.wait(&mut state);
-            }
-            drop(state);
-            if let Err(error) = self.lay_out() {
-                tracing::warn!(
-                    "[dcdb] notice: the directories of this host are not there yet: {error}"
-                );
-            }
-        }
-    }
 }
 
-fn can_write(state: &State) -> bool {
-    state.link.as_ref().is_some_and(|link| link.quorate() && link.merge.synced() && link.confirmed)
+fn send(outlet: &Outlet, message: &Message) {
+    if let Err(error) = outlet.send(message) {
+        tracing::warn!("[dcdb] crit: sending to the group failed: {error}");
+    }
 }
 
 fn writes_conf(op: &Op) -> bool {

@@ -78,7 +78,12 @@ pub fn clear_mount_point(dir: &Path) -> Result<()> {
     if umount2(dir, MntFlags::MNT_FORCE | MntFlags::MNT_DETACH).is_ok() {
         tracing::warn!("[main] notice: unmounted what an earlier process left behind");
     }
-    fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))
+    fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;
+    // The real pmxcfs uses libfuse 2, which refuses to hide files.
+    if fs::read_dir(dir)?.next().is_some() {
+        bail!("the mount point {} is not empty", dir.display());
+    }
+    Ok(())
 }
 
 /// The PID file, removed at the end.

@@ -48,8 +48,8 @@ pub enum Event {
 pub struct Runtime {
     pub name: String,
     pub version: u64,
-    /// Name and address of link 0 by node id.
-    pub nodes: BTreeMap<u32, (String, String)>,
+    /// Names by node id.
+    pub nodes: BTreeMap<u32, String>,
 }
 
 /// Callbacks of rust-corosync are plain functions: this is the only way out of them.
@@ -226,9 +226,11 @@ fn read_runtime(handle: &cmap::Handle) -> Result<Runtime, CsError> {
     };
     for index in 0.. {
         let key = |name: &str| list.get(&format!("nodelist.node.{index}.{name}"));
-        let Some(address) = key("ring0_addr") else { break };
+        if key("ring0_addr").is_none() {
+            break;
+        }
         let id = u32::try_from(number(key("nodeid"))).unwrap_or_default();
-        runtime.nodes.insert(id, (text(key("name")), text(Some(address))));
+        runtime.nodes.insert(id, text(key("name")));
     }
     Ok(runtime)
 }

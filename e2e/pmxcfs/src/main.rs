@@ -1,5 +1,6 @@
 //! The command line of the stand-in for pmxcfs.
 
+use std::net::{IpAddr, ToSocketAddrs};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -65,8 +66,10 @@ fn main() -> Result<()> {
 fn run(options: &Options) -> Result<()> {
     let ends = daemon::hold_signals()?;
     let store = Store::lock(&options.database)?;
+    let host = host_name()?;
     let setup = Setup {
-        host: host_name()?,
+        address: address_of(&host)?,
+        host,
         corosync_conf: options.corosync_dir.join("corosync.conf"),
         store,
     };
@@ -82,8 +85,6 @@ fn run(options: &Options) -> Result<()> {
     let cfs = Arc::new(Cfs::new(setup, tree, clustered));
     if clustered {
         cluster::enter(&cfs);
-    } else {
-        cfs.lay_out().context("laying the directories out")?;
     }
     let session = mount::mount(Arc::clone(&cfs), &options.mount)
         .with_context(|| format!("mounting {}", options.mount.display()))?;
@@ -101,6 +102,16 @@ fn first_tree(setup: &Setup, local: bool) -> Result<Tree> {
     let tree = store::fresh(conf);
     setup.store.save(&tree).context("storing the first database")?;
     Ok(tree)
+}
+
+/// The first address of the node name that is not a loopback address. pmxcfs does not start without one.
+fn address_of(host: &str) -> Result<IpAddr> {
+    let mut addresses = (host, 0).to_socket_addrs().into_iter().flatten().map(|found| found.ip());
+    addresses.find(|address| !address.is_loopback()).with_context(|| {
+        format!(
+            "the node name {host} resolves to no address other than loopback; add it to /etc/hosts"
+        )
+    })
 }
 
 /// The node name: the host name without its domain, as PVE does it.

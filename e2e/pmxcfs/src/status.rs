@@ -115,7 +115,7 @@ impl Counters {
         text(&Value::Object(all))
     }
 
-    /// The text of `.vmlist`.
+    /// The text of `.vmlist`. Without guests it has no key `ids`.
     #[must_use]
     pub fn vmlist(&self, tree: &Tree) -> String {
         let mut ids = Map::new();
@@ -127,7 +127,11 @@ impl Counters {
                 json!({"node": host, "type": kind, "version": node.version}),
             );
         }
-        text(&json!({"version": self.vmlist, "ids": ids}))
+        let mut list = json!({"version": self.vmlist});
+        if !ids.is_empty() {
+            list["ids"] = Value::Object(ids);
+        }
+        text(&list)
     }
 
     /// The text of `.members`. A host in no cluster shows its name and nothing else.

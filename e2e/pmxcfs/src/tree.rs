@@ -144,15 +144,18 @@ pub fn mode(path: &str, dir: bool, writable: bool) -> u16 {
     base & mask
 }
 
-/// The guest id of a path like `nodes/N/qemu-server/100.conf`.
+/// The guest id of a path like `nodes/N/qemu-server/100.conf`. `N` is any valid host name, listed in the
+/// cluster or not.
 #[must_use]
 pub fn vmid(path: &str) -> Option<(u32, &str, &str)> {
     let parts: Vec<&str> = path.split('/').collect();
     let ["nodes", node, kind @ ("qemu-server" | "lxc" | "openvz"), file] = parts[..] else {
         return None;
     };
-    let id = file.strip_suffix(".conf")?.parse().ok()?;
-    (id >= 100).then_some((id, node, kind))
+    let digits = file.strip_suffix(".conf").filter(|id| !id.starts_with(['0', '+']))?;
+    let valid_name = node.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
+        && node.trim_matches('-') == node;
+    valid_name.then_some((digits.parse().ok()?, node, kind))
 }
 
 impl Tree {

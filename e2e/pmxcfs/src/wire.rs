@@ -3,6 +3,7 @@
 //! Owns encoding and the cutting into pieces. Never sends anything and knows no membership.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +23,8 @@ pub enum Message {
     State { view: Vec<Member>, standing: Standing },
     /// Sent by who waits in vain for the others' states in the membership `view`: everybody says it again.
     Again { view: Vec<Member> },
+    /// The address that the sender's name resolves to; sent after every change of the membership.
+    Address(IpAddr),
     /// The leader's whole tree.
     Tree(Tree),
     /// A change; `ticket` is the sender's own number for it, `time` its clock in Unix seconds.

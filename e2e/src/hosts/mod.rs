@@ -3,6 +3,7 @@
 //! A host's disk is the upper directory of its overlay and survives crash and power-off; its
 //! NICs live in a namespace of their own ([`crate::network`]).
 
+pub mod overlay;
 pub mod root;
 
 use std::fs;
@@ -11,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
@@ -26,6 +27,13 @@ pub const WITNESS_NUMBER: u8 = 101;
 
 /// SIGRTMIN+4, which systemd as process 1 takes as "power off".
 const POWER_OFF: i32 = 34 + 4;
+
+/// Gives host `$1` its own host keys and its own key for root, as Proxmox VE's installer does. The RSA keys are
+/// shorter than the real ones, which take seconds to generate.
+const MAKE_SSH_KEYS: &str = r#"rm -f /etc/ssh/ssh_host_*; mkdir -p -m 700 /root/.ssh
+    ssh-keygen -q -t rsa -b 2048 -N '' -C "root@$1" -f /root/.ssh/id_rsa
+    ssh-keygen -q -t rsa -b 2048 -N '' -C "root@$1" -f /etc/ssh/ssh_host_rsa_key
+    ssh-keygen -A"#;
 
 /// Name and number of one machine of a lab.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -122,7 +130,12 @@ impl<'lab> Host<'lab> {
         );
         let mut mount = self.supervisor.enter("mount");
         mount.args(["-t", "overlay", "overlay", "-o", &options]).arg(&merged);
-        command::run(&mut mount).map(|_| ())
+        command::run(&mut mount)?;
+        let mut keys = self.supervisor.enter("chroot");
+        keys.arg(&merged).args(["sh", "-ec", MAKE_SSH_KEYS, "sh", self.name()]);
+        command::run(keys.env("PATH", command::PATH))
+            .map(drop)
+            .with_context(|| format!("could not make the SSH keys of {}", self.name()))
     }
 
     /// Powers the host on and waits until its systemd has started everything.
@@ -168,6 +181,17 @@ impl<'lab> Host<'lab> {
                 state => Err(format!("{state} {}", said.stderr.trim())),
             }
         })
+    }
+
+    /// Fails with the units' log unless the first boot has mounted and filled /etc/pve.
+    pub fn check_first_boot(&self) -> Result<()> {
+        if self.is_witness()
+            || self.exec(&["test", "-f", "/etc/pve/local/ssh_known_hosts"])?.success()
+        {
+            return Ok(());
+        }
+        let log = self.sh("journalctl -u pve-cluster -u pveproxy -o cat -n 30")?;
+        bail!("pmxcfs or `pvecm updatecerts` failed at the first boot of {}:\n{log}", self.name())
     }
 
     /// Shuts the host down in good order and waits until it is off.
@@ -294,7 +318,9 @@ impl<'lab> Host<'lab> {
         let units = upper.join("etc/systemd/system");
         fs::create_dir_all(&units)?;
         if self.is_witness() {
-            symlink("/dev/null", units.join("pve-cluster.service"))?;
+            for unit in ["pve-cluster.service", "pvedaemon.service", "pveproxy.service"] {
+                symlink("/dev/null", units.join(unit))?;
+            }
         } else {
             symlink("/dev/null", units.join("corosync-qnetd.service"))?;
         }

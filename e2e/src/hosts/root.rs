@@ -25,9 +25,6 @@ const PACKAGES: &str = "systemd,systemd-sysv,dbus,corosync,corosync-qdevice,coro
 /// The Debian of Proxmox VE 8, unless `PVECM_DEBIAN` names another: that of 9 is `trixie`.
 const SUITE: &str = "bookworm";
 
-/// Root's key, which Proxmox VE's installer makes.
-const ROOT_KEY: [&str; 7] = ["ssh-keygen", "-q", "-trsa", "-N", "", "-f", "/root/.ssh/id_rsa"];
-
 /// Timers and services of Debian that would write to a host at rest, or set the machine's clock.
 const MASKED: [&str; 9] = [
     "apt-daily.timer",
@@ -47,11 +44,14 @@ const AGENT_DROP_IN: &str = include_str!("units/pvecm-agent.conf");
 /// Has systemd-tmpfiles make, at each boot, the copy that this drop-in binds.
 const COPY_BOOT_ID: &str = "C /run/boot_id - - - - /proc/sys/kernel/random/boot_id\n";
 const RECORDER_UNIT: &str = include_str!("units/pvecm-recorder.service");
+const PVECM: &str = include_str!("pvecm");
+const PVEDAEMON_UNIT: &str = include_str!("units/pvedaemon.service");
+const PVEPROXY_UNIT: &str = include_str!("units/pveproxy.service");
 
 /// The cached root, made first where it is missing (about a minute).
 pub fn base() -> Result<PathBuf> {
     let suite = std::env::var("PVECM_DEBIAN").unwrap_or_else(|_| SUITE.to_owned());
-    let name = format!("root-{}", tag(&format!("{suite} {PACKAGES} {ROOT_KEY:?}")));
+    let name = format!("root-{}", tag(&format!("{suite} {PACKAGES}")));
     Cache::open()?.once(&name, |making| {
         let mut mmdebstrap = Command::new("mmdebstrap");
         mmdebstrap
@@ -66,12 +66,8 @@ pub fn base() -> Result<PathBuf> {
     })
 }
 
-/// A root as Proxmox VE's installer leaves it: no example corosync.conf, no identity, a key for root.
+/// A root as Proxmox VE's installer leaves it: no example corosync.conf and no identity.
 fn as_after_installation(root: &Path) -> Result<()> {
-    fs::create_dir_all(root.join("root/.ssh"))?;
-    let mut keygen = Command::new("chroot");
-    keygen.arg(root).args(ROOT_KEY).env("PATH", command::PATH);
-    command::run(&mut keygen).context("could not make a key for root")?;
     remove_if_there(&root.join("etc/corosync/corosync.conf"))?;
     remove_if_there(&root.join("etc/hostname"))?;
     // Empty, not missing: systemd then makes a new one for every host.
@@ -105,7 +101,8 @@ pub struct Programs {
 impl Programs {
     /// Finds them: as pmxcfs a real one where `PVECM_PMXCFS` names it, else the stand-in.
     pub fn find() -> Result<Self> {
-        let pmxcfs = match std::env::var_os("PVECM_PMXCFS").map(PathBuf::from) {
+        let named = std::env::var_os("PVECM_PMXCFS").filter(|path| !path.is_empty());
+        let pmxcfs = match named.map(std::path::absolute).transpose()? {
             Some(path) if path.is_file() => path,
             Some(path) => bail!("PVECM_PMXCFS names no file: {}", path.display()),
             None => binaries::find("pmxcfs-standin")?,
@@ -120,6 +117,9 @@ impl Programs {
         fs::create_dir_all(layer.join("etc/pve"))?;
         fs::create_dir_all(layer.join("var/lib/pve-cluster"))?;
         write_and_enable(&units, "pve-cluster.service", PVE_CLUSTER_UNIT)?;
+        write(&layer.join("usr/bin/pvecm"), PVECM, 0o755)?;
+        write_and_enable(&units, "pvedaemon.service", PVEDAEMON_UNIT)?;
+        write_and_enable(&units, "pveproxy.service", PVEPROXY_UNIT)?;
         install(&self.recorder, &layer.join("usr/local/bin/pvecm-recorder"))?;
         write_and_enable(&units, "pvecm-recorder.service", RECORDER_UNIT)
     }

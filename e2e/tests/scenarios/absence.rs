@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use pvecm_e2e::lab::{Lab, Options};
-use pvecm_e2e::trust;
 use pvecm_e2e::wait::wait_until;
 use serde_json::json;
 
@@ -21,7 +20,6 @@ const GUEST: &str = "qemu-server/100.conf";
 fn a_machine_declared_dead_is_removed_once_nobody_hears_it_and_its_key_is_worth_nothing()
 -> Result<()> {
     let lab = Lab::up(Options { hosts: 3, ..Options::scenario("dead") }, &mut |_| ())?;
-    trust::as_installed(&lab.hosts())?;
     apply(&lab, &of(&["n1", "n2", "n3"]))?;
     wait_ready(&lab, LONG)?;
     trust_each_other(&lab)?;

@@ -6,7 +6,6 @@ use anyhow::{Context, Result, ensure};
 use pvecm_e2e::Host;
 use pvecm_e2e::lab::{Lab, Options};
 use pvecm_e2e::network::Network;
-use pvecm_e2e::trust;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
@@ -23,7 +22,6 @@ const DISK: &str = "/etc/corosync/corosync.conf";
 #[test]
 fn a_host_that_was_off_comes_back_with_the_file_in_force_and_a_removed_one_is_held() -> Result<()> {
     let lab = Lab::up(Options { hosts: 5, ..Options::scenario("gate") }, &mut |_| ())?;
-    trust::as_installed(&lab.hosts())?;
     let mut spec = cluster_of(&lab, &json!([{"number": 0, "network": "10.50.0.0/24"}]));
     spec["spec"]["nodes"][0]["votes"] = json!(2);
     apply(&lab, &spec)?;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use pvecm_e2e::lab::Level;
-use pvecm_e2e::{Lab, Options, agents, binaries, trust, wait_until};
+use pvecm_e2e::{Lab, Options, agents, binaries, wait_until};
 use serde_json::{Value, json};
 
 use self::reader::Reader;
@@ -26,7 +26,6 @@ const LONG: Duration = Duration::from_secs(120);
 fn every_command_of_the_book_does_what_its_page_says() -> Result<()> {
     let options = Options { level: Level::Bare, witnesses: 1, ..Options::scenario("guides") };
     let lab = Lab::up(options, &mut |_| ())?;
-    trust::as_installed(&lab.hosts())?;
     let mut reader = Reader::of(&lab)?;
     let chapters = [
         installs,

@@ -9,6 +9,7 @@ mod chart;
 mod cold_start;
 mod drift;
 mod enrolment;
+mod first_boot;
 mod fitness;
 mod foreign;
 mod formation;

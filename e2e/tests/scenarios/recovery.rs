@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use pvecm_e2e::Host;
 use pvecm_e2e::lab::{Lab, Options};
-use pvecm_e2e::trust;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
@@ -24,7 +23,6 @@ const WHY: [&str; 2] = ["--because", "room 2 burnt down"];
 fn the_survivor_of_three_recovers_and_who_was_dead_is_refused_held_and_admitted_again() -> Result<()>
 {
     let lab = lab("recovery")?;
-    trust::as_installed(&lab.hosts())?;
     apply_sample(&lab, "three-nodes.yaml")?;
     wait_ready(&lab, LONG)?;
     trust_each_other(&lab)?;

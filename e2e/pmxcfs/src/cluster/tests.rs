@@ -8,7 +8,8 @@ const N2: Member = Member { node: 2, pid: 20 };
 fn member(dir: &tempfile::TempDir) -> Cfs {
     let store = Store::lock(&dir.path().join("config.db")).unwrap();
     let corosync_conf = dir.path().join(CONF);
-    Cfs::new(Setup { host: "n1".into(), corosync_conf, store }, fresh(None), true)
+    let address = [10, 0, 0, 1].into();
+    Cfs::new(Setup { host: "n1".into(), address, corosync_conf, store }, fresh(None), true)
 }
 
 fn tell(cfs: &Cfs, from: Member, message: &Message) {

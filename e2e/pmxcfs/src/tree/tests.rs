@@ -66,6 +66,15 @@ fn a_guest_is_configured_once_in_the_whole_cluster() {
 }
 
 #[test]
+fn a_guest_is_a_number_without_leading_zero_below_any_valid_host_name() {
+    assert_eq!(vmid("nodes/old-name/lxc/7.conf"), Some((7, "old-name", "lxc")));
+    for other in ["n1/lxc/0100.conf", "n1/lxc/100.conf.bak", "n1.old/lxc/100.conf", "n-/lxc/1.conf"]
+    {
+        assert_eq!(vmid(&format!("nodes/{other}")), None, "{other}");
+    }
+}
+
+#[test]
 fn a_directory_with_content_is_neither_renamed_nor_removed() {
     let mut tree = tree(&["a", "a/b"]);
     let rename = Op::Rename { from: "a".into(), to: "c".into() };

@@ -42,7 +42,7 @@ fn a_host_without_quorum_reads_and_takes_the_others_tree_when_it_is_back() {
 }
 
 #[test]
-fn a_fresh_host_gets_the_groups_tree_and_its_own_directories() {
+fn a_fresh_host_gets_the_groups_tree_and_announces_the_address_of_its_name() {
     let lab = Lab::bare(2);
     let [n1, n2] = &lab.hosts[..] else { panic!("two hosts") };
     n1.conf(&conf(1, &[1]));
@@ -53,11 +53,12 @@ fn a_fresh_host_gets_the_groups_tree_and_its_own_directories() {
     n2.corosync();
     n2.mount();
     n1.publish(&conf(2, &[1, 2]));
-    n2.until(15, "grep -q group /run/pve/f && touch /run/pve/local/qemu-server/100.conf");
+    n2.until(15, "grep -q group /run/pve/f && mkdir /run/pve/nodes");
+    n2.ok("cd /run/pve/nodes; mkdir -p n1/lxc n2/qemu-server; touch n2/qemu-server/100.conf");
     n1.ok("test -e /run/pve/nodes/n2/qemu-server/100.conf");
     assert!(n1.fails("touch /run/pve/local/lxc/100.conf").contains("File exists"));
     for host in [n1, n2] {
-        host.until(3, r#"grep -q '"n2":{"id":2,"ip":"10.77.0.2","online":1}' /run/pve/.members"#);
+        host.until(3, r#"grep -q '"n2":{"id":2,"ip":"10.88.0.2","online":1}' /run/pve/.members"#);
         host.ok(r#"grep -q '"cluster":{"name":"standin","nodes":2,"quorate":1,"version":2}' /run/pve/.members"#);
     }
 }

@@ -87,7 +87,10 @@ impl Host {
             fs::create_dir_all(&own).unwrap();
             script = format!("{script}; mount --bind {} /{part}", own.display());
         }
-        let space = Space::start(&script);
+        // Not the address of a corosync link, so that tests can tell the two apart.
+        let hosts = dir.join("hosts");
+        fs::write(&hosts, format!("10.88.0.{} {name}\n", name.trim_start_matches('n'))).unwrap();
+        let space = Space::start(&format!("{script}; mount --bind {} /etc/hosts", hosts.display()));
         Self { space, dir }
     }
 
@@ -237,6 +240,7 @@ impl Lab {
             host.mount();
         }
         lab.all_writable();
+        lab.hosts[0].ok("mkdir -p /run/pve/priv/lock");
         lab
     }
 

@@ -22,9 +22,27 @@ fn the_parent_returns_when_the_file_system_is_mounted_and_writable() {
 }
 
 #[test]
+fn a_new_database_has_no_directories_and_no_guest_list() {
+    let (_dir, n1) = mounted();
+    assert_eq!(n1.ok("ls /run/pve"), "local\nlxc\nopenvz\nqemu-server");
+    assert_eq!(n1.ok("cat /run/pve/.vmlist"), r#"{"version":1}"#);
+}
+
+#[test]
+fn it_does_not_start_on_a_used_mount_point_or_with_a_loopback_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let n1 = Host::alone(&dir);
+    n1.ok("mkdir -p /run/pve/priv");
+    assert!(n1.fails(&n1.program()).contains("/run/pve is not empty"));
+    n1.ok("rmdir /run/pve/priv");
+    std::fs::write(dir.path().join("n1/hosts"), "127.0.1.1 n1\n").unwrap();
+    assert!(n1.fails(&n1.program()).contains("no address other than loopback"));
+}
+
+#[test]
 fn modes_and_owners_are_fixed_and_links_are_refused() {
     let (_dir, n1) = mounted();
-    n1.ok("cd /run/pve; echo a > a; echo b > priv/b; mkdir priv/lock/l");
+    n1.ok("cd /run/pve; mkdir -p nodes priv/lock; echo a > a; echo b > priv/b; mkdir priv/lock/l");
     let modes = n1.ok("cd /run/pve; stat -c '%a %U:%G' a priv/b priv/lock/l nodes");
     let expected = "640 root:www-data\n600 root:www-data\n700 root:www-data\n755 root:www-data";
     assert_eq!(modes, expected);
@@ -42,7 +60,7 @@ fn a_file_holds_one_mebibyte_and_a_guest_exists_once() {
     let (_dir, n1) = mounted();
     n1.ok("head -c 1048576 /dev/zero > /run/pve/big");
     assert!(n1.fails("printf x >> /run/pve/big").contains("too large"));
-    n1.ok("cd /run/pve; mkdir -p nodes/n2/qemu-server; touch nodes/n2/qemu-server/100.conf");
+    n1.ok("cd /run/pve; mkdir -p nodes/{n1,n2}/qemu-server; touch nodes/n2/qemu-server/100.conf");
     assert!(n1.fails("touch /run/pve/qemu-server/100.conf").contains("File exists"));
     assert!(n1.ok("cat /run/pve/.vmlist").contains(r#""node":"n2""#));
     assert!(n1.fails("mv /run/pve/nodes/n2 /run/pve/nodes/n3").contains("not empty"));
@@ -90,7 +108,7 @@ fn a_listed_host_without_corosync_is_read_only_unless_it_is_forced_local() {
     n1.ok("kill $(cat /run/pve.pid)");
     n1.until(5, "! test -e /run/pve.pid");
     n1.ok(&format!("{} -l", n1.program()));
-    n1.ok("touch /run/pve/local/f && rm /run/pve/corosync.conf");
+    n1.ok("touch /run/pve/f && rm /run/pve/corosync.conf");
 }
 
 #[test]
