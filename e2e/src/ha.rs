@@ -1,53 +1,163 @@
-//! The stand-in for Proxmox VE's HA stack, for the hosts of a lab that ask for it. What it does and does
-//! not is in e2e/ha/README.md; as a package it has the name and a version that agents look for.
+//! The stand-in for Proxmox VE's HA stack: its installation, and what scenarios read from it.
+//! e2e/ha/README.md describes its behaviour. Its package has the name and a version that agents look for.
 
-use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
-use std::process::Command;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result};
+use serde_json::Value;
 
-use crate::command;
+use crate::hosts::Host;
 use crate::lab::Lab;
+use crate::wait::wait_until;
 
-const FILES: [(&str, &str, u32); 4] = [
-    ("usr/sbin/ha-manager", include_str!("../ha/ha-manager"), 0o755),
-    ("usr/sbin/pve-ha-standin", include_str!("../ha/pve-ha-standin"), 0o755),
-    (
-        "usr/lib/systemd/system/pve-ha-standin.service",
-        include_str!("../ha/pve-ha-standin.service"),
-        0o644,
-    ),
-    ("usr/share/doc/pve-ha-manager/README.md", include_str!("../ha/README.md"), 0o644),
+const PROGRAMS: [(&str, &str); 4] = [
+    ("ha-manager", include_str!("../ha/ha-manager")),
+    ("pve-ha-crm", include_str!("../ha/pve-ha-crm")),
+    ("pve-ha-lrm", include_str!("../ha/pve-ha-lrm")),
+    ("watchdog-mux", include_str!("../ha/watchdog-mux")),
+];
+
+const OTHER_FILES: [(&str, &str); 5] = [
+    ("lib/systemd/system/pve-ha-crm.service", include_str!("../ha/pve-ha-crm.service")),
+    ("lib/systemd/system/pve-ha-lrm.service", include_str!("../ha/pve-ha-lrm.service")),
+    ("lib/systemd/system/watchdog-mux.service", include_str!("../ha/watchdog-mux.service")),
+    ("share/pve-ha-standin/common.sh", include_str!("../ha/common.sh")),
+    ("share/doc/pve-ha-manager/README.md", include_str!("../ha/README.md")),
 ];
 
 const CONTROL: &str = "Package: pve-ha-manager\nVersion: 5.1.3+standin\nArchitecture: all\n\
     Maintainer: pvecm-operator\nDescription: the lab's stand-in for Proxmox VE's HA stack\n";
 
-/// Installs it on every host and starts it; the agents then look at their host's packages anew.
+/// Where a host builds the package.
+const PACKAGE: &str = "/run/pve-ha-manager";
+
+/// Long enough for the real HA manager too, whose lock expires after 120 s.
+const DEADLINE: Duration = Duration::from_secs(150);
+
+/// A master writes its status at least every 10 s.
+const FRESH_SECONDS: u64 = 12;
+
+/// Installs and starts it on every node.
 pub fn install(lab: &Lab) -> Result<()> {
-    let folder = lab.state().join("ha");
-    let package = folder.join("pve-ha-manager.deb");
-    pack(&folder.join("root"), &package)?;
-    let bytes = fs::read(&package).context("the stand-in was not packed")?;
-    for host in lab.hosts() {
-        host.write_file("/root/pve-ha-manager.deb", &bytes, 0o644)?;
-        host.run(&["dpkg", "--install", "/root/pve-ha-manager.deb"])?;
-        host.run(&["systemctl", "start", "pve-ha-standin"])?;
+    lab.hosts().iter().filter(|host| !host.is_witness()).try_for_each(install_on)
+}
+
+/// Installs and starts it on one host, and restarts the agent so that it sees the package. A host that has an
+/// HA manager from `PVECM_HOST_OVERLAY` keeps that one and gets an empty package.
+pub fn install_on(host: &Host<'_>) -> Result<()> {
+    if !host.exec(&["test", "-e", "/usr/sbin/pve-ha-crm"])?.success() {
+        for (name, text) in PROGRAMS {
+            host.write_file(&format!("{PACKAGE}/usr/sbin/{name}"), text.as_bytes(), 0o755)?;
+        }
+        for (path, text) in OTHER_FILES {
+            host.write_file(&format!("{PACKAGE}/usr/{path}"), text.as_bytes(), 0o644)?;
+        }
+    }
+    host.write_file(&format!("{PACKAGE}/DEBIAN/control"), CONTROL.as_bytes(), 0o644)?;
+    host.sh(&format!(
+        "chmod 755 {PACKAGE}/DEBIAN; dpkg-deb --build -Znone {PACKAGE}; dpkg --install {PACKAGE}.deb; \
+         systemctl enable --now pve-ha-crm pve-ha-lrm"
+    ))?;
+    if host.exec(&["systemctl", "is-active", "pvecm-agent"])?.success() {
         host.run(&["systemctl", "restart", "pvecm-agent"])?;
     }
     Ok(())
 }
 
-fn pack(root: &Path, package: &Path) -> Result<()> {
-    for (path, text, mode) in [&FILES[..], &[("DEBIAN/control", CONTROL, 0o644)]].concat() {
-        let path = root.join(path);
-        fs::create_dir_all(path.parent().unwrap_or(root))?;
-        fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;
-        fs::set_permissions(&path, Permissions::from_mode(mode))?;
+/// Creates a guest on a host, puts it under HA, and waits until the host's LRM is active.
+pub fn add_guest(host: &Host<'_>, id: u32) -> Result<()> {
+    host.write_file(&format!("/etc/pve/local/qemu-server/{id}.conf"), b"cores: 1\n", 0o640)?;
+    host.sh(&format!("printf 'vm: {id}\\n\\n' >>/etc/pve/ha/resources.cfg"))?;
+    wait_until(DEADLINE, &format!("{} to run vm:{id} under HA", host.name()), || {
+        let manager = manager_status(host).map_err(|error| format!("{error:#}"))?;
+        let lrm = lrm_status(host).map_err(|error| format!("{error:#}"))?;
+        let started = manager["service_status"][format!("vm:{id}")]["state"] == "started";
+        if started && lrm["state"] == "active" { Ok(()) } else { Err(format!("{manager} {lrm}")) }
+    })
+}
+
+/// The CRM master's status file, as a host sees it.
+pub fn manager_status(host: &Host<'_>) -> Result<Value> {
+    read_json(host, "/etc/pve/ha/manager_status")
+}
+
+/// The status file of a host's own LRM.
+pub fn lrm_status(host: &Host<'_>) -> Result<Value> {
+    read_json(host, "/etc/pve/local/lrm_status")
+}
+
+fn read_json(host: &Host<'_>, path: &str) -> Result<Value> {
+    serde_json::from_str(&host.run(&["cat", path])?)
+        .with_context(|| format!("{path} on {} is not JSON", host.name()))
+}
+
+/// Waits until a host sees a recently written manager status, and returns the master's name.
+pub fn master(host: &Host<'_>) -> Result<String> {
+    wait_until(DEADLINE, "a CRM master", || {
+        let status = manager_status(host).map_err(|error| format!("{error:#}"))?;
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+        let fresh = status["timestamp"].as_u64().is_some_and(|at| at + FRESH_SECONDS >= now);
+        let name = status["master_node"].as_str().filter(|_| fresh);
+        name.map(str::to_owned).ok_or_else(|| status.to_string())
+    })
+}
+
+/// Makes one host the master by stopping the other CRMs for a moment. The cluster needs an HA guest.
+pub fn make_master(lab: &Lab, name: &str) -> Result<()> {
+    let mut others = running_nodes(lab)?;
+    others.retain(|host| host.name() != name);
+    for host in &others {
+        host.run(&["systemctl", "stop", "pve-ha-crm"])?;
     }
-    let mut build = Command::new("dpkg-deb");
-    build.args(["--build", "--root-owner-group", "-Zgzip", "-z1"]).arg(root).arg(package);
-    command::run(&mut build).map(drop).context("cannot pack the stand-in")
+    let host = lab.host(name)?;
+    wait_until(DEADLINE, &format!("{name} to be the CRM master"), || {
+        let status = manager_status(&host).map_err(|error| format!("{error:#}"))?;
+        if status["master_node"] == name { Ok(()) } else { Err(status.to_string()) }
+    })?;
+    others.iter().try_for_each(|host| host.run(&["systemctl", "start", "pve-ha-crm"]).map(drop))
+}
+
+/// The commands that the CRMs of the running hosts have accepted, oldest first. A repetition counts once.
+pub fn commands(lab: &Lab) -> Result<Vec<String>> {
+    let mut accepted = Vec::new();
+    for host in running_nodes(lab)? {
+        let log = host.run(&["journalctl", "--unit=pve-ha-crm", "--output=short-unix"])?;
+        accepted.extend(log.lines().filter_map(|line| {
+            let (time, _) = line.split_once(' ')?;
+            let command = line.split_once("got crm command: ")?.1.split_whitespace().next()?;
+            Some((time.to_owned(), command.to_owned()))
+        }));
+    }
+    // The times have a fixed width, so they sort as strings.
+    accepted.sort_by(|(one, _), (other, _)| one.cmp(other));
+    let mut commands: Vec<String> = accepted.into_iter().map(|(_, command)| command).collect();
+    commands.dedup();
+    Ok(commands)
+}
+
+/// The log of a host's CRM.
+pub fn crm_log(host: &Host<'_>) -> Result<String> {
+    host.run(&["journalctl", "--unit=pve-ha-crm", "--output=cat"])
+}
+
+/// The running hosts that a real watchdog would have reset.
+pub fn expired_watchdogs(lab: &Lab) -> Result<Vec<String>> {
+    let mut expired = Vec::new();
+    for host in running_nodes(lab)? {
+        let log = host.run(&["journalctl", "--unit=watchdog-mux", "--output=cat"])?;
+        if log.contains("watchdog expired") {
+            expired.push(host.name().to_owned());
+        }
+    }
+    Ok(expired)
+}
+
+fn running_nodes(lab: &Lab) -> Result<Vec<Host<'_>>> {
+    let mut running = Vec::new();
+    for host in lab.hosts() {
+        if !host.is_witness() && host.is_on()? {
+            running.push(host);
+        }
+    }
+    Ok(running)
 }

@@ -23,9 +23,7 @@ fn a_change_that_stalls_hosts_waits_for_their_watchdogs_or_disarms_them_and_arms
     let lab = formed("ha")?;
     ha::install(&lab)?;
     wait_ha(&lab, "n2", "Idle")?;
-    lab.host("n2")?.sh("mkdir -p /etc/pve/nodes/n2/qemu-server /etc/pve/ha \
-         && echo 'cores: 1' >/etc/pve/nodes/n2/qemu-server/100.conf \
-         && echo 'vm: 100' >/etc/pve/ha/resources.cfg")?;
+    ha::add_guest(&lab.host("n2")?, 100)?;
     wait_ha(&lab, "n2", "Active")?;
     let (before, began) = (file_in_force(&lab)?, now_ms());
 
@@ -41,14 +39,14 @@ fn a_change_that_stalls_hosts_waits_for_their_watchdogs_or_disarms_them_and_arms
     ensure!(changes(&lab)?.last().is_some_and(|c| c["status"]["outcome"] == "Succeeded"));
     one_at_a_time(&lab, began)?;
     wait_ha(&lab, "n2", "Active")?;
-    ensure!(asked(&lab)? == ["disarm-ha", "arm-ha"], "asked for: {:?}", asked(&lab)?);
+    ensure!(ha::commands(&lab)? == ["disarm-ha", "arm-ha"], "asked for: {:?}", ha::commands(&lab)?);
 
     want_link_mode(&lab, "Passive", "Disarm")?;
     wait_ha(&lab, "n2", "Disarmed")?;
     lab.operator()?.kill()?;
     let clock = Instant::now();
     wait_until(ARMED_AGAIN, "the hosts to arm it alone", || {
-        let asked = asked(&lab).map_err(|error| format!("{error:#}"))?;
+        let asked = ha::commands(&lab).map_err(|error| format!("{error:#}"))?;
         if asked.last().is_some_and(|last| last == "arm-ha") && asked.len() > 2 {
             Ok(())
         } else {
@@ -76,14 +74,4 @@ fn wait_ha(lab: &Lab, host: &str, state: &str) -> Result<()> {
         let ha = &seen["status"]["ha"];
         if ha["state"] == state && ha["canDisarm"] == true { Ok(()) } else { Err(ha.to_string()) }
     })
-}
-
-/// What the stand-in of the CRM was asked for so far; the same again and again counts once.
-fn asked(lab: &Lab) -> Result<Vec<String>> {
-    let log = lab.host("n1")?.run(&["journalctl", "-u", "pve-ha-standin", "-o", "cat"])?;
-    let commands = log.lines().filter_map(|line| line.strip_prefix("got crm command: "));
-    let words = commands.filter_map(|command| command.split_whitespace().next());
-    let mut asked: Vec<String> = words.map(str::to_owned).collect();
-    asked.dedup();
-    Ok(asked)
 }

@@ -17,6 +17,7 @@ mod gate;
 mod gitops;
 mod guides;
 mod ha;
+mod ha_standin;
 mod image;
 mod install;
 mod interruptions;

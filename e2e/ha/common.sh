@@ -1,0 +1,125 @@
+# shellcheck shell=bash
+# Shared by the programs of the HA stand-in: times, files, locks and the watchdog.
+
+# Times in seconds. README.md compares them with those of pve-ha-manager.
+# shellcheck disable=SC2034 # The programs that source this file use them.
+readonly ROUND=2 WAITING_ROUND=5 FENCE_DELAY=15 LOCK_LIFETIME=30 FORGET_DELAY=30 \
+    LRM_IDLE_DELAY=20 CRM_IDLE_DELAY=30 WATCHDOG_TIMEOUT=60
+
+readonly HOST=${HOSTNAME%%.*}
+readonly LOCKS=/etc/pve/priv/lock
+readonly MANAGER_STATUS=/etc/pve/ha/manager_status
+readonly COMMANDS=/etc/pve/ha/crm_commands
+readonly WATCHDOGS=/run/watchdog-mux.clients
+
+# The content of manager_status, as read_manager_status leaves it.
+declare -A node_state=() service_node=() service_state=()
+master_node='' disarm_mode='' disarm_state=''
+
+# The time at which this process last took or renewed each lock.
+declare -A renewed=()
+
+# Unlike a plain sleep, this ends as soon as a signal arrives.
+pause() {
+    sleep "$1" &
+    wait $!
+}
+
+quorate() {
+    [[ $(stat -c %A /etc/pve/local 2>/dev/null) == l?w* ]]
+}
+
+# Replaces file $1 by text $2 in one step.
+replace() {
+    local temporary=$1.tmp.$HOST.$$
+    printf '%s' "$2" >"$temporary" && mv "$temporary" "$1"
+}
+
+set_state() {
+    [[ $state == "$1" ]] || echo "status change $state => $1"
+    state=$1
+}
+
+# Takes or renews lock $1. pmxcfs refuses the renewal without quorum, and to any host but the holder.
+hold_lock() {
+    local lock=$LOCKS/$1 modified
+    if ((EPOCHSECONDS - ${renewed[$1]:-0} < LOCK_LIFETIME)); then
+        touch --no-dereference "$lock" 2>/dev/null || return
+    else
+        # pmxcfs expires a lock only after 120 s, so the shorter lifetime is applied here.
+        if modified=$(stat -c %Y "$lock" 2>/dev/null); then
+            ((EPOCHSECONDS - modified >= LOCK_LIFETIME)) && rmdir "$lock" 2>/dev/null
+        fi
+        mkdir -p "$LOCKS" 2>/dev/null && mkdir "$lock" 2>/dev/null || return
+    fi
+    renewed[$1]=$EPOCHSECONDS
+}
+
+release_lock() {
+    unset "renewed[$1]"
+    rmdir "$LOCKS/$1" 2>/dev/null
+}
+
+# Runs a command under the lock that protects crm_commands.
+with_command_lock() {
+    local attempt result
+    for attempt in {1..50}; do
+        if hold_lock domain-ha; then
+            "$@"
+            result=$?
+            release_lock domain-ha
+            return $result
+        fi
+        quorate || break
+        sleep 0.2
+    done
+    echo "cannot take $LOCKS/domain-ha (attempt $attempt): no quorum, or another program holds it" >&2
+    return 1
+}
+
+# Opens or feeds watchdog $1. The file holds what watchdog-mux checks: the process and the time.
+feed_watchdog() {
+    [[ -e $WATCHDOGS/$1 ]] || echo "watchdog active"
+    mkdir -p "$WATCHDOGS" /run/watchdog-mux.active
+    echo "$$ $EPOCHSECONDS" >"$WATCHDOGS/$1"
+}
+
+close_watchdog() {
+    [[ -e $WATCHDOGS/$1 ]] || return 0
+    rm "$WATCHDOGS/$1"
+    echo "watchdog closed (disabled)"
+    compgen -G "$WATCHDOGS/*" >/dev/null || rmdir /run/watchdog-mux.active
+}
+
+# Parses the JSON that pve-ha-crm writes. Fails, and keeps the last values, while /etc/pve is not mounted.
+read_manager_status() {
+    local text=''
+    [[ -L /etc/pve/local ]] || return
+    if [[ -e $MANAGER_STATUS ]]; then text=$(<"$MANAGER_STATUS") || return; fi
+    node_state=() service_node=() service_state=()
+    master_node='' disarm_mode='' disarm_state=''
+    [[ $text =~ \"master_node\":\"([^\"]+)\" ]] && master_node=${BASH_REMATCH[1]}
+    if [[ $text =~ \"disarm\":\{\"mode\":\"([a-z]+)\",\"state\":\"([a-z]+)\" ]]; then
+        disarm_mode=${BASH_REMATCH[1]} disarm_state=${BASH_REMATCH[2]}
+    fi
+    local nodes=''
+    [[ $text =~ \"node_status\":\{([^\}]*) ]] && nodes=${BASH_REMATCH[1]}
+    while [[ $nodes =~ \"([^\"]+)\":\"([a-z]+)\"(.*) ]]; do
+        node_state[${BASH_REMATCH[1]}]=${BASH_REMATCH[2]}
+        nodes=${BASH_REMATCH[3]}
+    done
+    while [[ $text =~ \"([a-z]+:[0-9]+)\":\{\"node\":\"([^\"]+)\",\"state\":\"([a-z]+)\"(.*) ]]; do
+        service_node[${BASH_REMATCH[1]}]=${BASH_REMATCH[2]}
+        service_state[${BASH_REMATCH[1]}]=${BASH_REMATCH[3]}
+        text=${BASH_REMATCH[4]}
+    done
+}
+
+# Whether manager_status assigns this host a service whose state matches the pattern $1.
+has_service() {
+    local service
+    for service in "${!service_node[@]}"; do
+        [[ ${service_node[$service]} == "$HOST" && ${service_state[$service]} =~ ^($1)$ ]] && return
+    done
+    return 1
+}

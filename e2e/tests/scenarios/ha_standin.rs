@@ -1,0 +1,123 @@
+//! The HA stand-in itself, on a cluster without operator: it behaves as e2e/ha/README.md says.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use pvecm_e2e::{Host, Lab, Level, Options, ha, wait_until};
+use serde_json::Value;
+
+/// Long enough for the real HA manager to fence a node, if `PVECM_HOST_OVERLAY` supplies it.
+const DEADLINE: Duration = Duration::from_secs(240);
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_stopped_lrm_blocks_a_disarm_and_a_started_one_first_waits_for_its_lock() -> Result<()> {
+    let lab = cluster("ha-lrm")?;
+    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    ha::add_guest(&n2, 100)?;
+
+    n2.run(&["systemctl", "stop", "pve-ha-lrm"])?;
+    ensure!(ha::manager_status(&n1)?["service_status"]["vm:100"]["state"] == "freeze");
+    ensure!(ha::lrm_status(&n2)?["mode"] == "restart");
+    n2.sh("test ! -e /etc/pve/priv/lock/ha_agent_n2_lock")?;
+    n2.run(&["systemctl", "start", "pve-ha-lrm"])?;
+    wait_for_lrm(&n2, "active", "wait_for_agent_lock")?;
+    wait_for_lrm(&n2, "active", "active")?;
+
+    n1.run(&["systemctl", "stop", "pve-ha-lrm"])?;
+    n1.run(&["ha-manager", "crm-command", "disarm-ha", "freeze"])?;
+    wait_for_lrm(&n2, "disarm", "wait_for_agent_lock")?;
+    wait_for_lrm(&lab.host("n3")?, "disarm", "wait_for_agent_lock")?;
+    let before = ha::manager_status(&n1)?["timestamp"].as_u64().unwrap_or_default();
+    let later = wait_for_manager(&n1, "a later round", |status| {
+        status["timestamp"].as_u64().is_some_and(|at| at > before + 2)
+    })?;
+    ensure!(later["disarm"]["state"] == "disarming", "{later}");
+    n1.run(&["systemctl", "start", "pve-ha-lrm"])?;
+    wait_for_manager(&n1, "the disarm", |status| status["disarm"]["state"] == "disarmed")?;
+    n1.run(&["ha-manager", "crm-command", "arm-ha"])?;
+    wait_for_lrm(&n2, "active", "active")?;
+    ensure!(ha::commands(&lab)? == ["disarm-ha", "arm-ha"], "{:?}", ha::commands(&lab)?);
+    ensure!(ha::expired_watchdogs(&lab)?.is_empty());
+
+    n2.run(&["systemctl", "kill", "--signal=KILL", "pve-ha-lrm"])?;
+    wait_until(DEADLINE, "the watchdog of the killed LRM to expire", || {
+        let expired = ha::expired_watchdogs(&lab).map_err(|error| format!("{error:#}"))?;
+        if expired == ["n2"] { Ok(()) } else { Err(format!("{expired:?}")) }
+    })
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_crashed_master_is_replaced_its_guest_is_recovered_and_its_name_is_forgotten() -> Result<()> {
+    let lab = cluster("ha-crash")?;
+    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    ha::add_guest(&n3, 100)?;
+    ha::make_master(&lab, "n3")?;
+    ensure!(ha::master(&n1)? == "n3");
+
+    n3.crash()?;
+    let recovered = wait_for_manager(&n1, "the recovery of vm:100", |status| {
+        status["service_status"]["vm:100"]["node"] == "n1"
+    })?;
+    ensure!(recovered["master_node"] != "n3", "{recovered}");
+    n1.sh("test -e /etc/pve/nodes/n1/qemu-server/100.conf")?;
+    wait_for_lrm(&n1, "active", "active")?;
+
+    n1.write_file("/etc/pve/corosync.conf", conf(2, &[1, 2]).as_bytes(), 0o640)?;
+    n1.run(&["rm", "/etc/pve/nodes/n3/lrm_status"])?;
+    wait_for_manager(&n1, "n3 to be gone", |status| status["node_status"]["n3"] == "gone")?;
+    let master = lab.host(&ha::master(&n1)?)?;
+    wait_until(DEADLINE, "the master to miss the file of n3", || {
+        let log = ha::crm_log(&master).map_err(|error| format!("{error:#}"))?;
+        let missed = log.contains("unable to read file '/etc/pve/nodes/n3/lrm_status'");
+        if missed { Ok(()) } else { Err(log) }
+    })?;
+    ensure!(ha::expired_watchdogs(&lab)?.is_empty());
+    wait_for_manager(&n1, "n3 to be forgotten", |status| status["node_status"]["n3"].is_null())
+        .map(drop)
+}
+
+/// Three hosts with HA, joined as `pvecm add` does it.
+fn cluster(name: &str) -> Result<Lab> {
+    let lab = Lab::up(Options { level: Level::Hosts, ..Options::scenario(name) }, &mut |_| ())?;
+    for host in lab.hosts() {
+        host.write_file("/etc/corosync/corosync.conf", conf(1, &[1, 2, 3]).as_bytes(), 0o644)?;
+        host.sh("systemctl stop pve-cluster; rm /var/lib/pve-cluster/config.db*; \
+             systemctl start corosync; systemctl start pve-cluster")?;
+    }
+    for host in lab.hosts() {
+        host.run(&["pvecm", "updatecerts"])?;
+    }
+    ha::install(&lab)?;
+    Ok(lab)
+}
+
+fn conf(version: u32, nodes: &[u8]) -> String {
+    let node =
+        |n: &u8| format!("node {{\n name: n{n}\n nodeid: {n}\n ring0_addr: 10.50.0.{n}\n }}\n");
+    format!(
+        "totem {{\n version: 2\n cluster_name: ha\n config_version: {version}\n}}\n\
+         quorum {{\n provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
+        nodes.iter().map(node).collect::<String>()
+    )
+}
+
+fn wait_for_lrm(host: &Host<'_>, mode: &str, state: &str) -> Result<()> {
+    wait_until(
+        DEADLINE,
+        &format!("the LRM of {} to be {state} in mode {mode}", host.name()),
+        || {
+            let status = ha::lrm_status(host).map_err(|error| format!("{error:#}"))?;
+            let reached = status["mode"] == mode && status["state"] == state;
+            if reached { Ok(()) } else { Err(status.to_string()) }
+        },
+    )
+}
+
+fn wait_for_manager(host: &Host<'_>, what: &str, done: impl Fn(&Value) -> bool) -> Result<Value> {
+    wait_until(DEADLINE, what, || {
+        let status = ha::manager_status(host).map_err(|error| format!("{error:#}"))?;
+        if done(&status) { Ok(status) } else { Err(status.to_string()) }
+    })
+}
