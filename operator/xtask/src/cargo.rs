@@ -1,5 +1,6 @@
 //! Calls of cargo: what is built, and what is run from it.
 
+use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
 
@@ -10,9 +11,22 @@ use crate::{chart, package};
 
 /// A cargo command at the root of the workspace.
 pub fn command(arguments: &[&str]) -> Command {
-    let mut cargo = Command::new(std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned()));
+    let mut cargo = child(std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned()));
     cargo.current_dir(root()).args(arguments);
     cargo
+}
+
+/// A command without the variables in which `cargo run` describes xtask's own package. ring's build script watches
+/// them, so a cargo that inherits them rebuilds ring and all its dependents, and the next plain cargo does so again.
+fn child(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    for (name, _) in std::env::vars_os() {
+        let text = name.to_string_lossy();
+        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+            command.env_remove(&name);
+        }
+    }
+    command
 }
 
 /// Runs cargo to its end.
@@ -52,7 +66,7 @@ pub fn lab(arguments: &[String]) -> Result<ExitCode> {
     if !program.is_file() {
         build_what_hosts_run()?;
     }
-    let done = Command::new(program).args(arguments).status().context("the lab does not start")?;
+    let done = child(program).args(arguments).status().context("the lab does not start")?;
     Ok(u8::try_from(done.code().unwrap_or(1)).map_or(ExitCode::FAILURE, ExitCode::from))
 }
 
@@ -85,4 +99,19 @@ pub fn root() -> PathBuf {
 /// Cargo's target directory.
 pub fn target() -> PathBuf {
     std::env::var_os("CARGO_TARGET_DIR").map_or(root().join("target"), PathBuf::from)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `cargo test` sets the same variables as `cargo run`.
+    #[test]
+    fn a_child_does_not_inherit_the_package_variables() {
+        let output = child("env").output().unwrap();
+        let variables = String::from_utf8_lossy(&output.stdout);
+        let has = |prefix| variables.lines().any(|line| line.starts_with(prefix));
+        assert!(has("PATH="));
+        assert!(!has("CARGO_PKG_") && !has("CARGO_MANIFEST_"));
+    }
 }
