@@ -1,6 +1,7 @@
 //! What was stored under the definitions of the version before stays what it was under today's.
 
 use anyhow::{Context, Result, ensure};
+use pvecm_compat::{VERSIONS, stored};
 use pvecm_crds::cases;
 use pvecm_e2e::chart;
 use pvecm_e2e::command;
@@ -16,21 +17,32 @@ fn objects_of_the_version_before_are_kept_read_and_written_under_todays_definiti
 {
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("stored") };
     let lab = Lab::up(options, &mut |_| ())?;
-    let kept = cases::listed(include_str!("../../../crds/tests/cases/previous.yaml"))?;
     define(&lab, &chart::objects_of(&Previous::chart(), &[])?)?;
-    kept.iter().try_for_each(|object| make(&lab, "pve", object))?;
-    define(&lab, &chart::objects(&[])?)?;
-    for object in &kept {
-        is_whole(&lab, "pve", object)?;
-        let name = of(object);
-        kubectl(&lab, &["label", &name, "written=again", "-n", "pve"])?;
-        is_whole(&lab, "pve", object).with_context(|| format!("{name}, written again"))?;
+    for version in VERSIONS {
+        make_all(&lab, version, version)?;
     }
-    // An object that is there already may keep what new ones may not have.
-    kubectl(&lab, &["create", "namespace", "anew"])?;
-    kept.iter().try_for_each(|object| make(&lab, "anew", object))?;
-    println!("{} objects", kept.len());
+    define(&lab, &chart::objects(&[])?)?;
+    for version in VERSIONS {
+        for object in &objects(version)? {
+            is_whole(&lab, version, object)?;
+            let name = of(object);
+            kubectl(&lab, &["label", &name, "written=again", "-n", version])?;
+            is_whole(&lab, version, object).with_context(|| format!("{name}, written again"))?;
+        }
+        // An object that is there already may keep what new ones may not have.
+        make_all(&lab, &format!("{version}-new"), version)?;
+    }
     Ok(())
+}
+
+fn objects(version: &str) -> Result<Vec<Value>> {
+    Ok(cases::listed(&stored(version, "objects.yaml"))?)
+}
+
+/// Creates a namespace with the objects that a version stored.
+fn make_all(lab: &Lab, namespace: &str, version: &str) -> Result<()> {
+    kubectl(lab, &["create", "namespace", namespace])?;
+    objects(version)?.iter().try_for_each(|object| make(lab, namespace, object))
 }
 
 fn of(object: &Value) -> String {

@@ -274,4 +274,10 @@ contexts:
         let missing = config(&["--kubeconfig", "/no/where"]).await.unwrap_err();
         assert!(format!("{missing:#}").contains("/no/where"), "{missing:#}");
     }
+
+    #[test]
+    fn the_plugin_keeps_its_commands_and_flags() {
+        let present = pvecm_compat::names::command_line(<Args as clap::CommandFactory>::command());
+        pvecm_compat::assert_kept("plugin-command-line", present);
+    }
 }

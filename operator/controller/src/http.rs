@@ -51,3 +51,30 @@ async fn exposition(State(serving): State<Serving>) -> impl IntoResponse {
         Err(_) => Err(StatusCode::INTERNAL_SERVER_ERROR),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufRead as _, BufReader, Write as _};
+    use std::net::{SocketAddr, TcpStream};
+
+    use super::*;
+
+    fn succeeds(server: SocketAddr, method_and_path: &str) -> bool {
+        let mut connection = TcpStream::connect(server).unwrap();
+        write!(connection, "{method_and_path} HTTP/1.1\r\nHost: test\r\n\r\n").unwrap();
+        let status = BufReader::new(connection).lines().next().unwrap().unwrap();
+        status == "HTTP/1.1 200 OK"
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn the_operator_keeps_its_routes() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let server = listener.local_addr().unwrap();
+        let (_sender, warm) = watch::channel(true);
+        let state = (Arc::default(), Leadership::always());
+        tokio::spawn(serve(listener, state, warm, std::future::pending()));
+        assert!(!succeeds(server, "GET /no-such-route"));
+        let routes = pvecm_compat::listed("routes").into_iter();
+        pvecm_compat::assert_kept("routes", routes.filter(|route| succeeds(server, route)));
+    }
+}

@@ -184,6 +184,14 @@ mod tests {
         (fake, agent, board)
     }
 
+    #[tokio::test]
+    async fn the_agent_keeps_its_metrics() {
+        let (_fake, mut agent, board) = shown();
+        agent.keep_figures();
+        let text = board.0.lock().unwrap().remove(0);
+        pvecm_compat::assert_kept("agent-metrics", pvecm_compat::names::metrics(&text));
+    }
+
     #[tokio::test(start_paused = true)]
     async fn what_happens_is_shown_at_once_and_what_always_moves_every_half_minute() {
         let (fake, mut agent, board) = shown();

@@ -159,6 +159,12 @@ mod tests {
     use super::*;
 
     #[test]
+    fn events_keep_their_reasons_and_types() {
+        let name = |news: &News| format!("{news:?}: {:?}", news.type_());
+        pvecm_compat::assert_kept("events", News::ALL.iter().map(name));
+    }
+
+    #[test]
     fn every_event_has_its_row_in_the_book_and_no_other_has_one() {
         const PAGE: &str = include_str!("../../../docs/reference/events.md");
         let rows = PAGE.lines().filter(|line| line.starts_with("| `"));

@@ -1,4 +1,4 @@
-# Objects as the version before this one stored them, read from a lab of it; `digest` is that of the plan, by which hosts know it.
+# Objects as commit 8a54704 stored them, read from a lab. The annotation `digest` is the digest of the plan.
 items:
 - apiVersion: pvecm.io/v1alpha1
   kind: PveCluster

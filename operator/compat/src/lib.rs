@@ -1,0 +1,78 @@
+//! Test support for the compatibility promise in `operator/docs/contributing.md`.
+//!
+//! `stored/` has files that earlier versions wrote, and `names/` has lists of the public names that they had. A test
+//! collects the names that the present code generates, with the functions of [`names`], and calls [`assert_kept`].
+
+pub mod names;
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The previous version, which is also the name of its directory in `stored/`.
+pub const PREVIOUS: &str = "c930d4d";
+
+/// Every version that has a directory in `stored/`, the oldest first. API objects outlive several upgrades.
+pub const VERSIONS: [&str; 2] = ["8a54704", PREVIOUS];
+
+/// If this variable is set, [`assert_kept`] adds the present names to the list. It never removes one.
+const RECORD: &str = "PVECM_RECORD_NAMES";
+
+/// The path of a file that a version wrote.
+#[must_use]
+pub fn stored_path(version: &str, file: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("stored").join(version).join(file)
+}
+
+/// The content of a file that a version wrote.
+#[must_use]
+pub fn stored(version: &str, file: &str) -> String {
+    read(&stored_path(version, file))
+}
+
+/// The names in `names/LIST.txt`.
+#[must_use]
+pub fn listed(list: &str) -> BTreeSet<String> {
+    read(&list_path(list)).lines().map(str::to_owned).collect()
+}
+
+/// Asserts that every name in `names/LIST.txt` is among the present names. Additional names are allowed.
+#[track_caller]
+pub fn assert_kept(list: &str, present: impl IntoIterator<Item = String>) {
+    let present: BTreeSet<String> = present.into_iter().collect();
+    let mut promised = listed(list);
+    if std::env::var_os(RECORD).is_some() {
+        promised.extend(present.iter().cloned());
+        let lines: Vec<&str> = promised.iter().map(String::as_str).collect();
+        fs::write(list_path(list), lines.join("\n") + "\n").expect("the list is writable");
+    }
+    assert!(!promised.is_empty(), "operator/compat/names/{list}.txt is empty");
+    let missing: Vec<&str> = promised.difference(&present).map(String::as_str).collect();
+    assert!(
+        missing.is_empty(),
+        "these entries of operator/compat/names/{list}.txt no longer exist. Users depend on them, so restore them in \
+         the code (operator/docs/contributing.md):\n{}",
+        missing.join("\n")
+    );
+}
+
+fn list_path(list: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("names/{list}.txt"))
+}
+
+fn read(path: &Path) -> String {
+    let content = fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()));
+    content.expect("the file is checked in")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[should_panic(expected = "\nGET /ready")]
+    fn a_missing_name_fails_and_is_named() {
+        let present = listed("routes").into_iter().filter(|name| name != "GET /ready");
+        assert_kept("routes", present);
+    }
+}

@@ -1,0 +1,77 @@
+//! The files that the previous agent leaves on a host, and the messages that it sends to other agents.
+
+use std::fs;
+use std::sync::Arc;
+
+use pvecm_agent::api::read_bootstrap;
+use pvecm_agent::gate::{Hold, Holding as _};
+use pvecm_agent::host::FileStore;
+use pvecm_agent::ledger::Book;
+use pvecm_agent::seal::SealingKey;
+use pvecm_compat::{PREVIOUS, stored, stored_path};
+use pvecm_core::protocol::Message;
+use pvecm_crds::yaml;
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::objects::named;
+use crate::{assert_whole, read_whole};
+
+fn json(file: &str) -> Value {
+    serde_json::from_str(&stored(PREVIOUS, file)).unwrap()
+}
+
+/// A copy of a stored file, because the agent writes to its files.
+fn copy(file: &str) -> (TempDir, FileStore) {
+    let directory = TempDir::new().unwrap();
+    let path = directory.path().join(file);
+    fs::copy(stored_path(PREVIOUS, file), &path).unwrap();
+    (directory, FileStore(path))
+}
+
+#[test]
+fn the_ledger_is_read_whole_and_keeps_everything_when_it_is_written_again() {
+    let (_directory, store) = copy("ledger.json");
+    let path = store.0.clone();
+    let mut book = Book::open(Arc::new(store)).unwrap();
+    let mut expected = json("ledger.json");
+    assert_whole(&expected, book.ledger());
+    book.change(|ledger| ledger.key_generation = 99).unwrap();
+    expected["keyGeneration"] = 99.into();
+    assert_whole(&expected, &serde_json::from_slice::<Value>(&fs::read(path).unwrap()).unwrap());
+}
+
+/// The previous agent refuses a bootstrap file with an unknown key, so the present code may not add one either.
+#[test]
+fn the_bootstrap_file_is_read_whole_and_written_without_new_keys() {
+    let bootstrap = read_bootstrap(&stored_path(PREVIOUS, "bootstrap.yaml")).unwrap();
+    let expected: Value = yaml::read(&stored(PREVIOUS, "bootstrap.yaml")).unwrap();
+    assert_eq!(serde_json::to_value(bootstrap).unwrap(), expected);
+}
+
+#[test]
+fn the_sealing_key_has_the_same_public_key_and_decrypts_what_was_encrypted_for_it() {
+    let (_directory, store) = copy("sealing.key");
+    let key = SealingKey::open(&store).unwrap();
+    assert_eq!(named("n1")["status"]["sealingKey"], key.public());
+    let change = named("prod-7");
+    let encrypted = change["status"]["sealed"][0]["data"].as_str().unwrap();
+    assert_eq!(key.open_sealed(encrypted).unwrap(), b"a test authkey");
+}
+
+#[test]
+fn the_boot_check_finds_the_block_that_the_previous_agent_set() {
+    let blocked = stored(PREVIOUS, "held/corosync.conf");
+    let held = Hold::at(&stored_path(PREVIOUS, "")).reason(blocked.as_bytes()).unwrap();
+    assert_whole(&json("held/because.json"), &held);
+}
+
+/// Each line has the bytes of one message in the corosync process group.
+#[test]
+fn the_message_of_every_phase_is_read_whole() {
+    let lines = stored(PREVIOUS, "messages.jsonl");
+    let read = |line| read_whole::<Message>(&serde_json::from_str(line).unwrap());
+    let mut phases: Vec<_> = lines.lines().map(|line| read(line).phase).collect();
+    phases.dedup_by_key(|phase| std::mem::discriminant(phase));
+    assert_eq!(phases.len(), 10);
+}

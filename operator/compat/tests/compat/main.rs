@@ -1,0 +1,28 @@
+//! The present code against what earlier versions stored, sent and named.
+//!
+//! Names that only a crate's own tests can reach are checked there: search for `assert_kept`.
+
+#![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
+
+mod agent;
+mod names;
+mod objects;
+
+use pvecm_crds::cases::lost;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+/// Reads a stored value into its present type, and asserts that writing it again drops and changes nothing.
+#[track_caller]
+fn read_whole<T: DeserializeOwned + Serialize>(stored: &Value) -> T {
+    let read: T = serde_json::from_value(stored.clone()).unwrap();
+    assert_whole(stored, &read);
+    read
+}
+
+#[track_caller]
+fn assert_whole(stored: &Value, read: &impl Serialize) {
+    let lost = lost(stored, &serde_json::to_value(read).unwrap());
+    assert!(lost.is_empty(), "stored values are dropped or changed:\n{}", lost.join("\n"));
+}
