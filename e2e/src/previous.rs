@@ -14,11 +14,9 @@ use crate::cache::Cache;
 use crate::command;
 use crate::operator::repository;
 
-/// The last commit before definitions, agents and operator of this version began.
-const COMMIT: &str = "8a5470443627a996c6515856099a892084bede7d";
-
-/// What it is called. Without a number of its own its crates would be taken for those of this tree.
-pub const VERSION: &str = "0.0.1";
+/// The commit that this tree stays compatible with. It is built unchanged, so its agent reports the version that the
+/// planner compares on real hosts. That may be this tree's version too: tell the agents apart by their binaries.
+const COMMIT: &str = "c930d4d11c56930a66ffa04f06548acdb3b1b075";
 
 /// Its programs.
 #[derive(Clone, Debug)]
@@ -54,7 +52,7 @@ impl Previous {
     /// The chart, with the definitions.
     #[must_use]
     pub fn chart() -> PathBuf {
-        repository().join(format!("e2e/previous/pvecm-operator-{VERSION}.tgz"))
+        repository().join("e2e/previous/pvecm-operator-0.1.0.tgz")
     }
 }
 
@@ -63,9 +61,9 @@ const PROGRAMS: [&str; 2] = ["pvecm-operator", "kubectl-pvecm"];
 fn build(making: &Path) -> Result<()> {
     let (source, target) = (making.join("source"), making.join("target"));
     check_out(&source)?;
-    // Of some packages alone other features would be asked for, and all dependencies compiled anew.
+    // The whole workspace and an example select the same features of the dependencies as a build with tests does.
     let mut build = cargo(&source, &target)?;
-    build.args(["build", "--quiet", "--locked", "--workspace"]);
+    build.args(["build", "--quiet", "--locked", "--workspace", "--example=generate"]);
     build.args(PROGRAMS.iter().chain(&["pvecm-agent", "xtask"]).flat_map(|name| ["--bin", name]));
     command::run(&mut build).context("the previous version does not build")?;
     let mut pack = Command::new(target.join("debug/xtask"));
@@ -80,7 +78,7 @@ fn build(making: &Path) -> Result<()> {
     Ok(fs::remove_dir_all(source)?)
 }
 
-/// Lays the commit's files into a folder, under the version's own number.
+/// Extracts the commit's files, with the present time so that cargo reuses no crate of another previous version.
 fn check_out(source: &Path) -> Result<()> {
     let git = || {
         let mut git = Command::new("git");
@@ -97,29 +95,12 @@ fn check_out(source: &Path) -> Result<()> {
     fs::create_dir_all(source)?;
     let archive = source.with_extension("tar");
     command::run(git().args(["archive", "--output"]).arg(&archive).arg(COMMIT))?;
-    command::run(Command::new("tar").arg("-xf").arg(&archive).arg("-C").arg(source))?;
+    command::run(Command::new("tar").arg("-xmf").arg(&archive).arg("-C").arg(source))?;
     fs::remove_file(archive)?;
-    for file in ["Cargo.toml", "Cargo.lock"] {
-        let path = source.join(file);
-        fs::write(&path, renumbered(&fs::read_to_string(&path)?))?;
-    }
     Ok(())
 }
 
-/// The workspace's own packages under [`VERSION`]: those without a source.
-fn renumbered(text: &str) -> String {
-    let own = format!("version = \"{}\"", env!("CARGO_PKG_VERSION"));
-    let renumber = |part: &str| {
-        if part.contains("\nsource = ") {
-            part.to_owned()
-        } else {
-            part.replacen(&own, &format!("version = \"{VERSION}\""), 1)
-        }
-    };
-    text.split("[[package]]").map(renumber).collect::<Vec<_>>().join("[[package]]")
-}
-
-/// A cargo that finds what this tree has compiled, and leaves its programs alone.
+/// A cargo that reuses the dependencies that this tree has compiled, and leaves this tree's own crates alone.
 fn cargo(source: &Path, target: &Path) -> Result<Command> {
     let compiled = binaries::directory()?;
     let compiled = compiled.parent().context("programs lie in a folder")?;
@@ -127,22 +108,15 @@ fn cargo(source: &Path, target: &Path) -> Result<Command> {
     let mut cargo = Command::new(cargo);
     cargo.current_dir(source);
     cargo.env("CARGO_TARGET_DIR", target).env("CARGO_BUILD_BUILD_DIR", compiled);
-    Ok(cargo)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_workspaces_own_packages_get_another_number() {
-        let own = env!("CARGO_PKG_VERSION");
-        let lock = |of_ours: &str| {
-            format!(
-                "version = 4\n\n[[package]]\nname = \"a\"\nversion = \"{own}\"\nsource = \"registry\"\n\n\
-                 [[package]]\nname = \"pvecm-core\"\nversion = \"{of_ours}\"\ndependencies = [\n \"a\",\n]\n"
-            )
-        };
-        assert_eq!(renumbered(&lock(own)), lock(VERSION));
+    // The crates of both trees have the same names and may have the same version. Cargo keeps the artifacts of a
+    // workspace wrapper apart from those built without one, and `env` only runs rustc.
+    cargo.env("RUSTC_WORKSPACE_WRAPPER", "/usr/bin/env");
+    // `cargo test` sets these for a scenario. If they are inherited, ring and its dependents are rebuilt.
+    for (name, _) in std::env::vars_os() {
+        let text = name.to_string_lossy();
+        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+            cargo.env_remove(&name);
+        }
     }
+    Ok(cargo)
 }

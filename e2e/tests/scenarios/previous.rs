@@ -1,20 +1,22 @@
 //! An upgrade from the version before, one part after the other, and the way back: whoever is of which version, the
 //! cluster stays as it is, and can be changed.
 
+use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use pvecm_e2e::binaries;
 use pvecm_e2e::chart::{self, RELEASE};
 use pvecm_e2e::lab::{Lab, Level, Options};
-use pvecm_e2e::previous::{Previous, VERSION};
+use pvecm_e2e::previous::Previous;
 use pvecm_e2e::wait::wait_until;
+use pvecm_e2e::{binaries, command};
 use serde_json::{Value, json};
 
 use crate::install::helm;
 use crate::support::{
-    HOSTS, apply, assert_undisturbed, changes, file_in_force, get, kubectl, now_ms, wait_ready,
-    with_links,
+    CLUSTER, HOSTS, apply, assert_undisturbed, changes, file_in_force, get, kubectl, now_ms,
+    wait_ready, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(60);
@@ -28,39 +30,64 @@ fn each_part_works_with_the_others_of_the_version_before() -> Result<()> {
     let previous = Previous::find()?;
     let lab = formed_before(&previous)?;
     let (began, package) = (now_ms(), binaries::package()?);
-    // The wrong way round: it is heard as long as it tells nothing that the definitions do not know.
-    for (package, version) in
-        [(&package, env!("CARGO_PKG_VERSION")), (&previous.package(), VERSION)]
-    {
-        lab.put_agent("n3", package)?;
-        runs(&lab, "n3", version)?;
-        is_left_alone(&lab).with_context(|| format!("agent {version} under old definitions"))?;
-    }
-
-    let mut priority = 10;
-    let mut change = |what: &str| {
-        priority += 1;
-        changes_a_priority(&lab, priority).with_context(|| what.to_owned())
-    };
+    agent_before_crds(&lab, &previous)?;
 
     lab.operator()?.kill()?;
     helm(&lab, &["upgrade", RELEASE, &chart::folder().display().to_string()])?;
     lab.operator()?.start_installed()?;
-    is_left_alone(&lab).context("an operator of today among agents of before")?;
-    change("an operator of today among agents of before")?;
-    for host in HOSTS {
-        lab.put_agent(host, &package)?;
-        runs(&lab, host, env!("CARGO_PKG_VERSION"))?;
-        is_left_alone(&lab).with_context(|| format!("an agent of today on {host}"))?;
-        change(&format!("an agent of today on {host}"))?;
+    manages(&lab, 11).context("the present operator with previous agents")?;
+    assert_undisturbed(&lab, began)?;
+    removes_and_adds_a_node(&lab).context("the present operator with previous agents")?;
+
+    let began = now_ms();
+    for (host, priority) in HOSTS.into_iter().zip(12..) {
+        install(&lab, host, &package)?;
+        manages(&lab, priority).with_context(|| format!("the present agent on {host}"))?;
     }
 
     // The operator alone goes back: definitions and agents stay.
     lab.operator()?.kill()?;
     start_before(&lab, &previous)?;
-    is_left_alone(&lab).context("an operator of before among agents of today")?;
-    change("an operator of before among agents of today")?;
-    assert_undisturbed(&lab, began)
+    manages(&lab, 20).context("the previous operator with present agents")?;
+    assert_undisturbed(&lab, began)?;
+    removes_and_adds_a_node(&lab).context("the previous operator with present agents")
+}
+
+/// An upgrade in the wrong order. The API server refuses a status with fields that the previous CRDs lack, so the
+/// cluster need not be Ready meanwhile. It must stay unchanged, and be Ready when the previous agent is back.
+fn agent_before_crds(lab: &Lab, previous: &Previous) -> Result<()> {
+    let before = (changes(lab)?.len(), file_in_force(lab)?);
+    install(lab, "n3", &binaries::package()?)?;
+    std::thread::sleep(AT_REST);
+    install(lab, "n3", &previous.package())?;
+    is_left_alone(lab).context("the previous agent is back")?;
+    let after = (changes(lab)?.len(), file_in_force(lab)?);
+    ensure!(after == before, "the present agent under the previous CRDs caused a change");
+    Ok(())
+}
+
+/// The versions that run now leave the cluster as it is, and carry out a change.
+fn manages(lab: &Lab, priority: u8) -> Result<()> {
+    is_left_alone(lab)?;
+    changes_a_priority(lab, priority)
+}
+
+/// A removal and a join, which have far more kinds of actions than a change of a priority.
+fn removes_and_adds_a_node(lab: &Lab) -> Result<()> {
+    let before = changes(lab)?.len();
+    let links = get(lab, &["pvecluster", CLUSTER])?["spec"]["links"].take();
+    for nodes in [&HOSTS[..2], &HOSTS[..]] {
+        let mut cluster = with_links(&links);
+        cluster["spec"]["nodes"] = nodes.iter().map(|name| json!({"name": name})).collect();
+        apply(lab, &cluster)?;
+        wait_ready(lab, Duration::from_secs(120))?;
+        let text = file_in_force(lab)?;
+        ensure!(text.matches("nodeid:").count() == nodes.len(), "expected {nodes:?} in:\n{text}");
+    }
+    for change in &changes(lab)?[before..] {
+        ensure!(change["status"]["outcome"] == "Succeeded", "{}", change["status"]);
+    }
+    Ok(())
 }
 
 /// A lab of the version before, whose hosts have formed the sample cluster.
@@ -74,7 +101,7 @@ fn formed_before(previous: &Previous) -> Result<Lab> {
     lab.install_previous_agents(previous)?;
     apply(&lab, &prioritised(10))?;
     wait_ready(&lab, Duration::from_secs(120))?;
-    HOSTS.iter().try_for_each(|host| runs(&lab, host, VERSION))?;
+    HOSTS.iter().try_for_each(|host| runs(&lab, host, &previous.package()))?;
     Ok(lab)
 }
 
@@ -88,12 +115,22 @@ fn prioritised(priority: u8) -> Value {
     with_links(&json!([{"number": 0, "network": "10.50.0.0/24", "priority": priority}]))
 }
 
-/// Waits until a host's agent says that it has this version.
-pub fn runs(lab: &Lab, host: &str, version: &str) -> Result<()> {
-    wait_until(SOON, &format!("{version} on {host}"), || {
-        let found = get(lab, &["pvehost", host]).map_err(|error| format!("{error:#}"))?;
-        let told = &found["status"]["agentVersion"];
-        if told == version { Ok(()) } else { Err(told.to_string()) }
+/// Installs an agent's package on a host, and waits until it runs.
+pub fn install(lab: &Lab, host: &str, package: &Path) -> Result<()> {
+    lab.put_agent(host, package)?;
+    runs(lab, host, package)
+}
+
+/// Waits until the agent's process is the binary of this package. Both agents may report the same version.
+fn runs(lab: &Lab, host: &str, package: &Path) -> Result<()> {
+    const PACKAGED: &str =
+        r#"dpkg-deb --fsys-tarfile "$0" | tar -xO ./usr/bin/pvecm-agent | sha256sum"#;
+    const RUNNING: &str = "sha256sum </proc/$(systemctl show --value -p MainPID pvecm-agent)/exe";
+    let expected = command::run(Command::new("sh").args(["-c", PACKAGED]).arg(package))?;
+    let host = lab.host(host)?;
+    wait_until(SOON, &format!("{} to run on {}", package.display(), host.name()), || {
+        let running = host.sh(RUNNING).map_err(|error| format!("{error:#}"))?;
+        if running.trim() == expected.trim() { Ok(()) } else { Err(running) }
     })
 }
 

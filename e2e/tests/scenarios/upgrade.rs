@@ -8,10 +8,10 @@ use anyhow::{Context, Result, ensure};
 use pvecm_e2e::binaries;
 use pvecm_e2e::lab::Lab;
 use pvecm_e2e::network::Network;
-use pvecm_e2e::previous::{Previous, VERSION};
+use pvecm_e2e::previous::Previous;
 use serde_json::Value;
 
-use crate::previous::runs;
+use crate::previous::install;
 use crate::support::{
     apply, apply_sample, assert_undisturbed, changes, file_in_force, formed, now_ms, two_links,
     wait_ready,
@@ -30,31 +30,30 @@ const OTHERS: [&str; 2] = ["n2", "n3"];
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn an_upgrade_and_a_downgrade_in_the_middle_of_a_stage_end_it_well() -> Result<()> {
-    let older = (VERSION, Previous::find()?.package());
-    let newer = (env!("CARGO_PKG_VERSION"), binaries::package()?);
+    let older = ("the previous agent", Previous::find()?.package());
+    let newer = ("the present agent", binaries::package()?);
     let lab = formed("upgrade")?;
     let began = now_ms();
     for (version, package) in [older, newer] {
-        let agent = (version, package.as_path());
-        is_confirmed(&lab, agent).with_context(|| format!("{version} comes to {OTHERS:?}"))?;
-        is_undone(&lab, agent).with_context(|| format!("{version} comes to {LEADER:?}"))?;
+        is_confirmed(&lab, &package).with_context(|| format!("{version} comes to {OTHERS:?}"))?;
+        is_undone(&lab, &package).with_context(|| format!("{version} comes to {LEADER:?}"))?;
     }
     assert_undisturbed(&lab, began)
 }
 
 /// Agents of two versions agree that the stage stays.
-fn is_confirmed(lab: &Lab, agent: (&str, &Path)) -> Result<()> {
+fn is_confirmed(lab: &Lab, package: &Path) -> Result<()> {
     let before = changes(lab)?.len();
-    install_in_a_stage(lab, &OTHERS, agent)?;
+    install_in_a_stage(lab, &OTHERS, package)?;
     let outcomes = go_on(lab, before)?;
     ensure!(outcomes == ["Succeeded"], "{outcomes:?}");
     Ok(())
 }
 
 /// One version writes back what the other has written, with no operator to tell it how.
-fn is_undone(lab: &Lab, agent: (&str, &Path)) -> Result<()> {
+fn is_undone(lab: &Lab, package: &Path) -> Result<()> {
     let (before, text) = (changes(lab)?.len(), file_in_force(lab)?);
-    install_in_a_stage(lab, &LEADER, agent)?;
+    install_in_a_stage(lab, &LEADER, package)?;
     lab.operator()?.kill()?;
     wait_undone(lab, &text, SOON)?;
     lab.operator()?.start()?;
@@ -64,15 +63,14 @@ fn is_undone(lab: &Lab, agent: (&str, &Path)) -> Result<()> {
 }
 
 /// A stage is over sooner than an installation, so this one waits for a link that cannot connect yet.
-fn install_in_a_stage(lab: &Lab, hosts: &[&str], (version, package): (&str, &Path)) -> Result<()> {
+fn install_in_a_stage(lab: &Lab, hosts: &[&str], package: &Path) -> Result<()> {
     lab.host("n3")?.block_udp(Network::Net1)?;
     let mut cluster = two_links();
     cluster["spec"]["rollout"]["confirmTimeoutSeconds"] = CONFIRM_SECONDS.into();
     apply(lab, &cluster)?;
     wait_written(lab)?;
     for host in hosts {
-        lab.put_agent(host, package)?;
-        runs(lab, host, version)?;
+        install(lab, host, package)?;
         let ledger = lab.host(host)?.run(&["cat", "/var/lib/pvecm-agent/ledger.json"])?;
         let ledger: Value = serde_json::from_str(&ledger)?;
         ensure!(ledger["pending"].is_object(), "{host} is in no stage: {}", ledger["last"]);
