@@ -3,6 +3,8 @@
 mod bench;
 mod cargo;
 mod chart;
+mod check;
+mod count;
 mod deny;
 mod docs;
 mod fuzz;
@@ -30,6 +32,8 @@ struct Args {
 enum Command {
     /// Bring up a lab with three hosts and show how one apply makes a cluster of them.
     Demo,
+    /// Run formatting, lints and every test that needs no root.
+    Check,
     /// Run everything that continuous integration runs.
     Test {
         /// Run every scenario, not one per capability.
@@ -115,6 +119,7 @@ fn main() -> Result<ExitCode> {
             cargo::build_what_hosts_run()?;
             cargo::lab(&["demo".to_owned()])
         }
+        Command::Check => check::run(),
         Command::Test { all, use_cluster, only } => test::run(all, use_cluster, &only),
         Command::Lab { arguments } => {
             packages::ensure()?;

@@ -6,8 +6,8 @@ use anyhow::{Context as _, Result, ensure};
 
 use crate::step::step;
 
-/// Everything that is needed beyond Rust, Go and Debian's base system.
-const NEEDED: [&str; 25] = [
+/// What compiling needs beyond Rust and Debian's base system.
+const FOR_BUILDING: &[&str] = &[
     // The agent, the recorder and the lab's stand-in for pmxcfs link to corosync's libraries.
     "libcfg-dev",
     "libcmap-dev",
@@ -23,6 +23,10 @@ const NEEDED: [&str; 25] = [
     // The test control plane's etcd client is generated from protocol definitions.
     "libprotobuf-dev",
     "protobuf-compiler",
+];
+
+/// What tests and labs need in addition, apart from Go.
+const FOR_RUNNING: &[&str] = &[
     // Hosts, their networks and their certificates.
     "corosync",
     "fuse3",
@@ -42,7 +46,12 @@ const NEEDED: [&str; 25] = [
 
 /// Installs what everything needs.
 pub fn ensure() -> Result<()> {
-    install(&NEEDED)
+    install(&[FOR_BUILDING, FOR_RUNNING].concat())
+}
+
+/// Installs what compiling needs.
+pub fn ensure_for_building() -> Result<()> {
+    install(FOR_BUILDING)
 }
 
 /// Installs what is missing of these. Does nothing, and needs no root, when all is there.

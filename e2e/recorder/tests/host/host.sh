@@ -2,6 +2,7 @@
 # obeys one word per line on standard input. It is process 1 there: at the end of its input
 # everything in it ends.
 #   $1 recorder, $2 folder outside for the record and the logs
+# shellcheck shell=bash
 set -eu
 recorder=$1 folder=$2
 

@@ -2,6 +2,7 @@
 //! no root.
 
 use std::fs;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -20,10 +21,18 @@ impl Drop for Desk {
 }
 
 impl Desk {
-    /// `None`, with a word on stderr, where corosync is not installed.
+    /// Fails the test if corosync is not installed. Under `cargo xtask check` it returns `None` instead, and
+    /// prints the line by which xtask counts the test as skipped.
     pub fn new(name: &str) -> Option<Self> {
         if !Path::new(COROSYNC).exists() {
-            eprintln!("skipped: {COROSYNC} is not installed");
+            assert!(
+                std::env::var_os("PVECM_SKIP_MISSING").is_some(),
+                "this test needs {COROSYNC}: install corosync, or run `cargo xtask check`, which skips it"
+            );
+            let test = std::thread::current().name().unwrap_or(name).to_owned();
+            // The test runner would capture `println!`.
+            let line = format!("\nskipped: {test} needs {COROSYNC}\n");
+            std::io::stdout().write_all(line.as_bytes()).unwrap();
             return None;
         }
         let directory = std::env::temp_dir().join(format!("pvecm-{name}-{}", std::process::id()));

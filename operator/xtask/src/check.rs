@@ -1,0 +1,138 @@
+//! `cargo xtask check`: formatting, lints and the tests that need no root. `cargo xtask test` runs the same steps.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, ExitCode};
+
+use anyhow::{Context as _, Result, ensure};
+
+use crate::count::Count;
+use crate::step::step;
+use crate::{cargo, packages};
+
+/// The test targets that need root, apart from the scenarios. Their manifests say `test = false`.
+pub const ROOT_TARGETS: [&str; 2] = ["--test=standin", "--test=recorder"];
+
+/// The scenarios that only render the chart. They need helm, but no lab.
+const CHART_TESTS: [&str; 6] =
+    ["test", "--quiet", "--workspace", "--test=scenarios", "--", "chart::"];
+
+/// Allows a test to report itself as skipped. Without it, a missing prerequisite fails the test.
+const MAY_SKIP: &str = "PVECM_SKIP_MISSING";
+
+/// What becomes of a test whose prerequisite is missing.
+#[derive(Debug, Clone, Copy)]
+pub enum Missing {
+    /// It is counted as skipped.
+    Skip,
+    /// It fails.
+    Fail,
+}
+
+/// Runs all steps and prints the closing line.
+pub fn run() -> Result<ExitCode> {
+    packages::ensure_for_building()?;
+    lints()?;
+    let mut count = Count::default();
+    let units = unit_tests(Missing::Skip, &["--quiet"], &mut count);
+    let chart = step("chart tests", || chart_tests(&mut count));
+    println!("{count}");
+    units.and(chart).map(|()| ExitCode::SUCCESS)
+}
+
+/// rustfmt, shellcheck and Clippy, the quickest first.
+pub fn lints() -> Result<()> {
+    step("formatting", || cargo::run(&["fmt", "--all", "--check"]))?;
+    packages::install(&["shellcheck"])?;
+    step("shell scripts", shellcheck)?;
+    step("lints", || {
+        clippy(&["--all-targets"])?;
+        // Targets with `test = false` are not among all targets.
+        clippy(&[&ROOT_TARGETS[..], &["--test=scenarios"]].concat())
+    })
+}
+
+/// The tests that a plain `cargo test` runs. `options` go to the test runners.
+pub fn unit_tests(missing: Missing, options: &[&str], count: &mut Count) -> Result<()> {
+    // As one workspace: single packages select other features, and their dependencies would be compiled again.
+    let mut tests = cargo::command(&["test", "--workspace", "--no-fail-fast", "--"]);
+    match missing {
+        Missing::Skip => tests.env(MAY_SKIP, "1"),
+        Missing::Fail => tests.env_remove(MAY_SKIP),
+    };
+    step("unit tests", || count.add(tests.args(options)))
+}
+
+fn chart_tests(count: &mut Count) -> Result<()> {
+    let mut tests = cargo::command(&CHART_TESTS);
+    if has_helm() {
+        return count.add(&mut tests);
+    }
+    let list = stdout_of(tests.arg("--list"))?;
+    for test in list.lines().filter_map(|line| line.strip_suffix(": test")) {
+        println!("skipped: {test} needs Go, or a helm in KUBEBUILDER_ASSETS");
+        count.not_started += 1;
+    }
+    Ok(())
+}
+
+/// The lab takes helm from `KUBEBUILDER_ASSETS`, or builds it once with Go.
+fn has_helm() -> bool {
+    let assets = std::env::var_os("KUBEBUILDER_ASSETS");
+    assets.is_some_and(|assets| Path::new(&assets).join("helm").is_file())
+        || stdout_of(Command::new("go").arg("version")).is_ok()
+}
+
+fn clippy(targets: &[&str]) -> Result<()> {
+    cargo::run(
+        &[&["clippy", "--quiet", "--workspace"], targets, &["--", "-D", "warnings"]].concat(),
+    )
+}
+
+fn shellcheck() -> Result<()> {
+    let mut shellcheck = Command::new("shellcheck");
+    shellcheck.current_dir(cargo::root()).arg("--external-sources").args(scripts()?);
+    let status = shellcheck.status().context("cannot start shellcheck")?;
+    ensure!(status.success(), "shellcheck found problems in the scripts above");
+    Ok(())
+}
+
+/// The repository's shell scripts, including those that are not committed yet.
+fn scripts() -> Result<Vec<String>> {
+    let mut git = Command::new("git");
+    // In a container of continuous integration the tree belongs to another user.
+    git.current_dir(cargo::root()).args(["-c", "safe.directory=*"]);
+    git.args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
+    let is_script = |path: &&str| {
+        fs::read_to_string(cargo::root().join(path)).is_ok_and(|text| is_shell_script(path, &text))
+    };
+    Ok(stdout_of(&mut git)?.split('\0').filter(is_script).map(str::to_owned).collect())
+}
+
+fn is_shell_script(path: &str, text: &str) -> bool {
+    let interpreter = text.lines().next().and_then(|line| line.strip_prefix("#!"));
+    let mut words = interpreter.unwrap_or_default().split(['/', ' ']);
+    words.any(|word| ["sh", "bash", "dash"].contains(&word))
+        || Path::new(path).extension().is_some_and(|extension| extension == "sh")
+}
+
+fn stdout_of(command: &mut Command) -> Result<String> {
+    let output = command.output().with_context(|| format!("cannot start {command:?}"))?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "{command:?} failed: {errors}");
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shell_scripts_are_found_by_their_interpreter_or_extension() {
+        assert!(is_shell_script("run", "#!/usr/bin/env bash\n"));
+        assert!(is_shell_script("postinst", "#!/bin/sh -e\n"));
+        assert!(is_shell_script("host.sh", "set -eu\n"));
+        assert!(!is_shell_script("peers.py", "#!/usr/bin/python3\n"));
+        assert!(!is_shell_script("main.rs", "#![expect(unused)]\n"));
+    }
+}

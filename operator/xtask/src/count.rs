@@ -1,0 +1,136 @@
+//! Runs cargo's test runners, and counts their results for the closing line.
+
+use std::fmt;
+use std::io::{BufRead as _, BufReader, Read, Write, stderr, stdout};
+use std::process::{Command, Stdio};
+use std::thread;
+
+use anyhow::{Context as _, Result, ensure};
+
+/// What the test runners counted.
+#[derive(Debug, Default, Clone, Copy)]
+pub struct Count {
+    /// Tests that the runner reports as ok, including those that returned early.
+    ok: u64,
+    failed: u64,
+    /// Tests that returned early for lack of a prerequisite. The runner has no verdict for that.
+    returned_early: u64,
+    /// Tests that were not started for lack of a prerequisite.
+    pub not_started: u64,
+    /// Tests marked `#[ignore]`, which belong to `cargo xtask test --all`.
+    pub ignored: u64,
+}
+
+/// A test begins a line of its standard output with this before it returns early.
+const SKIPPED: &str = "skipped: ";
+
+/// How much of what a failing test says is said again.
+const LINES_OF_A_FAILURE: usize = 80;
+
+impl fmt::Display for Count {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} passed, {} failed",
+            self.ok.saturating_sub(self.returned_early),
+            self.failed
+        )?;
+        match self.returned_early + self.not_started {
+            0 => Ok(()),
+            skipped => write!(f, ", {skipped} skipped"),
+        }
+    }
+}
+
+impl Count {
+    /// Runs cargo's test runner to its end, passes its output on and counts what it says.
+    pub fn add(&mut self, cargo: &mut Command) -> Result<()> {
+        let mut child = cargo.stdout(Stdio::piped()).spawn().context("cargo does not start")?;
+        let output = child.stdout.take().context("cargo's output is gone")?;
+        let errors = child.stderr.take().map(|errors| thread::spawn(|| pass_on(errors, stderr())));
+        for line in BufReader::new(output).lines() {
+            let line = line.context("cargo's output breaks off")?;
+            self.read(&line);
+            writeln!(stdout(), "{line}")?;
+        }
+        let done = child.wait().context("cargo is gone")?;
+        for failure in errors.and_then(|errors| errors.join().ok()).unwrap_or_default() {
+            writeln!(stdout(), "{failure}")?;
+        }
+        ensure!(done.success(), "{cargo:?} failed");
+        Ok(())
+    }
+
+    /// Counts a line such as `test result: ok. 3 passed; 0 failed; 1 ignored; ...`.
+    fn read(&mut self, line: &str) {
+        self.returned_early += u64::from(line.starts_with(SKIPPED));
+        let Some((_, figures)) = line.split_once("test result: ") else { return };
+        for part in figures.split(['.', ';']) {
+            let mut words = part.split_whitespace();
+            let (Some(number), Some(what)) = (words.next(), words.next()) else { continue };
+            let Ok(number) = number.parse::<u64>() else { continue };
+            match what {
+                "passed" => self.ok += number,
+                "failed" => self.failed += number,
+                "ignored" => self.ignored += number,
+                _ => {}
+            }
+        }
+    }
+}
+
+/// Passes on what tests say on their standard error, and keeps what those that fail say: scenarios run for a
+/// quarter of an hour after some failure, and the end of a long output is what is looked at.
+fn pass_on(errors: impl Read, mut to: impl Write) -> Vec<String> {
+    let mut failures: Vec<String> = Vec::new();
+    for line in BufReader::new(errors).lines().map_while(Result::ok) {
+        let _ = writeln!(to, "{line}");
+        match failures.last_mut() {
+            _ if line.starts_with("Error: ") => failures.push(line),
+            Some(failure) if failure.lines().count() < LINES_OF_A_FAILURE => {
+                failure.push('\n');
+                failure.push_str(&line);
+            }
+            _ => {}
+        }
+    }
+    failures
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_a_failing_test_says_is_said_again_at_the_end() {
+        let said = format!(
+            "Compiling\nError: n1 lost quorum\n\nCaused by:\n  0: x\n{}",
+            "y\n".repeat(LINES_OF_A_FAILURE)
+        );
+        let said = format!("{said}Error: late\n");
+        let mut passed_on = Vec::new();
+        let failures = pass_on(said.as_bytes(), &mut passed_on);
+        assert_eq!(String::from_utf8(passed_on).unwrap(), said);
+        assert_eq!(failures.len(), 2);
+        assert!(failures[0].starts_with("Error: n1 lost quorum\n\nCaused by:"), "{failures:?}");
+        assert_eq!(failures[0].lines().count(), LINES_OF_A_FAILURE);
+        assert_eq!(failures[1], "Error: late");
+    }
+
+    #[test]
+    fn the_closing_line_of_a_test_runner_is_counted() {
+        let mut count = Count::default();
+        count.read("test result: ok. 12 passed; 0 failed; 3 ignored; 0 measured; 1 filtered out");
+        count.read("test result: FAILED. 1 passed; 2 failed; 0 ignored; 0 measured");
+        count.read("test something ... ok");
+        assert_eq!((count.to_string().as_str(), count.ignored), ("13 passed, 2 failed", 3));
+    }
+
+    #[test]
+    fn a_test_that_lacks_its_prerequisite_is_skipped_and_not_passed() {
+        let mut count = Count { not_started: 4, ..Count::default() };
+        count.read("skipped: verdicts needs /usr/sbin/corosync");
+        count.read("test result: ok. 3 passed; 0 failed; 0 ignored");
+        assert_eq!(count.to_string(), "2 passed, 0 failed, 5 skipped");
+    }
+}
