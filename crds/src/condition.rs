@@ -22,6 +22,8 @@ pub mod kind {
     pub const LINKS_HEALTHY: &str = "LinksHealthy";
     /// On a host that has become a member, until it is so: the cluster has its keys.
     pub const KEYS_SHARED: &str = "KeysShared";
+    /// On a host, and only while it is false: sshd lets root log in with a key.
+    pub const ROOT_LOGIN_ALLOWED: &str = "RootLoginAllowed";
     /// On a host, written by the operator: the agent's heartbeat is fresh.
     pub const CONNECTED: &str = "Connected";
 }
@@ -51,7 +53,11 @@ pub mod reason {
         }
         KEYS_NOT_SHARED = "KeysNotShared" {
             means: "The host has become a member, but the cluster does not have its ssh keys and certificates yet.",
-            act: "Nothing for two minutes. After that, look at the agent's log on the host: it shows what `pvecm updatecerts` answered."
+            act: "Nothing for two minutes. After that, check that the host is not paused, and look at the agent's log on it."
+        }
+        KEY_SHARING_FAILED = "KeySharingFailed" {
+            means: "The host has become a member, but its certificate and SSH keys could not be set up. Its web interface, consoles and migrations may not work. Other changes continue.",
+            act: "The message contains the error of `pvecm updatecerts`. Fix its cause, then run `pvecm updatecerts --force` on the host, or wait for the agent's next attempt. The agent then reloads pvedaemon and pveproxy."
         }
         WAITING_FOR_APPROVAL = "WaitingForApproval" {
             means: "A change waits for approval. No host has begun with it.",

@@ -135,6 +135,7 @@ fn fitness(status: &PveHostStatus) -> Result<Fitness, ConvertError> {
     };
     let name_addresses = status.name_addresses.as_ref().map(addresses).transpose();
     let stray_names = status.stray_names.iter().map(stray_name).collect::<Result<_, _>>();
+    let refuses_root = |c: &&Condition| c.type_ == kind::ROOT_LOGIN_ALLOWED && c.status == "False";
     Ok(Fitness {
         agent_version: status.agent_version.clone(),
         corosync_version: status.corosync_version.clone(),
@@ -142,6 +143,7 @@ fn fitness(status: &PveHostStatus) -> Result<Fitness, ConvertError> {
         name_addresses: name_addresses
             .map_err(|why| ConvertError::Ip("status.nameAddresses", why))?,
         lacks_ssh: status.lacks_ssh,
+        root_login_refusal: status.conditions.iter().find(refuses_root).map(|c| c.message.clone()),
         stray_names: stray_names.map_err(|why| ConvertError::Ip("status.strayNames", why))?,
         clock_ahead_secs: None,
     })

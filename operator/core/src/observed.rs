@@ -237,6 +237,14 @@ impl HostView {
         self.pmxcfs_file.is_none() && self.disk_file.is_none() && self.running_version.is_none()
     }
 
+    /// An address that the host's own name resolves to and that none of its interfaces has.
+    #[must_use]
+    pub fn foreign_name_address(&self) -> Option<IpAddr> {
+        let resolved = self.fitness.name_addresses.as_ref()?;
+        let own: Vec<_> = self.addresses.iter().map(IpNet::addr).collect();
+        crate::fitness::foreign_address(resolved, &own)
+    }
+
     /// The host's addresses inside a network.
     pub fn addresses_in(&self, network: &IpNet) -> impl Iterator<Item = IpAddr> {
         self.addresses.iter().map(IpNet::addr).filter(|address| network.contains(address))

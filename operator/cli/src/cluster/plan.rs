@@ -132,7 +132,12 @@ fn open(
         sentence: summary(change, &stages),
         stopped: false,
         plan: Some(plan),
-        waiting_for: outdated.then(|| gone.to_owned()).into_iter().chain(pause).collect(),
+        waiting_for: outdated
+            .then(|| gone.to_owned())
+            .into_iter()
+            .chain(pause)
+            .chain(pvecm_core::plan::name_warnings(desired, observed))
+            .collect(),
         not_known: Vec::new(),
     })
 }

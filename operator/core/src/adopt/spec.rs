@@ -162,8 +162,17 @@ fn datacenter(members: &[Member<'_>], found: &mut Findings) -> BTreeMap<Traffic,
     let Some(file) = members.iter().find_map(|member| member.view.datacenter.as_ref()) else {
         return wishes;
     };
+    let outdated =
+        members.iter().find_map(|member| member.view.fitness.version_without_replication());
     for (traffic, line) in &file.lines {
         let key = traffic.key();
+        if let Some(version) = outdated.filter(|_| *traffic == Traffic::Replication) {
+            let message = format!(
+                "pve-cluster {version} ignores `{key}` in datacenter.cfg, so the spec leaves it out"
+            );
+            found.add(Kind::Unmanaged, message);
+            continue;
+        }
         match line {
             Ok(line) => {
                 let wish = match line.network {

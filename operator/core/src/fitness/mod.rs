@@ -5,6 +5,7 @@ mod class;
 mod firewall;
 mod names;
 mod path;
+mod sshd;
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -13,6 +14,7 @@ pub use class::{LinkClass, LinkWatch, Pings};
 pub use firewall::Passage;
 pub use names::{StrayName, stray_names};
 pub use path::{Large, Limits, Measured, RoundTrips};
+pub use sshd::root_login_refusal;
 
 /// What a machine says of itself. What nobody has told stands in no one's way.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -27,6 +29,8 @@ pub struct Fitness {
     pub name_addresses: Option<BTreeSet<IpAddr>>,
     /// Nothing takes connections at the port of ssh.
     pub lacks_ssh: bool,
+    /// Why sshd refuses root's key. `None`: it accepts the key, or the agent does not report this.
+    pub root_login_refusal: Option<String>,
     /// The names of other nodes that lead it elsewhere than to them.
     pub stray_names: Vec<StrayName>,
     /// By how many whole seconds its clock is ahead of what most of the hosts have.
@@ -36,6 +40,9 @@ pub struct Fitness {
 /// pmxcfs settles by modification times which of two copies of a file is newer (pve.md 3.4): where clocks
 /// differ by more than this, an old one may win.
 pub const CLOCKS_DIFFER_SECS: u64 = 5;
+
+/// The first version of pve-cluster that reads `replication` in datacenter.cfg (pve.md 6.2).
+pub(crate) const REPLICATION_SINCE: Release = [9, 0, 1];
 
 /// A package of which two hosts have versions that do not work together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,12 +91,33 @@ impl Fitness {
         self.agent_version.as_deref().and_then(release).is_some_and(|own| own < version)
     }
 
+    /// The version of pve-cluster, if it is known to ignore `replication` in datacenter.cfg.
+    pub(crate) fn version_without_replication(&self) -> Option<&str> {
+        let version = self.pmxcfs_version.as_deref()?;
+        let parts = upstream(version).split(|c: char| !c.is_ascii_digit());
+        let numbers: Vec<u32> = parts.map_while(|part| part.parse().ok()).collect();
+        (!numbers.is_empty() && numbers.as_slice() < REPLICATION_SINCE.as_slice())
+            .then_some(version)
+    }
+
     /// Whether the clocks of two machines differ by too much.
     #[must_use]
     pub fn is_apart_from(&self, other: &Self) -> bool {
         let both = self.clock_ahead_secs.zip(other.clock_ahead_secs);
         both.is_some_and(|(one, other)| one.abs_diff(other) > CLOCKS_DIFFER_SECS)
     }
+}
+
+/// The first address of a host's name that is on none of its interfaces. Agents report neither loopback nor link-local
+/// addresses of interfaces, so those are skipped.
+#[must_use]
+pub fn foreign_address(resolved: &BTreeSet<IpAddr>, own: &[IpAddr]) -> Option<IpAddr> {
+    let is_link_local = |address: &IpAddr| match address {
+        IpAddr::V4(v4) => v4.is_link_local(),
+        IpAddr::V6(v6) => v6.is_unicast_link_local(),
+    };
+    let is_foreign = |ip: &IpAddr| !ip.is_loopback() && !is_link_local(ip) && !own.contains(ip);
+    resolved.iter().copied().find(is_foreign)
 }
 
 /// A version of ours: major, minor, patch.

@@ -108,6 +108,11 @@ impl Own {
         Some(Self { config, me })
     }
 
+    /// This host's ring addresses.
+    pub fn addresses(&self) -> impl Iterator<Item = &str> {
+        self.me.addresses.values().map(String::as_str)
+    }
+
     /// Who can be asked.
     #[must_use]
     pub fn peers(&self) -> Vec<Peer> {

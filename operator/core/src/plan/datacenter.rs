@@ -15,6 +15,7 @@ use super::report::{Blocker, Obstacle};
 use crate::change::{Plan, Proposed};
 use crate::datacenter::{DatacenterView, DatacenterWrite, Lines, Traffic, TransferWish};
 use crate::desired::DesiredCluster;
+use crate::fitness::REPLICATION_SINCE;
 use crate::ids::HostName;
 use crate::observed::{HostView, ObservedCluster};
 
@@ -23,11 +24,37 @@ pub(super) fn goal(desired: &DesiredCluster, ground: &InForce<'_>) -> BTreeSet<T
     let is_so = |traffic: Traffic, wish: TransferWish, view: &HostView| {
         let line = view.datacenter.as_ref().map(|view| view.line(traffic));
         line.is_some_and(|line| line.is_ok_and(|line| wish.is_met_by(line)))
+            && ignoring_version(traffic, wish, view).is_none()
     };
     let due = |(traffic, wish): &(&Traffic, &TransferWish)| {
         ground.up().any(|(_, member)| !is_so(**traffic, **wish, member.view))
     };
     desired.datacenter.iter().filter(due).map(|(traffic, _)| *traffic).collect()
+}
+
+/// The host's version of pve-cluster, if that version ignores the requested line.
+fn ignoring_version(traffic: Traffic, wish: TransferWish, view: &HostView) -> Option<&str> {
+    let sets_replication = traffic == Traffic::Replication && wish != TransferWish::NoLine;
+    sets_replication.then(|| view.fitness.version_without_replication()).flatten()
+}
+
+/// A line that a member ignores must not be reported as applied.
+fn refuse_ignored(desired: &DesiredCluster, ground: &InForce<'_>) -> Result<(), Obstacle> {
+    let outdated = ground.up().filter_map(|(_, Member { node, view })| {
+        let mut wishes = desired.datacenter.iter();
+        let version = wishes.find_map(|(traffic, wish)| ignoring_version(*traffic, *wish, view))?;
+        Some(format!("{} has {version}", node.host))
+    });
+    let outdated = outdated.collect::<Vec<_>>().join(", ");
+    if outdated.is_empty() {
+        return Ok(());
+    }
+    let [major, minor, patch] = REPLICATION_SINCE;
+    let message = format!(
+        "spec.replication needs pve-cluster {major}.{minor}.{patch} or later, but {outdated}: remove it from the spec, \
+         and spec.migration applies to replication too"
+    );
+    Obstacle::stop(Blocker::ReplicationNotSupported, message)
 }
 
 /// What a goal does, in words.
@@ -43,6 +70,7 @@ pub(super) fn plan(
     ground: &InForce<'_>,
     goal: &BTreeSet<Traffic>,
 ) -> Result<Plan<Proposed>, Obstacle> {
+    refuse_ignored(desired, ground)?;
     let view = seen_by_all(ground)?;
     let wishes = desired.datacenter.iter().filter(|(traffic, _)| goal.contains(traffic));
     let lines = wishes.map(|(traffic, wish)| {

@@ -34,6 +34,7 @@ mod keys;
 mod links;
 mod logging;
 mod moves;
+mod names;
 mod outage;
 mod pages;
 mod preflight;
@@ -52,6 +53,7 @@ mod wishes;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use names::name_warnings;
 pub use report::{Blocker, Class, Report, State};
 pub use wishes::{Wishes, is_managed, wishes};
 
@@ -82,6 +84,9 @@ pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
     planned.report.waiting_for.extend(device::remarks(desired));
     planned.report.waiting_for.extend(preflight::remarks(desired, observed));
     planned.report.waiting_for.extend(shared::remarks(desired, observed));
+    if planned.report.state != State::Settled {
+        planned.report.waiting_for.extend(name_warnings(desired, observed));
+    }
     planned
 }
 

@@ -50,9 +50,9 @@ pages! { Blocker:
         act: "Back up the guests, remove them, let the host join, and restore them. Or move them to another machine first."
     }
     NameNotResolved {
-        means: "On a host that is to join, the host's own name resolves only to a loopback address, or to nothing.",
-        prevents: "pmxcfs does not start on such a host. The node would be listed, but its vote would be missing and it would never have an /etc/pve.",
-        act: "In /etc/hosts on that host, give its name an address of the host (not 127.0.1.1). The agent notices the change by itself."
+        means: "On a host that is to join, the host's own name resolves to nothing, only to a loopback address, or to an address that the host does not have.",
+        prevents: "Without an address pmxcfs does not start: the node would be listed, but its vote would be missing and it would never have an /etc/pve. With a foreign address, the other nodes would send API calls, consoles and migrations there.",
+        act: "In /etc/hosts on that host, give its name an address of the host (not 127.0.1.1), and remove its other addresses there and in DNS. Then run `systemctl restart pve-cluster`, because pmxcfs reads the address only at its start. The agent notices the change by itself."
     }
     VersionsDiffer {
         means: "A host that is to join has a version of corosync or Proxmox VE that does not work with the members' version. Or the members run different versions of corosync, and corosync.conf has to change.",
@@ -68,6 +68,11 @@ pages! { Blocker:
         means: "Nothing accepts connections on port 22 of a host that is to join.",
         prevents: "Proxmox VE migrates guests and opens consoles over ssh from node to node: neither would work to or from this host. And when the API server cannot be reached, a host that boots asks the others over ssh whether it is still a member.",
         act: "Start the ssh server there (`systemctl enable --now ssh`), on port 22: Proxmox VE uses no other port. A firewall may close the port to everybody except the nodes."
+    }
+    RootLoginRefused {
+        means: "On a host that is to join, sshd does not let root log in with a key, for example because of `PermitRootLogin no`.",
+        prevents: "Migrations, replication and consoles log in as root from node to node, and would all fail. `pvecm` sets `PermitRootLogin yes` without asking. The operator does not edit the configuration of sshd.",
+        act: "Change the setting that the message names, and run `systemctl reload ssh`. `PermitRootLogin prohibit-password` is enough. A `Match Address` block for the cluster's network works too, if it also covers an address of this host."
     }
     ClocksDiffer {
         means: "The clock of a host that is to join differs from a member's clock by more than 5 s.",
@@ -238,6 +243,11 @@ pages! { Blocker:
         means: "In the network that the spec names for migration or replication, a member has no address, or several, or the same address as another member.",
         prevents: "Proxmox VE asks each node for its one address in that network. No guest could be migrated to or from that node any more, and you would find out when you have to empty a host.",
         act: "Give every node exactly one address in that network and remove the others from its network cards, or name a narrower or another network in the spec."
+    }
+    ReplicationNotSupported {
+        means: "The spec sets `replication`, but a member has a pve-cluster older than 9.0.1. All of Proxmox VE 8 is older.",
+        prevents: "That member ignores the line, and replicates with the settings of `migration`. The status would report a network and an encryption setting that are not in use.",
+        act: "Remove `replication` from the spec and use `migration`, which then applies to both. Or upgrade every member to Proxmox VE 9."
     }
     NotAWitness {
         means: "`quorum.device.hostRef` names a host whose role is not Witness.",

@@ -4,6 +4,7 @@
 use std::net::IpAddr;
 
 use super::ground::{self, InForce, Member};
+use super::names::foreign_address;
 use super::report::{Blocker, Obstacle};
 use crate::change::{Action, Course, Plan, Proposed, Risk, Stage};
 use crate::desired::DesiredCluster;
@@ -21,7 +22,9 @@ pub(super) fn of_joiner<'a>(
         has_nothing(joiner),
         tells_its_guests(joiner),
         has_a_name(joiner),
+        foreign_address(joiner),
         has_ssh(joiner),
+        accepts_root(joiner),
         is_idle(joiner),
     ]
     .into_iter()
@@ -40,7 +43,14 @@ pub(super) fn of_joiner<'a>(
 pub(super) fn of_founders(founders: &[Member<'_>]) -> Vec<Obstacle> {
     let Some((first, others)) = founders.split_first() else { return Vec::new() };
     // The first one keeps its configuration database, with its guests.
-    let own = [has_nothing(first), has_a_name(first), has_ssh(first), is_idle(first)];
+    let own = [
+        has_nothing(first),
+        has_a_name(first),
+        foreign_address(first),
+        has_ssh(first),
+        accepts_root(first),
+        is_idle(first),
+    ];
     let own = own.into_iter().flatten();
     let joiners = others.iter().flat_map(|other| of_joiner(other, [first].into_iter()));
     own.chain(joiners).collect()
@@ -100,8 +110,9 @@ pub(super) fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> V
     let running =
         nodes.filter_map(|node| Some(Member { node, view: ground::view(node, observed)? }));
     let running: Vec<_> = running.filter(|member| member.view.running_version.is_some()).collect();
-    let names = running.iter().filter_map(has_a_name);
-    let ssh = running.iter().filter_map(has_ssh);
+    let names =
+        running.iter().filter_map(|member| has_a_name(member).or_else(|| foreign_address(member)));
+    let ssh = running.iter().flat_map(|member| [has_ssh(member), accepts_root(member)]).flatten();
     let clocks = running
         .split_first()
         .and_then(|(first, others)| others.iter().find_map(|other| clocks_differ(other, first)));
@@ -184,6 +195,12 @@ fn has_ssh(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
         )
     };
     view.fitness.lacks_ssh.then(|| Obstacle::new(Blocker::SshMissing, sentence()))
+}
+
+/// `pvecm` rewrites `sshd_config` to let root in. The operator does not weaken a host's security settings, and refuses.
+fn accepts_root(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
+    let refusal = view.fitness.root_login_refusal.as_ref()?;
+    Some(Obstacle::new(Blocker::RootLoginRefused, format!("on {}, {refusal}", node.host)))
 }
 
 /// High availability of a host alone renews its lock by that host's own count, which is another one in a cluster: a minute

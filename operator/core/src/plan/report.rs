@@ -54,10 +54,12 @@ pub enum Blocker {
     HostNotEmpty,
     /// A host that shall join has guests.
     GuestsOnJoiner,
-    /// The own name of a host that shall join leads to no address by which others reach it.
+    /// The own name of a host that shall join leads to no address by which others reach it, or to one that it lacks.
     NameNotResolved,
     /// Nothing takes connections by ssh on a host that shall join.
     SshMissing,
+    /// sshd on a host that is to join refuses root's key.
+    RootLoginRefused,
     /// A host that shall join has versions that do not work with those of the members, or these differ among each
     /// other.
     VersionsDiffer,
@@ -132,6 +134,8 @@ pub enum Blocker {
     DatacenterNotUnderstood,
     /// A member does not have exactly one address of its own in the network for guests.
     TransferNetworkUnfit,
+    /// The spec sets `replication`, and a member's pve-cluster is too old to read it.
+    ReplicationNotSupported,
     /// The host that is to vote from outside has another role.
     NotAWitness,
     /// The witness has no QNetd that runs yet.
@@ -185,6 +189,7 @@ impl Blocker {
             | Self::AgentTooOld
             | Self::ClocksDiffer
             | Self::SshMissing
+            | Self::RootLoginRefused
             | Self::ForeignCluster
             | Self::HostsDisagree
             | Self::ConfigNotUnderstood
@@ -210,6 +215,7 @@ impl Blocker {
             | Self::OldTransport
             | Self::DatacenterNotUnderstood
             | Self::TransferNetworkUnfit
+            | Self::ReplicationNotSupported
             | Self::NotAWitness
             | Self::DeviceNameTaken
             | Self::SecretUnusable => Class::Blocked,
