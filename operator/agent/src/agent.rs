@@ -4,6 +4,7 @@
 mod armed;
 mod begun;
 mod behind;
+mod cluster_log;
 mod device;
 mod elsewhere;
 mod ended;
@@ -15,6 +16,7 @@ mod late;
 mod links;
 mod lowered;
 mod measure;
+mod node_addresses;
 mod owed;
 mod pace;
 mod sharing;
@@ -58,6 +60,8 @@ use idle::IdleWatch;
 use links::LinkWork;
 use measure::MeasureWork;
 use pace::Pace;
+use sharing::Sharing;
+pub(crate) use sharing::sharing_failure;
 use tries::Tries;
 use witness::WitnessWork;
 
@@ -129,8 +133,7 @@ pub struct Agent {
     drift: Drifting,
     arm_after: Duration,
     asked_to_arm: Option<Instant>,
-    /// When the cluster was last asked to take this node's keys, and how long to wait before it is asked again.
-    asked_to_share: Option<(Instant, Duration)>,
+    sharing: Sharing,
     /// When corosync was last asked to expect all votes again.
     asked_to_expect: Option<Instant>,
     /// Restarts of corosync for the same purpose: with `two_node` a reload is not enough.
@@ -188,7 +191,7 @@ impl Agent {
             drift: Drifting::default(),
             arm_after: GRACE,
             asked_to_arm: None,
-            asked_to_share: None,
+            sharing: Sharing::default(),
             asked_to_expect: None,
             recount: Tries::default(),
             behind: Tries::default(),
@@ -225,7 +228,7 @@ impl Agent {
             self.step().context("the ledger cannot be kept")?;
             self.publish(out, *inputs.token_expiry.borrow());
             self.keep_figures();
-            let pause = if self.busy() { BUSY } else { REST };
+            let pause = if self.busy() || self.sharing.is_running() { BUSY } else { REST };
             let in_stage = self.group_runs();
             // In a fixed order, so that a simulation repeats. What comes first cannot keep the rest
             // waiting: the timer has its period, and jobs are few.
@@ -324,6 +327,7 @@ impl Agent {
             || host.machine.addresses() != seen.addresses
             || host.machine.resolved(&seen.others.keys().cloned().collect()) != seen.resolved
             || host.machine.lacks_ssh() != seen.lacks_ssh
+            || host.machine.root_login_refusal() != seen.root_login_refusal
             || host.certificates.lying() != seen.certificates
             || host.services.is_enabled(Unit::Qdevice) != seen.device_enabled
             || host.corosync.device() != seen.corosync.as_ref().map(|corosync| corosync.device)
@@ -392,6 +396,7 @@ impl Agent {
             }
             Wanted::Changes(changes) => {
                 self.news = true;
+                self.log_finished(&changes);
                 self.changes = changes;
                 self.changes_known = true;
             }
@@ -427,6 +432,7 @@ impl Agent {
         self.forget_received()?;
         self.keep_armed()?;
         self.share_keys()?;
+        self.store_node_addresses()?;
         self.keep_expected()?;
         self.keep_device();
         self.keep_witness()?;

@@ -21,8 +21,8 @@ use pvecm_core::references::ReferenceKind;
 
 use crate::ports::{
     Arrival, BootTime, CardAddress, Clock, ClusterFiles, ConfLock, Corosync, Disk, DiskFile,
-    HighAvailability, Host, LedgerStore, Machine, Network, Services, Survey, Trust, Unit, Votes,
-    Way, Workers,
+    HighAvailability, Host, LedgerStore, LogEntry, Machine, Network, Services, Survey, Trust, Unit,
+    Votes, Way, Workers,
 };
 
 pub use device::{Device, certificate};
@@ -131,6 +131,11 @@ pub struct World {
     pub ceph_services: BTreeSet<String>,
     /// Nothing takes connections on port 22.
     pub lacks_ssh: bool,
+    pub root_login_refusal: Option<String>,
+    pub lacks_carrier: bool,
+    /// How often pvedaemon and pveproxy were reloaded.
+    pub daemon_reloads: u32,
+    pub cluster_log: Vec<LogEntry>,
     /// How often all packages were upgraded.
     pub upgrades: u64,
     /// Addresses at which nobody answers.
@@ -246,6 +251,10 @@ impl ClusterFiles for FakeHost {
     }
     fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
         self.world().node_addresses.clone()
+    }
+    fn log(&self, entry: &LogEntry) -> Result<(), String> {
+        self.world().cluster_log.push(entry.clone());
+        Ok(())
     }
     fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
         match self.world().naming.get(&kind) {
@@ -499,6 +508,12 @@ impl Machine for FakeHost {
     fn lacks_ssh(&self) -> bool {
         self.world().lacks_ssh
     }
+    fn root_login_refusal(&self) -> Option<String> {
+        self.world().root_login_refusal.clone()
+    }
+    fn has_carrier(&self, _: IpAddr) -> bool {
+        !self.world().lacks_carrier
+    }
     fn machine_id(&self) -> Option<String> {
         None
     }
@@ -557,7 +572,12 @@ impl Trust for FakeHost {
     }
     fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), String>> {
         self.world().shared.push(arrival);
-        ready(Ok(())).boxed()
+        let error = "pvecm updatecerts: exit status: 255: CA expires in less than 2 weeks";
+        ready(if self.world().keeps_keys_back { Err(error.to_owned()) } else { Ok(()) }).boxed()
+    }
+    fn reload_daemons(&self) -> Result<(), String> {
+        self.world().daemon_reloads += 1;
+        Ok(())
     }
     fn keep_keys(&self) -> io::Result<()> {
         self.world().root_keys.push("kept");

@@ -4,6 +4,7 @@
 //! Pure but for [`Book`], which keeps the copy on the disk equal to the one in memory.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use pvecm_core::change::{Action, Course, Parent, Stage, StageResult, Tombstone};
@@ -54,6 +55,12 @@ pub struct Ledger {
     pub received: Option<ChangeNumber>,
     /// This host became a member so, and the cluster does not have its keys yet.
     pub unshared: Option<Arrival>,
+    /// Why the last attempt to give the cluster those keys failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sharing_error: Option<String>,
+    /// The addresses that the other nodes' own names resolve to, by node name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub node_addresses: BTreeMap<String, IpAddr>,
     /// Who has left the cluster that this host is a member of.
     pub tombstones: BTreeSet<Tombstone>,
     /// On a witness: the certificates that it issued, by the digest of the request, as long as they are asked for.
@@ -278,7 +285,10 @@ impl Ledger {
             match action {
                 Action::FormCluster {} => self.unshared = Some(Arrival::Formed),
                 Action::Join { .. } => self.unshared = Some(Arrival::Joined),
-                Action::LeaveCluster {} | Action::Separate { .. } => self.unshared = None,
+                Action::LeaveCluster {} | Action::Separate { .. } => {
+                    (self.unshared, self.sharing_error) = (None, None);
+                    self.node_addresses.clear();
+                }
                 _stays_what_it_was => {}
             }
         }

@@ -13,6 +13,7 @@ use pvecm_core::fitness::{StrayName, stray_names};
 use pvecm_core::gate::Idle;
 use pvecm_core::ha::{Ha, knows_disarm};
 use pvecm_core::ids::{ConfigVersion, Fingerprint};
+use pvecm_core::plan::Blocker;
 use pvecm_core::references::{Reference, ReferenceKind, references};
 use pvecm_core::separation::{ha_resources, shared_storages, storage_servers};
 use pvecm_crds::condition::{kind, reason};
@@ -69,6 +70,8 @@ pub struct Observation {
     pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
     /// Nothing takes connections on port 22, as far as it is known.
     pub lacks_ssh: bool,
+    /// Why sshd refuses root's key, if it is known to.
+    pub root_login_refusal: Option<String>,
     /// Why corosync does not run, where that was told.
     pub idle: Option<Idle>,
     /// The certificates of its QDevice.
@@ -107,6 +110,7 @@ impl Observation {
             resolved: host.machine.resolved(&others.keys().cloned().collect()),
             others,
             lacks_ssh: host.machine.lacks_ssh(),
+            root_login_refusal: host.machine.root_login_refusal(),
             idle: None,
             certificates: host.certificates.lying(),
             device_enabled: host.services.is_enabled(Unit::Qdevice),
@@ -471,6 +475,11 @@ pub fn facts(seen: &Observation, drift: &[HostDrift], faults: &[HostLinkFault]) 
         links_fact(faults),
         (kind::DRIFTED, drifted, because(!drifted, reason::EDITED_ELSEWHERE), drift.join("; ")),
     ];
+    // A condition instead of a field, so that older CRDs accept the status.
+    if let Some(refusal) = &seen.root_login_refusal {
+        let reason = Blocker::RootLoginRefused.reason();
+        facts.push((kind::ROOT_LOGIN_ALLOWED, false, reason, pvecm_crds::limited(refusal)));
+    }
     if let Some(idle) = &seen.idle {
         explain_idle(&mut facts, idle);
     }

@@ -160,6 +160,8 @@ pub trait ClusterFiles: Send + Sync {
     fn guests(&self) -> BTreeSet<u32>;
     /// The nodes, and the address that each has for its own name, as far as it has told.
     fn node_addresses(&self) -> BTreeMap<String, IpAddr>;
+    /// Writes to the cluster log. It takes up to a second, so it runs in a job.
+    fn log(&self, entry: &LogEntry) -> Result<(), String>;
     /// The file in which such things are; `None`: there is none.
     fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>>;
     /// Replaces that file by a temporary file of our own name and a rename.
@@ -184,6 +186,15 @@ pub trait ClusterFiles: Send + Sync {
     /// Moves all that is of other nodes there as well: their folders with the guests in them, the keys of these
     /// and of whoever has a folder, and what high availability was to do for the cluster.
     fn put_others_away(&self, peers: &BTreeSet<NodeName>) -> io::Result<()>;
+}
+
+/// An entry of Proxmox VE's cluster log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogEntry {
+    /// Whether the priority is `warning` instead of `notice`.
+    pub is_warning: bool,
+    /// The message.
+    pub message: String,
 }
 
 /// The locks under which corosync.conf may be written.
@@ -287,6 +298,14 @@ pub struct CardAddress {
     pub cidr: String,
 }
 
+impl CardAddress {
+    /// The address without its prefix length.
+    #[must_use]
+    pub fn ip(&self) -> Option<IpAddr> {
+        self.cidr.split_once('/')?.0.parse().ok()
+    }
+}
+
 /// What the machine says of itself.
 pub trait Machine: Send + Sync {
     /// Addresses, without loopback and link-local ones, sorted.
@@ -297,6 +316,10 @@ pub trait Machine: Send + Sync {
     fn resolved(&self, others: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>>;
     /// Nothing takes connections on port 22, as far as it is known.
     fn lacks_ssh(&self) -> bool;
+    /// Why sshd refuses root's key. `None`: it accepts the key, or that is unknown.
+    fn root_login_refusal(&self) -> Option<String>;
+    /// Whether an interface has this address, is up and has carrier.
+    fn has_carrier(&self, address: IpAddr) -> bool;
     /// /etc/machine-id.
     fn machine_id(&self) -> Option<String>;
     /// The daemons of Ceph that have data here, by their names in Ceph.
@@ -349,10 +372,12 @@ pub enum Arrival {
 
 /// The trust between root on the nodes of a cluster, and the certificates that go with it.
 pub trait Trust: Send + Sync {
-    /// Whether the cluster's files have this node's keys, and root here takes those of the cluster.
+    /// Whether the cluster's files have this node's keys and certificate, and root here takes those of the cluster.
     fn is_shared(&self) -> bool;
     /// Brings that about; it may take a minute. An error is one sentence.
     fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), String>>;
+    /// Makes pvedaemon and pveproxy read the node's certificate again.
+    fn reload_daemons(&self) -> Result<(), String>;
     /// Keeps the keys that open this host to people: the cluster's files, where they are, are about to go.
     fn keep_keys(&self) -> io::Result<()>;
     /// The cluster's files are gone: root takes the keys that were kept.

@@ -4,9 +4,9 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use futures::{Stream, StreamExt, stream};
+use futures::Stream;
 use pvecm_agent::api::left_for;
-use pvecm_agent::gate;
+use pvecm_agent::gate::{self, NoAnswer, Sources};
 use pvecm_agent::ports::DiskFile;
 use pvecm_core::conf::Node;
 use pvecm_core::gate::{Peer, Said, Weight};
@@ -78,42 +78,47 @@ pub async fn ask_again(shared: Shared, (port, at): (Port, usize)) -> Result<(), 
 }
 
 fn words(shared: Shared, at: usize, peers: Vec<Peer>) -> impl Stream<Item = Said> {
-    const AT_ONCE: usize = 16;
-    let changes = stream::once(by_changes(shared.clone(), at)).flat_map(stream::iter);
-    let asks = stream::iter(peers).map(move |peer| by_peer(shared.clone(), at, peer));
-    stream::select(asks.buffer_unordered(AT_ONCE).filter_map(async |said| said), changes)
+    gate::answers(Remote { shared, at }, peers)
 }
 
-async fn by_changes(shared: Shared, at: usize) -> Vec<Said> {
-    let (wait, arrives) = shared.with(|world| way(world, at));
-    tokio::time::sleep(Duration::from_millis(wait)).await;
-    if !arrives {
-        return Vec::new();
+/// The API server and the other machines, as one machine reaches them.
+#[derive(Clone)]
+struct Remote {
+    shared: Shared,
+    at: usize,
+}
+
+impl Sources for Remote {
+    async fn api_server(&self) -> Option<Vec<Said>> {
+        let (wait, arrives) = self.shared.with(|world| way(world, self.at));
+        tokio::time::sleep(Duration::from_millis(wait)).await;
+        if !arrives {
+            return None;
+        }
+        self.shared.with(|world| {
+            let name = world.hosts[self.at].name.clone();
+            let host = world.api.host(&name)?;
+            let changes = world.api.changes();
+            let said = left_for(&host, changes.values().map(AsRef::as_ref).collect());
+            world.hosts[self.at].told.extend(said.iter().cloned());
+            Some(said)
+        })
     }
-    shared.with(|world| {
-        let name = world.hosts[at].name.clone();
-        let Some(host) = world.api.host(&name) else { return Vec::new() };
-        let changes = world.api.changes();
-        let said = left_for(&host, changes.values().map(AsRef::as_ref).collect());
-        world.hosts[at].told.extend(said.iter().cloned());
-        said
-    })
-}
 
-/// One address after the other, until somebody answers.
-async fn by_peer(shared: Shared, at: usize, peer: Peer) -> Option<Said> {
-    for address in &peer.addresses {
-        let wait = shared.with(|world| {
-            let reached = world.is_reached(at, address);
+    async fn peer(&self, peer: &Peer, address: &str) -> Result<Said, NoAnswer> {
+        let wait = self.shared.with(|world| {
+            let reached = world.is_reached(self.at, address);
             if reached { world.dice.between(5, 400) } else { UNREACHED_MS }
         });
         tokio::time::sleep(Duration::from_millis(wait)).await;
-        let said = shared.with(|world| world.answers(at, &peer, address));
-        if said.is_some() {
-            return said;
-        }
+        self.shared.with(|world| {
+            if !world.is_reached(self.at, address) {
+                return Err(NoAnswer::Unreachable("no route to host".to_owned()));
+            }
+            let said = world.answers(self.at, peer, address);
+            said.ok_or_else(|| NoAnswer::Refused("permission denied".to_owned()))
+        })
     }
-    None
 }
 
 impl World {

@@ -130,6 +130,23 @@ fn an_ssh_server_that_ends_is_noticed_by_the_timer_and_told() {
     assert!(told().lacks_ssh);
 }
 
+#[test]
+fn a_refused_root_login_is_noticed_by_the_timer_and_reaches_the_planner() {
+    let fake = FakeHost::fresh();
+    let mut agent = settled(&fake);
+    agent.wanted(Wanted::Host(Box::new(PveHost::new("n1", PveHostSpec::default()))));
+    let refusal = pvecm_core::fitness::root_login_refusal("permitrootlogin no\n");
+    fake.world().root_login_refusal.clone_from(&refusal);
+    assert!(agent.timer().unwrap());
+    agent.look().unwrap();
+    let (out, published) = watch::channel(None);
+    agent.publish(&out, None);
+    let mut host = PveHost::new("n1", PveHostSpec::default());
+    host.status.clone_from(&published.borrow());
+    let view = pvecm_crds::convert::host_view(&host, (true, jiff::Timestamp::UNIX_EPOCH), "", None);
+    assert_eq!(view.unwrap().fitness.root_login_refusal, refusal);
+}
+
 /// What two machines take for different ones is told, and what leads nowhere is not: nobody needs it.
 #[test]
 fn a_name_that_comes_to_lead_elsewhere_is_noticed_by_the_timer_and_told() {

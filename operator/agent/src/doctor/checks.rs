@@ -4,13 +4,16 @@ use std::fmt::Write as _;
 
 use jiff::SignedDuration;
 use pvecm_core::change::StageResult;
+use pvecm_core::fitness::foreign_address;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::Role;
 
 use super::facts::PROGRAMS;
 use super::{Facts, Kept, Line};
 use crate::STATE_FOLDER;
+use crate::agent::sharing_failure;
 use crate::conf_file::ConfFile;
+use crate::ports::CardAddress;
 
 /// A token is renewed after a tenth of its life: with so little left, renewals fail.
 const ENDS_SOON: SignedDuration = SignedDuration::from_hours(24);
@@ -25,6 +28,8 @@ pub fn all(facts: &Facts) -> Vec<Line> {
         lines.push(witness(facts));
     } else {
         lines.extend(ssh(facts));
+        lines.extend(root_login(facts));
+        lines.extend(keys(facts));
         lines.extend([packages(facts), cluster_files(facts), corosync(facts)]);
         lines.extend(versions(facts));
     }
@@ -141,6 +146,18 @@ fn clock(facts: &Facts) -> Line {
 
 fn name(facts: &Facts) -> Line {
     let (what, name) = ("own name", &facts.seen.hostname);
+    let own: Vec<_> = facts.seen.addresses.iter().filter_map(CardAddress::ip).collect();
+    // A witness is no Proxmox VE node, and may be behind NAT.
+    let foreign = foreign_address(&facts.name_addresses, &own).filter(|_| !is_witness(facts));
+    if let Some(address) = foreign {
+        return Line::wrong(
+            what,
+            format!(
+                "{name} resolves to {address}, but no interface has that address: correct /etc/hosts, then run \
+                 `systemctl restart pve-cluster`"
+            ),
+        );
+    }
     let mut others = facts.name_addresses.iter().filter(|address| !address.is_loopback());
     if let Some(address) = others.next() {
         return Line::fine(what, format!("{name} is {address}"));
@@ -162,6 +179,20 @@ fn ssh(facts: &Facts) -> Option<Line> {
     let sentence = "nothing takes connections on port 22, by which the nodes of a cluster reach each other: \
                     `systemctl enable --now ssh`";
     facts.seen.lacks_ssh.then(|| Line::wrong("ssh", sentence))
+}
+
+fn root_login(facts: &Facts) -> Option<Line> {
+    facts.seen.root_login_refusal.as_ref().map(|refusal| Line::wrong("ssh", refusal))
+}
+
+fn keys(facts: &Facts) -> Option<Line> {
+    let ledger = facts.held.ledger.as_ref().ok().filter(|ledger| ledger.unshared.is_some())?;
+    Some(match &ledger.sharing_error {
+        Some(error) => Line::wrong("keys", sharing_failure(error)),
+        None => {
+            Line::note("keys", "the agent has yet to set up the node's certificate and SSH keys")
+        }
+    })
 }
 
 fn packages(facts: &Facts) -> Line {

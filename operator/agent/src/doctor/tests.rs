@@ -14,7 +14,7 @@ use crate::api::{Reached, Unreached};
 use crate::conf_file::ConfFile;
 use crate::ledger::{Last, Ledger};
 use crate::observe::Observation;
-use crate::ports::CorosyncView;
+use crate::ports::{Arrival, CardAddress, CorosyncView};
 
 fn host(extra: &serde_json::Value) -> PveHost {
     let mut host = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
@@ -60,6 +60,10 @@ fn healthy() -> Facts {
             pmxcfs_conf: Some(conf(7)),
             disk_conf: Some(conf(7)),
             hostname: "n1".to_owned(),
+            addresses: vec![CardAddress {
+                interface: "vmbr0".to_owned(),
+                cidr: "10.0.0.1/24".to_owned(),
+            }],
             ..Observation::default()
         },
         units: Some((true, true)),
@@ -163,6 +167,24 @@ fn the_clock_and_the_own_name_are_looked_at() {
     one(Wrong, "ssh: nothing takes connections on port 22", |facts| {
         facts.seen.lacks_ssh = true;
     });
+}
+
+#[test]
+fn a_foreign_name_address_a_refused_root_login_and_missing_keys_are_reported() {
+    one(Wrong, "own name: n1 resolves to 192.0.2.7, but no interface", |facts| {
+        facts.name_addresses = BTreeSet::from(["192.0.2.7".parse().unwrap()]);
+    });
+    one(Wrong, "ssh: sshd refuses root's key because of `PermitRootLogin no`", |facts| {
+        facts.seen.root_login_refusal =
+            pvecm_core::fitness::root_login_refusal("permitrootlogin no");
+    });
+    let joined = |error: Option<&str>| -> Result<Ledger, String> {
+        let (unshared, sharing_error) = (Some(Arrival::Joined), error.map(str::to_owned));
+        Ok(Ledger { unshared, sharing_error, ..Ledger::default() })
+    };
+    one(Note, "keys: the agent has yet to", |facts| facts.held.ledger = joined(None));
+    let failed = "keys: failed to set up the node's certificate and SSH keys (CA expires)";
+    one(Wrong, failed, |facts| facts.held.ledger = joined(Some("CA expires")));
 }
 
 #[test]

@@ -5,45 +5,81 @@
 //! killed, corosync starts with the file that it has.
 
 mod hold;
+#[cfg(test)]
+mod late_network;
 mod peers;
+mod retry;
 
+use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::path::Path;
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use futures::{Stream, StreamExt, stream};
+use futures::{Stream, StreamExt};
 use pvecm_core::gate::{Own, Peer, Said, Verdict};
 
 pub use hold::{Hold, Holding};
 pub use peers::QUESTION;
+pub use retry::{NoAnswer, Sources, answers};
 
-use crate::api;
+use crate::host::FileStore;
+use crate::ledger::Book;
 use crate::ports::DiskFile;
 use crate::ports::Host;
+use crate::{STATE_FOLDER, api};
 
-/// With what comes after it, the gate is over within 10 s.
+/// How long the others are asked once a ring interface has carrier.
 const ASK: Duration = Duration::from_millis(9_500);
+/// The longest wait for carrier. A bond with slow LACP needs up to 30 s.
+const CARRIER: Duration = Duration::from_secs(30);
+const CARRIER_POLL: Duration = Duration::from_millis(100);
 
 /// Asks, judges and acts. Called by hand it does the same.
 pub async fn run(bootstrap: &Path) -> anyhow::Result<()> {
-    let ask = |peers| words(peers, bootstrap);
+    let stored = stored_addresses();
+    let ask = |peers| answers(Remote { bootstrap }, with_management_addresses(peers, &stored));
     let outcome = pass(&Host::real()?, &Hold::here(), ask).await?;
     tracing::info!(outcome, "the gate has ended");
     Ok(())
 }
 
-/// What is said by the API server and by the other nodes, as it comes.
-fn words(peers: Vec<Peer>, bootstrap: &Path) -> impl Stream<Item = Said> {
-    let changes = async {
-        let left = api::left_by_changes(bootstrap).await;
-        left.unwrap_or_else(|error| {
+/// The real API server and nodes.
+#[derive(Clone)]
+struct Remote<'a> {
+    bootstrap: &'a Path,
+}
+
+impl Sources for Remote<'_> {
+    async fn peer(&self, peer: &Peer, address: &str) -> Result<Said, NoAnswer> {
+        peers::ask(peer.name.as_str(), address).await
+    }
+
+    async fn api_server(&self) -> Option<Vec<Said>> {
+        let left = api::left_by_changes(self.bootstrap).await;
+        let log = |error: &anyhow::Error| {
             tracing::info!(error = format!("{error:#}"), "the API server says nothing");
-            Vec::new()
-        })
-    };
-    let changes = stream::once(changes).flat_map(stream::iter);
-    stream::select(peers::ask(peers), changes)
+        };
+        left.inspect_err(log).ok()
+    }
+}
+
+/// The management addresses that the agent has stored. The check also works without a readable ledger.
+fn stored_addresses() -> BTreeMap<String, IpAddr> {
+    let file = FileStore(Path::new(STATE_FOLDER).join("ledger.json"));
+    Book::open(Arc::new(file)).map(|book| book.ledger().node_addresses.clone()).unwrap_or_default()
+}
+
+/// The management network often works before the rings do, and still works after a link has moved.
+fn with_management_addresses(mut peers: Vec<Peer>, stored: &BTreeMap<String, IpAddr>) -> Vec<Peer> {
+    for Peer { name, addresses } in &mut peers {
+        let address = stored.get(name.as_str()).map(IpAddr::to_string);
+        let new = address.filter(|address| !addresses.contains(address));
+        addresses.extend(new);
+    }
+    peers
 }
 
 /// Has those asked whom its file names, and says in one sentence what came of it.
@@ -65,12 +101,12 @@ pub async fn pass<S: Stream<Item = Said>>(
         hold.lift()?;
         return Ok("corosync.conf is not understood, or does not list this host".to_owned());
     };
-    let said = gather(&own, ask(own.peers())).await;
+    let said = gather(host, &own, ask(own.peers())).await;
     act(host, hold, &disk, own.decide(&said, hold.reason(&disk).as_ref()))
 }
 
 /// What is told within the time: nothing more once a quorate member has spoken.
-async fn gather(own: &Own, words: impl Stream<Item = Said>) -> Vec<Said> {
+async fn gather(host: &Host, own: &Own, words: impl Stream<Item = Said>) -> Vec<Said> {
     let mut words = pin!(words);
     let mut said = Vec::new();
     let listen = async {
@@ -83,10 +119,26 @@ async fn gather(own: &Own, words: impl Stream<Item = Said>) -> Vec<Said> {
             }
         }
     };
-    if tokio::time::timeout(ASK, listen).await.is_err() {
-        tracing::info!("nobody else is waited for");
+    tokio::select! {
+        biased;
+        () = listen => {}
+        () = deadline(host, own) => {}
     }
     said
+}
+
+/// Ends when the time for answers is over. That time starts when a ring interface has carrier.
+async fn deadline(host: &Host, own: &Own) {
+    let addresses: Vec<IpAddr> =
+        own.addresses().filter_map(|address| address.parse().ok()).collect();
+    let carrier = async {
+        while !addresses.is_empty() && !addresses.iter().any(|ip| host.machine.has_carrier(*ip)) {
+            tokio::time::sleep(CARRIER_POLL).await;
+        }
+    };
+    let has_carrier = tokio::time::timeout(CARRIER, carrier).await.is_ok();
+    tokio::time::sleep(ASK).await;
+    tracing::info!(has_carrier, "the time for answers is over");
 }
 
 fn act(host: &Host, hold: &impl Holding, disk: &[u8], verdict: Verdict) -> anyhow::Result<String> {

@@ -3,19 +3,11 @@
 
 use std::path::Path;
 use std::process::Stdio;
-use std::time::Duration;
 
-use anyhow::{Context, ensure};
-use futures::{Stream, StreamExt, stream};
-use pvecm_core::gate::{Peer, Said, Weight};
+use pvecm_core::gate::{Said, Weight};
 use tokio::process::Command;
 
-use super::ASK;
-
-/// A cluster has up to 64 nodes, and a booting host has better things to do than 63 connections.
-const AT_ONCE: usize = 16;
-/// At least so long an address is waited for.
-const PER_ADDRESS: Duration = Duration::from_secs(3);
+use super::NoAnswer;
 
 /// The bit with which pmxcfs shows quorum (facts/pve.md 3.4), of the link itself, and the files, each below its name. A host
 /// that is held or has never started may have the first alone.
@@ -26,34 +18,8 @@ const FIRST: &str = "==> /etc/pve/corosync.conf <==\n";
 const SECOND: &str = "\n==> /etc/corosync/corosync.conf <==\n";
 const WRITABLE: u32 = 0o200;
 
-/// Asks all of them, and gives the answers as they come.
-pub fn ask(peers: Vec<Peer>) -> impl Stream<Item = Said> {
-    let patience = patience(&peers);
-    let ask = move |peer| ask_one(peer, patience);
-    stream::iter(peers).map(ask).buffer_unordered(AT_ONCE).filter_map(async |said| said)
-}
-
-/// How long an address may take: all the time that the gate has, shared by those that wait for each other. A busy node
-/// takes seconds to let somebody in, and without its answer corosync starts on a host that was removed.
-fn patience(peers: &[Peer]) -> Duration {
-    let addresses = peers.iter().map(|peer| peer.addresses.len()).max().unwrap_or_default();
-    let turns = u32::try_from(peers.len().div_ceil(AT_ONCE) * addresses).unwrap_or(u32::MAX);
-    (ASK / turns.max(1)).max(PER_ADDRESS)
-}
-
-async fn ask_one(peer: Peer, patience: Duration) -> Option<Said> {
-    let name = peer.name.as_str();
-    for address in &peer.addresses {
-        let answer = tokio::time::timeout(patience, ask_at(name, address)).await;
-        match answer.context("no answer in time").and_then(|answer| answer) {
-            Ok(said) => return Some(said),
-            Err(error) => tracing::info!(name, address, error = format!("{error:#}"), "no answer"),
-        }
-    }
-    None
-}
-
-async fn ask_at(name: &str, address: &str) -> anyhow::Result<Said> {
+/// Asks one node at one address, once.
+pub async fn ask(name: &str, address: &str) -> Result<Said, NoAnswer> {
     let mut ssh = Command::new("ssh");
     ssh.args(["-n", "-T", "-e", "none", "-o", "BatchMode=yes"]);
     ssh.arg("-o").arg(format!("HostKeyAlias={name}"));
@@ -65,10 +31,25 @@ async fn ask_at(name: &str, address: &str) -> anyhow::Result<Said> {
     }
     ssh.arg(format!("root@{address}")).arg(QUESTION);
     ssh.stdin(Stdio::null()).kill_on_drop(true);
-    let output = ssh.output().await.context("cannot run ssh")?;
-    let words = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "{}: {}", output.status, words.trim());
-    answer(name, &output.stdout).context("the answer is not understood")
+    let output = ssh.output().await;
+    let output = output.map_err(|error| NoAnswer::Refused(format!("cannot run ssh: {error}")))?;
+    if !output.status.success() {
+        return Err(failure(&String::from_utf8_lossy(&output.stderr)));
+    }
+    let said = answer(name, &output.stdout);
+    said.ok_or_else(|| NoAnswer::Refused("the answer is not understood".to_owned()))
+}
+
+/// ssh exits with 255 for every failure, so only its message tells a refused login from a network error.
+fn failure(stderr: &str) -> NoAnswer {
+    const REFUSALS: [&str; 3] =
+        ["Permission denied (", "Too many authentication failures", "Host key verification failed"];
+    let message = stderr.trim().to_owned();
+    if REFUSALS.iter().any(|refusal| stderr.contains(refusal)) {
+        NoAnswer::Refused(message)
+    } else {
+        NoAnswer::Unreachable(message)
+    }
 }
 
 fn answer(name: &str, output: &[u8]) -> Option<Said> {
@@ -88,18 +69,17 @@ fn answer(name: &str, output: &[u8]) -> Option<Said> {
 mod tests {
     use super::*;
 
-    /// The outages: who was removed starts its corosync because the one node in reach is busy, or is never asked.
     #[test]
-    fn a_busy_node_has_all_the_time_that_no_other_address_needs() {
-        let peers = |count: usize, addresses: usize| {
-            let addresses = vec!["10.0.0.1".to_owned(); addresses];
-            vec![Peer { name: "n1".parse().unwrap(), addresses }; count]
-        };
-        assert_eq!(patience(&peers(AT_ONCE, 1)), ASK);
-        assert_eq!(patience(&peers(AT_ONCE, 2)), ASK / 2);
-        assert_eq!(patience(&peers(AT_ONCE + 1, 1)), ASK / 2, "the last one has its turn");
-        assert_eq!(patience(&peers(63, 2)), PER_ADDRESS);
-        assert_eq!(patience(&[]), ASK);
+    fn a_refused_login_is_distinguished_from_a_network_error() {
+        for (stderr, is_refused) in [
+            ("root@10.0.0.2: Permission denied (publickey,password).\r\n", true),
+            ("Host key verification failed.\r\n", true),
+            ("ssh: connect to host 10.0.0.2 port 22: No route to host\r\n", false),
+            ("ssh: connect to host 10.0.0.2 port 22: Network is unreachable\r\n", false),
+            ("ssh: connect to host 10.0.0.2 port 22: Connection refused\r\n", false),
+        ] {
+            assert_eq!(matches!(failure(stderr), NoAnswer::Refused(_)), is_refused, "{stderr}");
+        }
     }
 
     #[test]

@@ -11,10 +11,12 @@ use std::time::{Duration, Instant, SystemTime};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use nix::ifaddrs::{InterfaceAddress, getifaddrs};
+use nix::net::if_::InterfaceFlags;
 use nix::sys::socket::SockaddrStorage;
 use nix::time::{ClockId, clock_gettime};
 
 use super::resolver::Resolver;
+use super::sshd::RootLogin;
 use crate::ports::{BootTime, CardAddress, Clock, Machine, Workers};
 
 const SSH: u16 = 22;
@@ -29,6 +31,7 @@ const PACKAGES: &str = "/var/lib/dpkg/status";
 pub struct RealMachine {
     resolver: Resolver,
     ssh_seen: Mutex<Option<Instant>>,
+    root_login: RootLogin,
 }
 
 impl Machine for RealMachine {
@@ -59,6 +62,17 @@ impl Machine for RealMachine {
         let lacks = there.peek().is_some() && !there.any(|table| is_served(table, SSH));
         *seen = (!lacks).then(Instant::now);
         lacks
+    }
+
+    fn root_login_refusal(&self) -> Option<String> {
+        self.root_login.refusal(self.addresses().iter().filter_map(CardAddress::ip).collect())
+    }
+
+    fn has_carrier(&self, address: IpAddr) -> bool {
+        getifaddrs().into_iter().flatten().any(|entry| {
+            entry.address.as_ref().and_then(ip) == Some(address)
+                && entry.flags.contains(InterfaceFlags::IFF_RUNNING)
+        })
     }
 
     fn machine_id(&self) -> Option<String> {
@@ -193,6 +207,14 @@ impl Workers for Threads {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_address_has_carrier_only_on_a_running_interface() {
+        let has_carrier =
+            |address: &str| RealMachine::default().has_carrier(address.parse().unwrap());
+        assert!(has_carrier("127.0.0.1"));
+        assert!(!has_carrier("203.0.113.77"));
+    }
 
     #[test]
     fn a_service_of_ceph_is_one_that_has_data_here() {

@@ -1,6 +1,7 @@
 //! The real host behind [`crate::ports`]. Decides nothing.
 
 mod certificates;
+mod cluster_log;
 mod corosync;
 mod disk;
 mod ha;
@@ -14,6 +15,7 @@ mod pmxcfs;
 mod renewed;
 mod resolver;
 mod services;
+mod sshd;
 mod trust;
 
 use std::sync::Arc;

@@ -22,7 +22,7 @@ use super::disk::read_optional;
 use super::lock_folder::{lock_folder, with_path};
 use super::naming;
 use crate::STATE_FOLDER;
-use crate::ports::{ClusterFiles, ConfLock};
+use crate::ports::{ClusterFiles, ConfLock, LogEntry};
 
 const DATACENTER: &str = "datacenter.cfg";
 /// The lock under which Proxmox VE writes it (facts/pve.md 6.1).
@@ -163,6 +163,10 @@ impl ClusterFiles for RealPmxcfs {
             Some((name.clone(), node["ip"].as_str()?.parse::<IpAddr>().ok()?))
         };
         nodes.into_iter().flatten().filter_map(address).collect()
+    }
+
+    fn log(&self, entry: &LogEntry) -> Result<(), String> {
+        super::cluster_log::write(entry)
     }
 
     fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {

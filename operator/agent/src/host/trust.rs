@@ -136,15 +136,29 @@ impl NodeTrust {
         if read_optional(&self.known())?.is_none() {
             put_in(&self.cluster, &self.known(), &self.introduction()?)?;
         }
-        let mut daemons = Command::new("systemctl");
-        daemons.args(["--no-block", "reload-or-restart", "pvedaemon", "pveproxy"]);
-        run(daemons).map_err(|why| anyhow::anyhow!("systemctl reload-or-restart: {why}"))
+        let certificate = self.certificate();
+        ensure!(
+            self.has_certificate(),
+            "pvecm updatecerts did not create {}",
+            certificate.display()
+        );
+        Ok(())
+    }
+
+    fn certificate(&self) -> PathBuf {
+        self.known().with_file_name("pve-ssl.pem")
+    }
+
+    /// A failed run of openssl can leave an empty file.
+    fn has_certificate(&self) -> bool {
+        let files = [self.certificate(), self.certificate().with_extension("key")];
+        files.iter().all(|path| fs::metadata(path).is_ok_and(|file| file.len() > 0))
     }
 }
 
 impl Trust for NodeTrust {
     fn is_shared(&self) -> bool {
-        self.check().unwrap_or(false)
+        self.check().unwrap_or(false) && (!self.tool.exists() || self.has_certificate())
     }
 
     fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), String>> {
@@ -155,6 +169,15 @@ impl Trust for NodeTrust {
             Ok(())
         };
         async move { done().map_err(|error: anyhow::Error| format!("{error:#}")) }.boxed()
+    }
+
+    fn reload_daemons(&self) -> Result<(), String> {
+        if !self.tool.exists() {
+            return Ok(());
+        }
+        let mut daemons = Command::new("systemctl");
+        daemons.args(["--no-block", "reload-or-restart", "pvedaemon", "pveproxy"]);
+        run(daemons).map_err(|why| format!("systemctl reload-or-restart pvedaemon pveproxy: {why}"))
     }
 
     fn keep_keys(&self) -> io::Result<()> {
@@ -356,8 +379,28 @@ mod tests {
             root.path().display()
         );
         let trust = with_tool(root.path(), &does);
-        // Proxmox VE's daemons, which are begun anew after it, are not here.
-        _ = share(&trust, Arrival::Joined);
+        write_certificate(root.path(), "certificate");
+        share(&trust, Arrival::Joined).unwrap();
+        assert!(trust.is_shared());
+    }
+
+    fn write_certificate(root: &Path, content: &str) {
+        fs::create_dir_all(root.join("pve/nodes/n2")).unwrap();
+        fs::write(root.join("pve/nodes/n2/pve-ssl.key"), "key").unwrap();
+        fs::write(root.join("pve/nodes/n2/pve-ssl.pem"), content).unwrap();
+    }
+
+    #[test]
+    fn ssh_keys_without_a_node_certificate_are_not_enough() {
+        let root = tempfile::tempdir().unwrap();
+        share(&machine(root.path()), Arrival::Joined).unwrap();
+        let trust = with_tool(root.path(), "true");
+        assert!(!trust.is_shared());
+        let error = share(&trust, Arrival::Joined).unwrap_err();
+        assert!(error.ends_with("nodes/n2/pve-ssl.pem"), "{error}");
+        write_certificate(root.path(), "");
+        assert!(!trust.is_shared());
+        write_certificate(root.path(), "certificate");
         assert!(trust.is_shared());
     }
 

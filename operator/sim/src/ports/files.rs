@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use pvecm_agent::ports::{ClusterFiles, ConfLock};
+use pvecm_agent::ports::{ClusterFiles, ConfLock, LogEntry};
 use pvecm_core::change::Tombstone;
 use pvecm_core::ids::NodeName;
 use pvecm_core::references::ReferenceKind;
@@ -51,6 +51,10 @@ impl ClusterFiles for Port {
     }
     fn owes_lock(&self) -> bool {
         self.look(|world| world.owes_lock(self.at))
+    }
+    fn log(&self, entry: &LogEntry) -> Result<(), String> {
+        self.shared.with(|world| world.note("cluster log", self.at, || entry.message.clone()));
+        Ok(())
     }
     fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
         BTreeMap::new()

@@ -302,6 +302,9 @@ impl Trust for Port {
             })
         })
     }
+    fn reload_daemons(&self) -> Result<(), String> {
+        Ok(())
+    }
     fn keep_keys(&self) -> io::Result<()> {
         Ok(())
     }
@@ -331,6 +334,13 @@ impl Machine for Port {
     }
     fn lacks_ssh(&self) -> bool {
         false
+    }
+    fn root_login_refusal(&self) -> Option<String> {
+        None
+    }
+    /// Simulated networks fail beyond the switch port.
+    fn has_carrier(&self, _: IpAddr) -> bool {
+        true
     }
     fn machine_id(&self) -> Option<String> {
         None
