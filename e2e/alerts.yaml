@@ -79,6 +79,24 @@ tests:
         summary: 'PveCluster pve/lab has not been what its spec says for a quarter of an hour.'
         runbook_url: operator/docs/runbooks/PvecmClusterNotReady.md
 
+- name: one new member never gets its certificate, and another one does after two minutes
+  interval: 1m
+  input_series:
+  - {series: 'pvecm_operator_cluster_keys_not_shared{instance="a", namespace="pve", name="prod", node="n3", message="CA expires"}', values: '1x30'}
+  - {series: 'pvecm_operator_cluster_keys_not_shared{instance="a", namespace="pve", name="prod", node="n4", message="not yet"}', values: '1x2 stale'}
+  - {series: 'pvecm_operator_cluster_keys_not_shared{instance="a", namespace="pve", name="prod", node="n4"}', values: '_x3 0x27'}
+  alert_rule_test:
+  - eval_time: 4m
+    alertname: PvecmNodeKeysNotShared
+    exp_alerts: []
+  - eval_time: 6m
+    alertname: PvecmNodeKeysNotShared
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: pve, name: prod, node: n3, message: CA expires}
+      exp_annotations:
+        summary: 'Node n3 of PveCluster pve/prod has not completed its join: CA expires'
+        runbook_url: operator/docs/runbooks/PvecmNodeKeysNotShared.md
+
 - name: the operator runs and does not lead
   interval: 1m
   input_series:

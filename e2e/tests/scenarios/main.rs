@@ -21,6 +21,7 @@ mod ha_standin;
 mod image;
 mod install;
 mod interruptions;
+mod join_requirements;
 mod keys;
 mod lab;
 mod links;

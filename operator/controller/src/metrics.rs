@@ -1,5 +1,5 @@
 //! What is counted, for Prometheus: of this process, and of each cluster what its status says. The labels are names of
-//! objects and words of the API, never texts.
+//! objects and words of the API. The one exception is the message of `cluster_keys_not_shared`, which its alert shows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ use prometheus_client::registry::Registry;
 use pvecm_crds::cluster::PveClusterStatus;
 
 use crate::keys::ClusterKey;
-use crate::reconcile::Ending;
+use crate::reconcile::{Ending, Unshared};
 
 /// How a pass over a cluster ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]
@@ -60,6 +60,25 @@ struct ConditionLabels {
     condition: String,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct UnsharedLabels {
+    namespace: String,
+    name: String,
+    node: String,
+    message: String,
+}
+
+/// A host's message as a label value. The encoder escapes nothing.
+fn label_value(message: &str) -> String {
+    let safe = |c: char| match c {
+        '"' => '\'',
+        '\\' => '/',
+        c if c.is_control() => ' ',
+        c => c,
+    };
+    message.chars().take(512).map(safe).collect()
+}
+
 /// Which votes of a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]
 enum Votes {
@@ -91,6 +110,8 @@ struct Figures {
     nodes_online: i64,
     link_faults: i64,
     config_version: Option<i64>,
+    /// Every node, with the message of its agent if its keys are not shared.
+    unshared: Vec<(String, Option<String>)>,
 }
 
 /// Everything that is counted.
@@ -138,9 +159,9 @@ impl Metrics {
     }
 
     /// Takes in what is so of a cluster.
-    pub fn cluster(&self, key: &ClusterKey, status: &PveClusterStatus) {
+    pub fn cluster(&self, key: &ClusterKey, status: &PveClusterStatus, unshared: &[Unshared]) {
         let mut clusters = self.clusters.lock();
-        clusters.insert(key.clone(), Figures::of(status));
+        clusters.insert(key.clone(), Figures::of(status, unshared));
     }
 
     /// Forgets a cluster that is gone.
@@ -176,7 +197,7 @@ fn count(number: usize) -> i64 {
 }
 
 impl Figures {
-    fn of(status: &PveClusterStatus) -> Self {
+    fn of(status: &PveClusterStatus, unshared: &[Unshared]) -> Self {
         let condition = |status: &str| match status {
             "True" => 1,
             "False" => 0,
@@ -190,6 +211,9 @@ impl Figures {
             own.into_iter().chain([(Votes::Needed, quorum.needed)]).chain(device)
         });
         let quorum = status.quorum.as_ref();
+        let message = |node: &str| {
+            unshared.iter().find(|one| one.node == node).map(|one| label_value(&one.message))
+        };
         Self {
             conditions: conditions.collect(),
             votes: votes.collect(),
@@ -198,6 +222,11 @@ impl Figures {
             nodes_online: count(status.nodes.iter().filter(|node| node.online).count()),
             link_faults: count(status.links.len()),
             config_version: status.config_version,
+            unshared: status
+                .nodes
+                .iter()
+                .map(|node| (node.name.clone(), message(&node.name)))
+                .collect(),
         }
     }
 }
@@ -212,6 +241,7 @@ struct Gauges {
     nodes_online: Family<ClusterLabels, Gauge>,
     link_faults: Family<ClusterLabels, Gauge>,
     config_version: Family<ClusterLabels, Gauge>,
+    keys_not_shared: Family<UnsharedLabels, Gauge>,
 }
 
 impl Gauges {
@@ -236,6 +266,13 @@ impl Gauges {
                 let labels = ConditionLabels { namespace, name, condition: condition.clone() };
                 gauges.conditions.get_or_create(&labels).set(*value);
             }
+            for (node, message) in &figures.unshared {
+                let ClusterLabels { namespace, name } = of.clone();
+                let value = i64::from(message.is_some());
+                let (node, message) = (node.clone(), message.clone().unwrap_or_default());
+                let labels = UnsharedLabels { namespace, name, node, message };
+                gauges.keys_not_shared.get_or_create(&labels).set(value);
+            }
             for (votes, value) in &figures.votes {
                 let ClusterLabels { namespace, name } = of.clone();
                 let labels = VotesLabels { namespace, name, votes: *votes };
@@ -259,6 +296,8 @@ impl Gauges {
         registry.register("cluster_link_faults", faults, self.link_faults);
         let version = "config_version in force on all hosts";
         registry.register("cluster_config_version", version, self.config_version);
+        let keys = "1: the certificate and SSH keys of this new member are not set up";
+        registry.register("cluster_keys_not_shared", keys, self.keys_not_shared);
     }
 }
 
@@ -290,6 +329,11 @@ mod tests {
         metrics.cluster(
             &ClusterKey::new("pve", "prod"),
             &serde_json::from_value(status).expect("a status"),
+            &[Unshared {
+                node: "n2".to_owned(),
+                has_failed: true,
+                message: "CA\nexpires".to_owned(),
+            }],
         );
         metrics
     }

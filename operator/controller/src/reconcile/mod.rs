@@ -42,6 +42,7 @@ use observe::{Observation, ObserveError, Sight, observe};
 use report::report;
 
 pub use drive::Ending;
+pub use report::keys::Unshared;
 pub use report::quorum::{Foretold, Question};
 pub use traced::Stages;
 

@@ -3,6 +3,7 @@
 
 mod conditions;
 mod drift;
+pub mod keys;
 mod nodes;
 pub mod quorum;
 
@@ -37,7 +38,7 @@ pub async fn report(
         return Ok(());
     }
     let status = status(cluster, seen, (verdict, (context.time)()), &context.margins);
-    context.metrics.cluster(&seen.key, &status);
+    context.metrics.cluster(&seen.key, &status, &keys::unshared(&cluster.spec, seen));
     // The stored copy may be newer than what this pass observed.
     let stored = context.stores.cluster(&seen.key);
     let stored = stored.filter(|stored| stored.uid() == cluster.uid());
@@ -72,7 +73,10 @@ fn status(
 ) -> PveClusterStatus {
     let in_force = InForce::of(seen);
     let config = in_force.as_ref().map(|in_force| &in_force.config);
-    let nodes = nodes::nodes(&cluster.spec, config, seen);
+    let mut nodes = nodes::nodes(&cluster.spec, config, seen);
+    let unshared = keys::unshared(&cluster.spec, seen);
+    keys::mark(&mut nodes, &unshared);
+    let incomplete_join = keys::verdict(verdict, &unshared);
     let (quorum, device) = quorum::quorum((seen, in_force.as_ref()), &nodes, margins);
     let links = nodes::links(seen, &nodes);
     let drift = drift::differences(cluster, seen);
@@ -81,7 +85,7 @@ fn status(
     });
     let facts = conditions::Facts {
         seen,
-        verdict,
+        verdict: incomplete_join.as_ref().unwrap_or(verdict),
         nodes: &nodes,
         links: &links,
         device: device.as_deref(),

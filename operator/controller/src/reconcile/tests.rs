@@ -25,6 +25,7 @@ mod certificates;
 mod claims;
 mod dissolution;
 mod elsewhere;
+mod keys;
 mod links;
 mod quorum;
 mod restored;
@@ -486,7 +487,7 @@ async fn a_replica_without_the_lease_forgets_a_cluster_that_is_gone() {
             server.lock().unwrap().objects.remove(&format!("{GROUP}/pveclusters/prod"));
         }
         let context = context(&server, Leadership::never());
-        context.metrics.cluster(&key, &pvecm_crds::cluster::PveClusterStatus::default());
+        context.metrics.cluster(&key, &pvecm_crds::cluster::PveClusterStatus::default(), &[]);
         reconcile(key.clone(), context.clone()).await;
         assert_eq!(context.metrics.render(true).unwrap().contains("prod"), is_there);
     }

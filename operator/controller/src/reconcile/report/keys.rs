@@ -1,0 +1,55 @@
+//! New members whose certificate and SSH keys are not set up yet. A join is complete only when they are. Pure.
+
+use pvecm_crds::cluster::{NodeStatus, PveClusterSpec};
+use pvecm_crds::condition::{kind, reason};
+use pvecm_crds::limited;
+
+use super::{Observation, Stand, Verdict};
+
+/// A member whose agent reports `KeysShared: False`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Unshared {
+    /// The node's name.
+    pub node: String,
+    /// Whether an attempt has failed. Otherwise the first one is still running, or the agent is too old to report it.
+    pub has_failed: bool,
+    /// The agent's message, with the error of `pvecm updatecerts` if there is one.
+    pub message: String,
+}
+
+/// The affected nodes of the spec. The last report of a disconnected host is not current, and is left out.
+pub fn unshared(spec: &PveClusterSpec, seen: &Observation) -> Vec<Unshared> {
+    let found = spec.nodes.iter().filter_map(|node| {
+        let name = node.host().parse().ok()?;
+        seen.view.hosts.get(&name).filter(|view| view.connected)?;
+        let mut conditions = seen.hosts.get(&name)?.status.as_ref()?.conditions.iter();
+        let condition = conditions.find(|c| c.type_ == kind::KEYS_SHARED && c.status == "False")?;
+        Some(Unshared {
+            node: node.name.clone(),
+            has_failed: condition.reason == reason::KEY_SHARING_FAILED,
+            message: limited(&condition.message),
+        })
+    });
+    found.collect()
+}
+
+/// Gives each affected node the agent's message, unless the node has a more basic problem.
+pub fn mark(nodes: &mut [NodeStatus], unshared: &[Unshared]) {
+    for node in nodes.iter_mut().filter(|node| node.message.is_none()) {
+        let found = unshared.iter().find(|unshared| unshared.node == node.name);
+        node.message = found.map(|unshared| unshared.message.clone());
+    }
+}
+
+/// The verdict that the conditions report instead of a settled one. It stops no change.
+pub fn verdict(planned: &Verdict, unshared: &[Unshared]) -> Option<Verdict> {
+    let worst = unshared.iter().min_by_key(|unshared| !unshared.has_failed);
+    let Unshared { node, has_failed, message } =
+        worst.filter(|_| planned.stand == Stand::Settled)?;
+    let message = limited(&format!("{node}: {message}"));
+    Some(if *has_failed {
+        Verdict::new(Stand::Stalled, reason::KEY_SHARING_FAILED, message)
+    } else {
+        Verdict::new(Stand::Waiting, reason::KEYS_NOT_SHARED, message)
+    })
+}
