@@ -281,6 +281,11 @@ spec:
                     maxLength: 253
                     minLength: 1
                     type: string
+                  removedAsDead:
+                    description: |-
+                      The cluster removed this host as dead. The guests in the host's own database are outdated copies, so the
+                      agent may replace that database.
+                    type: boolean
                   uid:
                     description: '`metadata.uid` of the `PveCluster`.'
                     maxLength: 64
@@ -595,7 +600,7 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               guests:
-                description: Ids of the guests configured on this machine.
+                description: Ids of the guests configured on this machine. A standalone host lists every guest in its database.
                 items:
                   format: int32
                   maximum: 999999999.0
@@ -603,6 +608,11 @@ spec:
                   type: integer
                 maxItems: 4096
                 type: array
+              guestsUnknown:
+                description: |-
+                  /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references` and `sharedStorages` are
+                  then unknown, as they are while `pmxcfs.mounted` is false.
+                type: boolean
               ha:
                 description: Proxmox VE's high availability on this host.
                 nullable: true
@@ -896,6 +906,14 @@ spec:
                         - kind
                         - name
                         type: object
+                      maxItems: 64
+                      type: array
+                    sharedStorages:
+                      description: Storages that both it and another node use.
+                      items:
+                        maxLength: 128
+                        minLength: 1
+                        type: string
                       maxItems: 64
                       type: array
                   required:

@@ -10,6 +10,7 @@ use pvecm_core::change::ConfText;
 use pvecm_core::drift::HostDrift;
 use pvecm_core::fitness::{Fitness, StrayName};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, LinkNumber, NodeId};
+use pvecm_core::inventory::InventoryState;
 use pvecm_core::observed::{Absence, AppliedStage, Claim, FileView, HostView, KeyView};
 use pvecm_core::references::Reference;
 
@@ -61,11 +62,8 @@ pub fn host_view(
         authkey: status.authkey.clone().map(authkey).transpose()?,
         addresses: cards.values().flatten().copied().collect(),
         cards,
-        guests: status
-            .guests
-            .iter()
-            .map(|guest| number("status.guests", *guest))
-            .collect::<Result<_, _>>()?,
+        inventory_state: inventory_state(status),
+        guests: guests(status)?,
         references: status.references.iter().cloned().map(Into::into).collect(),
         pmxcfs_file: file(files.pmxcfs)?,
         disk_file: file(files.disk)?,
@@ -98,6 +96,21 @@ pub fn host_view(
         may_share: host.spec.shared_storages.iter().cloned().collect(),
         absence: host.spec.absence.as_ref().and_then(|stated| absence(stated, now)),
     })
+}
+
+/// Every agent version reports `mounted`. Older ones do not report a failed read.
+fn inventory_state(status: &PveHostStatus) -> InventoryState {
+    if !status.pmxcfs.as_ref().is_some_and(|pmxcfs| pmxcfs.mounted) {
+        InventoryState::NotMounted
+    } else if status.guests_unknown {
+        InventoryState::Unreadable
+    } else {
+        InventoryState::Read
+    }
+}
+
+fn guests(status: &PveHostStatus) -> Result<BTreeSet<u32>, ConvertError> {
+    status.guests.iter().map(|guest| number("status.guests", *guest)).collect()
 }
 
 /// One that is slow or loses packets carries all the same.

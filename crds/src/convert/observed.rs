@@ -7,6 +7,7 @@ use kube::ResourceExt as _;
 use pvecm_core::change::ConfText;
 use pvecm_core::datacenter::Lines;
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, HostName};
+use pvecm_core::inventory::InventoryState;
 use pvecm_core::observed::{HostView, Met, ObservedCluster};
 use pvecm_core::quorum::Votes;
 
@@ -55,7 +56,7 @@ pub fn observed<'a>(
         ledgers.extend(host.status.as_ref().and_then(|status| status.ledger.as_ref()));
     }
     for view in views.values_mut() {
-        hear_of_the_dead(view, &missing);
+        use_members_inventory(view, &missing);
     }
     let in_ledgers = ledgers.iter().map(|ledger| ledger.highest_change);
     let highest = changes.iter().map(|change| change.spec.number).chain(in_ledgers).max();
@@ -86,11 +87,16 @@ pub fn met(cluster: &PveCluster) -> Option<Met> {
     Some(Met { generation: *generation, digest: config_digest.parse().ok()? })
 }
 
-/// A machine that was declared dead tells nothing any more, and its guests are moved away by hand: what the cluster has
-/// of it now, the members tell.
-fn hear_of_the_dead(view: &mut HostView, missing: &BTreeMap<&str, &MissingNode>) {
-    let told = missing.get(view.hostname.as_str()).filter(|_| view.declared_dead().is_some());
-    if let Some(MissingNode { name: _, guests, references }) = told {
+/// A dead node's last report is outdated, and a node whose pmxcfs is down cannot read its inventory. The quorate
+/// members report what their /etc/pve contains for such a node, which is also what they check before removing it.
+fn use_members_inventory(view: &mut HostView, missing: &BTreeMap<&str, &MissingNode>) {
+    // A host without cluster files has its own database, about which the members know nothing.
+    let is_stopped = view.inventory_state == InventoryState::NotMounted && !view.is_empty();
+    let needs_it = view.declared_dead().is_some() || is_stopped;
+    let reported = missing.get(view.hostname.as_str()).filter(|_| needs_it);
+    if let Some(MissingNode { name: _, guests, shared_storages, references }) = reported {
+        view.shared_storages = shared_storages.iter().cloned().collect();
+        view.inventory_state = InventoryState::Read;
         view.guests = guests.iter().filter_map(|id| u32::try_from(*id).ok()).collect();
         view.references = references.iter().cloned().map(Into::into).collect();
     }

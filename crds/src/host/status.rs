@@ -101,7 +101,11 @@ pub struct PveHostStatus {
     /// What was found when `spec.measure` was counted up last; absent when it never was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measured: Option<HostMeasured>,
-    /// Ids of the guests configured on this machine.
+    /// /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references` and `sharedStorages` are
+    /// then unknown, as they are while `pmxcfs.mounted` is false.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub guests_unknown: bool,
+    /// Ids of the guests configured on this machine. A standalone host lists every guest in its database.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096), inner(range(min = 100, max = 999_999_999)))]
     pub guests: Vec<i32>,
@@ -176,6 +180,10 @@ pub struct HostCluster {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8))]
     pub limits: Vec<StageLimits>,
+    /// The cluster removed this host as dead. The guests in the host's own database are outdated copies, so the
+    /// agent may replace that database.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub removed_as_dead: bool,
 }
 
 /// The cluster file system.
@@ -230,6 +238,10 @@ pub struct MissingNode {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096), inner(range(min = 100, max = 999_999_999)))]
     pub guests: Vec<i32>,
+    /// Storages that both it and another node use.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(min = 1, max = 128)))]
+    pub shared_storages: Vec<String>,
     /// What names it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]

@@ -2,6 +2,7 @@
 
 mod datacenter;
 mod device;
+mod inventory;
 mod lent;
 
 use std::collections::{BTreeMap, BTreeSet};

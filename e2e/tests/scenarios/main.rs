@@ -25,6 +25,7 @@ mod join_requirements;
 mod keys;
 mod lab;
 mod links;
+mod manual_removal;
 mod membership;
 mod migration;
 mod monitoring;

@@ -321,6 +321,7 @@ impl Agent {
         self.stamp = stamp;
         let links = host.corosync.links();
         stamped
+            || (seen.mounted && seen.inventory.is_none())
             || host.cluster_files.writable() != seen.writable
             || host.disk.read(DiskFile::Conf).ok().flatten().as_deref() != seen.disk_conf.as_deref()
             || keys::fingerprint(host, DiskFile::Authkey) != seen.authkey

@@ -73,8 +73,10 @@ pub struct World {
     pub datacenter: Vec<u8>,
     pub datacenter_meanwhile: Option<Vec<u8>>,
     pub refuses_datacenter: bool,
-    /// Guests of a node that has left, and the nodes that were swept.
-    pub guests_left: BTreeSet<String>,
+    /// Guests in the directories of other nodes.
+    pub other_guests: BTreeMap<u32, String>,
+    pub guests_unreadable: bool,
+    /// The nodes whose files were cleaned up.
     pub swept: Vec<Tombstone>,
     pub corosync_runs: bool,
     pub running: Option<String>,
@@ -246,8 +248,13 @@ impl ClusterFiles for FakeHost {
         let lock: Box<dyn ConfLock> = Box::new(FakeLock);
         ready(Ok(lock)).boxed()
     }
-    fn guests(&self) -> BTreeSet<u32> {
-        self.world().guests.clone()
+    fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
+        if !self.mounted() || self.world().guests_unreadable {
+            return Err(io::ErrorKind::NotConnected.into());
+        }
+        let world = self.world();
+        let own = world.guests.iter().map(|id| (*id, "n1".to_owned()));
+        Ok(own.chain(world.other_guests.clone()).collect())
     }
     fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
         self.world().node_addresses.clone()
@@ -298,9 +305,6 @@ impl ClusterFiles for FakeHost {
         }
         drop(world);
         self.lock(at_most_ms)
-    }
-    fn guests_left(&self, _: &NodeName) -> io::Result<BTreeSet<String>> {
-        Ok(self.world().guests_left.clone())
     }
     fn sweep(&self, gone: &Tombstone) -> io::Result<()> {
         self.world().swept.push(gone.clone());

@@ -12,6 +12,7 @@ use pvecm_core::ids::{ChangeNumber, Digest, HostName};
 use pvecm_core::protocol::{Attempt, Key, KeyWord, Keys, Message, Phase, Record};
 use serde::{Deserialize, Serialize};
 
+use crate::claim::ClaimFacts;
 use crate::ports::{Arrival, BootTime, LedgerStore};
 
 /// Of so many stages the outcome is kept for those who were away.
@@ -146,6 +147,9 @@ pub struct Pending {
     /// The two authkeys of a stage that exchanges them, as they lay when it began.
     #[serde(default)]
     pub keys: Option<Keys>,
+    /// Facts from the host's object at the start of the stage.
+    #[serde(default, skip_serializing_if = "ClaimFacts::is_empty")]
+    pub claim: ClaimFacts,
     /// How far this host got, with the time left when that was written.
     pub record: Option<Record>,
     /// When the time left was true.
@@ -433,6 +437,7 @@ mod tests {
             datacenter: None,
             daemon: None,
             had_authkey: false,
+            claim: ClaimFacts::default(),
             keys: None,
             record: None,
             recorded_at: BootTime { boot_id: "a".to_owned(), millis: 1000 },

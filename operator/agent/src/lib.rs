@@ -8,6 +8,7 @@
 pub mod agent;
 pub mod api;
 mod certificate;
+pub mod claim;
 pub mod cli;
 mod conf_file;
 pub mod doctor;
@@ -17,6 +18,7 @@ mod enrol;
 mod fake;
 pub mod gate;
 pub mod host;
+pub mod inventory;
 pub mod ledger;
 mod missing;
 pub mod observe;

@@ -1,28 +1,22 @@
 //! What the cluster's own files still have of members that are not there. A dead machine reports nothing any more,
 //! and its last report does not change when somebody moves its guests away.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use pvecm_core::references::Reference;
 use pvecm_crds::host::MissingNode;
 
 use crate::conf_file::ConfFile;
-use crate::observe::{guests_of, referring};
+use crate::inventory::Inventory;
+use crate::observe::limited;
 use crate::ports::{CorosyncView, Host, Votes};
 
-/// What is there of one node.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Left {
-    guests: BTreeSet<u32>,
-    references: BTreeSet<Reference>,
-}
-
 /// Of each node that the file lists and corosync does not see. Without quorum the files may be old.
+/// A node whose inventory cannot be read is omitted, because an entry without guests means that it has none.
 pub fn missing(
     host: &Host,
     corosync: Option<&CorosyncView>,
     file: Option<&ConfFile>,
-) -> BTreeMap<String, Left> {
+) -> BTreeMap<String, Inventory> {
     // While every vote is there the file need not be understood: this is asked several times a second.
     let lacks_votes = |votes: Votes| votes.total < votes.expected;
     let lacks = |c: &&CorosyncView| c.quorate && c.votes.is_none_or(lacks_votes);
@@ -31,16 +25,16 @@ pub fn missing(
     };
     let nodes = file.and_then(ConfFile::config).into_iter().flat_map(|config| &config.nodes);
     let missing = nodes.filter(|node| !corosync.members.contains(&node.id));
-    let left =
-        |name: &str| Left { guests: guests_of(host, name), references: referring(host, name) };
-    missing.map(|node| (node.name.to_string(), left(node.name.as_str()))).collect()
+    let read = |name: &str| Some((name.to_owned(), Inventory::read(host, name).ok()?));
+    missing.filter_map(|node| read(node.name.as_str())).collect()
 }
 
 /// In the words of the API.
-pub fn told(missing: &BTreeMap<String, Left>) -> Vec<MissingNode> {
-    let told = |(name, left): (&String, &Left)| MissingNode {
+pub fn told(missing: &BTreeMap<String, Inventory>) -> Vec<MissingNode> {
+    let told = |(name, left): (&String, &Inventory)| MissingNode {
         name: name.clone(),
         guests: left.guests.iter().filter_map(|id| i32::try_from(*id).ok()).take(4096).collect(),
+        shared_storages: left.shared_storages.iter().take(64).map(|name| limited(name)).collect(),
         references: left.references.iter().take(64).cloned().map(Into::into).collect(),
     };
     missing.iter().take(64).map(told).collect()
@@ -64,7 +58,7 @@ mod tests {
         let fake = FakeHost::member(TEXT);
         let votes = |total| Some(Votes { expected: 3, total, needed: 2 });
         fake.world().votes = votes(2);
-        fake.world().guests_left = ["qemu-server/100.conf".to_owned()].into();
+        fake.world().other_guests.insert(100, "n2".to_owned());
         let job = "vzdump: nightly\n\tnode n2\n".to_owned();
         fake.world().naming.insert(ReferenceKind::BackupJob, Some(job));
         let told = || status(&Observation::take(&fake.host()), &Identity::default(), None).missing;
@@ -72,6 +66,9 @@ mod tests {
         assert_eq!(found.len(), 1);
         assert_eq!((found[0].name.as_str(), &found[0].guests), ("n2", &vec![100]));
         assert_eq!(found[0].references[0].name, "nightly");
+        fake.world().guests_unreadable = true;
+        assert!(told().is_empty(), "unknown guests are not reported as none");
+        fake.world().guests_unreadable = false;
         fake.world().votes = votes(1);
         assert!(told().is_empty(), "its files may be old");
     }

@@ -14,8 +14,6 @@ use pvecm_core::gate::Idle;
 use pvecm_core::ha::{Ha, knows_disarm};
 use pvecm_core::ids::{ConfigVersion, Fingerprint};
 use pvecm_core::plan::Blocker;
-use pvecm_core::references::{Reference, ReferenceKind, references};
-use pvecm_core::separation::{ha_resources, shared_storages, storage_servers};
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::host::{
     FileView, Files, HostAddress, HostDrift as HostDriftStatus, HostHa, HostLinkFault, HostQuorum,
@@ -24,7 +22,8 @@ use pvecm_crds::host::{
 };
 
 use crate::conf_file::ConfFile;
-use crate::missing::{Left, missing, told};
+use crate::inventory::Inventory;
+use crate::missing::{missing, told};
 use crate::ports::{
     CardAddress, CorosyncView, DiskFile, Host, LyingCertificates, Machine, Unit, runs_on,
 };
@@ -50,16 +49,10 @@ pub struct Observation {
     pub authkey: Option<Fingerprint>,
     /// High availability.
     pub ha: Ha,
-    /// Guests that are configured here.
-    pub guests: BTreeSet<u32>,
-    /// What names this node in the cluster's own files.
-    pub references: BTreeSet<Reference>,
-    /// What the cluster's own files have of members that are not there.
-    pub missing: BTreeMap<String, Left>,
-    /// Storages that this node and another one use.
-    pub shared_storages: BTreeSet<String>,
-    /// The storages that this node reaches at an address, by that address.
-    pub storage_servers: BTreeMap<IpAddr, String>,
+    /// This node's guests, references and storages; `None`: they are unknown.
+    pub inventory: Option<Inventory>,
+    /// The same for each member that is offline, as far as it is known.
+    pub missing: BTreeMap<String, Inventory>,
     /// Addresses on the network cards.
     pub addresses: Vec<CardAddress>,
     /// The host name up to the first dot.
@@ -88,6 +81,7 @@ impl Observation {
     pub fn take(host: &Host) -> Self {
         let mounted = host.cluster_files.mounted();
         let hostname = host.machine.hostname();
+        let inventory = if mounted { Inventory::read(host, &hostname).ok() } else { None };
         let others = if mounted { others(host, &hostname) } else { BTreeMap::new() };
         let corosync = host.corosync.view();
         let pmxcfs_conf = if mounted { found(host.cluster_files.read_conf()) } else { None };
@@ -101,10 +95,7 @@ impl Observation {
             datacenter: if mounted { host.cluster_files.read_datacenter().ok() } else { None },
             authkey: fingerprint(host, DiskFile::Authkey),
             ha: if mounted { Ha::read(&host.ha.files()) } else { Ha::default() },
-            guests: if mounted { host.cluster_files.guests() } else { BTreeSet::new() },
-            references: if mounted { referring(host, &hostname) } else { BTreeSet::new() },
-            shared_storages: if mounted { shared(host, &hostname) } else { BTreeSet::new() },
-            storage_servers: if mounted { servers(host, &hostname) } else { BTreeMap::new() },
+            inventory,
             addresses: host.machine.addresses(),
             hostname,
             resolved: host.machine.resolved(&others.keys().cloned().collect()),
@@ -178,59 +169,6 @@ fn others(host: &Host, own: &str) -> BTreeMap<String, IpAddr> {
     nodes
 }
 
-/// What names a node. A file that cannot be read may do so.
-#[must_use]
-pub fn referring(host: &Host, node: &str) -> BTreeSet<Reference> {
-    let of = |kind: ReferenceKind| match host.cluster_files.read_naming(kind) {
-        Ok(None) => BTreeSet::new(),
-        Ok(Some(_)) if kind == ReferenceKind::CephService => ceph_services(host, node),
-        Ok(Some(bytes)) if kind == ReferenceKind::HaResource => {
-            ha_resources(&String::from_utf8_lossy(&bytes), &guests_of(host, node))
-        }
-        Ok(Some(bytes)) => references(kind, &String::from_utf8_lossy(&bytes), node),
-        Err(_) => {
-            let name = format!("({} is not readable)", kind.file());
-            [Reference { kind, name, names_others: false }].into()
-        }
-    };
-    ReferenceKind::ALL.into_iter().flat_map(of).collect()
-}
-
-/// What Ceph has on this host. Of another one only that can tell; when it is dead, Ceph goes on without it.
-fn ceph_services(host: &Host, node: &str) -> BTreeSet<Reference> {
-    if node != host.machine.hostname() {
-        return BTreeSet::new();
-    }
-    let services = host.machine.ceph_services().into_iter();
-    let kind = ReferenceKind::CephService;
-    services.map(|name| Reference { kind, name, names_others: false }).collect()
-}
-
-/// The guests in a node's folder. What is no number is no guest that high availability could name.
-#[must_use]
-pub fn guests_of(host: &Host, node: &str) -> BTreeSet<u32> {
-    let files = node.parse().ok().and_then(|name| host.cluster_files.guests_left(&name).ok());
-    let id = |file: String| file.rsplit_once('/')?.1.strip_suffix(".conf")?.parse().ok();
-    files.unwrap_or_default().into_iter().filter_map(id).collect()
-}
-
-/// The storages that a node and another one use. A file that cannot be read may name some.
-#[must_use]
-pub fn shared(host: &Host, node: &str) -> BTreeSet<String> {
-    match host.cluster_files.read_naming(ReferenceKind::Storage) {
-        Ok(None) => BTreeSet::new(),
-        Ok(Some(bytes)) => shared_storages(&String::from_utf8_lossy(&bytes), node),
-        Err(_) => ["(storage.cfg is not readable)".to_owned()].into(),
-    }
-}
-
-/// The storages that this node reaches at an address. A file that cannot be read names none.
-fn servers(host: &Host, node: &str) -> BTreeMap<IpAddr, String> {
-    let text = host.cluster_files.read_naming(ReferenceKind::Storage).ok().flatten();
-    let text = text.unwrap_or_default();
-    storage_servers(&String::from_utf8_lossy(&text), node)
-}
-
 /// The versions of the packages that a cluster is made of.
 #[derive(Debug, Clone, Default)]
 pub struct Installed {
@@ -274,6 +212,8 @@ pub struct Identity {
 #[must_use]
 pub fn status(seen: &Observation, identity: &Identity, known: Option<&str>) -> PveHostStatus {
     let corosync = seen.corosync.as_ref();
+    let Inventory { guests, references, shared_storages, storage_servers } =
+        seen.inventory.clone().unwrap_or_default();
     PveHostStatus {
         agent_version: Some(env!("CARGO_PKG_VERSION").to_owned()),
         corosync_version: identity.installed.corosync.clone(),
@@ -309,11 +249,12 @@ pub fn status(seen: &Observation, identity: &Identity, known: Option<&str>) -> P
         membership: corosync.and_then(membership),
         quorum: corosync.and_then(quorum),
         link_faults: corosync.map(link_faults).unwrap_or_default(),
-        guests: seen.guests.iter().filter_map(|id| i32::try_from(*id).ok()).take(4096).collect(),
-        references: seen.references.iter().take(64).cloned().map(Into::into).collect(),
+        guests_unknown: seen.mounted && seen.inventory.is_none(),
+        guests: guests.iter().filter_map(|id| i32::try_from(*id).ok()).take(4096).collect(),
+        references: references.iter().take(64).cloned().map(Into::into).collect(),
         missing: told(&seen.missing),
-        shared_storages: seen.shared_storages.iter().take(64).map(|name| limited(name)).collect(),
-        storage_servers: seen.storage_servers.iter().take(64).map(storage_server).collect(),
+        shared_storages: shared_storages.iter().take(64).map(|name| limited(name)).collect(),
+        storage_servers: storage_servers.iter().take(64).map(storage_server).collect(),
         ha: Some(HostHa {
             state: seen.ha.state.into(),
             can_disarm: identity.installed.ha_manager.as_deref().is_some_and(knows_disarm),
@@ -329,7 +270,7 @@ fn few(addresses: &BTreeSet<IpAddr>) -> Vec<String> {
 }
 
 /// As far as the schema has room for a name.
-fn limited(name: &str) -> String {
+pub(crate) fn limited(name: &str) -> String {
     name.chars().take(128).collect()
 }
 

@@ -156,8 +156,8 @@ pub trait ClusterFiles: Send + Sync {
     fn lock(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>>;
     /// Whether an agent of this host has taken these locks and not given them back. [`Self::lock`] goes on with them.
     fn owes_lock(&self) -> bool;
-    /// Ids of the guests that are configured on this host.
-    fn guests(&self) -> BTreeSet<u32>;
+    /// Every guest in the database by ID, with the node in whose directory it is. Fails while pmxcfs is down.
+    fn guests(&self) -> io::Result<BTreeMap<u32, String>>;
     /// The nodes, and the address that each has for its own name, as far as it has told.
     fn node_addresses(&self) -> BTreeMap<String, IpAddr>;
     /// Writes to the cluster log. It takes up to a second, so it runs in a job.
@@ -178,8 +178,6 @@ pub trait ClusterFiles: Send + Sync {
     fn replace_datacenter(&self, bytes: &[u8]) -> io::Result<()>;
     /// Takes Proxmox VE's lock on it, waiting at most so long. Dropping it gives it back.
     fn lock_datacenter(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>>;
-    /// The guests that are configured in a node's folder.
-    fn guests_left(&self, node: &NodeName) -> io::Result<BTreeSet<String>>;
     /// Moves the folder of a node that has left, and its lines in the common files of keys, to where nobody
     /// looks. Moves its guests only where they went along with it.
     fn sweep(&self, gone: &Tombstone) -> io::Result<()>;

@@ -23,6 +23,7 @@ use pvecm_core::fitness::Fitness;
 use pvecm_core::guard::guard;
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};
+use pvecm_core::inventory::InventoryState;
 use pvecm_core::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
 use pvecm_core::plan::plan;
 
@@ -170,6 +171,7 @@ fn machine(n: u32) -> HostView {
         sealing_key: Some(format!("age1n{n}")),
         authkey: Some(KeyView { fingerprint: Fingerprint::of(b"key"), generation: 0 }),
         addresses: [(0, 0), (0, 1), (0, 2), (1, 1)].map(address).into(),
+        inventory_state: InventoryState::Read,
         guests: BTreeSet::new(),
         absence: None,
         references: BTreeSet::new(),

@@ -30,6 +30,8 @@ pub enum Need {
     Always,
     /// The spec that asks for it is older than one that the hosts have obeyed.
     Restored,
+    /// It cleans a host that the operator did not remove from the nodelist.
+    RemovedManually,
 }
 
 /// Whether a plan of this risk has to wait for a person; `None`: it begins by itself.
@@ -45,6 +47,19 @@ pub fn need(risk: Risk, rollout: &Rollout) -> Option<Need> {
             }
         },
     }
+}
+
+/// Whether a plan with these stages has to wait for approval; `None`: it starts automatically.
+///
+/// The cleanup after the operator's own removal is `Live`. It has the risk `NodeRestart` only after a manual
+/// removal. The administrator may have other plans for that host, so no rollout setting permits its cleanup.
+#[must_use]
+pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
+    let cleans = |stage: &Stage| stage.actions.values().flatten().any(Action::leaves_for_good);
+    if stages.iter().any(|stage| stage.risk == Risk::NodeRestart && cleans(stage)) {
+        return Some(Need::RemovedManually);
+    }
+    need(Stage::worst(stages), rollout)
 }
 
 /// Whether a change has to wait because its spec is older than one that the hosts have obeyed. An API server
@@ -72,6 +87,7 @@ impl fmt::Display for Need {
             Self::Manual => f.write_str("`rollout.approval` is Manual"),
             Self::Above(max) => write!(f, "`rollout.maxRisk` is {max:?}"),
             Self::Always => f.write_str("such a change never begins by itself"),
+            Self::RemovedManually => f.write_str("the operator did not remove this node"),
             Self::Restored => f.write_str(
                 "the API server was restored from a backup: the hosts have obeyed a later spec than this one",
             ),
@@ -93,6 +109,9 @@ pub struct Interruption {
     pub removes: bool,
     /// Seconds after which the hosts undo a stage that takes longer; 0 where nothing stops.
     pub most_secs: u32,
+    /// The hosts that leave and continue with an empty configuration database.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub reset_hosts: BTreeSet<HostName>,
 }
 
 impl Interruption {
@@ -103,7 +122,10 @@ impl Interruption {
         let ends = |action: &Action| {
             action.stops_for_good() || action.leaves_for_good() || matches!(action, Action::Bury(_))
         };
+        let actions = stages.iter().flat_map(|stage| &stage.actions);
+        let reset = actions.filter(|(_, actions)| actions.contains(&Action::LeaveCluster {}));
         Self {
+            reset_hosts: reset.map(|(host, _)| host.clone()).collect(),
             risk: Stage::worst(stages),
             hosts: stopping().flat_map(stopped).cloned().collect(),
             restarts: stopping().any(|stage| stage.course == Course::Restart),
@@ -122,6 +144,19 @@ fn stopped(stage: &Stage) -> impl Iterator<Item = &HostName> {
 impl fmt::Display for Interruption {
     /// One sentence without a full stop.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.fmt_risk(f)?;
+        self.reset_hosts.iter().try_for_each(|host| {
+            write!(
+                f,
+                "; {host} keeps running with an empty /etc/pve, without the cluster's firewall rules, users and \
+                 second factors, and its backup in /var/lib/pve-cluster/backup contains the cluster's secrets"
+            )
+        })
+    }
+}
+
+impl Interruption {
+    fn fmt_risk(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let hosts: Vec<_> = self.hosts.iter().map(HostName::as_str).collect();
         let (are, each) = match hosts.len() {
             1 => ("is", "which is"),

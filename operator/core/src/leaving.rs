@@ -14,6 +14,7 @@ use crate::change::Tombstone;
 use crate::conf::{Config, Document};
 use crate::desired::{DesiredCluster, DesiredNode};
 use crate::ids::Fingerprint;
+use crate::inventory::InventoryState;
 use crate::observed::{Claim, HostView, ObservedCluster};
 use crate::separation::own_ids;
 
@@ -78,6 +79,38 @@ pub fn was_dead(view: &HostView, observed: &ObservedCluster) -> bool {
     let own = own_ids(view);
     let mut dead = observed.tombstones().filter(|gone| gone.keeps_key.is_some());
     dead.any(|gone| gone.name.as_str() == view.hostname && own.contains(&gone.node_id))
+}
+
+/// Whether the operator removed this host from the nodelist. The members then verified that it had no guests.
+/// A manual `pvecm delnode` verifies nothing and leaves no tombstone.
+#[must_use]
+pub fn was_removed_by_operator(view: &HostView, observed: &ObservedCluster) -> bool {
+    let own = own_ids(view);
+    // A host learns the tombstones of its earlier memberships when it joins again.
+    let is_earlier = |id| view.tombstones.iter().any(|gone| gone.node_id == id);
+    let is_own = |gone: &Tombstone| {
+        // A host that was online during its removal has the nodelist without itself.
+        own.contains(&gone.node_id)
+            || own.is_empty() && gone.machine_id == view.machine_id && !is_earlier(gone.node_id)
+    };
+    observed.tombstones().any(|gone| gone.name.as_str() == view.hostname && is_own(gone))
+}
+
+/// Whether a host must not leave because its inventory is unknown.
+///
+/// A removal itself stops pmxcfs, so it has to be able to resume without the inventory. That is safe for a
+/// stopped or dead member, because the other members check its guests before they remove it from the nodelist.
+#[must_use]
+pub fn lacks_inventory(view: &HostView, observed: &ObservedCluster) -> bool {
+    let is_dead = || view.declared_dead().is_some() && is_listed(observed, &view.hostname);
+    match view.inventory_state {
+        InventoryState::Read => false,
+        InventoryState::Unreadable => !is_dead() && !was_dead(view, observed),
+        InventoryState::NotMounted if is_listed(observed, &view.hostname) => {
+            view.running_version.is_some() && !is_dead()
+        }
+        InventoryState::NotMounted => !was_removed_by_operator(view, observed),
+    }
 }
 
 /// Whether a removed machine still has the authkey in force: it died after the others took it off the

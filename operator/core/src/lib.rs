@@ -9,7 +9,7 @@
 //!   (datacenter.cfg), [`device`] (the QDevice), [`ha`], [`quorum`];
 //! - a change: [`plan`](mod@plan) makes it, [`change`] defines its form, [`guard`](mod@guard) proves it,
 //!   [`approval`] says whether it may begin, [`protocol`] is how the hosts agree on each stage;
-//! - members that join and leave: [`fitness`], [`leaving`], [`references`], [`separation`],
+//! - members that join and leave: [`fitness`], [`inventory`], [`leaving`], [`references`], [`separation`],
 //!   [`gate`](mod@gate) (a host that was off);
 //! - answers for people: [`adopt`](mod@adopt), [`drift`], [`whatif`], [`explain`].
 
@@ -27,6 +27,7 @@ pub mod gate;
 pub mod guard;
 pub mod ha;
 pub mod ids;
+pub mod inventory;
 pub mod leaving;
 pub mod observed;
 pub mod plan;

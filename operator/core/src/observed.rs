@@ -12,6 +12,7 @@ use crate::drift::HostDrift;
 use crate::fitness::Fitness;
 use crate::ha::HaState;
 use crate::ids::{ChangeNumber, ConfigVersion, Digest, Fingerprint, HostName, LinkNumber, NodeId};
+use crate::inventory::InventoryState;
 use crate::quorum::Votes;
 use crate::references::Reference;
 
@@ -77,6 +78,8 @@ pub struct HostView {
     pub addresses: BTreeSet<IpNet>,
     /// The same by network card.
     pub cards: BTreeMap<String, BTreeSet<IpNet>>,
+    /// Whether `guests`, `references` and `shared_storages` are known. Read them with [`Self::inventory`].
+    pub inventory_state: InventoryState,
     /// Ids of the guests configured on this machine.
     pub guests: BTreeSet<u32>,
     /// What in the cluster's own files names this machine's node.

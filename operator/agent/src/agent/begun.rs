@@ -7,6 +7,7 @@ use pvecm_core::protocol::Attempt;
 use tracing::Instrument as _;
 
 use super::Agent;
+use crate::claim::ClaimFacts;
 use crate::ledger::{Admission, Pending};
 use crate::stage::action::{Task, run as run_actions};
 use crate::stage::keys;
@@ -58,6 +59,7 @@ impl Agent {
             had_authkey: self.seen.authkey.is_some(),
             keys: if stage.exchanges_authkey() { keys::laid(&self.host) } else { None },
             stage,
+            claim: self.wanted_host.as_deref().map(ClaimFacts::of).unwrap_or_default(),
             record: None,
             recorded_at: self.host.clock.now(),
         };

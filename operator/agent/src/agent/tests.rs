@@ -38,6 +38,7 @@ pub(super) fn pending(
         datacenter: None,
         daemon: None,
         had_authkey: true,
+        claim: crate::claim::ClaimFacts::default(),
         keys: None,
         record: Some(record),
         recorded_at: fake.host().clock.now(),

@@ -17,6 +17,7 @@ mod resolver;
 mod services;
 mod sshd;
 mod trust;
+mod vmlist;
 
 use std::sync::Arc;
 

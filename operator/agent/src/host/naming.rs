@@ -13,14 +13,13 @@ use pvecm_core::references::ReferenceKind;
 use super::disk::read_optional;
 use super::lock_folder::{lock_folder, with_path};
 use super::pmxcfs::{RealPmxcfs, ask_for, keep, unix_time};
+use super::vmlist::guest_id;
 use crate::gate::QUESTION;
 use crate::ports::ConfLock;
 
 /// Where what is kept of nodes that have left is put: below `priv` root alone may read, and among it are keys.
 /// Proxmox VE looks at names that it knows there.
 const ARCHIVE: &str = "priv/pvecm-removed";
-/// What holds the configuration of guests in a node's folder.
-const GUESTS: [&str; 3] = ["qemu-server", "lxc", "openvz"];
 
 /// The lock under which Proxmox VE writes such a file. High availability has one for all of its files.
 const fn lock_name(kind: ReferenceKind) -> &'static str {
@@ -74,17 +73,6 @@ impl Drop for FolderLock {
             let _ = fs::remove_dir(&self.0);
         }
     }
-}
-
-/// The files of guests in a node's folder.
-pub(super) fn guests_left(root: &Path, node: &NodeName) -> io::Result<BTreeSet<String>> {
-    let mut found = BTreeSet::new();
-    for folder in GUESTS {
-        for entry in entries(&node_folder(root, node).join(folder))? {
-            found.insert(format!("{folder}/{}", entry.file_name().to_string_lossy()));
-        }
-    }
-    Ok(found)
 }
 
 fn node_folder(root: &Path, node: &NodeName) -> PathBuf {
@@ -222,20 +210,20 @@ fn take_lines(
 }
 
 /// Moves the files of a folder one by one, since pmxcfs renames no folder that has something in it
-/// (facts/pmxcfs.md 3). A folder of guests that stay is only removed, which fails where one is in it.
+/// (facts/pmxcfs.md 3). Fails at the configuration of a guest that has to stay.
 fn put_away(from: &Path, to: &Path, guests: Guests) -> io::Result<()> {
     if !from.exists() {
         return Ok(());
     }
     for entry in entries(from)? {
         let (path, name) = (entry.path(), entry.file_name());
-        if !entry.file_type()?.is_dir() {
+        if entry.file_type()?.is_dir() {
+            put_away(&path, &to.join(&name), guests)?;
+        } else if guests == Guests::Stay && guest_id(&path).is_some() {
+            return Err(io::Error::other(format!("{} is a guest configuration", path.display())));
+        } else {
             fs::create_dir_all(to)?;
             fs::rename(&path, free_name(&to.join(&name)))?;
-        } else if guests == Guests::Stay && GUESTS.iter().any(|folder| name == *folder) {
-            fs::remove_dir(&path)?;
-        } else {
-            put_away(&path, &to.join(&name), guests)?;
         }
     }
     fs::remove_dir(from)
@@ -428,14 +416,19 @@ mod tests {
     }
 
     #[test]
-    fn guests_are_told_of_and_never_moved() {
+    fn guests_are_never_moved() {
         let guests = [("nodes/n4/lxc/101.conf", "ct"), ("nodes/n4/qemu-server/100.conf", "vm")];
         let (folder, real) = files(&guests);
-        let left = real.guests_left(&tombstone().name).unwrap();
-        assert_eq!(left.into_iter().collect::<Vec<_>>(), ["lxc/101.conf", "qemu-server/100.conf"]);
         assert!(real.sweep(&tombstone()).is_err());
         assert_eq!(all(folder.path()), guests.map(|(path, text)| (path.into(), text.into())));
-        assert_eq!(real.guests_left(&"n5".parse().unwrap()).unwrap(), BTreeSet::new());
+    }
+
+    #[test]
+    fn files_that_are_not_guests_do_not_fail_the_cleanup_of_a_removed_node() {
+        let (folder, real) = files(&[("nodes/n4/qemu-server/100.conf.bak", "copy")]);
+        real.sweep(&tombstone()).unwrap();
+        let moved = "priv/pvecm-removed/n4-4/node/qemu-server/100.conf.bak";
+        assert_eq!(all(folder.path()), [(moved.to_owned(), "copy".to_owned())]);
     }
 
     /// They went along with their host: left here they would keep their ids from everybody.

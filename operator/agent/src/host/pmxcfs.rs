@@ -145,15 +145,8 @@ impl ClusterFiles for RealPmxcfs {
         self.note.exists()
     }
 
-    fn guests(&self) -> BTreeSet<u32> {
-        let list = self.told(".vmlist");
-        let ids = list.as_ref().and_then(|list| list["ids"].as_object());
-        let own = |guest: &Value| guest["node"] == self.hostname.as_str();
-        ids.into_iter()
-            .flatten()
-            .filter(|(_, guest)| own(guest))
-            .filter_map(|(id, _)| id.parse().ok())
-            .collect()
+    fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
+        super::vmlist::read(&self.root)
     }
 
     fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
@@ -195,10 +188,6 @@ impl ClusterFiles for RealPmxcfs {
 
     fn lock_datacenter(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
         async move { naming::take(&self.root, DATACENTER_LOCK, at_most_ms) }.boxed()
-    }
-
-    fn guests_left(&self, node: &NodeName) -> io::Result<BTreeSet<String>> {
-        naming::guests_left(&self.root, node)
     }
 
     fn sweep(&self, gone: &Tombstone) -> io::Result<()> {

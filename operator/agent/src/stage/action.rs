@@ -14,8 +14,9 @@ use super::probe::{in_force, parent_in_force};
 use super::refresh::{refresh_stale_config, reload};
 use super::turns::{Turn, stop_corosync};
 use super::write::{own_disk_is_of, why_idle};
-use super::{Undone, device, ha, keys, leave, leftovers, recover, separate};
+use super::{Undone, database, device, ha, keys, leave, leftovers, recover, separate};
 use crate::conf_file::ConfFile;
+use crate::inventory::Inventory;
 use crate::ledger::Pending;
 use crate::observe::Observation;
 use crate::ports::{DiskFile, Host, Unit};
@@ -378,7 +379,8 @@ pub fn may_join(host: &Host, stage: &Stage) -> Result<(), String> {
     }
     may_form(&seen, stage.config.text.as_bytes())?;
     // The operator may have looked while pmxcfs was down, and saw none.
-    if let Some(guest) = seen.guests.first() {
+    let inventory = Inventory::read(host, &seen.hostname).map_err(|error| error.to_string())?;
+    if let Some(guest) = inventory.guests.first() {
         return Err(format!("the guest {guest} is configured on this host, and would be lost"));
     }
     match host.disk.read(DiskFile::Authkey) {
@@ -396,10 +398,12 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), String> {
     if in_force(config, &seen).is_ok() {
         return Ok(());
     }
+    database::check_before_joining(host).await?;
     host.disk.replace(DiskFile::Conf, config.text.as_bytes()).map_err(words)?;
     // A database that already holds the cluster's file came from the cluster, before a crash.
     if seen.pmxcfs_conf.is_none() {
         host.services.stop(Unit::PveCluster).await?;
+        end_local_pmxcfs(host).await?;
         host.disk.set_database_aside(task.pending.attempt).map_err(words)?;
     }
     host.services.start(Unit::Corosync).await?;
@@ -423,6 +427,7 @@ pub async fn undo_join(host: &Host, attempt: Attempt) -> Result<(), String> {
 
 async fn put_back(host: &Host, attempt: Attempt) -> Result<(), String> {
     host.services.stop(Unit::PveCluster).await?;
+    end_local_pmxcfs(host).await?;
     host.services.stop(Unit::Corosync).await?;
     host.disk.remove(DiskFile::Conf).map_err(words)?;
     host.disk.remove(DiskFile::Authkey).map_err(words)?;

@@ -10,15 +10,15 @@ use futures::FutureExt;
 use pvecm_core::change::{Action, Risk, Stage, Tombstone};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::NodeId;
-use pvecm_core::references::Reference;
-use pvecm_core::separation::goes_along;
 
 use super::Undone;
-use super::action::{Task, not_begun};
+use super::action::{Task, end_local_pmxcfs, not_begun};
+use super::database;
 use super::device::give_up;
 use super::probe::parent_in_force;
 use super::separate::refuse_shared;
-use crate::observe::{Observation, referring};
+use crate::inventory::Inventory;
+use crate::observe::Observation;
 use crate::ports::{Arrival, CorosyncView, Host, Unit};
 
 /// Stops corosync and pmxcfs, but only while every other node in the file is there, because the cluster
@@ -36,15 +36,13 @@ pub async fn stop(
         parent_in_force(task.pending.expects.as_ref(), &seen).map_err(Undone::NotBegun)?;
         all_are_here(task, &seen).map_err(Undone::NotBegun)?;
     }
-    if let Some(guest) = seen.guests.first().filter(|_| alone.is_none()) {
-        return Err(not_begun(format!("the guest {guest} is configured on this host")));
-    }
-    let mut binding = seen.references.iter().filter(|one| alone.is_none() || !goes_along(one));
-    if let Some(Reference { kind, name, names_others: _ }) = binding.next() {
-        return Err(not_begun(format!("{} name this host, among them {name}", kind.plural())));
-    }
-    if let Some(accepted) = alone.filter(|_| seen.mounted) {
-        refuse_shared(host, accepted).map_err(Undone::NotBegun)?;
+    // If pmxcfs is down already, the members check this node's inventory before they remove it.
+    if seen.mounted {
+        let inventory = Inventory::read(host, &seen.hostname).map_err(not_begun)?;
+        inventory.allows_removal(&seen.hostname, alone.is_some()).map_err(Undone::NotBegun)?;
+        if let Some(accepted) = alone {
+            refuse_shared(&inventory, accepted).map_err(Undone::NotBegun)?;
+        }
     }
     // One that goes on alone keeps its database, and root's keys in it.
     if alone.is_none() {
@@ -74,6 +72,7 @@ fn keep_keys(host: &Host) {
 pub(super) async fn stop_units(host: &Host) -> Result<(), String> {
     host.services.stop(Unit::Corosync).await?;
     host.services.stop(Unit::PveCluster).await?;
+    end_local_pmxcfs(host).await?;
     let seen = Observation::take(host);
     match (seen.corosync.is_some(), seen.mounted) {
         (true, _) => Err("corosync still runs after it was stopped".to_owned()),
@@ -106,6 +105,9 @@ pub async fn put_away(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
     let config = Config::read(&Document::parse(text.as_bytes())).map_err(not_begun)?;
     if config.nodes.iter().any(|node| node.name.as_str() == name) {
         return Err(not_begun("the cluster still lists this host"));
+    }
+    if !task.pending.claim.removed_as_dead {
+        database::check_before_leaving(host).await.map_err(Undone::NotBegun)?;
     }
     let moved = move_all(host, task).await;
     moved.map_err(Undone::Stuck)
@@ -175,19 +177,9 @@ pub fn the_gone_are_not_needed(host: &Host, stage: &Stage) -> Result<(), String>
     if stage.risk == Risk::Recovery {
         return Ok(());
     }
-    let files = &host.cluster_files;
     for Tombstone { name, lives_alone, .. } in the_gone(stage).collect::<BTreeSet<_>>() {
-        let guests = files.guests_left(name).map_err(|error| {
-            format!("cannot see whether guests are configured on {name}, which goes: {error}")
-        })?;
-        if let Some(guest) = guests.first().filter(|_| !lives_alone) {
-            return Err(format!("the guest {guest} is configured on {name}, which goes"));
-        }
-        let all = referring(host, name.as_str());
-        let mut binding = all.iter().filter(|one| !(*lives_alone && goes_along(one)));
-        if let Some(Reference { kind, name: what, .. }) = binding.next() {
-            return Err(format!("{} name {name}, which goes, among them {what}", kind.plural()));
-        }
+        let inventory = Inventory::read(host, name.as_str()).map_err(|error| error.to_string())?;
+        inventory.allows_removal(name.as_str(), *lives_alone)?;
     }
     Ok(())
 }

@@ -11,6 +11,7 @@ use pvecm_core::references::{Reference, ReferenceKind, without};
 use super::Undone;
 use super::action::{Task, not_begun};
 use super::probe::parent_in_force;
+use crate::inventory::Inventory;
 use crate::observe::Observation;
 use crate::ports::Host;
 
@@ -73,7 +74,7 @@ pub async fn sweep(host: &Host, task: &Task<'_>, gone: &Tombstone) -> Result<(),
     if is_listed || name == host.machine.hostname() {
         return Err(not_begun(format!("{name} is a member of the cluster")));
     }
-    let left = files.guests_left(&gone.name).map_err(not_begun)?;
+    let left = Inventory::read(host, name).map_err(not_begun)?.guests;
     if let Some(guest) = left.first().filter(|_| !gone.lives_alone) {
         return Err(not_begun(format!(
             "the guest {guest} is configured on {name}, which has left"

@@ -3,6 +3,7 @@
 
 pub mod action;
 pub mod away;
+mod database;
 pub mod datacenter;
 pub mod device;
 pub mod ha;

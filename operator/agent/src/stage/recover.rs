@@ -168,6 +168,7 @@ mod tests {
             datacenter: None,
             daemon: None,
             had_authkey: true,
+            claim: crate::claim::ClaimFacts::default(),
             keys: None,
             record: None,
             recorded_at: fake.now(),

@@ -14,7 +14,8 @@ use super::Undone;
 use super::action::{Task, end_local_pmxcfs, not_begun};
 use super::device::give_up;
 use super::leave::stop_units;
-use crate::observe::{Observation, shared};
+use crate::inventory::Inventory;
+use crate::observe::Observation;
 use crate::ports::{Host, Unit};
 
 /// Takes the cluster out of this host's database and starts pmxcfs with it.
@@ -82,7 +83,8 @@ async fn take_out(host: &Host, accepted: &BTreeSet<String>) -> Result<(), String
 /// The file goes last: as long as it is there, something may be left to do.
 async fn edit(host: &Host, accepted: &BTreeSet<String>) -> Result<(), String> {
     let files = &host.cluster_files;
-    refuse_shared(host, accepted)?;
+    let inventory = Inventory::read(host, &host.machine.hostname());
+    refuse_shared(&inventory.map_err(|error| error.to_string())?, accepted)?;
     let conf = files.read_conf().map_err(|error| format!("cannot read the file: {error}"))?;
     let peers = conf.as_deref().map(names).transpose()?.unwrap_or_default();
     let put_away = files.put_others_away(&peers);
@@ -95,8 +97,8 @@ async fn edit(host: &Host, accepted: &BTreeSet<String>) -> Result<(), String> {
 }
 
 /// Two clusters on one storage start one disk twice (duties.md G31). The last look before it is too late.
-pub fn refuse_shared(host: &Host, accepted: &BTreeSet<String>) -> Result<(), String> {
-    match shared(host, &host.machine.hostname()).difference(accepted).next() {
+pub fn refuse_shared(inventory: &Inventory, accepted: &BTreeSet<String>) -> Result<(), String> {
+    match inventory.shared_storages.difference(accepted).next() {
         Some(storage) => Err(format!(
             "the storage {storage} is shared with the cluster, and nobody has said that it may be"
         )),

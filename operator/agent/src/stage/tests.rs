@@ -17,12 +17,14 @@ use super::run::{GroupRun, JobEvent, Jobs};
 use super::turns::Turns;
 use super::write::restore_own_disk;
 use super::{Undone, keys};
+use crate::claim::ClaimFacts;
 use crate::fake::{FakeHost, MemoryStore, World};
 use crate::ledger::{Book, Pending};
 use crate::observe::Observation;
 use crate::ports::{Clock, ClusterFiles, DiskFile, Votes};
 use crate::seal::{SealingKey, seal};
 
+mod database;
 mod datacenter;
 mod device;
 mod exchange;
@@ -74,6 +76,7 @@ fn pending(fake: &FakeHost, stage: Stage, expects: Option<Parent>) -> Pending {
         datacenter,
         daemon,
         had_authkey,
+        claim: ClaimFacts::default(),
         keys: keys::laid(&fake.host()),
         record: None,
         recorded_at: fake.now(),

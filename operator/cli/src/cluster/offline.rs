@@ -18,6 +18,7 @@ use pvecm_core::desired::{DesiredCluster, DesiredNode};
 use pvecm_core::device::WitnessView;
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::{Fingerprint, HostName, NodeId};
+use pvecm_core::inventory::InventoryState;
 use pvecm_core::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
 use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
@@ -220,6 +221,7 @@ fn view(node: &DesiredNode, in_force: Option<&InForce<'_>>, facts: Option<&HostV
             .and_then(|facts| facts.authkey)
             .or_else(|| member.map(|in_force| in_force.key)),
         addresses: facts.map_or_else(|| assumed.collect(), |facts| facts.addresses.clone()),
+        inventory_state: facts.map_or(InventoryState::Read, |facts| facts.inventory_state),
         guests: facts.map(|facts| facts.guests.clone()).unwrap_or_default(),
         absence: None,
         references: facts.map(|facts| facts.references.clone()).unwrap_or_default(),

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use kube::ResourceExt;
-use pvecm_core::approval::{self, Need, need};
+use pvecm_core::approval::{self, Need, need_of_stages};
 use pvecm_core::change::{Action, Plan, Proposed, Proven, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::desired::{DesiredCluster, HighAvailability};
@@ -19,7 +19,7 @@ use pvecm_core::plan::{Blocker, Class, Planned, State, plan};
 use pvecm_crds::PveChange;
 use pvecm_crds::change::Outcome;
 use pvecm_crds::condition::reason;
-use pvecm_crds::convert::{self, stated_limits};
+use pvecm_crds::convert;
 
 use super::drive::{Ending, Next, OpenChange, Surroundings, drive};
 use super::observe::{Observation, of_cluster};
@@ -200,7 +200,7 @@ fn open_change(
     }
     let hosts = &seen.view.hosts;
     // A spec that is not understood allows nothing by itself.
-    let allowed = |desired: &DesiredCluster| need(Stage::worst(&change.stages), &desired.rollout);
+    let allowed = |desired: &DesiredCluster| need_of_stages(&change.stages, &desired.rollout);
     let of_past = approval::need_of_past(change.generation, seen.view.obeyed_generation);
     let need = of_past.or_else(|| desired.map_or(Some(Need::Always), allowed));
     let awaited = certificates::awaited(change, seen);
@@ -309,13 +309,11 @@ fn unclaimed(seen: &Observation) -> Vec<HostName> {
             let status = seen.hosts.get(*name).and_then(|host| host.status.as_ref());
             let claim = status.and_then(|status| status.cluster.as_ref());
             let named = claim.and_then(|claim| claim.config_digest.as_ref());
-            let told = claim.map(|claim| &claim.limits);
-            let limits = seen.cluster.as_ref().map(|cluster| stated_limits(&cluster.spec));
             // The changes of a cluster that was deleted and made again go a moment later, with the texts in them.
             let lacks_text = view.pmxcfs_file.as_ref().is_some_and(|file| file.text.is_none());
             let is_known = seen.known_digest.is_some();
             (is_known || lacks_text) && named != seen.known_digest.as_ref()
-                || limits.is_some() && told != limits.as_ref()
+                || super::claim::is_outdated(seen, name, claim)
         }
     });
     due.map(|(name, _)| name.clone()).collect()

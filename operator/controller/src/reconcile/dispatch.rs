@@ -13,7 +13,6 @@ use pvecm_core::change::{Plan, Proven};
 use pvecm_core::ids::HostName;
 use pvecm_core::observed::HostView;
 use pvecm_crds::change::{HostProgress, Outcome, PveChangeStatus, SealedFor, StageResult};
-use pvecm_crds::host::HostCluster;
 use pvecm_crds::reference::ClusterRef;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveChangeSpec, PveCluster, PveHost, convert, limited};
 use serde_json::json;
@@ -141,14 +140,8 @@ fn seal(hosts: &BTreeMap<HostName, String>, seen: &Observation) -> Result<Vec<Se
 
 /// Claims hosts for this cluster, each as it was read: the first claim holds.
 async fn claim(names: &[HostName], seen: &Observation, access: &Access) -> Result<(), AccessError> {
-    let Some(cluster) = &seen.cluster else { return Ok(()) };
-    let claim = HostCluster {
-        name: cluster.name_any(),
-        uid: cluster.uid().unwrap_or_default(),
-        config_digest: seen.known_digest.clone(),
-        limits: convert::stated_limits(&cluster.spec),
-    };
-    let claims = names.iter().filter_map(|name| seen.hosts.get(name)).map(|host| {
+    let desired = |name| Some((seen.hosts.get(name)?, super::claim::desired(seen, name)?));
+    let claims = names.iter().filter_map(desired).map(|(host, claim)| {
         let target = Target {
             namespace: &seen.key.namespace,
             name: host.metadata.name.as_deref().unwrap_or_default(),

@@ -6,6 +6,7 @@
 //! next one.
 
 mod certificates;
+mod claim;
 mod decide;
 mod dispatch;
 mod dissolution;

@@ -9,6 +9,7 @@ use crate::change::{Action, Course, MOST_RESTARTS, Probe, Risk, Tombstone};
 use crate::conf::{changed_values, values_at_start};
 use crate::desired::HighAvailability;
 use crate::ids::{HostName, NodeId};
+use crate::leaving::{is_listed, was_removed_by_operator};
 
 /// Forming and joining set a host's own configuration database aside: on a member, or on the wrong
 /// host, that is the loss of a running cluster.
@@ -227,6 +228,15 @@ pub(super) fn restarts_follow(case: &Case<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// Whether a stage cleans a host that left the nodelist without the operator.
+fn cleans_after_manual_removal(case: &Case<'_>, step: &Step<'_>) -> bool {
+    let cleaned =
+        step.stage.actions.iter().filter(|(_, all)| all.iter().any(Action::leaves_for_good));
+    cleaned.filter_map(|(host, _)| case.observed.hosts.get(host)).any(|view| {
+        !is_listed(case.observed, &view.hostname) && !was_removed_by_operator(view, case.observed)
+    })
+}
+
 /// Who reads "Live" lets a change begin by itself. A restart that is called so would come over
 /// people who were to be asked, and so would a new cipher or authkey, which a daemon that is late does
 /// not follow.
@@ -248,6 +258,7 @@ pub(super) fn risks_are_told(case: &Case<'_>) -> Result<(), Refusal> {
         (Course::Restart, _) => Risk::NodeRestart,
         (Course::Outage, _) => Risk::Outage,
         (Course::Local, _) if !step.stops.is_empty() => Risk::NodeRestart,
+        (Course::Local, _) if cleans_after_manual_removal(case, step) => Risk::NodeRestart,
         (Course::Write, Some(before)) => {
             let exchanges = step.stage.exchanges_authkey();
             Risk::of_reload(&before.config, &step.config.config, exchanges)

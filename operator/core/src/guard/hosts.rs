@@ -103,8 +103,9 @@ fn stranger_fault(view: &HostView, joins: bool) -> Option<&'static str> {
         (file, "has a corosync.conf already"),
         (view.running_version.is_some(), "runs corosync already"),
         (joins && view.paused, "is paused"),
-        (joins && !view.guests.is_empty(), "has guests"),
+        (joins && view.inventory().is_some_and(|known| !known.guests.is_empty()), "has guests"),
         (joins && !view.pmxcfs_writable, "may hide guests: its /etc/pve takes no writes"),
+        (joins && view.inventory().is_none(), "cannot list its guests"),
     ];
     anybody_fault(view).or(faults.into_iter().find_map(|(fault, why)| fault.then_some(why)))
 }

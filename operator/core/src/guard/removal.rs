@@ -9,7 +9,8 @@ use super::separation::is_the_last;
 use crate::change::{Action, Course, Tombstone};
 use crate::desired::Removal;
 use crate::ids::{HostName, NodeId};
-use crate::leaving::was_dead;
+use crate::inventory::Inventory;
+use crate::leaving::{lacks_inventory, was_dead};
 use crate::observed::HostView;
 use crate::references::Reference;
 use crate::separation::goes_along;
@@ -92,17 +93,29 @@ pub(super) fn nobody_leaves_who_is_referred_to(case: &Case<'_>) -> Result<(), Re
         let is_named = |view: &HostView, goes_on: bool| {
             let is_cleaned = |reference| cleaned.contains(&(view.hostname.as_str(), reference));
             let is_settled = |reference| is_cleaned(reference) || goes_on && goes_along(reference);
-            !goes_on && !view.guests.is_empty() || !view.references.iter().all(is_settled)
+            view.inventory().is_some_and(|Inventory { guests, references, .. }| {
+                !goes_on && !guests.is_empty() || !references.iter().all(is_settled)
+            })
         };
         let is_needed = |host: &HostName| {
             let view = case.observed.hosts.get(host);
             view.filter(|view| !was_dead(view, case.observed))
                 .is_some_and(|view| is_named(view, case.separates(host).is_some()))
         };
-        let mut hosts = step.stage.actions.keys().filter(|host| leaves(host)).chain(dropped);
-        if let Some(host) = hosts.find(|host| is_needed(host)) {
-            return Err(Refusal::LeavesReferenced { stage: step.number, host: host.clone() });
+        for host in step.stage.actions.keys().filter(|host| leaves(host)).chain(dropped) {
+            refuse_unknown_guests(case, host)?;
+            if is_needed(host) {
+                return Err(Refusal::LeavesReferenced { stage: step.number, host: host.clone() });
+            }
         }
+    }
+    Ok(())
+}
+
+/// While pmxcfs restarts, a host with guests reports none. Replacing its database then would lose them.
+fn refuse_unknown_guests(case: &Case<'_>, host: &HostName) -> Result<(), Refusal> {
+    if case.observed.hosts.get(host).is_some_and(|view| lacks_inventory(view, case.observed)) {
+        return Err(Refusal::ViewNotSound { host: host.clone(), why: "cannot list its guests" });
     }
     Ok(())
 }
@@ -124,10 +137,9 @@ pub(super) fn only_those_who_leave_are_cleaned(case: &Case<'_>) -> Result<(), Re
     for (at, step) in case.steps.iter().enumerate() {
         for action in step.stage.actions.values().flatten() {
             let Action::CleanReferences { node, references } = action else { continue };
-            let known =
-                case.node(node).and_then(|node| case.view(node)).map(|view| &view.references);
+            let known = case.node(node).and_then(|node| case.view(node)?.inventory());
             let is_known = |one: &Reference| {
-                one.names_others && known.is_some_and(|known| known.contains(one))
+                one.names_others && known.is_some_and(|known| known.references.contains(one))
             };
             let listed = step.config.config.nodes.iter().find(|listed| listed.name == *node);
             let goes = |id| case.steps[at..].iter().any(|later| later.dropped().contains(&id));

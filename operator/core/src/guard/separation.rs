@@ -6,14 +6,16 @@ use super::case::{Case, Step};
 use super::refusal::Refusal;
 use crate::change::Action;
 use crate::ids::HostName;
+use crate::observed::HostView;
 
 /// No lock of Proxmox VE reaches from one cluster to another: two of them on one storage start one disk twice
 /// and give two guests one id (duties.md G31). The last host of a cluster shares with nobody.
 pub(super) fn who_goes_on_alone_shares_only_what_is_said(case: &Case<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (host, said) in separating(step) {
-            let known = case.observed.hosts.get(host).map(|view| &view.shared_storages);
-            let mut unsaid = known.into_iter().flat_map(|known| known.difference(said));
+            let known = case.observed.hosts.get(host).and_then(HostView::inventory);
+            let mut unsaid =
+                known.into_iter().flat_map(|known| known.shared_storages.difference(said));
             if let Some(storage) = unsaid.next() {
                 let (host, storage) = (host.clone(), storage.clone());
                 return Err(Refusal::StorageShared { stage: step.number, host, storage });

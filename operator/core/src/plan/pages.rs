@@ -45,9 +45,14 @@ pages! { Blocker:
         act: "If this is left over from an earlier cluster, separate the host from that cluster first. Otherwise take the host out of the spec."
     }
     GuestsOnJoiner {
-        means: "A host that is to join has guests.",
+        means: "A host that is to join has guests. Guests in any directory below /etc/pve/nodes count, including the directory of an earlier host name.",
         prevents: "Joining replaces the host's /etc/pve with that of the cluster. The configuration of its guests would be lost, or two guests would have the same ID and the same disk.",
         act: "Back up the guests, remove them, let the host join, and restore them. Or move them to another machine first."
+    }
+    GuestsUnknown {
+        means: "A host is to join or leave, but its agent cannot read the list of guests. Either pmxcfs is not running there, or reading /etc/pve/.vmlist fails.",
+        prevents: "Joining and leaving replace the host's configuration database. The configurations of any guests in it would disappear from /etc/pve.",
+        act: "Run `systemctl restart pve-cluster` on that host. If pmxcfs does not start, `journalctl -u pve-cluster` shows why. The operator continues as soon as the agent can read the list."
     }
     NameNotResolved {
         means: "On a host that is to join, the host's own name resolves to nothing, only to a loopback address, or to an address that the host does not have.",

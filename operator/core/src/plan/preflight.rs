@@ -11,7 +11,8 @@ use crate::desired::DesiredCluster;
 use crate::fitness::{CLOCKS_DIFFER_SECS, Fitness, Package, StrayName};
 use crate::ha::HaState;
 use crate::ids::HostName;
-use crate::observed::ObservedCluster;
+use crate::inventory::InventoryState;
+use crate::observed::{HostView, ObservedCluster};
 
 /// Why a machine cannot join these members now; all that is known beforehand.
 pub(super) fn of_joiner<'a>(
@@ -164,10 +165,24 @@ fn tells_its_guests(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
         );
         return Some(Obstacle::new(Blocker::ReadOnly, sentence));
     }
-    let guests: Vec<_> = view.guests.iter().map(u32::to_string).collect();
+    let Some(inventory) = view.inventory() else { return Some(guests_unknown(&node.host, view)) };
+    let guests: Vec<_> = inventory.guests.iter().map(u32::to_string).collect();
     let sentence =
         || format!("{} cannot join while it has guests: {}", node.host, guests.join(", "));
     (!guests.is_empty()).then(|| Obstacle::new(Blocker::GuestsOnJoiner, sentence()))
+}
+
+/// The obstacle for a host whose database would be replaced while its guests are unknown.
+pub(super) fn guests_unknown(host: &HostName, view: &HostView) -> Obstacle {
+    let (cause, verb) = if view.inventory_state == InventoryState::NotMounted {
+        ("/etc/pve is not mounted", "start")
+    } else {
+        ("/etc/pve/.vmlist is not readable", "restart")
+    };
+    let sentence = format!(
+        "the guests of {host} are unknown because {cause} there; run `systemctl {verb} pve-cluster` on {host}"
+    );
+    Obstacle::new(Blocker::GuestsUnknown, sentence)
 }
 
 /// Its own name leads to it.

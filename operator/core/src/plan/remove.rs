@@ -14,12 +14,13 @@ use super::device;
 use super::draft::Draft;
 use super::ground::{InForce, Member};
 use super::keys;
+use super::preflight::guests_unknown;
 use super::report::{Blocker, Obstacle};
 use super::votes;
-use crate::change::{Action, Plan, Proposed, Tombstone};
+use crate::change::{Action, Plan, Proposed, Risk, Tombstone};
 use crate::desired::{DesiredCluster, Removal};
 use crate::ids::{HostName, NodeId};
-use crate::leaving::was_dead;
+use crate::leaving::{lacks_inventory, was_dead, was_removed_by_operator};
 use crate::observed::{HostView, ObservedCluster};
 use crate::references::{Reference, ReferenceKind};
 use crate::separation::{goes_along, separates};
@@ -52,6 +53,9 @@ pub(super) fn plan(
     let leaver = next(ground).and_then(|id| Some((id, *ground.members.get(&id)?)));
     let Some((id, Member { node, view })) = leaver else { return Ok(None) };
     refuse(desired, ground)?;
+    if lacks_inventory(view, observed) {
+        return Err(guests_unknown(&node.host, view));
+    }
     if ground.members.len() == 1 {
         return dissolve(desired, observed, ground, Member { node, view }).map(Some);
     }
@@ -133,7 +137,8 @@ fn dissolve(
         return Obstacle::stop(Blocker::NotQuorate, sentence);
     }
     let mut draft = Draft::new(desired, observed, ground)?;
-    leave(&mut draft, &node.host, Some(&view.shared_storages));
+    let shared = view.inventory().map(|known| known.shared_storages.clone()).unwrap_or_default();
+    leave(&mut draft, &node.host, Some(&shared));
     let sentence = format!("{} goes on alone, and the cluster {} ends", node.host, desired.name);
     Ok(draft.finish(sentence))
 }
@@ -145,6 +150,9 @@ pub(super) fn put_away(
     ground: &InForce<'_>,
     Member { node, view }: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
+    if lacks_inventory(view, observed) {
+        return Err(guests_unknown(&node.host, view));
+    }
     let alone = separates(desired, node, observed);
     if !was_dead(view, observed) {
         refuse_references(&node.host, view, &BTreeSet::new(), alone.is_some())?;
@@ -152,7 +160,14 @@ pub(super) fn put_away(
     refuse_shared(&node.host, view, alone.as_ref())?;
     let mut draft = Draft::new(desired, observed, ground)?;
     leave(&mut draft, &node.host, alone.as_ref());
-    Ok(draft.finish(put_away_summary(Member { node, view })))
+    let mut plan = draft.finish(put_away_summary(Member { node, view }));
+    if !was_removed_by_operator(view, observed) {
+        // With this risk the stage always waits for approval: see `approval::need_of_stages`.
+        for stage in &mut plan.stages {
+            stage.risk = Risk::NodeRestart;
+        }
+    }
+    Ok(plan)
 }
 
 /// What is said of that.
@@ -178,8 +193,8 @@ fn refuse_shared(
     view: &HostView,
     accepted: Option<&BTreeSet<String>>,
 ) -> Result<(), Obstacle> {
-    let Some(accepted) = accepted else { return Ok(()) };
-    let unsaid: Vec<_> = view.shared_storages.difference(accepted).cloned().collect();
+    let Some((accepted, inventory)) = accepted.zip(view.inventory()) else { return Ok(()) };
+    let unsaid: Vec<_> = inventory.shared_storages.difference(accepted).cloned().collect();
     if unsaid.is_empty() {
         return Ok(());
     }
@@ -199,9 +214,12 @@ fn refuse_references(
     cleaned: &BTreeSet<Reference>,
     goes_on: bool,
 ) -> Result<(), Obstacle> {
-    let guests = view.guests.iter().filter(|_| !goes_on).map(u32::to_string).collect();
+    // `lacks_inventory` decides whether a host may leave without one.
+    let Some(inventory) = view.inventory() else { return Ok(()) };
+    let guests = inventory.guests.iter().filter(|_| !goes_on).map(u32::to_string).collect();
     let of = |kind: ReferenceKind| {
-        let left = view.references.difference(cleaned).filter(|one| !(goes_on && goes_along(one)));
+        let left =
+            inventory.references.difference(cleaned).filter(|one| !(goes_on && goes_along(one)));
         let those = left.filter(|reference| reference.kind == kind);
         (kind.plural(), those.map(|reference| reference.name.clone()).collect())
     };
@@ -230,7 +248,8 @@ fn refuse_references(
 /// What is taken out for a node before it stops: where other nodes are named as well. A list without any node
 /// means all of them, and what is for this node alone may be what somebody needs.
 fn cleaned(desired: &DesiredCluster, view: &HostView) -> BTreeSet<Reference> {
-    let references = view.references.iter().filter(|reference| reference.names_others);
+    let references = view.inventory().into_iter().flat_map(|inventory| inventory.references);
+    let references = references.filter(|reference| reference.names_others);
     match desired.rollout.removal {
         Removal::CleanReferences => references.cloned().collect(),
         Removal::RefuseIfReferenced => BTreeSet::new(),

@@ -54,6 +54,8 @@ pub enum Blocker {
     HostNotEmpty,
     /// A host that shall join has guests.
     GuestsOnJoiner,
+    /// The guests of a host that is to join or leave cannot be read.
+    GuestsUnknown,
     /// The own name of a host that shall join leads to no address by which others reach it, or to one that it lacks.
     NameNotResolved,
     /// Nothing takes connections by ssh on a host that shall join.
@@ -184,6 +186,7 @@ impl Blocker {
             | Self::NameMismatch
             | Self::HostNotEmpty
             | Self::GuestsOnJoiner
+            | Self::GuestsUnknown
             | Self::NameNotResolved
             | Self::VersionsDiffer
             | Self::AgentTooOld

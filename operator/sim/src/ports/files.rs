@@ -59,10 +59,13 @@ impl ClusterFiles for Port {
     fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
         BTreeMap::new()
     }
-    fn guests(&self) -> BTreeSet<u32> {
+    fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
         self.look(|world| {
-            let all = world.hosts[self.at].db.guests.iter();
-            all.filter(|(_, at)| **at == self.at).map(|(id, _)| *id).collect()
+            let host = &world.hosts[self.at];
+            if host.mode == Mode::Down {
+                return Err(io::ErrorKind::NotFound.into());
+            }
+            Ok(host.db.guests.iter().map(|(id, at)| (*id, world.hosts[*at].name.clone())).collect())
         })
     }
     fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
@@ -86,13 +89,6 @@ impl ClusterFiles for Port {
     }
     fn lock_datacenter(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
         self.take_lock(at_most_ms, World::take_lock).boxed()
-    }
-    fn guests_left(&self, node: &NodeName) -> io::Result<BTreeSet<String>> {
-        self.look(|world| {
-            let all = world.hosts[self.at].db.guests.iter();
-            let left = all.filter(|(_, at)| world.hosts[**at].name == node.as_str());
-            Ok(left.map(|(id, _)| id.to_string()).collect())
-        })
     }
     fn sweep(&self, gone: &Tombstone) -> io::Result<()> {
         let name = gone.name.to_string();

@@ -377,7 +377,7 @@ pub const BUGS: &[Bug] = &[
         edits: &[
             (
                 REMOVE,
-                "view.shared_storages.difference(accepted).cloned().collect()",
+                "inventory.shared_storages.difference(accepted).cloned().collect()",
                 "Vec::<String>::new()",
             ),
             (GUARD_SEPARATION, "unsaid.next()", "{ let _ = &mut unsaid; None::<&String> }"),

@@ -42,7 +42,7 @@ fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), Undone> 
     })
 }
 
-fn stop(fake: &FakeHost) -> Result<(), Undone> {
+pub(super) fn stop(fake: &FakeHost) -> Result<(), Undone> {
     act(fake, listing(1, &[1, 2]), Action::StopCorosync {})
 }
 
@@ -208,7 +208,7 @@ fn a_dead_node_whose_link_is_connected_is_not_taken_off_the_list() {
 #[test]
 fn a_recovery_drops_nodes_that_something_refers_to_and_nothing_else_does() {
     let fake = member();
-    fake.world().guests_left.insert("qemu-server/100.conf".to_owned());
+    fake.world().other_guests.insert(100, "n2".to_owned());
     let needed = |risk| the_gone_are_not_needed(&fake.host(), &Stage { risk, ..bury() });
     assert_eq!(needed(Risk::Recovery), Ok(()));
     assert!(needed(Risk::NodeRestart).is_err());
@@ -236,14 +236,14 @@ fn a_node_that_the_members_see_something_refer_to_is_not_taken_off_the_list() {
     let fake = member();
     let needed = || the_gone_are_not_needed(&fake.host(), &bury());
     assert_eq!(needed(), Ok(()));
-    fake.world().guests_left.insert("qemu-server/100.conf".to_owned());
+    fake.world().other_guests.insert(100, "n2".to_owned());
     let refused = needed().unwrap_err();
-    assert!(refused.contains("qemu-server/100.conf is configured on n2"), "{refused}");
-    fake.world().guests_left.clear();
+    assert!(refused.contains("guest 100 is configured on n2"), "{refused}");
+    fake.world().other_guests.clear();
     let storages = "dir: local\n\tpath /a\n\nnfs: shared\n\tnodes n1,n2\n";
     fake.world().naming.insert(ReferenceKind::Storage, Some(storages.to_owned()));
     let refused = needed().unwrap_err();
-    assert_eq!(refused, "storages name n2, which goes, among them shared");
+    assert_eq!(refused, "storages name n2, among them shared; remove n2 from them");
     fake.world().naming.insert(ReferenceKind::Storage, Some(storages.replace(",n2", "")));
     assert_eq!(needed(), Ok(()));
     fake.world().naming.insert(ReferenceKind::BackupJob, None);

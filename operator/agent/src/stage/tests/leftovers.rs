@@ -1,7 +1,5 @@
 //! What the cluster's files say of a node that is to leave, and what they keep of one that has left.
 
-use std::collections::BTreeSet;
-
 use pvecm_core::change::Tombstone;
 use pvecm_core::references::{Reference, ReferenceKind};
 
@@ -126,9 +124,9 @@ fn nothing_of_a_member_or_of_one_with_guests_is_put_away() {
     let why = refused(&FakeHost::member(&without_n1.text), without_n1, "n1");
     assert_eq!(why, "n1 is a member of the cluster");
     let fake = FakeHost::member(&listing(2, &[1]).text);
-    fake.world().guests_left = BTreeSet::from(["qemu-server/100.conf".to_owned()]);
+    fake.world().other_guests.insert(100, "n2".to_owned());
     let why = refused(&fake, listing(2, &[1]), "n2");
-    assert!(why.contains("qemu-server/100.conf"), "{why}");
+    assert!(why.contains("guest 100"), "{why}");
     let fake = FakeHost::member(&listing(2, &[1]).text);
     fake.world().foreign_lock = true;
     assert!(refused(&fake, listing(2, &[1]), "n2").contains("lock"));

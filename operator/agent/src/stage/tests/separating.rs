@@ -36,7 +36,6 @@ pub(super) fn separate(fake: &FakeHost) -> Result<(), Undone> {
 pub(super) fn with_guest() -> FakeHost {
     let fake = member();
     fake.world().guests.insert(100);
-    fake.world().guests_left.insert("qemu-server/100.conf".to_owned());
     let storages = "rbd: san\n\tpool a\n\nzfspool: own\n\tpool b\n\tnodes n1\n".to_owned();
     fake.world().naming.insert(ReferenceKind::Storage, Some(storages));
     fake
@@ -50,7 +49,7 @@ fn a_host_with_guests_stops_and_goes_on_alone_with_its_own_database() {
     assert_eq!(separate(&fake), Ok(()));
     let seen = Observation::take(&fake.host());
     assert!(seen.writable && seen.pmxcfs_conf.is_none() && seen.corosync.is_none());
-    assert_eq!(seen.guests, [100].into());
+    assert_eq!(seen.inventory.unwrap().guests, [100].into());
     let world = fake.world();
     assert!(world.disk.is_empty(), "nothing that corosync starts with");
     assert_eq!(world.set_aside[&DiskFile::Authkey], b"key");
@@ -159,7 +158,8 @@ fn bury() -> Stage {
 /// Who stays looks again before it agrees: what one side alone knows may be old.
 #[test]
 fn the_guests_of_one_that_goes_on_alone_do_not_hold_it_and_the_clusters_word_for_them_does() {
-    let fake = with_guest();
+    let fake = member();
+    fake.world().other_guests.insert(100, "n2".to_owned());
     let needed = || the_gone_are_not_needed(&fake.host(), &bury());
     assert_eq!(needed(), Ok(()));
     let resources = "vm: 100\n\tstate started\n".to_owned();
@@ -176,7 +176,7 @@ fn the_guests_of_one_that_goes_on_alone_do_not_hold_it_and_the_clusters_word_for
 #[test]
 fn what_the_cluster_keeps_of_its_guests_is_put_away_with_the_rest_of_it() {
     let fake = FakeHost::member(&listing(2, &[1]).text);
-    fake.world().guests_left.insert("qemu-server/100.conf".to_owned());
+    fake.world().other_guests.insert(100, "n2".to_owned());
     let sweep = |gone: Tombstone| {
         let ConfText { version, digest, text: _ } = listing(2, &[1]);
         let stage = Stage { config: listing(2, &[1]), ..stage(Course::Local) };

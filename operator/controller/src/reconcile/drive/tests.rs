@@ -3,6 +3,7 @@ use pvecm_core::device::DeviceView;
 use pvecm_core::drift::HostDrift;
 use pvecm_core::fitness::Fitness;
 use pvecm_core::ids::{ConfigVersion, NodeId};
+use pvecm_core::inventory::InventoryState;
 use pvecm_core::observed::{Absence, AppliedStage, FileView};
 
 use super::*;
@@ -68,6 +69,7 @@ fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
         sealing_key: None,
         authkey: None,
         addresses: BTreeSet::new(),
+        inventory_state: InventoryState::Read,
         guests: BTreeSet::new(),
         absence: None,
         references: BTreeSet::new(),

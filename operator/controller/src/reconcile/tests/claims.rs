@@ -87,3 +87,21 @@ async fn of_two_clusters_of_one_name_the_second_is_refused_and_touches_no_host()
     pass(&server).await;
     assert!(pass(&server).await.contains(&format!("POST {GROUP}/pvechanges")), "prod goes on");
 }
+
+/// The agent needs this fact to replace a database that contains outdated copies of guests.
+#[tokio::test]
+async fn the_claim_of_a_host_says_that_it_was_removed_as_dead() {
+    let server = world();
+    pass(&server).await;
+    let is_marked = || {
+        let host: PveHost = object(&server, "pvehosts/n1").unwrap();
+        host.status.unwrap().cluster.unwrap().removed_as_dead
+    };
+    assert!(!is_marked());
+    edit(&server, "pvehosts/n1", |host| {
+        of_another(host);
+        host["status"]["tombstones"] = json!([{"name": "n1", "nodeId": 1, "keepsKey": 0}]);
+    });
+    pass(&server).await;
+    assert!(is_marked());
+}

@@ -8,6 +8,7 @@ pub(crate) mod device;
 mod drift;
 mod goldens;
 mod ha;
+mod inventory;
 mod join_requirements;
 mod properties;
 pub(crate) mod recovery;

@@ -9,6 +9,7 @@ use crate::desired::Removal;
 use crate::guard::{Refusal, guard};
 use crate::ha::HaState;
 use crate::ids::Digest;
+use crate::inventory::InventoryState;
 use crate::leaving::is_listed;
 use crate::observed::{Absence, Claim, FileView};
 use crate::plan::{Blocker, State, plan};
@@ -143,6 +144,7 @@ fn one_that_is_off_the_list_puts_away_what_it_has_once_nothing_else_is_to_be_don
     let said = round(&mut world);
     assert!(said.contains("votes") && !world.host(4).is_empty(), "{said}");
     let mut with_guests = world.clone();
+    with_guests.host(4).inventory_state = InventoryState::Read;
     with_guests.host(4).guests = [100].into();
     let planned = plan(&with_guests.desired, &with_guests.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));

@@ -16,6 +16,7 @@ use crate::device::DeviceView;
 use crate::fitness::Fitness;
 use crate::ha::HaState;
 use crate::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};
+use crate::inventory::InventoryState;
 use crate::observed::{Absence, Claim, FileView, HostView, KeyView, ObservedCluster};
 use crate::plan::tests::device::device_votes;
 use crate::quorum::{expected, is_quorate, needed_by};
@@ -259,12 +260,15 @@ impl World {
                 self.in_force(&stage.config, &up);
             } else if actions.contains(&Action::LeaveCluster {}) {
                 assert_eq!(view.running_version, None, "it runs");
+                view.stop();
                 (view.disk_file, view.pmxcfs_writable) = (None, true);
+                view.inventory_state = InventoryState::Read;
                 view.tombstones.clear();
             } else if actions.iter().any(Action::leaves_for_good) {
                 view.stop();
                 view.disk_file = None;
                 view.pmxcfs_writable = true;
+                view.inventory_state = InventoryState::Read;
                 view.tombstones.clear();
             }
             let view = self.observed.hosts.get_mut(host).unwrap();
@@ -423,6 +427,7 @@ impl World {
             let key = KeyView { fingerprint: Fingerprint::of(b"key"), generation: 0 };
             host.authkey = host.authkey.or(Some(key));
             (host.quorate, host.pmxcfs_writable) = (true, true);
+            host.inventory_state = InventoryState::Read;
             host.members.clone_from(up);
             host.ring = Some(format!("1.{}", up.len()));
         }
@@ -434,6 +439,7 @@ impl HostView {
     pub fn stop(&mut self) {
         (self.running_version, self.pmxcfs_file, self.ring) = (None, None, None);
         (self.quorate, self.pmxcfs_writable) = (false, false);
+        self.inventory_state = InventoryState::NotMounted;
         self.members.clear();
     }
 }
@@ -457,6 +463,7 @@ fn empty_host(number: u32) -> HostView {
         sealing_key: Some(format!("age1n{number}")),
         authkey: None,
         addresses: addresses.collect(),
+        inventory_state: InventoryState::Read,
         guests: BTreeSet::new(),
         absence: None,
         references: BTreeSet::new(),

@@ -1,0 +1,85 @@
+//! A node with a guest is removed from the nodelist manually. Its guest configuration stays in /etc/pve.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use pvecm_core::conf::{Document, edit};
+use pvecm_e2e::Host;
+use pvecm_e2e::lab::Lab;
+use pvecm_e2e::wait::wait_until;
+
+use crate::approval::wait_for_question;
+use crate::removal::{of, stands_alone};
+use crate::support::{apply, changes, formed, kubectl, wait_ready, wait_stalled};
+
+const LONG: Duration = Duration::from_secs(60);
+const GUEST: &str = "/etc/pve/nodes/n3/qemu-server/100.conf";
+const GUIDE: &str = include_str!("../../../operator/docs/guides/database-backup.md");
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_manually_removed_node_keeps_its_guest_while_pmxcfs_restarts() -> Result<()> {
+    let lab = formed("delnode")?;
+    let n3 = lab.host("n3")?;
+    n3.sh(&format!("mkdir -p $(dirname {GUEST}) && echo 'memory: 512' > {GUEST}"))?;
+    n3.sh("echo 'keyboard: de' > /etc/pve/datacenter.cfg")?;
+    let count = changes(&lab)?.len();
+    delnode(&lab, &n3)?;
+    apply(&lab, &of(&["n1", "n2"]))?;
+    wait_stalled(&lab, "StillReferenced")?;
+
+    // The restart has two steps here, so that the operator always sees the state in between.
+    n3.run(&["systemctl", "stop", "pve-cluster"])?;
+    println!("{}", wait_stalled(&lab, "GuestsUnknown")?);
+    n3.run(&["systemctl", "start", "pve-cluster"])?;
+    wait_stalled(&lab, "StillReferenced")?;
+    ensure!(n3.run(&["cat", GUEST])? == "memory: 512\n", "the guest's configuration changed");
+    ensure!(changes(&lab)?.len() == count, "a change was created");
+
+    n3.sh(&commands("### Remove a guest on a node without quorum")?)?;
+    let question = wait_for_question(&lab)?;
+    println!("{question}");
+    ensure!(question.contains("did not remove") && question.contains("firewall"), "{question}");
+    approve(&lab)?;
+    wait_ready(&lab, LONG)?;
+    stands_alone(&lab, "n3")?;
+    restore_backup(&n3)
+}
+
+/// Does what `pvecm delnode n3` does: it ends corosync on the node and shortens the nodelist.
+fn delnode(lab: &Lab, n3: &Host<'_>) -> Result<()> {
+    let n1 = lab.host("n1")?;
+    n3.run(&["systemctl", "stop", "corosync"])?;
+    let old = Document::parse(n1.run(&["cat", "/etc/pve/corosync.conf"])?.as_bytes());
+    let version = old.version().context("corosync.conf has no version")?.next();
+    let new = edit::set_version(&edit::remove_node(&old, 3.try_into()?)?, version)?;
+    n1.write_file("/root/shorter.conf", &new.to_bytes(), 0o640)?;
+    wait_until(LONG, "n1 to write the shorter nodelist", || {
+        let script = "cd /etc/pve && cat /root/shorter.conf > corosync.conf.new && \
+                      mv corosync.conf.new corosync.conf";
+        n1.sh(script).map(drop).map_err(|error| format!("{error:#}"))
+    })
+}
+
+fn approve(lab: &Lab) -> Result<()> {
+    let change = changes(lab)?.pop().context("there is no change")?;
+    let name = change["metadata"]["name"].as_str().context("the change has no name")?;
+    let patch = r#"{"spec":{"approved":true}}"#;
+    kubectl(lab, &["patch", "pvechange", name, "--type=merge", "-p", patch]).map(drop)
+}
+
+fn restore_backup(n3: &Host<'_>) -> Result<()> {
+    n3.sh(&commands("## Restore the whole database")?)?;
+    wait_until(LONG, "the restored, writable database", || {
+        let script = "grep -x 'keyboard: de' /etc/pve/datacenter.cfg && touch /etc/pve/own && \
+                      ! test -e /etc/pve/corosync.conf && ! systemctl is-active --quiet corosync";
+        n3.sh(script).map(drop).map_err(|error| format!("{error:#}"))
+    })
+}
+
+/// The first shell block below a heading of the guide.
+fn commands(heading: &str) -> Result<String> {
+    let block = GUIDE.split_once(heading).and_then(|(_, rest)| rest.split_once("```sh\n"));
+    let (script, _) = block.and_then(|(_, rest)| rest.split_once("```")).context("no commands")?;
+    Ok(format!("set -e\n{script}"))
+}

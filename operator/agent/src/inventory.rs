@@ -1,0 +1,122 @@
+//! Reads a node's guests, the entries that name it and its storages from /etc/pve.
+//!
+//! The report to the operator and every check of a stage use this one function, so a check late in a
+//! removal cannot find something that the operator did not see before the first stage.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::net::IpAddr;
+
+use pvecm_core::references::{Reference, ReferenceKind, references};
+use pvecm_core::separation::{goes_along, ha_resources, shared_storages, storage_servers};
+
+use crate::ports::Host;
+
+/// The parts of /etc/pve that belong to one node.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Inventory {
+    /// IDs of its guests.
+    pub guests: BTreeSet<u32>,
+    /// Entries that name it. An unreadable file counts as an entry, because it may name the node.
+    pub references: BTreeSet<Reference>,
+    /// Storages that both this node and another node use. An unreadable storage.cfg counts as one.
+    pub shared_storages: BTreeSet<String>,
+    /// Storages that it reaches over the network, by the server's address. Only used for advice.
+    pub storage_servers: BTreeMap<IpAddr, String>,
+}
+
+/// Why a node's inventory is unknown.
+#[derive(Debug, thiserror::Error)]
+pub enum InventoryError {
+    /// pmxcfs is down.
+    #[error("/etc/pve is not mounted; run `systemctl start pve-cluster`")]
+    NotMounted,
+    /// pmxcfs returned an error or invalid data.
+    #[error(
+        "failed to read the list of guests in /etc/pve ({0}); check `journalctl -u pve-cluster`"
+    )]
+    Unreadable(io::Error),
+}
+
+impl Inventory {
+    /// Reads the inventory of a node from this host's /etc/pve.
+    pub fn read(host: &Host, node: &str) -> Result<Self, InventoryError> {
+        let read = guests(host, node).map(|guests| Self::with_guests(host, node, guests));
+        // Checked last: if pmxcfs exits during the reads, its files look as if they did not exist.
+        if !host.cluster_files.mounted() {
+            return Err(InventoryError::NotMounted);
+        }
+        read.map_err(InventoryError::Unreadable)
+    }
+
+    fn with_guests(host: &Host, node: &str, guests: BTreeSet<u32>) -> Self {
+        let of_kind = |kind| references_of_kind(host, node, kind, &guests);
+        let references = ReferenceKind::ALL.into_iter().flat_map(of_kind).collect();
+        let (shared_storages, storage_servers) =
+            match host.cluster_files.read_naming(ReferenceKind::Storage) {
+                Ok(bytes) => {
+                    let text = String::from_utf8_lossy(bytes.as_deref().unwrap_or_default());
+                    (shared_storages(&text, node), storage_servers(&text, node))
+                }
+                Err(_) => (["(storage.cfg is not readable)".to_owned()].into(), BTreeMap::new()),
+            };
+        Self { guests, references, shared_storages, storage_servers }
+    }
+
+    /// Checks that nothing prevents the node's removal. A node that `separates` keeps its guests and its own
+    /// storages.
+    pub fn allows_removal(&self, node: &str, separates: bool) -> Result<(), String> {
+        if let Some(guest) = self.guests.first().filter(|_| !separates) {
+            return Err(format!("guest {guest} is configured on {node}; migrate or remove it"));
+        }
+        match self.references.iter().find(|one| !(separates && goes_along(one))) {
+            Some(Reference { kind, name, names_others: _ }) => Err(format!(
+                "{} name {node}, among them {name}; remove {node} from them",
+                kind.plural()
+            )),
+            None => Ok(()),
+        }
+    }
+}
+
+/// A standalone host owns every guest in its database, also those in the directory of an earlier host name.
+/// `pvecm add` refuses to join for any of them.
+fn guests(host: &Host, node: &str) -> io::Result<BTreeSet<u32>> {
+    let files = &host.cluster_files;
+    let mut all = files.guests()?;
+    let has_others = all.values().any(|owner| owner != node);
+    if has_others && (node != host.machine.hostname() || files.read_conf()?.is_some()) {
+        all.retain(|_, owner| owner == node);
+    }
+    Ok(all.into_keys().collect())
+}
+
+fn references_of_kind(
+    host: &Host,
+    node: &str,
+    kind: ReferenceKind,
+    guests: &BTreeSet<u32>,
+) -> BTreeSet<Reference> {
+    match host.cluster_files.read_naming(kind) {
+        Ok(None) => BTreeSet::new(),
+        Ok(Some(_)) if kind == ReferenceKind::CephService => ceph_services(host, node),
+        Ok(Some(bytes)) if kind == ReferenceKind::HaResource => {
+            ha_resources(&String::from_utf8_lossy(&bytes), guests)
+        }
+        Ok(Some(bytes)) => references(kind, &String::from_utf8_lossy(&bytes), node),
+        Err(_) => {
+            let name = format!("({} is not readable)", kind.file());
+            [Reference { kind, name, names_others: false }].into()
+        }
+    }
+}
+
+/// Only a host itself sees its Ceph daemons. If it is dead, Ceph continues without them.
+fn ceph_services(host: &Host, node: &str) -> BTreeSet<Reference> {
+    if node != host.machine.hostname() {
+        return BTreeSet::new();
+    }
+    let services = host.machine.ceph_services().into_iter();
+    let kind = ReferenceKind::CephService;
+    services.map(|name| Reference { kind, name, names_others: false }).collect()
+}

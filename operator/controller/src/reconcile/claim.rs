@@ -1,0 +1,32 @@
+//! The contents of `status.cluster`, which the operator writes on each host that a cluster has claimed.
+
+use kube::ResourceExt;
+use pvecm_core::ids::HostName;
+use pvecm_core::leaving::was_dead;
+use pvecm_crds::convert::stated_limits;
+use pvecm_crds::host::HostCluster;
+
+use super::observe::Observation;
+
+/// The claim that a host should have, or `None` if the cluster's object is gone.
+pub(super) fn desired(seen: &Observation, host: &HostName) -> Option<HostCluster> {
+    let cluster = seen.cluster.as_ref()?;
+    Some(HostCluster {
+        name: cluster.name_any(),
+        uid: cluster.uid().unwrap_or_default(),
+        config_digest: seen.known_digest.clone(),
+        limits: stated_limits(&cluster.spec),
+        removed_as_dead: seen.view.hosts.get(host).is_some_and(|view| was_dead(view, &seen.view)),
+    })
+}
+
+/// Whether a host's claim differs from the desired one in anything but the digest, which has its own rule.
+pub(super) fn is_outdated(
+    seen: &Observation,
+    host: &HostName,
+    claim: Option<&HostCluster>,
+) -> bool {
+    let config_digest = claim.and_then(|claim| claim.config_digest.clone());
+    let desired = desired(seen, host).map(|desired| HostCluster { config_digest, ..desired });
+    desired.is_some_and(|desired| claim != Some(&desired))
+}

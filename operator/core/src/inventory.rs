@@ -1,0 +1,46 @@
+//! A node's guests, the entries that name it and its shared storages, as its agent read them from /etc/pve.
+//!
+//! The agent cannot read them while pmxcfs is down, and then reports empty lists. Decisions therefore use
+//! [`HostView::inventory`], which tells "none" from "unknown".
+
+use std::collections::BTreeSet;
+
+use crate::observed::HostView;
+use crate::references::Reference;
+
+/// Whether the agent could read a host's inventory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum InventoryState {
+    /// The inventory was read.
+    Read,
+    /// pmxcfs is not mounted at /etc/pve, or the agent has not reported yet.
+    NotMounted,
+    /// pmxcfs is mounted, but reading its list of guests failed.
+    Unreadable,
+}
+
+/// The parts of /etc/pve that belong to one node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Inventory<'a> {
+    /// IDs of the node's guests. On a standalone host these are all guests in its database.
+    pub guests: &'a BTreeSet<u32>,
+    /// Entries of the cluster's configuration that name the node.
+    pub references: &'a BTreeSet<Reference>,
+    /// Storages that both this node and another node use.
+    pub shared_storages: &'a BTreeSet<String>,
+}
+
+impl HostView {
+    /// The host's inventory, or `None` if it is unknown.
+    #[must_use]
+    pub const fn inventory(&self) -> Option<Inventory<'_>> {
+        match self.inventory_state {
+            InventoryState::Read => Some(Inventory {
+                guests: &self.guests,
+                references: &self.references,
+                shared_storages: &self.shared_storages,
+            }),
+            InventoryState::NotMounted | InventoryState::Unreadable => None,
+        }
+    }
+}

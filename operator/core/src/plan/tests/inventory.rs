@@ -1,0 +1,120 @@
+//! Hosts whose guests are unknown, and nodes that were removed manually.
+
+use super::goldens::{round, settles};
+use super::world::{World, host, id};
+use crate::approval::{Interruption, Need, need_of_stages};
+use crate::change::{Plan, Proposed, Risk, Tombstone};
+use crate::desired::MaxRisk;
+use crate::guard::{Refusal, guard};
+use crate::inventory::InventoryState;
+use crate::plan::{Blocker, State, plan};
+
+fn proposed(world: &World) -> Plan<Proposed> {
+    plan(&world.desired, &world.observed).plan.unwrap()
+}
+
+fn shrinking() -> World {
+    let mut world = World::running(4, &[0]);
+    world.desired.nodes.pop();
+    world.desired.rollout.max_risk = MaxRisk::Outage;
+    world
+}
+
+/// The operator has stopped n4 and removed it from the nodelist. n4 still has its database.
+fn removed_by_operator() -> World {
+    let mut world = shrinking();
+    let mut partial = proposed(&world);
+    partial.stages.truncate(2);
+    world.apply(&partial);
+    world
+}
+
+/// `pvecm delnode n4` leaves no tombstone, and pmxcfs keeps running on n4.
+fn removed_manually() -> World {
+    let mut world = removed_by_operator();
+    world.observed.hosts.values_mut().for_each(|view| view.tombstones.clear());
+    let n4 = world.host(4);
+    n4.pmxcfs_file = n4.disk_file.clone();
+    n4.inventory_state = InventoryState::Read;
+    world
+}
+
+/// The planner is blocked, and the guards refuse a plan that was made while the guests were known.
+fn assert_blocked(world: &World, earlier: Plan<Proposed>, number: u32) {
+    let report = plan(&world.desired, &world.observed).report;
+    assert_eq!(report.state, State::Blocked(Blocker::GuestsUnknown), "{}", report.sentence);
+    assert!(report.sentence.contains(&format!("n{number}")), "{}", report.sentence);
+    let verdict = guard(earlier, &world.desired, &world.observed);
+    let is_host =
+        matches!(&verdict, Err(Refusal::ViewNotSound { host: h, .. }) if *h == host(number));
+    assert!(is_host, "{verdict:?}");
+}
+
+#[test]
+fn a_manually_removed_node_is_not_cleaned_while_its_pmxcfs_is_down() {
+    let mut world = removed_manually();
+    let earlier = proposed(&world);
+    world.host(4).stop();
+    assert_blocked(&world, earlier, 4);
+}
+
+#[test]
+fn cleaning_a_manually_removed_node_needs_approval_under_every_rollout() {
+    for separates in [false, true] {
+        let mut world = removed_manually();
+        world.host(4).lives_alone = separates;
+        let mut cleanup = proposed(&world);
+        let need = need_of_stages(&cleanup.stages, &world.desired.rollout);
+        assert_eq!(need, Some(Need::RemovedManually));
+        cleanup.stages[0].risk = Risk::Live;
+        let verdict = guard(cleanup, &world.desired, &world.observed);
+        assert_eq!(verdict, Err(Refusal::RiskHidden { stage: 1 }));
+        round(&mut world);
+        settles(&world);
+    }
+}
+
+#[test]
+fn the_tombstone_of_an_earlier_membership_does_not_hide_a_manual_removal() {
+    let mut world = removed_manually();
+    let (name, machine_id) = ("n4".parse().unwrap(), world.host(4).machine_id.clone());
+    let old = Tombstone { name, node_id: id(9), machine_id, keeps_key: None, lives_alone: false };
+    world.observed.hosts.values_mut().for_each(|view| view.tombstones = [old.clone()].into());
+    // `pvecm delnode` on a running node also sends it the nodelist without it.
+    let file = world.host(1).disk_file.clone();
+    world.host(4).pmxcfs_file.clone_from(&file);
+    world.host(4).disk_file = file;
+    assert_eq!(proposed(&world).risk(), Risk::NodeRestart);
+}
+
+#[test]
+fn an_interrupted_removal_resumes_without_approval_although_pmxcfs_is_down() {
+    let mut world = removed_by_operator();
+    assert_eq!(world.host(4).inventory(), None);
+    assert_eq!(proposed(&world).risk(), Risk::Live);
+    round(&mut world);
+    settles(&world);
+}
+
+#[test]
+fn a_host_with_an_unreadable_guest_list_neither_leaves_nor_joins() {
+    let mut joining = World::new(4);
+    joining.install(&[(1, 1), (2, 1), (3, 1)], &[0]);
+    for mut world in [shrinking(), joining] {
+        let earlier = proposed(&world);
+        world.host(4).inventory_state = InventoryState::Unreadable;
+        assert_blocked(&world, earlier, 4);
+    }
+}
+
+#[test]
+fn a_removal_states_what_the_node_loses_and_a_separation_does_not() {
+    let mut world = shrinking();
+    let shown = Interruption::of(&proposed(&world).stages).to_string();
+    for fact in ["n4 keeps running", "firewall", "users", "second factor", "cluster's secrets"] {
+        assert!(shown.contains(fact), "{fact}: {shown}");
+    }
+    world.host(4).lives_alone = true;
+    let shown = Interruption::of(&proposed(&world).stages).to_string();
+    assert!(!shown.contains("firewall"), "{shown}");
+}
