@@ -157,6 +157,42 @@ pub fn run_within(mut command: Command, at_most: Duration) -> Result<(), String>
 fn said(child: &mut std::process::Child) -> String {
     let text = child.stderr.take().and_then(|pipe| std::io::read_to_string(pipe).ok());
     let text = text.unwrap_or_default();
-    let line = text.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
-    if line.is_empty() { String::new() } else { format!(": {}", line.trim()) }
+    cause(&text).map(|line| format!(": {line}")).unwrap_or_default()
+}
+
+/// The line of a program's error output that names the cause. Most programs print it last. corosync
+/// prints it as its first error, and ends with a line that only gives its exit status.
+fn cause(output: &str) -> Option<&str> {
+    let mut lines = output.lines().map(str::trim).filter(|line| !line.is_empty());
+    let mut errors = lines.clone().filter_map(|line| line.split_once(" error   ["));
+    let logged = errors.find_map(|(_time, rest)| Some(rest.split_once("] ")?.1));
+    logged.or_else(|| lines.next_back())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn failure(stderr: &str) -> String {
+        let mut command = Command::new("sh");
+        command.args(["-c", r#"printf %s "$0" >&2; exit 8"#, stderr]);
+        run(command).unwrap_err()
+    }
+
+    #[test]
+    fn a_failure_of_corosync_is_reported_with_its_first_error() {
+        let stderr = "\
+Dec 26 01:07:21.945 notice  [MAIN  ] Corosync Cluster Engine starting up
+Dec 26 01:07:21.946 error   [MAIN  ] failed to parse bindnet address '2001:db8::2'
+Dec 26 01:07:21.958 error   [MAIN  ] Corosync Cluster Engine exiting with status 8 at main.c:1417.
+";
+        let cause = "failed to parse bindnet address '2001:db8::2'";
+        assert_eq!(failure(stderr), format!("exit status: 8: {cause}"));
+    }
+
+    #[test]
+    fn a_failure_of_another_program_is_reported_with_its_last_line() {
+        assert_eq!(failure("working\nno such unit\n\n"), "exit status: 8: no such unit");
+        assert_eq!(failure(""), "exit status: 8");
+    }
 }
