@@ -15,9 +15,10 @@ was written.";
 
 const GUARDS: &str = "# Reasons: what refuses a plan
 
-Before a change is created and before each of its stages begins, *guards* check it against what the hosts report. A plan that a
-guard refuses is not carried out: the PveCluster has the condition `Stalled` with one of these reasons, and a message that begins
-with *the plan is refused*. Nothing was written.";
+*Guards* check every stage of a plan against what the hosts report. They run when the change is created, and again before its
+first stage. Later stages have [other checks](../concepts.md#what-is-checked-when). A plan that a guard refuses is not carried out:
+the PveCluster has the condition `Stalled` with one of these reasons, and a message that begins with *the plan is refused*. Nothing
+was written.";
 
 const OTHERS: &str = "# Reasons of conditions
 

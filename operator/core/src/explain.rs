@@ -91,11 +91,13 @@ mod tests {
             include_str!("guard/tests/away.rs"),
             include_str!("guard/tests/datacenter.rs"),
             include_str!("guard/tests/device.rs"),
+            include_str!("plan/tests/forecast.rs"),
             include_str!("plan/tests/timing.rs"),
         ]
         .concat();
         let blockers = [
             include_str!("plan/tests/blockers.rs"),
+            include_str!("plan/tests/forecast.rs"),
             include_str!("plan/tests/ha.rs"),
             include_str!("plan/tests/recovery.rs"),
             include_str!("plan/tests/removal.rs"),

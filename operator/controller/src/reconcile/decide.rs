@@ -15,7 +15,7 @@ use pvecm_core::ha::HaState;
 use pvecm_core::ids::HostName;
 use pvecm_core::leaving::is_listed;
 use pvecm_core::observed::{Claim, HostView};
-use pvecm_core::plan::{Blocker, Class, Planned, State, plan};
+use pvecm_core::plan::{Blocker, Class, Planned, Report, State, plan};
 use pvecm_crds::PveChange;
 use pvecm_crds::change::Outcome;
 use pvecm_crds::condition::reason;
@@ -148,9 +148,8 @@ fn namesake(seen: &Observation) -> Option<Verdict> {
     Some(Verdict::new(Stand::Stalled, reason::NAME_TAKEN, sentence))
 }
 
-/// What the planner says, and what the guards say of it.
-fn next_change(seen: &Observation, desired: &DesiredCluster) -> Verdict {
-    let Planned { report, plan: proposed } = plan(desired, &seen.view);
+/// The planner's report as a verdict.
+fn reported(seen: &Observation, report: Report) -> Verdict {
     let (stand, reason) = match report.state {
         State::Settled => (Stand::Settled, reason::AS_WANTED),
         State::Proposing => (Stand::Working, reason::CHANGE_IN_PROGRESS),
@@ -165,8 +164,13 @@ fn next_change(seen: &Observation, desired: &DesiredCluster) -> Verdict {
             Class::Blocked | Class::Invalid => (Stand::Stalled, blocker.reason()),
         },
     };
-    let mut verdict = Verdict::new(stand, reason, report.sentence);
-    verdict.waiting = report.waiting_for;
+    Verdict { waiting: report.waiting_for, ..Verdict::new(stand, reason, report.sentence) }
+}
+
+/// What the planner says, and what the guards say of it.
+fn next_change(seen: &Observation, desired: &DesiredCluster) -> Verdict {
+    let Planned { report, plan: proposed } = plan(desired, &seen.view);
+    let verdict = reported(seen, report);
     let unclaimed = unclaimed(seen);
     if !unclaimed.is_empty() && !desired.rollout.paused {
         return verdict.with(Effect::Claim(unclaimed));
@@ -288,7 +292,11 @@ fn begin(
     let summary = object.spec.plan.summary.clone();
     let again = Plan::proposed(*parent, *generation, summary, stages.clone());
     match guard(again, desired, &seen.view) {
-        Ok(_) => release(change, 1),
+        // The guards only judge this change. The planner also checks the ones that follow it.
+        Ok(_) => match plan(desired, &seen.view).report {
+            report @ Report { state: State::Blocked(_), .. } => reported(seen, report),
+            Report { .. } => release(change, 1),
+        },
         Err(refusal) if refusal.may_pass() => refused(&refusal),
         Err(refusal) => {
             let why = format!("no longer safe when it was to begin: {refusal}");

@@ -23,6 +23,7 @@ use crate::stores::Stores;
 
 mod certificates;
 mod claims;
+mod destination;
 mod dissolution;
 mod elsewhere;
 mod keys;

@@ -122,6 +122,10 @@ fn fitness_fault(case: &Case<'_>, view: &HostView) -> Option<&'static str> {
         (view.foreign_name_address().is_some(), "has a name that resolves to a foreign address"),
         (own.root_login_refusal.is_some(), "refuses root's SSH key"),
         (members().any(|other| own.unlike(other).is_some()), "has another release than a member"),
+        (
+            members().any(|other| own.reloads_apart_from(other)),
+            "has another corosync version than a member",
+        ),
         (members().any(|other| own.is_apart_from(other)), "has another time than a member"),
     ];
     faults.into_iter().find_map(|(fault, why)| fault.then_some(why))

@@ -15,6 +15,7 @@ mod ha;
 mod hosts;
 mod keys;
 mod links;
+mod lint;
 mod pages;
 mod recovery;
 mod refusal;
@@ -107,6 +108,7 @@ fn prove(case: &Case<'_>) -> Result<(), Refusal> {
         transport::stops_are_right,
         actions::restarts_follow,
         actions::risks_are_told,
+        lint::adds_no_error,
     ];
     guards.iter().try_for_each(|guard| guard(case))
 }

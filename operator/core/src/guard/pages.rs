@@ -24,6 +24,11 @@ pages! { Refusal:
         prevents: "One bad config_version ends corosync on every member at once; a line read in two ways splits the cluster.",
         act: "Report it with the sentence: this is a defect of the operator."
     }
+    ConfigInvalid {
+        means: "A planned corosync.conf has a lint error that the current file does not have, such as an IPv6 address with `ip_version: ipv4`.",
+        prevents: "pmxcfs copies the file to every node even if corosync refuses it. corosync then fails to start on any node that reboots.",
+        act: "Correct the value in the spec that the message names. To move a cluster to another address family, first set `totem.ipVersion` to a value that allows both, then move the links."
+    }
     WrongDigest {
         means: "A stage's digest is not that of its text.",
         prevents: "The hosts would take another text for the one that was proved.",

@@ -30,6 +30,16 @@ pub enum Refusal {
         /// The reader's words.
         why: String,
     },
+    /// A planned corosync.conf has a lint error that the current file does not have.
+    #[error("stage {stage}: its corosync.conf has the lint error {code}: {message}")]
+    ConfigInvalid {
+        /// The stage.
+        stage: usize,
+        /// The lint code.
+        code: &'static str,
+        /// The linter's message.
+        message: String,
+    },
     /// A digest that is not that of the text.
     #[error("stage {stage}: the digest is not that of the text")]
     WrongDigest {

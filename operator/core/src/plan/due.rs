@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::forecast::Motive;
 use super::ground::{InForce, Member};
 use super::report::Obstacle;
 use super::{
@@ -47,6 +48,10 @@ pub(super) fn all<'a>(
     let joiners = desired.nodes.iter().filter(|node| !listed.contains(&node.name));
 
     let mut all = Vec::new();
+    // corosync refuses an address of a family that `ip_version` excludes.
+    let mut outage = outage::goal(desired, ground);
+    let needs_family = links.needs_other_ip_version(ground.config.ip_version());
+    all.extend(outage.take_if(|goal| needs_family && goal.allows_both_families()).map(Due::Outage));
     all.extend((!links.is_empty()).then_some(Due::Links(links)));
     all.extend((totem != TotemOptions::default()).then_some(Due::Totem(totem)));
     all.extend((logging != LoggingOptions::default()).then_some(Due::Logging(logging)));
@@ -62,7 +67,7 @@ pub(super) fn all<'a>(
     let datacenter = datacenter::goal(desired, ground);
     all.extend((!datacenter.is_empty()).then_some(Due::Datacenter(datacenter)));
     all.extend(restarts::goal(desired, ground).map(Due::Restarts));
-    all.extend(outage::goal(desired, ground).map(Due::Outage));
+    all.extend(outage.map(Due::Outage));
     let rests = |gone: &&Member<'_>| !desired.nodes.iter().any(|node| node.host == gone.node.host);
     all.extend(ground.gone.iter().find(rests).copied().map(Due::PutAway));
     // Lent votes are taken back only when nothing else is due, since a change that is tried again would lend
@@ -91,6 +96,26 @@ impl Due<'_> {
             Self::Outage(goal) => Some(goal.summary()),
             Self::PutAway(gone) => Some(remove::put_away_summary(*gone)),
         }
+    }
+
+    /// Whether the spec asks for it, or it repairs what an earlier change or a failure left.
+    pub fn motive(&self, desired: &DesiredCluster, ground: &InForce<'_>) -> Motive {
+        let repairs = match self {
+            // A node that was declared dead still has the current key.
+            Self::Key(generation) => *generation > desired.key_generation,
+            // The spec asks for no other votes, so these are temporary ones.
+            Self::Votes(_) => votes::goal(ground).is_ok_and(|goal| goal.is_empty()),
+            Self::Device(goal) => goal.restores_votes(ground),
+            Self::Links(_)
+            | Self::Totem(_)
+            | Self::Logging(_)
+            | Self::Join(_)
+            | Self::Datacenter(_)
+            | Self::Restarts(_)
+            | Self::Outage(_)
+            | Self::PutAway(_) => false,
+        };
+        if repairs { Motive::Repair } else { Motive::Spec }
     }
 
     /// Whether it moves members or votes, stops a daemon, or changes what daemons need to hear each other.

@@ -14,7 +14,7 @@ use super::moves::{self, Move, Way};
 use super::report::{Blocker, Obstacle};
 use super::wishes::{Wishes, node_key};
 use crate::change::{Plan, Proposed};
-use crate::conf::{Config, LinkOptions, Node, edit};
+use crate::conf::{Config, IpVersion, LinkOptions, Node, edit};
 use crate::desired::{DesiredCluster, DesiredLink};
 use crate::fitness::Limits;
 use crate::ids::{LinkNumber, NodeId};
@@ -65,6 +65,17 @@ impl Goal {
     pub fn is_empty(&self) -> bool {
         let Self { add, options, moves, remove } = self;
         add.is_empty() && options.is_empty() && moves.is_empty() && remove.is_empty()
+    }
+
+    /// Whether a new address is of a family that this `ip_version` excludes.
+    pub fn needs_other_ip_version(&self, version: IpVersion) -> bool {
+        let added = self.add.values().map(|new| &new.addresses);
+        let new = added.chain(self.moves.values().map(Move::addresses)).flat_map(BTreeMap::values);
+        new.filter_map(|address| address.parse::<IpAddr>().ok()).any(|address| match version {
+            IpVersion::Ipv4 => address.is_ipv6(),
+            IpVersion::Ipv6 => address.is_ipv4(),
+            IpVersion::Ipv4Then6 | IpVersion::Ipv6Then4 => false,
+        })
     }
 
     /// The keys of the file that it changes.

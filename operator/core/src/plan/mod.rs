@@ -10,7 +10,10 @@
 //! keys of logging, the authkey, one joining node, votes, the QDevice, lines of datacenter.cfg, what takes a
 //! restart, what takes an outage. What may wait for approval comes last.
 //!
+//! A plan is only proposed if the changes after it can be planned too.
+//!
 //! Where to read next:
+//! - the whole spec: `forecast` (plans it to the end), `projection` (the state after a plan);
 //! - the starting point: `ground` (whether anything can be planned), `texts` (which text is in force), `away`
 //!   (members that nobody waits for);
 //! - repairs: `recover` (quorum is lost), `refresh` (a host differs from /etc/pve);
@@ -26,6 +29,7 @@ mod datacenter;
 mod device;
 mod draft;
 mod due;
+mod forecast;
 mod form;
 mod ground;
 mod ha;
@@ -38,6 +42,7 @@ mod names;
 mod outage;
 mod pages;
 mod preflight;
+mod projection;
 mod recover;
 mod refresh;
 mod remove;
@@ -53,6 +58,7 @@ mod wishes;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use forecast::{Forecast, forecast};
 pub use names::name_warnings;
 pub use report::{Blocker, Class, Report, State};
 pub use wishes::{Wishes, is_managed, wishes};
@@ -61,6 +67,7 @@ use crate::change::{Plan, Proposed};
 use crate::desired::{DesiredCluster, DesiredNode, Drift};
 use crate::leaving::{in_effect, leaving};
 use crate::observed::ObservedCluster;
+use forecast::Motive;
 use ground::{Ground, InForce};
 use report::Obstacle;
 
@@ -91,7 +98,7 @@ pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
 }
 
 fn next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
-    match decide(desired, observed) {
+    match decide(desired, observed).and_then(|next| reachable(next, desired, observed)) {
         Err(obstacle) => Planned { report: obstacle.into(), plan: None },
         Ok(None) => {
             let name = &desired.name;
@@ -106,11 +113,9 @@ fn next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
                 plan: None,
             }
         }
-        Ok(Some(Next { plan, later: _, puts_back: true }))
-            if desired.rollout.drift == Drift::Report =>
-        {
+        Ok(Some(next)) if next.is_only_reported(desired) => {
             let sentence =
-                format!("drift is only reported; what would put it back: {}", plan.summary);
+                format!("drift is only reported; what would put it back: {}", next.plan.summary);
             let waiting_for =
                 vec!["`rollout.drift` to be Correct, or the edit to be undone".to_owned()];
             Planned { report: Report { sentence, state: State::Reported, waiting_for }, plan: None }
@@ -138,6 +143,26 @@ struct Next {
     /// It does nothing but put back what somebody changed beside the operator. Of an ordinary change
     /// that is only found out where it matters, with `rollout.drift: Report`.
     puts_back: bool,
+    motive: Motive,
+}
+
+impl Next {
+    /// Whether the plan only reverts drift, and the spec asks to report drift instead.
+    fn is_only_reported(&self, desired: &DesiredCluster) -> bool {
+        self.puts_back && desired.rollout.drift == Drift::Report
+    }
+}
+
+/// The next change, unless a change that has to follow it cannot be made.
+fn reachable(
+    next: Option<Next>,
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+) -> Result<Option<Next>, Obstacle> {
+    if let Some(next) = next.as_ref().filter(|next| !next.is_only_reported(desired)) {
+        forecast::refuse_unreachable(desired, observed, next)?;
+    }
+    Ok(next)
 }
 
 fn decide(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option<Next>, Obstacle> {
@@ -147,7 +172,7 @@ fn decide(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option
         Ground::Empty(nodes) => {
             let plan = form::plan(desired, observed, &nodes)?;
             let later = desired.nodes.iter().skip(1).map(join::summary).collect();
-            Some(Next { plan, later, puts_back: false })
+            Some(Next { plan, later, puts_back: false, motive: Motive::Spec })
         }
         Ground::Cluster(ground) => {
             keys::refuse_differing(desired, observed, &ground)?;
@@ -171,7 +196,12 @@ fn of_cluster(
 ) -> Result<Option<Next>, Obstacle> {
     if ground.is_lost {
         let plan = recover::plan(desired, observed, ground)?;
-        return Ok(Some(Next { plan, later: recover::later(), puts_back: false }));
+        return Ok(Some(Next {
+            plan,
+            later: recover::later(),
+            puts_back: false,
+            motive: Motive::Repair,
+        }));
     }
     if transport::is_old(ground) {
         let next = change(desired, observed, ground)?;
@@ -181,23 +211,38 @@ fn of_cluster(
     }
     if !ground.strays.is_empty() && ground.unstarted.is_none() {
         let plan = refresh::plan(desired, observed, ground)?;
-        return Ok(Some(Next { plan, later: Vec::new(), puts_back: true }));
+        return Ok(Some(Next { plan, later: Vec::new(), puts_back: true, motive: Motive::Repair }));
     }
     if let Some(gone) = ground.gone.first().filter(|_| desired.dissolves) {
         let plan = remove::put_away(desired, observed, ground, *gone)?;
-        return Ok(Some(Next { plan, later: remove::later(ground, None), puts_back: false }));
+        return Ok(Some(Next {
+            plan,
+            later: remove::later(ground, None),
+            puts_back: false,
+            motive: Motive::Spec,
+        }));
     }
     if remove::is_due(ground) {
         away::refuse(ground, "a member leaves")?;
         let later = remove::later(ground, remove::next(ground));
         let plan = remove::plan(desired, observed, ground)?;
-        return Ok(plan.map(|plan| Next { plan, later, puts_back: false }));
+        return Ok(plan.map(|plan| Next {
+            plan,
+            later,
+            puts_back: false,
+            motive: Motive::of_removal(ground),
+        }));
     }
     let next = match ground.unstarted {
         Some((id, joiner)) => {
             away::refuse(ground, &join::summary(joiner.node))?;
             let plan = join::resume(desired, observed, (ground, id, joiner))?;
-            Some(Next { plan, later: remove::later(ground, None), puts_back: false })
+            Some(Next {
+                plan,
+                later: remove::later(ground, None),
+                puts_back: false,
+                motive: Motive::Repair,
+            })
         }
         None => change(desired, observed, ground)?,
     };
@@ -228,9 +273,10 @@ fn change(
     // Texts are read for it, and only with `Report` does it matter.
     let reports = desired.rollout.drift == Drift::Report;
     let puts_back = reports && first.only_puts_back(desired, observed, &ground.conf);
+    let motive = first.motive(desired, ground);
     let (plan, rest) = first.plan(desired, observed, ground)?;
     let later = rest.into_iter().chain(due.filter_map(|due| due.summary())).collect();
-    Ok(Some(Next { plan, later, puts_back }))
+    Ok(Some(Next { plan, later, puts_back, motive }))
 }
 
 /// A paused host does nothing: a stage that needs it would time out and be undone.

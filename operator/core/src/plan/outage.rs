@@ -32,6 +32,11 @@ impl Goal {
         self.to_write
     }
 
+    /// Whether it sets an `ip_version` that accepts both IPv4 and IPv6 addresses.
+    pub const fn allows_both_families(&self) -> bool {
+        matches!(self.ip_version, Some(IpVersion::Ipv4Then6 | IpVersion::Ipv6Then4))
+    }
+
     /// The transport that all start with, where that is one of the reasons.
     pub const fn transport(&self) -> Option<Transport> {
         self.transport

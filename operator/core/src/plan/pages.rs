@@ -59,8 +59,13 @@ pages! { Blocker:
         prevents: "Without an address pmxcfs does not start: the node would be listed, but its vote would be missing and it would never have an /etc/pve. With a foreign address, the other nodes would send API calls, consoles and migrations there.",
         act: "In /etc/hosts on that host, give its name an address of the host (not 127.0.1.1), and remove its other addresses there and in DNS. Then run `systemctl restart pve-cluster`, because pmxcfs reads the address only at its start. The agent notices the change by itself."
     }
+    LaterChangeRefused {
+        means: "The spec needs several changes, and a guard refuses one of the later ones.",
+        prevents: "The earlier changes would be made for nothing, and the cluster would match neither the old spec nor the new one.",
+        act: "The message names the change and the guard. `kubectl pvecm explain --reason GUARD` says what to correct. To make the earlier changes anyway, take the refused part out of the spec."
+    }
     VersionsDiffer {
-        means: "A host that is to join has a version of corosync or Proxmox VE that does not work with the members' version. Or the members run different versions of corosync, and corosync.conf has to change.",
+        means: "A host that is to join has another corosync version than the members, or a Proxmox VE release that does not work with theirs. Or the members run different versions of corosync, and corosync.conf has to change.",
         prevents: "corosync 2 and 3 do not understand each other: the new node would be listed, and its vote would never come. Releases of Proxmox VE that are far apart cannot all read the files in /etc/pve. And corosync supports no reload while versions differ: one member may accept what another refuses.",
         act: "Upgrade the older side, host by host, before the join. Finish an upgrade that has begun before you change anything else. Only two successive releases may share a cluster, and only during an upgrade."
     }

@@ -10,7 +10,7 @@ use crate::change::{Action, Course, Plan, Proposed, Risk, Stage};
 use crate::desired::DesiredCluster;
 use crate::fitness::{CLOCKS_DIFFER_SECS, Fitness, Package, StrayName};
 use crate::ha::HaState;
-use crate::ids::HostName;
+use crate::ids::{HostName, NodeId};
 use crate::inventory::InventoryState;
 use crate::observed::{HostView, ObservedCluster};
 
@@ -61,10 +61,12 @@ pub(super) fn of_founders(founders: &[Member<'_>]) -> Vec<Obstacle> {
 /// all of them to read again, unless quorum is lost and nothing else brings it back.
 pub(super) fn refuse_mixed(ground: &InForce<'_>, plan: &Plan<Proposed>) -> Result<(), Obstacle> {
     let reloads = |stage: &Stage| stage.course == Course::Write && stage.risk != Risk::Recovery;
-    let mut running = ground.up().map(|(_, member)| member);
-    let Some(first) = running.next().filter(|_| plan.stages.iter().any(reloads)) else {
-        return Ok(());
+    // A member that stops before the first reload does not count, so it can be removed.
+    let reloading = |id: &NodeId| {
+        plan.stages.iter().any(|stage| reloads(stage) && stage.group.contains_key(id))
     };
+    let mut running = ground.up().filter(|(id, _)| reloading(id)).map(|(_, member)| member);
+    let Some(first) = running.next() else { return Ok(()) };
     let apart = |other: &&Member<'_>| other.view.fitness.reloads_apart_from(&first.view.fitness);
     let Some(other) = running.find(apart) else { return Ok(()) };
     let said = |Member { node, view }: &Member<'_>| {
@@ -232,7 +234,10 @@ fn is_idle(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
 }
 
 fn versions_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle> {
-    let package = joiner.view.fitness.unlike(&member.view.fitness)?;
+    let (own, other) = (&joiner.view.fitness, &member.view.fitness);
+    // The join would succeed, but every later reload would be refused.
+    let blocks_reloads = own.reloads_apart_from(other).then_some(Package::Corosync);
+    let package = own.unlike(other).or(blocks_reloads)?;
     let said = |Member { node, view }: &Member<'_>| {
         let Fitness { corosync_version, pmxcfs_version, .. } = &view.fitness;
         let (name, version) = match package {

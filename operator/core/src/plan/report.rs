@@ -148,6 +148,8 @@ pub enum Blocker {
     SecretUnusable,
     /// A QDevice does not go with these nodes or their votes.
     DeviceUnfit,
+    /// A guard refuses one of the later changes that the spec needs.
+    LaterChangeRefused,
 }
 
 impl fmt::Display for Blocker {
@@ -227,7 +229,8 @@ impl Blocker {
             | Self::NoVotes
             | Self::NobodyStays
             | Self::NodeIdChangeNotSupported
-            | Self::DeviceUnfit => Class::Invalid,
+            | Self::DeviceUnfit
+            | Self::LaterChangeRefused => Class::Invalid,
         }
     }
 }

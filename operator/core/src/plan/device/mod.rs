@@ -73,6 +73,13 @@ pub(super) fn goal<'a>(
 }
 
 impl Goal<'_> {
+    /// Whether it brings back a QDevice that was set up before and is disabled on some member now.
+    pub fn restores_votes(&self, ground: &InForce<'_>) -> bool {
+        let is_disabled = |device: &DeviceView| device.certificate.is_some() && !device.enabled;
+        matches!(self, Self::On(_))
+            && ground.up().any(|(_, member)| is_disabled(&member.view.device))
+    }
+
     /// What it does, in words.
     pub fn summary(&self) -> String {
         match self {

@@ -233,6 +233,8 @@ fn quorum_options_block_a_join_but_not_a_link() {
     spoil_text(&mut world, "corosync_votequorum\n", "corosync_votequorum\n  two_node: 1\n");
     blocks(&world, Blocker::QuorumOptionsNotSupported, "two_node");
     world.desired.links.push(wanted_link(1, None));
+    blocks(&world, Blocker::QuorumOptionsNotSupported, "two_node");
+    world.desired.nodes.pop();
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
 }
 

@@ -6,6 +6,7 @@ pub(crate) mod datacenter;
 mod dead;
 pub(crate) mod device;
 mod drift;
+mod forecast;
 mod goldens;
 mod ha;
 mod inventory;

@@ -28,7 +28,8 @@ fn totem() -> impl Strategy<Value = TotemOptions> {
             (Cipher::None, Hash::None),
         ]),
     );
-    let token = prop::option::weighted(0.4, 100..9000u32);
+    // corosync does not start with a token timeout below 126 ms, and a guard refuses such a file.
+    let token = prop::option::weighted(0.4, 130..9000u32);
     let coefficient = prop::option::weighted(0.3, 0..900u32);
     let mtu = prop::option::weighted(0.2, 600..1500u32);
     (token, coefficient, mtu, crypto).prop_map(|(token, coefficient, mtu_bytes, crypto)| {

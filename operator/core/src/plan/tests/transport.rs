@@ -217,9 +217,10 @@ fn a_transport_that_somebody_wrote_into_the_file_alone_is_told_or_put_right() {
         text.replace("transport: udpu", "transport: knet").replace("ringnumber", "linknumber")
     });
     world.desired.totem.token_millis = Some(4000);
+    assert!(refused(&world).contains("what waits: set token 4000"));
+    world.desired.totem.token_millis = None;
     let first = round(&mut world);
     assert!(first.contains("start it with transport udpu"), "{first}");
-    assert!(first.contains("later: [\"set token 4000\"]"), "{first}");
 }
 
 #[test]

@@ -415,6 +415,10 @@ impl World {
     }
 
     fn in_force(&mut self, conf: &ConfText, up: &BTreeSet<NodeId>) {
+        let mut members =
+            self.observed.hosts.values().filter(|view| view.connected && view.quorate);
+        let first = KeyView { fingerprint: Fingerprint::of(b"key"), generation: 0 };
+        let key = members.find_map(|view| view.authkey).unwrap_or(first);
         for node in read(conf).nodes.iter().filter(|node| up.contains(&node.id)) {
             let mut hosts = self.observed.hosts.values_mut();
             let host = hosts.find(|host| host.hostname == node.name.as_str()).unwrap();
@@ -424,7 +428,6 @@ impl World {
             if host.started_with.is_empty() {
                 host.started_with = values_at_start(&read(conf));
             }
-            let key = KeyView { fingerprint: Fingerprint::of(b"key"), generation: 0 };
             host.authkey = host.authkey.or(Some(key));
             (host.quorate, host.pmxcfs_writable) = (true, true);
             host.inventory_state = InventoryState::Read;

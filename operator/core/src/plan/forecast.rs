@@ -1,0 +1,140 @@
+//! Plans a spec to its end on a projected state, so that no change starts for a spec that cannot be
+//! reached.
+//!
+//! The same planner and guards that will run later run now, on what [`super::projection`] predicts.
+
+use super::ground::InForce;
+use super::report::{Blocker, Class, Obstacle, Report};
+use super::{Next, decide, projection};
+use crate::change::{Action, Plan, Proposed, Stage};
+use crate::desired::DesiredCluster;
+use crate::guard::guard;
+use crate::leaving::in_effect;
+use crate::observed::ObservedCluster;
+
+/// Bounds the loop. A cluster has at most 64 nodes, and each takes one change to leave or to join.
+const MOST_CHANGES: usize = 256;
+
+/// The changes that follow a plan until the cluster matches its spec.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Forecast {
+    /// The later changes, in order. Each is planned again when its turn comes.
+    pub changes: Vec<Plan<Proposed>>,
+    /// Why the change after the last of these cannot be planned; `None`: the spec is reached.
+    pub blocked: Option<Report>,
+}
+
+/// Predicts the changes that follow these stages.
+#[must_use]
+pub fn forecast(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    stages: &[Stage],
+) -> Forecast {
+    let mut changes = Vec::new();
+    let end = follow(&in_effect(desired, observed), observed, stages, &mut changes);
+    Forecast { changes, blocked: end.err().map(Report::from) }
+}
+
+fn follow(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    stages: &[Stage],
+    changes: &mut Vec<Plan<Proposed>>,
+) -> Result<(), Obstacle> {
+    let mut projected = observed.clone();
+    projection::apply(&mut projected, stages);
+    for _ in 0..MOST_CHANGES {
+        let Some(next) = decide(desired, &projected)? else { break };
+        if next.is_only_reported(desired) {
+            break;
+        }
+        let refusal = guard(next.plan.clone(), desired, &projected).err();
+        if let Some(refusal) = refusal.filter(|refusal| !refusal.may_pass()) {
+            let sentence = format!(
+                "the spec also needs the change \"{}\", which the guard {} refuses: {refusal}",
+                next.plan.summary,
+                refusal.reason()
+            );
+            return Obstacle::stop(Blocker::LaterChangeRefused, sentence);
+        }
+        projection::apply(&mut projected, &next.plan.stages);
+        changes.push(next.plan);
+    }
+    Ok(())
+}
+
+/// Why the planner proposes a change, which decides what a later obstacle means for it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Motive {
+    /// The spec asks for it.
+    Spec,
+    /// It finishes the removal of a node that has already stopped. That vote is missing until
+    /// then, so only a lasting obstacle holds it back.
+    ResumedRemoval,
+    /// It restores quorum, votes or consistency. A mistake in the spec must not delay that.
+    Repair,
+}
+
+impl Motive {
+    /// The motive for removing the node that leaves next.
+    pub fn of_removal(ground: &InForce<'_>) -> Self {
+        match ground.stopped.first() {
+            Some(id) if ground.is_dead(*id) => Self::Repair,
+            Some(_) => Self::ResumedRemoval,
+            None => Self::Spec,
+        }
+    }
+}
+
+/// Refuses a plan if the changes that have to follow it cannot be made.
+///
+/// A temporary obstacle, such as a disconnected agent, only holds back a plan that removes a member
+/// or the QDevice: the cluster would stay smaller for as long as the obstacle lasts.
+pub(super) fn refuse_unreachable(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    Next { plan, motive, .. }: &Next,
+) -> Result<(), Obstacle> {
+    let must_wait = match motive {
+        Motive::Repair => return Ok(()),
+        Motive::ResumedRemoval => false,
+        Motive::Spec => removes_a_voter(&plan.stages),
+    };
+    match follow(desired, observed, &plan.stages, &mut Vec::new()) {
+        Err(Obstacle { blocker, sentence }) if must_wait || !is_temporary(blocker) => {
+            let sentence = format!(
+                "{sentence}; no change starts until the whole spec can be applied (the first would \
+                 be: {})",
+                plan.summary
+            );
+            Obstacle::stop(blocker, sentence)
+        }
+        Ok(()) | Err(_) => Ok(()),
+    }
+}
+
+fn removes_a_voter(stages: &[Stage]) -> bool {
+    let has = |action: &Action| stages.iter().any(|stage| stage.has_action(action));
+    let mut actions = stages.iter().flat_map(|stage| stage.actions.values().flatten());
+    actions.any(|action| matches!(action, Action::Bury(_)))
+        || has(&Action::StopDevice {}) && !has(&Action::StartDevice {})
+}
+
+/// Whether a blocker describes a passing state of a host rather than a spec or host to correct.
+fn is_temporary(blocker: Blocker) -> bool {
+    blocker.class() == Class::Waiting
+        || matches!(
+            blocker,
+            Blocker::HostNotConnected
+                | Blocker::HostPaused
+                | Blocker::HostAway
+                | Blocker::GuestsUnknown
+                | Blocker::HaNotIdle
+                | Blocker::LinkNotConnected
+                | Blocker::LastLink
+                | Blocker::NotQuorate
+                | Blocker::ReadOnly
+                | Blocker::HostsDisagree
+        )
+}

@@ -1,0 +1,214 @@
+//! Predicts what the hosts report once the stages of a plan have been confirmed.
+//!
+//! The prediction changes only what a stage changes. Every other fact, such as an address, a guest
+//! or a disconnected agent, stays as it is reported now.
+
+use std::collections::BTreeSet;
+
+use super::votes;
+use crate::change::{Action, ConfText, Course, Probe, Stage};
+use crate::conf::{Config, Document, values_at_start};
+use crate::datacenter::{DatacenterView, DatacenterWrite};
+use crate::device::{CertificateView, DeviceView, LaidView};
+use crate::ids::{Digest, Fingerprint, HostName, NodeId};
+use crate::inventory::InventoryState;
+use crate::observed::{FileView, HostView, KeyView, ObservedCluster};
+
+/// Applies confirmed stages to the hosts' reports.
+pub(super) fn apply(observed: &mut ObservedCluster, stages: &[Stage]) {
+    let Some(last) = stages.last() else { return };
+    let Some(config) = parse(&last.config.text) else { return };
+    take_back_lent_votes(observed, &config);
+    for stage in stages {
+        apply_stage(observed, stage);
+    }
+    update_membership(observed, &config);
+    observed.left = Some(last.config.clone());
+}
+
+fn parse(text: &str) -> Option<Config> {
+    Config::read(&Document::parse(text.as_bytes())).ok()
+}
+
+/// A node that ends with fewer votes than it has now has returned its temporary votes first.
+fn take_back_lent_votes(observed: &mut ObservedCluster, after: &Config) {
+    if observed.lent.is_empty() {
+        return;
+    }
+    let before = observed.file_in_force().and_then(|file| parse(file.text.as_deref()?));
+    let before = before.as_ref().map(votes::of).unwrap_or_default();
+    let after = votes::of(after);
+    observed.lent.retain(|id, lent| {
+        let [before, after] = [&before, &after].map(|votes| votes.get(id).copied().unwrap_or(0));
+        *lent = lent.saturating_sub(before.saturating_sub(after));
+        *lent > 0
+    });
+}
+
+fn apply_stage(observed: &mut ObservedCluster, stage: &Stage) {
+    let versions = stage.back.iter().chain([&stage.config]).map(|conf| conf.version);
+    observed.reserved_version = versions.fold(observed.reserved_version, Ord::max);
+    if let Some(write) = stage.datacenter_write() {
+        observed.left_datacenter.extend(write.lines.clone());
+    }
+    let member = observed.hosts.values().find(|view| view.connected && view.quorate).cloned();
+    for (host, view) in &mut observed.hosts {
+        if stage.group.values().chain(stage.joining.values()).any(|other| other == host) {
+            confirm(view, host, stage);
+        }
+        for action in stage.actions.get(host).into_iter().flatten() {
+            act(view, action, &stage.config, member.as_ref());
+            act_on_qdevice(&mut view.device, action);
+        }
+    }
+}
+
+/// What a host has verified when it confirms a stage of the whole cluster.
+fn confirm(view: &mut HostView, host: &HostName, stage: &Stage) {
+    let restarts =
+        stage.course == Course::Outage || stage.joining.values().any(|joiner| joiner == host);
+    if restarts {
+        start(view, &stage.config);
+    } else {
+        install(view, &stage.config);
+    }
+    view.link_faults
+        .retain(|(link, _)| !stage.probes.contains(&Probe::LinkConnected { link: *link }));
+}
+
+fn install(view: &mut HostView, conf: &ConfText) {
+    view.disk_file = Some(FileView::from(conf));
+    view.pmxcfs_file = Some(FileView::from(conf));
+    view.running_version = Some(conf.version);
+}
+
+fn start(view: &mut HostView, conf: &ConfText) {
+    install(view, conf);
+    view.started_with = parse(&conf.text).as_ref().map(values_at_start).unwrap_or_default();
+    view.idle = None;
+}
+
+fn stop(view: &mut HostView) {
+    (view.running_version, view.pmxcfs_file, view.ring) = (None, None, None);
+    (view.quorate, view.pmxcfs_writable) = (false, false);
+    view.inventory_state = InventoryState::NotMounted;
+    view.members.clear();
+    view.link_faults.clear();
+    view.started_with.clear();
+}
+
+/// The host runs standalone and has no files of the cluster.
+fn leave(view: &mut HostView) {
+    stop(view);
+    (view.disk_file, view.authkey, view.idle) = (None, None, None);
+    (view.pmxcfs_writable, view.inventory_state) = (true, InventoryState::Read);
+    view.device = DeviceView::default();
+    view.tombstones.clear();
+    view.references.clear();
+}
+
+fn authkey(generation: u32) -> KeyView {
+    KeyView { fingerprint: Fingerprint::of(&generation.to_be_bytes()), generation }
+}
+
+/// `member` is a quorate member, from which a joining host gets what all members share.
+fn act(view: &mut HostView, action: &Action, conf: &ConfText, member: Option<&HostView>) {
+    match action {
+        Action::FormCluster {} => {
+            start(view, conf);
+            view.authkey = view.authkey.or_else(|| Some(authkey(0)));
+        }
+        Action::Join { tombstones } => {
+            view.tombstones.clone_from(tombstones);
+            view.authkey = member.and_then(|member| member.authkey);
+            view.datacenter = member.and_then(|member| member.datacenter.clone());
+        }
+        Action::ExchangeAuthkey { generation } => view.authkey = Some(authkey(*generation)),
+        Action::RefreshStaleConfig {} | Action::Reload {} => {
+            install(view, conf);
+            view.drift.clear();
+        }
+        Action::StopCorosync {} | Action::StopToSeparate { .. } => stop(view),
+        Action::LeaveCluster {} => {
+            leave(view);
+            view.guests.clear();
+        }
+        Action::Separate { .. } => leave(view),
+        Action::Bury(tombstone) => {
+            view.tombstones.insert(tombstone.clone());
+        }
+        Action::WriteDatacenterConfig(write) => {
+            view.datacenter = view.datacenter.take().map(|file| written(file, write));
+        }
+        Action::SealAuthkey { .. }
+        | Action::ReceiveAuthkey { .. }
+        | Action::MakeAuthkey { .. }
+        | Action::LayAuthkey {}
+        | Action::DisarmHa {}
+        | Action::ArmHa {}
+        | Action::RestartCorosync {}
+        | Action::SetExpectedVotes { .. }
+        | Action::Sweep(_)
+        | Action::CleanReferences { .. }
+        | Action::RequestCertificate { .. }
+        | Action::TakeCertificate {}
+        | Action::ImportCertificate { .. }
+        | Action::StartDevice {}
+        | Action::StopDevice {}
+        | Action::PutDeviceAway {} => {}
+    }
+}
+
+fn act_on_qdevice(device: &mut DeviceView, action: &Action) {
+    match action {
+        // A plan that requests a certificate also installs it.
+        Action::RequestCertificate { authority, generation, .. }
+        | Action::ImportCertificate { authority, generation, .. } => {
+            let authority = Digest::of(authority.as_bytes());
+            let certificate = CertificateView { authority, generation: *generation };
+            device.laid = Some(LaidView { certificate, request: None });
+        }
+        Action::StartDevice {} => {
+            let staged = device.laid.take().map(|laid| laid.certificate);
+            device.certificate = staged.or(device.certificate);
+            (device.enabled, device.alive, device.casts) = (true, true, true);
+        }
+        Action::StopDevice {} => {
+            (device.enabled, device.alive, device.casts) = (false, false, false);
+        }
+        Action::PutDeviceAway {} => *device = DeviceView::default(),
+        _other => {}
+    }
+}
+
+/// The rest of the file is unknown, so the digest only has to be new and equal on all members.
+fn written(mut file: DatacenterView, write: &DatacenterWrite) -> DatacenterView {
+    for (traffic, line) in &write.lines {
+        match line {
+            Some(line) => file.lines.insert(*traffic, Ok(*line)),
+            None => file.lines.remove(traffic),
+        };
+    }
+    file.digest = Digest::of(format!("{} {write}", write.parent).as_bytes());
+    file
+}
+
+/// The listed nodes that run corosync form one quorate membership, with no link to the others.
+fn update_membership(observed: &mut ObservedCluster, config: &Config) {
+    let id_of = |view: &HostView| {
+        let runs = view.connected && view.running_version.is_some();
+        let listed = config.nodes.iter().find(|node| node.name.as_str() == view.hostname);
+        listed.filter(|_| runs).map(|node| node.id)
+    };
+    let members: BTreeSet<NodeId> = observed.hosts.values().filter_map(id_of).collect();
+    let links = config.links();
+    let absent = config.nodes.iter().map(|node| node.id).filter(|id| !members.contains(id));
+    let down: Vec<_> = absent.flat_map(|id| links.iter().map(move |link| (*link, id))).collect();
+    for view in observed.hosts.values_mut().filter(|view| id_of(view).is_some()) {
+        view.link_faults.retain(|(link, to)| links.contains(link) && members.contains(to));
+        view.link_faults.extend(&down);
+        view.members.clone_from(&members);
+        view.ring = Some("projected".to_owned());
+        (view.quorate, view.pmxcfs_writable) = (true, true);
+    }
+}
