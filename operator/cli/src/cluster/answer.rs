@@ -19,6 +19,7 @@ use pvecm_crds::condition::reason;
 use pvecm_crds::convert::InvalidSpec;
 use serde::Serialize;
 
+use super::outlook::Outlook;
 use crate::unified::unified;
 
 /// What the operator does next.
@@ -36,6 +37,9 @@ pub struct Answer {
     /// What is done.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plan: Option<Shown>,
+    /// The changes that follow `plan`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outlook: Option<Outlook>,
     /// What has to come first, and what comes later.
     pub waiting_for: Vec<String>,
     /// What this answer could not take into account.
@@ -94,6 +98,8 @@ pub struct Found<'a> {
     pub held: Option<Need>,
     /// What it starts from.
     pub parent: Option<Parent>,
+    /// The content of `parent`, if it is the result of an earlier change that no host has yet.
+    pub parent_text: Option<&'a str>,
     /// Its stages.
     pub stages: &'a [Stage],
 }
@@ -101,16 +107,19 @@ pub struct Found<'a> {
 /// Asks the planner and the guards. A pause is looked past: what would be done is asked for. Into a Secret nobody
 /// looks here: it is taken to hold what the operator needs.
 pub fn ask(desired: &DesiredCluster, observed: &ObservedCluster) -> Answer {
-    let Some((secret, address)) = external(desired) else {
-        return plan_and_prove(desired, observed);
-    };
-    let held = SecretView::Usable(authority_in_use(address, observed));
-    let observed = ObservedCluster { secret: Some(held), ..observed.clone() };
-    let mut answer = plan_and_prove(desired, &observed);
-    answer.not_known.push(format!(
-        "what the Secret {secret} holds: it is taken to have the certificates for the QNetd at {address}"
-    ));
+    let mut answer = plan_and_prove(desired, &with_secret(desired, observed));
+    answer.not_known.extend(external(desired).map(|(secret, address)| {
+        format!(
+            "what the Secret {secret} holds: it is taken to have the certificates for the QNetd at {address}"
+        )
+    }));
     answer
+}
+
+/// The observed state, assuming that the Secret named in the spec is usable.
+pub fn with_secret(desired: &DesiredCluster, observed: &ObservedCluster) -> ObservedCluster {
+    let usable = |(_, address)| SecretView::Usable(authority_in_use(address, observed));
+    ObservedCluster { secret: external(desired).map(usable), ..observed.clone() }
 }
 
 /// The Secret with certificates that a spec names, and where they let nodes in.
@@ -155,6 +164,7 @@ fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> Answe
         sentence: report.sentence,
         stopped: matches!(report.state, State::Blocked(_)),
         plan: None,
+        outlook: None,
         waiting_for: report.waiting_for,
         not_known: Vec::new(),
     };
@@ -162,8 +172,16 @@ fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> Answe
     match guard(proposed, &awake, observed) {
         Ok(proven) => {
             let (parent, stages) = (proven.parent, proven.stages.as_slice());
-            let found = Found { change: None, approved: false, held: None, parent, stages };
+            let found = Found {
+                change: None,
+                approved: false,
+                held: None,
+                parent,
+                parent_text: None,
+                stages,
+            };
             answer.plan = Some(Shown::of(&found, &desired.rollout, observed));
+            answer.outlook = Outlook::after(stages, &awake, observed);
             if desired.rollout.paused {
                 reason::PAUSED.clone_into(&mut answer.reason);
                 answer.waiting_for.insert(0, "`rollout.paused` to end".to_owned());
@@ -186,6 +204,7 @@ impl Answer {
             sentence: why.to_string(),
             stopped: true,
             plan: None,
+            outlook: None,
             waiting_for: Vec::new(),
             not_known: Vec::new(),
         }
@@ -202,7 +221,10 @@ impl Shown {
         let waits = waits.filter(|_| !found.approved && !begun);
         let first = match found.parent {
             None => (None, Some("")),
-            Some(parent) => (Some(parent.version.0), text(parent.digest, observed)),
+            Some(parent) => (
+                Some(parent.version.0),
+                found.parent_text.or_else(|| text(parent.digest, observed)),
+            ),
         };
         let befores = [first].into_iter().chain(stages.iter().map(end));
         Self {
@@ -283,7 +305,10 @@ fn lines(write: &DatacenterWrite, observed: &ObservedCluster) -> String {
 
 /// The answer as text.
 pub fn shown(answer: &Answer, diffs: bool) -> String {
-    let mut out = format!("{}: {}\n", answer.cluster, answer.sentence);
+    let mut out = match answer.outlook.as_ref().map(Outlook::head) {
+        Some(head) => format!("{}: {head}\n\nChange 1: {}\n", answer.cluster, answer.sentence),
+        None => format!("{}: {}\n", answer.cluster, answer.sentence),
+    };
     if answer.stopped {
         let name = &answer.reason;
         out.push_str(&format!("Nothing is done ({name}): kubectl pvecm explain --reason {name}\n"));
@@ -291,9 +316,13 @@ pub fn shown(answer: &Answer, diffs: bool) -> String {
     if let Some(plan) = &answer.plan {
         out.push_str(&shown_plan(plan, answer, diffs));
     }
+    if let Some(outlook) = &answer.outlook {
+        out.push_str(&outlook.text(diffs));
+    }
+    let is_listed = |text: &str| answer.outlook.as_ref().is_some_and(|later| later.lists(text));
     let lists = [("Waits for, or later", &answer.waiting_for), ("Not known", &answer.not_known)];
     for (title, sentences) in lists {
-        for sentence in sentences {
+        for sentence in sentences.iter().filter(|sentence| !is_listed(sentence)) {
             out.push_str(&format!("{title}: {sentence}\n"));
         }
     }
@@ -310,6 +339,16 @@ fn shown_plan(plan: &Shown, answer: &Answer, diffs: bool) -> String {
     };
     let name = plan.change.as_ref().map(|name| format!("{name}, ")).unwrap_or_default();
     let mut out = format!("{name}risk {:?}, {begins}; {}\n", plan.risk, plan.interruption);
+    out.push_str(&shown_stages(plan, diffs));
+    if let Some(command) = &plan.approve_with {
+        out.push_str(&format!("\nApprove it with: {command}\n"));
+    }
+    out
+}
+
+/// The stages of a plan as text.
+pub fn shown_stages(plan: &Shown, diffs: bool) -> String {
+    let mut out = String::new();
     for (number, stage) in (1..).zip(&plan.stages) {
         let total = plan.stages.len();
         let ShownStage { summary, risk, interruption, confirm_timeout_secs, .. } = stage;
@@ -320,9 +359,6 @@ fn shown_plan(plan: &Shown, answer: &Answer, diffs: bool) -> String {
         if diffs {
             out.push_str(&stage.diff);
         }
-    }
-    if let Some(command) = &plan.approve_with {
-        out.push_str(&format!("\nApprove it with: {command}\n"));
     }
     out
 }

@@ -11,6 +11,7 @@ mod history;
 mod import;
 mod links;
 mod offline;
+mod outlook;
 mod pause;
 mod plan;
 mod read;

@@ -370,6 +370,21 @@ quorum {
     }
 
     #[test]
+    fn a_plan_starts_with_the_highest_risk_and_lists_every_change() {
+        let wanted = spec(|cluster| {
+            cluster["spec"]["totem"] = json!({"ipVersion": "IPv4", "linkMode": "Active"});
+        });
+        let answer = plan(&wanted, (Some(CONF), None), (&hosts(), None)).unwrap();
+        let text = shown(&answer, false);
+        assert!(text.starts_with("prod: 3 changes; highest risk Outage in change 3"), "{text}");
+        insta::assert_snapshot!(text);
+        assert!(shown(&answer, true).contains("+  ip_version: ipv4"));
+        let outlook = &json!(answer)["outlook"];
+        assert_eq!(outlook["highestRisk"], "Outage");
+        assert_eq!(outlook["laterChanges"][0]["risk"], "NodeRestart");
+    }
+
+    #[test]
     fn a_line_of_datacenter_cfg_is_shown_as_it_is_and_as_it_will_be() {
         let wanted = spec(|cluster| {
             cluster["spec"]["links"] = json!([]);
@@ -458,7 +473,7 @@ quorum {
         let fewer = spec(|cluster| {
             cluster["spec"]["nodes"].as_array_mut().unwrap().pop();
         });
-        let answer = plan(&fewer, (Some(CONF), None), (&Facts::new(), None)).unwrap();
+        let answer = plan(&fewer, (Some(CONF), None), (&hosts(), None)).unwrap();
         let plan = answer.plan.unwrap();
         assert_eq!(plan.stages[0].summary, "Stop corosync and pmxcfs on n3");
         assert!(plan.waits.is_some(), "who is removed is asked for");

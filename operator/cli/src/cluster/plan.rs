@@ -12,7 +12,8 @@ use pvecm_core::observed::ObservedCluster;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveChange, PveCluster, convert};
 
-use super::answer::{Answer, Found, Shown, ask, shown};
+use super::answer::{Answer, Found, Shown, ask, shown, with_secret};
+use super::outlook::Outlook;
 use super::read::{self, Picture};
 use super::{approve, offline};
 use crate::cli::{Connection, online};
@@ -117,6 +118,7 @@ fn open(
         approved: change.spec.approved,
         held: need_of_past(change.spec.plan.generation, observed.obeyed_generation),
         parent,
+        parent_text: None,
         stages: &stages,
     };
     let mut plan = Shown::of(&found, &desired.rollout, observed);
@@ -124,6 +126,9 @@ fn open(
     plan.approve_with = waits.then(|| approve::command(change));
     let outdated = change.spec.plan.generation != desired.generation && released == 0;
     let gone = "this change is for an older spec: it ends unbegun and another one follows";
+    let rest = &stages[usize::try_from(released)?.saturating_sub(1).min(stages.len())..];
+    let outlook =
+        Outlook::after(rest, desired, &with_secret(desired, observed)).filter(|_| !outdated);
     let is_paused = desired.rollout.paused;
     let pause = is_paused.then(|| "`rollout.paused` to end".to_owned());
     Ok(Answer {
@@ -132,6 +137,7 @@ fn open(
         sentence: summary(change, &stages),
         stopped: false,
         plan: Some(plan),
+        outlook,
         waiting_for: outdated
             .then(|| gone.to_owned())
             .into_iter()
