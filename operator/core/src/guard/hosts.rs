@@ -113,10 +113,8 @@ fn stranger_fault(view: &HostView, joins: bool) -> Option<&'static str> {
 /// A machine that would not work as a member: its vote would be listed, and missing.
 fn fitness_fault(case: &Case<'_>, view: &HostView) -> Option<&'static str> {
     let own = &view.fitness;
-    let members = || {
-        let views = case.nodes().filter_map(|node| case.view(node));
-        views.filter(|other| other.running_version.is_some()).map(|other| &other.fitness)
-    };
+    // The last report of a removed dead node still shows a running corosync, but that node is not a member.
+    let members = || members(case).into_values().map(|member| &member.fitness);
     let faults = [
         (own.is_nameless(), "has a name that leads nowhere"),
         (view.foreign_name_address().is_some(), "has a name that resolves to a foreign address"),

@@ -138,3 +138,22 @@ fn of_several_dead_one_goes_after_the_other_where_the_rest_has_quorum() {
     world.host(5).absence = None;
     assert!(matches!(plan(&world.desired, &world.observed).report.state, State::Blocked(_)));
 }
+
+#[test]
+fn the_clock_and_release_of_a_removed_dead_node_do_not_block_a_join() {
+    let mut world = dead();
+    round(&mut world);
+    world.observed.hosts.values_mut().for_each(|view| view.link_faults.clear());
+    round(&mut world);
+    let mut fresh = World::new(5);
+    world.desired.nodes.push(fresh.node(5).clone());
+    world.observed.hosts.insert(host(5), fresh.host(5).clone());
+    for view in world.observed.hosts.values_mut() {
+        view.fitness.clock_ahead_secs = Some(0);
+        view.fitness.corosync_version = Some("3.1.9".to_owned());
+    }
+    world.host(4).fitness.clock_ahead_secs = Some(-8);
+    world.host(4).fitness.corosync_version = Some("2.4.4".to_owned());
+    let said = round(&mut world);
+    assert!(said.contains("Start corosync and pmxcfs on n5"), "{said}");
+}
