@@ -42,6 +42,7 @@ pub(super) fn progress(
         match word(change, stage, (host, hosts.get(host))) {
             Word::Seen => {}
             Word::Unseen(_) if past => {}
+            Word::Working(_) if is_left_behind(change, stage, host, hosts) => {}
             Word::Unseen(why) | Word::Working(why) => {
                 running.get_or_insert(why);
             }
@@ -75,6 +76,21 @@ pub(super) fn progress(
         }
         (None, None, None, None) => Progress::Held,
     }
+}
+
+/// Whether a host without quorum is still in a stage that a member has left for a newer change. That shows only after
+/// the API server was restored from a backup. The host cannot write to /etc/pve, and may never learn the outcome: the
+/// newer change may have removed it.
+fn is_left_behind(
+    change: &OpenChange,
+    stage: &Stage,
+    host: &HostName,
+    hosts: &BTreeMap<HostName, HostView>,
+) -> bool {
+    let has_moved_on = |member: &HostName| {
+        hosts.get(member).is_some_and(|view| outgrown(change, member, view).is_some())
+    };
+    hosts.get(host).is_some_and(|view| !view.quorate) && stage.group.values().any(has_moved_on)
 }
 
 /// Whether those who are left decide nothing any more, and the dead are why: nobody has quorum, or most of the hosts that

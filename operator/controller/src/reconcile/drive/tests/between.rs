@@ -57,3 +57,23 @@ fn a_change_that_appears_behind_a_newer_one_never_begins() {
     let before_a_restore = hosts(4, applied(1, StageResult::Prepared));
     ends(&at(&late, &before_a_restore), Ending::Superseded);
 }
+
+/// n1 lost power during the stage, and a later change removed it. Its corosync is blocked, so the stage never ends there.
+#[test]
+fn a_restored_change_does_not_wait_for_a_host_without_quorum_that_the_others_have_left_behind() {
+    let stuck = HostView {
+        quorate: false,
+        pmxcfs_writable: false,
+        running_version: None,
+        ring: None,
+        ..view(5, Some(applied(1, StageResult::Acting)))
+    };
+    let newer = AppliedStage { change: ChangeNumber(12), ..applied(1, StageResult::Confirmed) };
+    let mut moved_on = hosts(16, newer);
+    moved_on.insert(host("n1"), stuck.clone());
+    ends(&at(&change(1), &moved_on), Ending::Superseded);
+
+    let mut rolled_back = hosts(6, applied(1, StageResult::RolledBack));
+    rolled_back.insert(host("n1"), stuck);
+    waits_for(&at(&change(1), &rolled_back), "n1");
+}
