@@ -11,8 +11,9 @@ use pvecm_core::ids::ChangeNumber;
 use tokio::time::Instant;
 
 use super::Agent;
+use crate::conf_file::ConfFile;
 use crate::observe::Observation;
-use crate::ports::Host;
+use crate::ports::{DiskFile, Host};
 use crate::stage::recover::{count_by_the_list, has_two_node};
 
 /// So long the next stage is waited for: the operator needs a second or two.
@@ -26,7 +27,10 @@ impl Agent {
         let Some(note) = self.book.ledger().lowered.clone() else { return Ok(()) };
         match is_lowered(&self.seen) {
             None => return Ok(()),
-            Some(false) => return Ok(self.book.change(|ledger| ledger.lowered = None)?),
+            Some(false) => {
+                self.asked_to_expect = None;
+                return Ok(self.book.change(|ledger| ledger.lowered = None)?);
+            }
             Some(true) => {}
         }
         let now = self.host.clock.now();
@@ -44,13 +48,32 @@ impl Agent {
         if self.asked_to_expect.is_some_and(|asked| asked.elapsed() < ASK_AGAIN) {
             return;
         }
-        self.asked_to_expect = Some(Instant::now());
+        let has_failed = self.asked_to_expect.replace(Instant::now()).is_some();
+        if has_failed || self.seen.disk_conf.as_ref().and_then(ConfFile::config).is_none() {
+            self.replace_refused_file();
+        }
         if self.seen.corosync.as_ref().is_some_and(has_two_node) {
             let count = |host: Host| async move { count_by_the_list(&host).await }.boxed();
             return self.recount.again(&self.host, "corosync", count);
         }
         let asked = self.host.corosync.reload();
         tracing::warn!(change = change.0, ?asked, "the expected votes are put back by a reload");
+    }
+
+    /// Replaces a corosync.conf that corosync refuses with the one in /etc/pve. Only a successful reload restores the
+    /// expected votes, and until then the dead nodes could form a second quorate partition.
+    fn replace_refused_file(&self) {
+        let Some(cluster) = &self.seen.pmxcfs_conf else { return };
+        let disk = self.seen.disk_conf.as_ref();
+        if disk == Some(cluster) || cluster.version() < self.seen.running_version() {
+            return;
+        }
+        let written = self.host.disk.replace(DiskFile::Conf, cluster);
+        tracing::warn!(
+            ?written,
+            replaced = %String::from_utf8_lossy(self.seen.disk_conf.as_deref().unwrap_or_default()),
+            "replacing /etc/corosync/corosync.conf with the file in /etc/pve to restore the expected votes"
+        );
     }
 }
 
@@ -77,6 +100,7 @@ mod tests {
     use pvecm_core::change::StageResult;
 
     use super::*;
+    use crate::agent::links::tests::TEXT;
     use crate::fake::{FakeHost, MemoryStore};
     use crate::ledger::{Book, Lowered};
     use crate::observe::Identity;
@@ -173,5 +197,29 @@ mod tests {
         agent.book.change(|ledger| ledger.lowered = None).unwrap();
         pass(&mut agent);
         assert_eq!(fake.world().reloads, 0);
+    }
+
+    #[test]
+    fn a_damaged_file_on_the_disk_is_replaced_before_the_reload() {
+        let (fake, mut agent) = lowered(StageResult::Failed);
+        fake.world().disk.insert(DiskFile::Conf, LIST.as_bytes()[..12].to_vec());
+        pass(&mut agent);
+        assert_eq!(fake.world().disk[&DiskFile::Conf], LIST.as_bytes());
+        assert_eq!(fake.world().running.as_deref(), Some(LIST));
+        assert_eq!(fake.world().votes.unwrap().expected, 3);
+    }
+
+    /// A reload refuses some valid files, for example one with another address on an existing link.
+    #[tokio::test(start_paused = true)]
+    async fn a_valid_edit_on_the_disk_is_replaced_only_after_a_reload_has_failed() {
+        let (fake, mut agent) = lowered(StageResult::Failed);
+        fake.world().disk.insert(DiskFile::Conf, TEXT.into());
+        fake.world().refuses_reload = true;
+        pass(&mut agent);
+        assert_eq!(fake.world().disk[&DiskFile::Conf], TEXT.as_bytes());
+        tokio::time::advance(ASK_AGAIN).await;
+        pass(&mut agent);
+        assert_eq!(fake.world().disk[&DiskFile::Conf], LIST.as_bytes());
+        assert_eq!(fake.world().reloads, 2);
     }
 }
