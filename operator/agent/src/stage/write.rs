@@ -197,7 +197,11 @@ pub fn take_cluster_file(host: &Host, stage: &Stage) -> Result<(), String> {
     put_on_disk(host, &bytes)
 }
 
+/// Writes the file unless the disk has it already, as after a boot check that fetched it. A needless write could
+/// replace a newer file that pmxcfs delivers at the same moment. corosync reloads in both cases.
 fn put_on_disk(host: &Host, bytes: &[u8]) -> Result<(), String> {
-    host.disk.replace(DiskFile::Conf, bytes).map_err(|error| error.to_string())?;
+    if host.disk.read(DiskFile::Conf).ok().flatten().as_deref() != Some(bytes) {
+        host.disk.replace(DiskFile::Conf, bytes).map_err(|error| error.to_string())?;
+    }
     host.corosync.reload().map_err(|error| error.to_string())
 }

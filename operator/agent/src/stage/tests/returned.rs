@@ -64,3 +64,14 @@ fn what_the_gate_fetched_gives_way_to_no_older_file() {
     assert_eq!(left((9, 9)), text(9));
     assert_eq!(left((10, 9)), text(10));
 }
+
+/// The boot check fetched the rollback configuration just before the cluster began its next change.
+#[test]
+fn a_rollback_configuration_that_is_on_the_disk_already_is_reloaded_and_not_written_again() {
+    let fake = FakeHost::member(&text(2));
+    fake.world().disk.insert(DiskFile::Conf, text(3).into());
+    // Any write fails.
+    fake.world().disk_is_full = true;
+    assert_eq!(block_on(restore_own_disk(&fake.host(), &stage(Course::Write), None)), Ok(()));
+    assert_eq!(fake.world().running, Some(text(3)));
+}
