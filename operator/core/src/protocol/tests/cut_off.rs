@@ -141,3 +141,38 @@ fn the_last_one_gives_up_as_well_where_it_has_kept_quorum() {
     bench.on(given_up());
     assert_eq!(bench.outcome(), Some(Outcome::Failed(WHY.to_owned())));
 }
+
+/// Host 1 receives the same messages whether the other two keep the stage or roll it back. If both die, no outcome that
+/// it could report is right in both cases, and waiting would block the recovery. `Failed` therefore means "unknown" here.
+#[test]
+fn the_survivor_of_a_dead_majority_cannot_know_whether_the_stage_was_kept() {
+    let verified = |me: u32| {
+        let mut bench = Bench::gone(me, 3);
+        bench.on(Event::Written(Ok(())));
+        bench.on(Event::Probes(Ok(())));
+        (2..=3).for_each(|from| bench.hear(from, Phase::Holds));
+        bench
+    };
+    let mut survivor = verified(1);
+    survivor.hear(1, Phase::Holds);
+    assert_eq!(survivor.phase(), Phase::Sealed);
+    survivor.on(Event::View(view([1], false)));
+    survivor.on(given_up());
+    survivor.forget();
+    survivor.tick_at(60_000);
+    assert_eq!(survivor.outcome(), Some(Outcome::Failed(WHY.to_owned())));
+    let writes =
+        |effect: &Effect| matches!(effect, Effect::WriteBack { .. } | Effect::RestoreOwnDisk);
+    assert!(!survivor.done.iter().any(writes), "it must leave the file as it is");
+
+    let mut kept = verified(2);
+    kept.hear(1, Phase::Holds);
+    (2..=3).for_each(|from| kept.hear(from, Phase::Sealed));
+    assert_eq!(kept.outcome(), Some(Outcome::Confirmed));
+
+    let mut rolled_back = verified(2);
+    rolled_back.on(Event::View(view([2, 3], true)));
+    rolled_back.hear_itself();
+    rolled_back.hear(3, undo());
+    assert!(rolled_back.done.iter().any(writes));
+}
