@@ -1,5 +1,6 @@
 //! How far a change got.
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -16,6 +17,10 @@ pub struct PveChangeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16))]
     pub stage: Option<String>,
+    /// Set while the released stage starts a joining host: the time, by that host's own clock, at which the members
+    /// stop waiting for it. The host does not begin the stage after that time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub join_deadline: Option<Time>,
     /// How far each host got.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 128))]

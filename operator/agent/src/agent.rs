@@ -19,6 +19,7 @@ mod measure;
 mod node_addresses;
 mod owed;
 mod pace;
+mod rejoin;
 mod sharing;
 mod stale;
 #[cfg(test)]
@@ -60,6 +61,7 @@ use idle::IdleWatch;
 use links::LinkWork;
 use measure::MeasureWork;
 use pace::Pace;
+use rejoin::Rejoin;
 use sharing::Sharing;
 pub(crate) use sharing::sharing_failure;
 use tries::Tries;
@@ -139,6 +141,7 @@ pub struct Agent {
     /// Restarts of corosync for the same purpose: with `two_node` a reload is not enough.
     recount: Tries,
     behind: Tries,
+    rejoin: Rejoin,
     unlocking: Tries,
     device: DeviceWatch,
     witness: WitnessWork,
@@ -195,6 +198,7 @@ impl Agent {
             asked_to_expect: None,
             recount: Tries::default(),
             behind: Tries::default(),
+            rejoin: Rejoin::default(),
             unlocking: Tries::default(),
             device: DeviceWatch::default(),
             witness: WitnessWork::default(),
@@ -425,6 +429,7 @@ impl Agent {
         self.finish_group()?;
         self.reload_if_stale();
         self.catch_up();
+        self.rejoin_if_outdated();
         if self.busy() || self.book.ledger().pending.is_some() {
             return Ok(());
         }
@@ -447,8 +452,10 @@ impl Agent {
             Choice::Nothing => self.refusal = None,
             Choice::Refuse(why) => self.refusal = Some(why),
             Choice::Work(released) => {
-                self.refusal = None;
-                self.begin(*released)?;
+                self.refusal = released.missed_join(&self.name, self.host.clock.time());
+                if self.refusal.is_none() {
+                    self.begin(*released)?;
+                }
             }
         }
         Ok(())

@@ -50,6 +50,13 @@ impl Beat {
             Heard::Unknown
         }
     }
+
+    /// The time on the host's clock. The last heartbeat of an unreachable host is not used: it may have been delayed,
+    /// and no later one corrects it.
+    fn clock(&self, now: Instant) -> Option<Timestamp> {
+        let is_current = self.prompt && self.heard(now) == Heard::Fresh;
+        self.renewed.checked_add(now.duration_since(self.since)).ok().filter(|_| is_current)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -105,16 +112,17 @@ impl Heartbeats {
         self.0.lock().get(key).map_or(Heard::Silent, |host| host.heard(Instant::now()))
     }
 
+    /// The current time on a host's own clock, if its heartbeats show it.
+    pub fn clock(&self, key: &HostKey) -> Option<Timestamp> {
+        self.0.lock().get(key)?.beat?.clock(Instant::now())
+    }
+
     /// By how many whole seconds the clock of each of these hosts is ahead of what most of them have; of a
     /// host whose last heartbeat was not seen as it was written nothing is known.
     pub fn clocks_ahead(&self, keys: &[HostKey]) -> Vec<Option<i64>> {
         let hosts = self.0.lock();
         let now = Instant::now();
-        let clock = |key: &HostKey| {
-            let beat = hosts.get(key)?.beat.filter(|beat| beat.prompt)?;
-            let age = i64::try_from(now.duration_since(beat.since).as_millis()).ok()?;
-            beat.renewed.as_millisecond().checked_add(age)
-        };
+        let clock = |key: &HostKey| Some(hosts.get(key)?.beat?.clock(now)?.as_millisecond());
         let clocks: Vec<_> = keys.iter().map(clock).collect();
         let mut known: Vec<_> = clocks.iter().flatten().copied().collect();
         known.sort_unstable();
@@ -206,6 +214,16 @@ mod tests {
         let two = [keys[2].clone(), keys[0].clone()];
         assert_eq!(beats.clocks_ahead(&two), [Some(37), Some(0)]);
         assert_eq!(beats.clocks_ahead(&keys[3..]), [None]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_clock_of_an_unreachable_host_is_unknown() {
+        let beats = Heartbeats::default();
+        beats.saw(&n1(), &lease(100), false);
+        tokio::time::advance(Duration::from_secs(2)).await;
+        assert_eq!(beats.clock(&n1()), Timestamp::from_second(102).ok());
+        tokio::time::advance(Duration::from_secs(5)).await;
+        assert_eq!(beats.clocks_ahead(&[n1()]), [None]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -216,10 +216,11 @@ async fn beat(shared: Shared, (name, at): (String, usize), mut held: watch::Rece
         if arrives {
             shared.with(|world| {
                 world.heard(at);
+                // The same clock as `World::time`, which the agent reads.
                 let second = world.now() / 1_000;
                 let micros = world.next_number() % 1_000_000;
                 let time = format!(
-                    "2026-01-01T{:02}:{:02}:{:02}.{micros:06}Z",
+                    "1970-01-01T{:02}:{:02}:{:02}.{micros:06}Z",
                     second / 3600 % 24,
                     second / 60 % 60,
                     second % 60

@@ -31,14 +31,19 @@ impl Agent {
 async fn follow(host: &Host) -> Result<(), String> {
     let conf = || host.disk.read(DiskFile::Conf).ok().flatten();
     let before = conf();
-    host.services.stop(Unit::Gate).await?;
-    let asked = host.services.start(Unit::Gate).await;
+    let asked = run_boot_check(host).await;
     // What it found counts, also where it took too long over it.
     if conf() == before {
         asked?;
         return Err("nobody who was asked has a newer corosync.conf for this host".to_owned());
     }
     host.services.start(Unit::Corosync).await
+}
+
+/// Runs the boot check again. Its unit stays active after the boot, so it has to be stopped first.
+pub(super) async fn run_boot_check(host: &Host) -> Result<(), String> {
+    host.services.stop(Unit::Gate).await?;
+    host.services.start(Unit::Gate).await
 }
 
 #[cfg(test)]

@@ -224,3 +224,44 @@ fn a_stage_that_begins_finds_nothing_under_its_own_name() {
     assert_eq!(agent.book.ledger().pending.as_ref().map(|pending| pending.attempt), Some(attempt));
     assert_eq!(fake.world().database_copy, None);
 }
+
+/// An empty n3 sees, `now_secs` after the epoch, that the stage which starts n3 is released.
+fn sees_its_join(now_secs: u64, join_deadline: Option<&str>) -> Agent {
+    let stage = serde_json::json!({
+        "summary": "", "risk": "Live", "course": "Start", "confirmTimeoutSeconds": 30,
+        "group": [{"nodeId": 1, "host": "n1"}], "joining": [{"nodeId": 3, "host": "n3"}],
+        "config": {"version": 4, "digest": Digest::of(b""), "text": ""},
+    });
+    let change = serde_json::from_value(serde_json::json!({
+        "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": "prod-2"},
+        "spec": {"clusterRef": {"name": "prod", "uid": "1"}, "number": 2,
+            "plan": {"generation": 1, "summary": "", "risk": "Live", "stages": [stage]}},
+        "status": {"releasedStage": 1, "joinDeadline": join_deadline},
+    }));
+    let fake = FakeHost::fresh();
+    fake.world().millis = now_secs * 1000;
+    let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+    let own = (Identity::default(), SealingKey::open(&MemoryStore::default()).unwrap());
+    let mut agent = Agent::new(fake.host(), "n3".parse().unwrap(), own, book);
+    let mut host = PveHost::new("n3", PveHostSpec::default());
+    let claim = serde_json::json!({"cluster": {"name": "prod", "uid": "1"}});
+    host.status = Some(serde_json::from_value(claim).unwrap());
+    agent.wanted(Wanted::Host(Box::new(host)));
+    agent.wanted(Wanted::Changes([("prod-2".to_owned(), Arc::new(change.unwrap()))].into()));
+    agent.look().unwrap();
+    agent.step().unwrap();
+    agent
+}
+
+/// The host was disconnected while the members rolled the stage back, and a restored API server shows it as running.
+#[test]
+fn a_joining_host_does_not_begin_its_stage_after_the_deadline() {
+    let deadline = Some("1970-01-01T00:01:00Z");
+    let late = sees_its_join(140, deadline);
+    assert_eq!(late.book.ledger().pending, None);
+    let refusal = late.refusal.unwrap();
+    assert!(refusal.contains("the deadline for its join was 1970-01-01T00:01:00Z"), "{refusal}");
+    assert!(sees_its_join(59, deadline).book.ledger().pending.is_some());
+    let with_older_operator = sees_its_join(140, None);
+    assert!(with_older_operator.book.ledger().pending.is_some());
+}

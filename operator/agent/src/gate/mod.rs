@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use futures::{Stream, StreamExt};
-use pvecm_core::gate::{Own, Peer, Said, Verdict};
+use pvecm_core::gate::{Own, Peer, Said, Verdict, Weight};
 
 pub use hold::{Hold, Holding};
 pub use peers::QUESTION;
@@ -88,7 +88,8 @@ pub async fn pass<S: Stream<Item = Said>>(
     hold: &impl Holding,
     ask: impl FnOnce(Vec<Peer>) -> S,
 ) -> anyhow::Result<String> {
-    if host.corosync.view().is_some() {
+    let running = host.corosync.view();
+    if running.as_ref().is_some_and(|corosync| corosync.quorate) {
         return Ok("corosync runs already: nothing is touched".to_owned());
     }
     let Some(disk) = host.disk.read(DiskFile::Conf).context("cannot read corosync.conf")? else {
@@ -102,7 +103,29 @@ pub async fn pass<S: Stream<Item = Said>>(
         return Ok("corosync.conf is not understood, or does not list this host".to_owned());
     };
     let said = gather(host, &own, ask(own.peers())).await;
-    act(host, hold, &disk, own.decide(&said, hold.reason(&disk).as_ref()))
+    if running.is_none() {
+        return act(host, hold, &disk, own.decide(&said, hold.reason(&disk).as_ref()));
+    }
+    match newer_file_while_running(host, &own, &disk, said) {
+        Some(newer) => act(host, hold, &disk, Verdict::Refresh(newer)),
+        None => Ok("corosync runs already, and there is no newer file to install".to_owned()),
+    }
+}
+
+/// The newer file for a host whose corosync runs without quorum. Peers without quorum are ignored, because they may
+/// have rolled back a stage that the cluster has kept. If the host regained quorum or its file changed during the
+/// check, the answers may be older than that file.
+fn newer_file_while_running(
+    host: &Host,
+    own: &Own,
+    disk: &[u8],
+    mut said: Vec<Said>,
+) -> Option<Said> {
+    said.retain(|said| said.weight != Weight::Alone);
+    let Verdict::Refresh(newer) = own.decide(&said, None) else { return None };
+    let is_quorate = host.corosync.view().is_some_and(|corosync| corosync.quorate);
+    let is_unchanged = host.disk.read(DiskFile::Conf).ok().flatten().as_deref() == Some(disk);
+    (!is_quorate && is_unchanged).then_some(newer)
 }
 
 /// What is told within the time: nothing more once a quorate member has spoken.
@@ -167,11 +190,12 @@ fn act(host: &Host, hold: &impl Holding, disk: &[u8], verdict: Verdict) -> anyho
 
 #[cfg(test)]
 mod tests {
-    use pvecm_core::gate::{Held, Weight};
+    use pvecm_core::gate::Held;
     use pvecm_core::ids::ConfigVersion;
 
     use super::*;
     use crate::fake::FakeHost;
+    use crate::ports::Votes;
 
     const OLD: &[u8] = b"totem {\n  config_version: 5\n}\n";
 
@@ -221,5 +245,41 @@ mod tests {
         act(&fake.host(), &hold, OLD, Verdict::Start).unwrap();
         assert_eq!(hold.reason(OLD), None);
         act(&fake.host(), &hold, OLD, Verdict::Start).unwrap();
+    }
+
+    fn pair(version: u64) -> String {
+        let node =
+            |n: u32| format!("node {{\n name: n{n}\n nodeid: {n}\n ring0_addr: 10.0.0.{n}\n }}\n");
+        format!(
+            "totem {{\n version: 2\n cluster_name: prod\n config_version: {version}\n}}\n\
+             quorum {{\n provider: corosync_votequorum\n}}\nnodelist {{\n{}{}}}\n",
+            node(1),
+            node(2)
+        )
+    }
+
+    /// The file on the disk of a host that runs version 5 without quorum, after a peer has reported version 9.
+    async fn file_after_check(weight: Weight, meanwhile: fn(&FakeHost)) -> Vec<u8> {
+        let (fake, folder) = (FakeHost::member(&pair(5)), tempfile::tempdir().unwrap());
+        fake.world().votes = Some(Votes { expected: 2, total: 1, needed: 2 });
+        let ask = |_peers| {
+            meanwhile(&fake);
+            futures::stream::iter([Said { by: "n2".to_owned(), text: pair(9), weight }])
+        };
+        pass(&fake.host(), &Hold::at(folder.path()), ask).await.unwrap();
+        fake.world().disk[&DiskFile::Conf].clone()
+    }
+
+    #[tokio::test]
+    async fn a_host_that_runs_without_quorum_installs_a_newer_file_unless_it_may_be_outdated() {
+        assert_eq!(file_after_check(Weight::Quorate, |_| ()).await, pair(9).as_bytes());
+        assert_eq!(file_after_check(Weight::Change, |_| ()).await, pair(9).as_bytes());
+        assert_eq!(file_after_check(Weight::Alone, |_| ()).await, pair(5).as_bytes());
+        let regains_quorum = |fake: &FakeHost| fake.world().votes = None;
+        assert_eq!(file_after_check(Weight::Quorate, regains_quorum).await, pair(5).as_bytes());
+        let is_written = |fake: &FakeHost| {
+            fake.world().disk.insert(DiskFile::Conf, pair(10).into());
+        };
+        assert_eq!(file_after_check(Weight::Quorate, is_written).await, pair(10).as_bytes());
     }
 }

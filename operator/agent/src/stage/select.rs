@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use pvecm_core::change::{Parent, Stage, StageResult};
 use pvecm_core::ids::{ChangeNumber, Digest, HostName};
 use pvecm_crds::convert::plan_stages;
@@ -31,6 +32,24 @@ pub struct Released {
     pub sealed: Option<String>,
     /// What a witness issued for this host, in PEM.
     pub certificate: Option<String>,
+    /// When the members stop waiting for the joining host, by that host's clock. An older operator does not set it.
+    pub join_deadline: Option<Timestamp>,
+}
+
+impl Released {
+    /// Why this host must not begin its join at `now`. A joining host cannot ask the members whether the stage still
+    /// runs. Its ledger does not help either if it was disconnected while they rolled the stage back, and the API
+    /// server has been restored from a backup since.
+    #[must_use]
+    pub fn missed_join(&self, me: &HostName, now: Timestamp) -> Option<String> {
+        let joins = self.stage.joining.values().any(|host| host == me);
+        let deadline = self.join_deadline.filter(|deadline| joins && now > *deadline)?;
+        Some(format!(
+            "{me} does not begin stage {} of change {}: the deadline for its join was {deadline}; \
+             the operator plans the join again when this change has ended",
+            self.number, self.change
+        ))
+    }
 }
 
 /// What there is to do.
@@ -84,11 +103,12 @@ pub fn select(
     let sealed = status.sealed.into_iter().find(|s| s.host == me.as_str()).map(|s| s.data);
     let certificate = status.certificates.into_iter().find(|c| c.host == me.as_str());
     let certificate = certificate.map(|c| c.certificate);
+    let join_deadline = status.join_deadline.map(|time| time.0);
     let cluster_uid = change.spec.cluster_ref.uid.clone();
     let asked_by = AskedBy { cluster_uid, generation: change.spec.plan.generation };
     let plan = (number, digest, parent, asked_by);
     pick(me, plan, (released, &stages), ledger).map_or(Choice::Nothing, |work| {
-        Choice::Work(Box::new(Released { sealed, certificate, ..work }))
+        Choice::Work(Box::new(Released { sealed, certificate, join_deadline, ..work }))
     })
 }
 
@@ -145,5 +165,6 @@ fn pick(me: &HostName, plan: PlanHead, at: (u32, &[Stage]), ledger: &Ledger) -> 
         disarmed,
         sealed,
         certificate,
+        join_deadline: None,
     })
 }

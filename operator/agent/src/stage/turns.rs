@@ -62,7 +62,7 @@ impl Turn {
 }
 
 /// Stops corosync as well as it goes: what comes next has to be done although it does not end in time.
-pub(super) async fn stop_corosync(host: &Host) {
+pub(crate) async fn stop_corosync(host: &Host) {
     if let Err(error) = host.services.stop(Unit::Corosync).await {
         tracing::warn!(error, "corosync did not stop in time");
     }

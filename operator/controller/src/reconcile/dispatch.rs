@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use age::x25519::Recipient;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{OwnerReference, Time};
 use kube::api::ObjectMeta;
 use kube::{Resource, ResourceExt};
 use pvecm_core::change::{Plan, Proven};
@@ -236,6 +236,7 @@ async fn release(stage: u32, seen: &Observation, access: &Access) -> Result<Sent
     let released = i32::try_from(stage).unwrap_or(i32::MAX);
     write(seen, access, version, |status| {
         status.released_stage = released;
+        status.join_deadline = seen.join_deadline.map(Time);
         status.stage = Some(format!("{stage}/{total}"));
     })
     .await?;

@@ -157,7 +157,7 @@ pub(super) fn current_stage(change: &OpenChange) -> Option<&Stage> {
 }
 
 /// The stage after the released one.
-fn next_stage(change: &OpenChange) -> Option<&Stage> {
+pub(super) fn next_stage(change: &OpenChange) -> Option<&Stage> {
     change.stages.get(usize::try_from(change.released).ok()?)
 }
 

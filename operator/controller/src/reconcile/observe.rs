@@ -10,12 +10,12 @@ use futures::future::try_join_all;
 use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt;
-use pvecm_core::change::Stage;
+use pvecm_core::change::{Course, Stage};
 use pvecm_core::ids::{ChangeNumber, HostName};
 use pvecm_core::observed::ObservedCluster;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
 
-use super::drive::OpenChange;
+use super::drive::{OpenChange, next_stage};
 use super::namesakes::first_of_name;
 use super::secret;
 use super::witnesses::{self, Witness};
@@ -70,6 +70,8 @@ pub struct Observation {
     pub changes: Vec<Arc<PveChange>>,
     /// The change without an outcome, the oldest first if there are several.
     pub open: Option<(OpenChange, Arc<PveChange>)>,
+    /// The deadline for the host that joins in the open change's next stage, if that stage is released now.
+    pub join_deadline: Option<Timestamp>,
     /// What the planner sees.
     pub view: ObservedCluster,
     /// The digest in force whose text a kept change holds: hosts need not send that one.
@@ -139,11 +141,20 @@ pub async fn observe(
         witnesses,
         secret,
         changes,
+        join_deadline: open.as_ref().and_then(|(change, _)| join_deadline(change, key, context)),
         open,
         view,
         known_digest,
         outcome_age,
     })
+}
+
+/// Uses the joining host's own clock, so the operator's clock may differ from it by any amount.
+fn join_deadline(change: &OpenChange, key: &ClusterKey, context: &Context) -> Option<Timestamp> {
+    let stage = next_stage(change).filter(|stage| stage.course == Course::Start)?;
+    let joiner = stage.joining.values().next()?;
+    let now = context.beats.clock(&HostKey::new(&key.namespace, joiner.as_str()))?;
+    now.checked_add(Duration::from_secs(stage.confirm_timeout_secs.into())).ok()
 }
 
 pub(super) async fn read_cluster(

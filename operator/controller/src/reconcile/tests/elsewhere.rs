@@ -1,5 +1,6 @@
 //! A host that starts in a stage and cannot hear what became of it.
 
+use super::super::decide::Effect;
 use super::*;
 
 /// How a host stands in a change.
@@ -84,4 +85,17 @@ async fn what_a_host_says_of_another_plan_is_not_passed_on() {
     assert!(status.outcome.is_some());
     let names: Vec<_> = status.hosts.iter().map(|host| host.host.as_str()).collect();
     assert_eq!(names, ["n1"]);
+}
+
+/// The Leases of this test show 2026-01-01, which is not the operator's time.
+#[tokio::test(start_paused = true)]
+async fn the_release_of_a_join_has_a_deadline_by_the_clock_of_the_joining_host() {
+    for (course, deadline) in [("Start", json!("2026-01-01T00:00:30Z")), ("Restart", Value::Null)] {
+        let (server, _) = undone(course, "Acting");
+        edit(&server, "pvechanges/prod-42", |change| change["status"] = json!({}));
+        let context = context(&server, Leadership::always());
+        let seen = observe(&ClusterKey::new("pve", "prod"), Sight::Live, &context).await.unwrap();
+        dispatch(Effect::Release(1), &seen, &context.access).await.unwrap();
+        assert_eq!(json!(first(&server).status.unwrap().join_deadline), deadline, "{course}");
+    }
 }
