@@ -78,7 +78,6 @@ fn a_guest_holds_its_host(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-const KEPT: &str = "ssh-rsa AAA root@n1\n";
 const STORAGES: &str = "dir: local\n\tpath /n3\n\nnfs: shared\n\tserver n3\n\tnodes n1,n3\n";
 const ARCHIVE: &str = "/etc/pve/priv/pvecm-removed/n3-3";
 
@@ -86,8 +85,7 @@ const ARCHIVE: &str = "/etc/pve/priv/pvecm-removed/n3-3";
 fn leave_traces(lab: &Lab) -> Result<()> {
     let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
     n3.write_file("/etc/pve/nodes/n3/pve-ssl.pem", b"certificate", 0o640)?;
-    let keys = format!("{KEPT}ssh-rsa BBB root@n3\n");
-    n1.write_file("/etc/pve/priv/authorized_keys", keys.as_bytes(), 0o600)?;
+    authorizes(lab, "n1", &HOSTS)?;
     n1.write_file("/etc/pve/storage.cfg", STORAGES.as_bytes(), 0o640)?;
     wait_until(LONG, "n3 to tell of its storage", || {
         let told = get(lab, &["pvehost", "n3"]).map_err(|error| format!("{error:#}"))?;
@@ -102,15 +100,30 @@ fn no_traces(lab: &Lab) -> Result<()> {
     let n2 = lab.host("n2")?;
     let storages = n2.run(&["cat", "/etc/pve/storage.cfg"])?;
     ensure!(storages == STORAGES.replace("n1,n3", "n1"), "{storages}");
-    let keys = n2.run(&["cat", "/etc/pve/priv/authorized_keys"])?;
-    ensure!(keys == KEPT, "{keys}");
+    authorizes(lab, "n2", &["n1", "n2"])?;
     let nodes = n2.run(&["ls", "/etc/pve/nodes"])?;
     ensure!(nodes.split_whitespace().eq(["n1", "n2"]), "{nodes}");
     let kept = n2.sh(&format!("cd {ARCHIVE} && cat authorized_keys node/pve-ssl.pem"))?;
-    ensure!(kept == "ssh-rsa BBB root@n3\ncertificate", "{kept}");
+    ensure!(kept == format!("{}certificate", root_key(lab, "n3")?), "{kept}");
     let left = n2.run(&["ls", "/etc/pve/priv/lock"])?;
     ensure!(left.trim().is_empty(), "locks are left: {left}");
     Ok(())
+}
+
+/// Waits until a host's /etc/pve authorizes root's keys of these hosts, and no other key.
+pub(crate) fn authorizes(lab: &Lab, host: &str, owners: &[&str]) -> Result<()> {
+    let expected = owners.iter().map(|owner| root_key(lab, owner)).collect::<Result<String>>()?;
+    let host = lab.host(host)?;
+    wait_until(LONG, &format!("{} to authorize exactly {owners:?}", host.name()), || {
+        // Sorted by comment, because nodes may have joined in any order.
+        let keys = host.run(&["sort", "-k3", "/etc/pve/priv/authorized_keys"]);
+        let keys = keys.map_err(|error| format!("{error:#}"))?;
+        if keys == expected { Ok(()) } else { Err(keys) }
+    })
+}
+
+fn root_key(lab: &Lab, host: &str) -> Result<String> {
+    lab.host(host)?.run(&["cat", "/root/.ssh/id_rsa.pub"])
 }
 
 /// The sample cluster of these hosts.

@@ -9,7 +9,7 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::outage::ask;
-use crate::removal::{of, stands_alone, undisturbed_but_for, votes};
+use crate::removal::{authorizes, of, stands_alone, undisturbed_but_for, votes};
 use crate::support::{
     CLUSTER, HOSTS, apply, changes, formed, get, kubectl, now_ms, wait_ready, wait_stalled,
 };
@@ -112,8 +112,7 @@ fn furnish(lab: &Lab) -> Result<()> {
         lab.host(host)?.write_file(&guest, text.as_bytes(), 0o640)?;
     }
     let n1 = lab.host("n1")?;
-    let keys = HOSTS.map(|host| format!("ssh-rsa {host} root@{host}\n")).concat();
-    n1.write_file("/etc/pve/priv/authorized_keys", keys.as_bytes(), 0o600)?;
+    authorizes(lab, "n1", &HOSTS)?;
     n1.write_file("/etc/pve/storage.cfg", STORAGES.as_bytes(), 0o640)?;
     wait_until(LONG, "n3 to tell of its guest and its storage", || {
         let (guests, shared) = (field(lab, "n3", "guests")?, field(lab, "n3", "sharedStorages")?);
@@ -144,8 +143,7 @@ fn both_sides_write(lab: &Lab) -> Result<()> {
     n3.sh("test ! -e /etc/pve/own-n1")?;
     let nodes = n1.run(&["ls", "/etc/pve/nodes"])?;
     ensure!(nodes.split_whitespace().eq(["n1", "n2"]), "{nodes}");
-    let keys = n1.run(&["cat", "/etc/pve/priv/authorized_keys"])?;
-    ensure!(keys == "ssh-rsa n1 root@n1\nssh-rsa n2 root@n2\n", "{keys}");
+    authorizes(lab, "n1", &["n1", "n2"])?;
     // Its id is free again on this side, and what was known of it is kept.
     n1.sh(&format!(
         "cat {ARCHIVE}/n3-3/node/qemu-server/103.conf && \
@@ -165,9 +163,7 @@ fn lives_alone(lab: &Lab, name: &str, guest: u32) -> Result<()> {
         listed.matches("\"node\"").count() == 1 && listed.contains(&guest.to_string()),
         "{listed}"
     );
-    let keys = host.run(&["cat", "/etc/pve/priv/authorized_keys"])?;
-    ensure!(keys == format!("ssh-rsa {name} root@{name}\n"), "{keys}");
-    Ok(())
+    authorizes(lab, name, &[name])
 }
 
 /// Another machine is installed under the name of a dead one, and `host replace` lets it in.
