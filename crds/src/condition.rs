@@ -143,6 +143,10 @@ pub mod reason {
             means: "The cluster has quorum.",
             act: "Nothing."
         }
+        SPLIT_BRAIN = "SplitBrain" {
+            means: "Two partitions of the cluster have quorum at the same time. Each can write /etc/pve and start the guests of the other.",
+            act: "Power off the nodes of all partitions but one. Repair the network before you start them again. `kubectl pvecm whatif CLUSTER` then shows whether corosync.conf allows a split brain; `pvecm expected` can also cause one."
+        }
         EDITED_ELSEWHERE = "EditedElsewhere" {
             means: "Somebody changed a setting that the spec manages, or the file or daemon of a single host, without the operator. `kubectl pvecm status CLUSTER` shows each of these settings with its value in the spec, in /etc/pve, on the disk and in the daemon.",
             act: "Nothing, unless `rollout.drift` is Report. The operator puts back what the spec manages by an ordinary change, and gives a host's disk and daemon what /etc/pve has. Settings that the spec does not name stay as they are in /etc/pve. To keep an edit, write it into the spec."

@@ -9,6 +9,7 @@ mod limits;
 mod observed;
 mod plan;
 mod transfer;
+mod unreadable;
 
 use pvecm_core::ids::IdError;
 
@@ -17,8 +18,11 @@ pub use desired::{InvalidSpec, desired, dissolves};
 pub use device::{Holder, witness_view};
 pub use host::host_view;
 pub use limits::{limits_to_core, stated_limits};
-pub use observed::{HostNotUnderstood, left, met, observed, texts, was_in_force};
+pub use observed::{
+    HostNotUnderstood, left, met, observed, observed_with_unreadable, texts, was_in_force,
+};
 pub use plan::{plan_from_core, plan_stages, stage_from_core, stage_to_core};
+pub use unreadable::{host_view_or_unreadable, witness_view_or_unreadable};
 
 /// Why an object that the API server accepted could not be read or written.
 #[derive(Debug, thiserror::Error)]

@@ -83,6 +83,7 @@ pub fn witness_view(
     });
     Ok(WitnessView {
         connected,
+        unreadable: None,
         is_witness: host.spec.role == Role::Witness,
         paused: host.spec.paused,
         absence: host.spec.absence.as_ref().and_then(|stated| absence(stated, now)),

@@ -53,6 +53,7 @@ pub fn host_view(
         status.running.as_ref().map(|r| number("status.running.configVersion", r.config_version));
     Ok(HostView {
         connected,
+        unreadable: None,
         claim: claim(status.cluster.as_ref(), cluster_uid),
         paused: host.spec.paused,
         witness: host.spec.role == Role::Witness,

@@ -12,7 +12,7 @@ use pvecm_core::observed::{HostView, Met, ObservedCluster};
 use pvecm_core::quorum::Votes;
 
 use super::lent::lent;
-use super::{ConvertError, host_view, stage_to_core};
+use super::{ConvertError, host_view, host_view_or_unreadable, stage_to_core};
 use crate::change::{ConfigText, Course, Outcome, PveChange, Stage, StageResult};
 use crate::cluster::{PveCluster, SpecMet};
 use crate::host::{Ledger, MissingNode, PveHost};
@@ -28,22 +28,36 @@ pub struct HostNotUnderstood {
     pub why: ConvertError,
 }
 
-/// Everything known about one cluster. `hosts` come with whether their agent is heard; `changes` are
-/// all that are kept under the cluster's name; `uid` is the cluster's, `now` the time of day.
-///
-/// The numbers of an open change are not counted as reserved: they are its own, and the guards look at
-/// it once more before it begins. The witness is put in by who reads it ([`super::witness_view`]).
+/// Like [`observed_with_unreadable`], but fails at the first host whose status is invalid.
 pub fn observed<'a>(
     hosts: impl IntoIterator<Item = (&'a HostName, &'a PveHost, bool)>,
     changes: &[&PveChange],
     (uid, now): (&str, Timestamp),
 ) -> Result<ObservedCluster, HostNotUnderstood> {
+    let hosts: Vec<_> = hosts.into_iter().collect();
+    for (_, host, connected) in &hosts {
+        let refused = |why| HostNotUnderstood { host: host.name_any(), why };
+        host_view(host, (*connected, now), uid, None).map_err(refused)?;
+    }
+    Ok(observed_with_unreadable(hosts, changes, (uid, now)))
+}
+
+/// Everything known about one cluster. `hosts` come with whether their agent is heard; `changes` are
+/// all that are kept under the cluster's name; `uid` is the cluster's, `now` the time of day.
+///
+/// The numbers of an open change are not counted as reserved: they are its own, and the guards look at
+/// it once more before it begins. The witness is put in by who reads it ([`super::witness_view`]).
+#[must_use]
+pub fn observed_with_unreadable<'a>(
+    hosts: impl IntoIterator<Item = (&'a HostName, &'a PveHost, bool)>,
+    changes: &[&PveChange],
+    (uid, now): (&str, Timestamp),
+) -> ObservedCluster {
     let texts = texts(changes.iter().copied());
     let mut views: BTreeMap<HostName, HostView> = BTreeMap::new();
     let (mut ledgers, mut missing) = (Vec::new(), BTreeMap::new());
     for (name, host, connected) in hosts {
-        let refused = |why| HostNotUnderstood { host: host.name_any(), why };
-        let mut view = host_view(host, (connected, now), uid, None).map_err(refused)?;
+        let mut view = host_view_or_unreadable(host, (connected, now), uid);
         for file in view.pmxcfs_file.iter_mut().chain(&mut view.disk_file) {
             let known = texts.get(file.digest.to_string().as_str());
             file.text = file.text.take().or_else(|| known.map(|known| known.text.clone()));
@@ -77,7 +91,7 @@ pub fn observed<'a>(
     };
     observed.left = under_way(changes, uid, &observed).or(observed.left);
     observed.lent = lent(changes, uid, &observed);
-    Ok(observed)
+    observed
 }
 
 /// When a cluster was last as its spec wants it.

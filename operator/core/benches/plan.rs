@@ -163,6 +163,7 @@ fn machine(n: u32) -> HostView {
     let address = |(site, number)| format!("10.{site}.{number}.{n}/24").parse().unwrap();
     HostView {
         connected: true,
+        unreadable: None,
         claim: Claim::Ours,
         paused: false,
         witness: false,

@@ -99,6 +99,8 @@ pub struct LaidView {
 pub struct WitnessView {
     /// Whether the agent's heartbeat is fresh.
     pub connected: bool,
+    /// Why the witness's status is invalid. Nothing is known of such a witness, and it does not count as connected.
+    pub unreadable: Option<String>,
     /// `PveHost.spec.role` is `Witness`.
     pub is_witness: bool,
     /// `PveHost.spec.paused`.

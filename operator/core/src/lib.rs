@@ -5,7 +5,7 @@
 //! plugin read the state of the world, pass it in as plain values, and carry out the result.
 //!
 //! Where to read next:
-//! - current and wanted state: [`desired`], [`observed`], [`conf`] (corosync.conf), [`datacenter`]
+//! - current and wanted state: [`desired`], [`observed`], [`freshness`], [`conf`] (corosync.conf), [`datacenter`]
 //!   (datacenter.cfg), [`device`] (the QDevice), [`ha`], [`quorum`];
 //! - a change: [`plan`](mod@plan) makes it, [`change`] defines its form, [`guard`](mod@guard) proves it,
 //!   [`approval`] says whether it may begin, [`protocol`] is how the hosts agree on each stage;
@@ -23,6 +23,7 @@ pub mod device;
 pub mod drift;
 pub mod explain;
 pub mod fitness;
+pub mod freshness;
 pub mod gate;
 pub mod guard;
 pub mod ha;

@@ -60,6 +60,8 @@ pub struct Met {
 pub struct HostView {
     /// Whether the agent's heartbeat is fresh.
     pub connected: bool,
+    /// Why the host's status is invalid. Nothing is known of such a host, and it does not count as connected.
+    pub unreadable: Option<String>,
     /// Whom this host obeys.
     pub claim: Claim,
     /// `PveHost.spec.paused`: the agent changes nothing on this host.
@@ -197,8 +199,8 @@ impl ObservedCluster {
     /// /etc/pve/corosync.conf, as a quorate host has it.
     #[must_use]
     pub fn file_in_force(&self) -> Option<&FileView> {
-        let mut quorate = self.hosts.values().filter(|host| host.connected && host.quorate);
-        quorate.find_map(|host| host.pmxcfs_file.as_ref())
+        let mut quorate = self.current().filter(|(_, host)| host.quorate);
+        quorate.find_map(|(_, host)| host.pmxcfs_file.as_ref())
     }
 
     /// The highest `config_version` that was seen anywhere or reserved: the next text takes the one
@@ -237,7 +239,10 @@ impl HostView {
     /// Whether the host has nothing of any cluster.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.pmxcfs_file.is_none() && self.disk_file.is_none() && self.running_version.is_none()
+        self.unreadable.is_none()
+            && self.pmxcfs_file.is_none()
+            && self.disk_file.is_none()
+            && self.running_version.is_none()
     }
 
     /// An address that the host's own name resolves to and that none of its interfaces has.

@@ -294,7 +294,7 @@ fn matrix(ways: &[Way]) -> String {
 
 /// What the figures speak for. Only where knet has one link carry, priorities say which.
 fn advice(picture: &Picture, measured: &[Measurement]) -> anyhow::Result<Option<String>> {
-    let observed = picture.observed()?;
+    let observed = picture.observed();
     let mut files = observed.hosts.values().filter_map(|view| view.pmxcfs_file.as_ref());
     let text = files.find_map(|file| file.text.as_deref());
     let config = text.and_then(|text| Config::read(&Document::parse(text.as_bytes())).ok());

@@ -209,6 +209,7 @@ fn view(node: &DesiredNode, in_force: Option<&InForce<'_>>, facts: Option<&HostV
     let said = facts.map(|facts| facts.hostname.clone()).filter(|name| !name.is_empty());
     HostView {
         connected: true,
+        unreadable: None,
         claim: Claim::Ours,
         paused: facts.is_some_and(|facts| facts.paused),
         witness: facts.is_some_and(|facts| facts.witness),

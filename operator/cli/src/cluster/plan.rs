@@ -80,7 +80,7 @@ pub(super) fn of_cluster(picture: &Picture) -> anyhow::Result<Answer> {
             return Ok(answer);
         }
     };
-    let observed = picture.observed()?;
+    let observed = picture.observed();
     match picture.open() {
         Some(change) => open(change, &desired, &observed),
         None => Ok(held_back(ask(&desired, &observed), &picture.cluster)),

@@ -83,21 +83,22 @@ impl Picture {
     }
 
     /// The planner's view: a host is heard if the operator says so.
-    pub fn observed(&self) -> anyhow::Result<ObservedCluster> {
+    pub fn observed(&self) -> ObservedCluster {
         let hosts = self.hosts.iter().map(|(name, host)| (name, host, heard(host)));
         let changes: Vec<_> = self.changes.iter().collect();
         let uid = self.cluster.uid().unwrap_or_default();
-        let mut observed = convert::observed(hosts, &changes, (&uid, Timestamp::now()))?;
+        let mut observed =
+            convert::observed_with_unreadable(hosts, &changes, (&uid, Timestamp::now()));
         observed.met = convert::met(&self.cluster);
         if let Some((witness, clusters)) = &self.witness {
             let holder = |served: &ServedCluster| self.holder(served, clusters);
             let addresses = observed.hosts.values().flat_map(|host| &host.addresses);
             let own = addresses.map(IpNet::addr).collect();
             let now = (heard(witness), Timestamp::now());
-            let view = convert::witness_view(witness, now, (holder, &own))?;
+            let view = convert::witness_view_or_unreadable(witness, now, (holder, &own));
             observed.witness = Some(view);
         }
-        Ok(observed)
+        observed
     }
 
     /// Whose a name at a witness is. One of this name that is there no more has left it to this one.
@@ -156,7 +157,7 @@ mod tests {
             let client = fake::client(&fake::server(&objects));
             let picture = picture(&client, "pve", "prod").await.unwrap();
             assert!(picture.hosts.is_empty());
-            let names = picture.observed().unwrap().witness.unwrap().names;
+            let names = picture.observed().witness.unwrap().names;
             names.into_keys().map(|name| name.to_string()).collect::<Vec<_>>()
         };
         assert_eq!(names(json!([entry("prod", "u-1"), entry("else", "u-2")])).await, ["else"]);

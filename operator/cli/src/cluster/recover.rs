@@ -216,7 +216,7 @@ fn host_of(desired: &DesiredCluster, name: &str) -> Option<String> {
 
 /// What the file in force says of quorum, as far as any host has told.
 fn quorum(picture: &Picture) -> anyhow::Result<Quorum> {
-    let observed = picture.observed()?;
+    let observed = picture.observed();
     let mut texts =
         observed.hosts.values().filter_map(|view| view.pmxcfs_file.as_ref()?.text.as_ref());
     let config = texts.find_map(|text| Config::read(&Document::parse(text.as_bytes())).ok());

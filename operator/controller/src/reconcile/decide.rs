@@ -311,7 +311,7 @@ fn begin(
 fn unclaimed(seen: &Observation) -> Vec<HostName> {
     let ends = dissolution::ends(seen);
     let due = seen.view.hosts.iter().filter(|(name, view)| match view.claim {
-        Claim::Free => !ends && !is_anothers(seen, view),
+        Claim::Free => !ends && view.unreadable.is_none() && !is_anothers(seen, view),
         Claim::Other(_) => false,
         Claim::Ours => {
             let status = seen.hosts.get(*name).and_then(|host| host.status.as_ref());

@@ -40,7 +40,7 @@ use crate::metrics::Pass;
 use decide::{Stand, Verdict, decide};
 use dispatch::{DispatchError, Sent, dispatch};
 use observe::{Observation, ObserveError, Sight, observe};
-use report::report;
+use report::{report, report_unobserved};
 
 pub use drive::Ending;
 pub use report::keys::Unshared;
@@ -96,7 +96,7 @@ async fn pass_over(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
     let outcome = AssertUnwindSafe(step(&key, &context)).catch_unwind().await;
     let outcome = outcome.unwrap_or(Err(Error::Panicked));
     let (verdict, failed) = match outcome {
-        Ok(Done { seen, verdict, sent }) => {
+        Ok(Done { seen, mut verdict, sent }) => {
             context.stages.passed(&seen, &sent, (context.time)());
             events::tell(&seen, &sent, &context).await;
             let reported = match sent {
@@ -106,6 +106,7 @@ async fn pass_over(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
                 Sent::Released(..) => tokio::time::sleep(BEGUN).map(Ok).await,
                 _ => report(&seen, &verdict, &context).await.map_err(Error::Report),
             };
+            verdict.again = verdict.again.into_iter().chain(report::recheck(&seen)).min();
             (Some((verdict, sent)), reported.err())
         }
         Err(error) => (None, Some(error)),
@@ -197,9 +198,19 @@ async fn confess(key: &ClusterKey, panicked: bool, said: String, context: &Conte
     } else {
         Verdict::new(Stand::Waiting, reason::API_ERROR, said)
     };
-    let Ok(seen) = observe(key, Sight::Stored, context).await else { return };
-    let reported = report(&seen, &verdict, context).await;
+    let reported = report_failure(key, &verdict, context).await;
     tracing::debug!(ok = reported.is_ok(), "failure reported");
+}
+
+async fn report_failure(
+    key: &ClusterKey,
+    verdict: &Verdict,
+    context: &Context,
+) -> Result<(), AccessError> {
+    match observe(key, Sight::Stored, context).await {
+        Ok(seen) => report(&seen, verdict, context).await,
+        Err(_) => report_unobserved(key, verdict, context).await,
+    }
 }
 
 #[cfg(test)]

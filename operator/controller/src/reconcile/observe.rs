@@ -104,7 +104,7 @@ pub async fn observe(
     // A change goes on to where nobody is left alone, also when its cluster's object is gone, or made anew.
     let obeyed = open.as_ref().map(|(_, object)| object.spec.cluster_ref.uid.as_str());
     let obeyed = obeyed.or(uid.as_deref());
-    let mut view = view(&hosts, &heard, &changes, (obeyed, (context.time)()))?;
+    let mut view = view(&hosts, &heard, &changes, (obeyed, (context.time)()));
     let keys: Vec<_> =
         view.hosts.keys().map(|name| HostKey::new(&key.namespace, name.as_str())).collect();
     for (host, ahead) in view.hosts.values_mut().zip(context.beats.clocks_ahead(&keys)) {
@@ -233,7 +233,7 @@ pub(super) async fn read_hosts(
     by_name.collect()
 }
 
-pub(super) fn not_understood(
+fn not_understood(
     kind: &str,
     object: &impl ResourceExt,
     why: impl std::fmt::Display,
@@ -274,16 +274,13 @@ fn view(
     heard: &BTreeMap<HostName, Heard>,
     changes: &[Arc<PveChange>],
     (uid, now): (Option<&str>, Timestamp),
-) -> Result<ObservedCluster, ObserveError> {
+) -> ObservedCluster {
     let hosts = hosts.iter().map(|(name, host)| {
         let connected = heard.get(name) == Some(&Heard::Fresh);
         (name, host.as_ref(), connected)
     });
     let changes: Vec<&PveChange> = changes.iter().map(AsRef::as_ref).collect();
-    convert::observed(hosts, &changes, (uid.unwrap_or_default(), now)).map_err(|error| {
-        let object = format!("PveHost {}", error.host);
-        ObserveError::NotUnderstood { object, why: error.why.to_string() }
-    })
+    convert::observed_with_unreadable(hosts, &changes, (uid.unwrap_or_default(), now))
 }
 
 /// Whether a change belongs to this very cluster and not to an earlier one of its name.

@@ -5,13 +5,14 @@ mod conditions;
 mod drift;
 pub mod keys;
 mod nodes;
+mod quorate;
 pub mod quorum;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::Digest;
-use pvecm_core::observed::KeyView;
+use pvecm_core::observed::{HostView, KeyView};
 use pvecm_crds::cluster::{Authkey, ChangeProgress, PlanReport, PveClusterStatus, SpecMet};
 use pvecm_crds::{PveCluster, limited};
 
@@ -21,6 +22,8 @@ use super::observe::Observation;
 use crate::access::{AccessError, MANAGER, Target};
 use crate::context::{Context, Margins};
 use crate::heartbeat::Heard;
+use crate::keys::ClusterKey;
+pub use quorate::recheck;
 
 /// Writes the status if it is another one than before.
 pub async fn report(
@@ -46,22 +49,67 @@ pub async fn report(
     if known.into_iter().flatten().any(|known| known.status.as_ref() == Some(&status)) {
         return Ok(());
     }
-    let target = Target {
-        namespace: &seen.key.namespace,
-        name: &seen.key.name,
-        version: None,
-        manager: MANAGER,
-    };
-    context.access.apply_status::<PveCluster>(target, &status).await?;
+    write(&seen.key, &status, context).await?;
     events::moved(seen, &status.conditions, context).await;
     Ok(())
+}
+
+/// Replaces the status of a cluster that cannot be observed, so that its last known state does not pass for current.
+pub async fn report_unobserved(
+    key: &ClusterKey,
+    verdict: &Verdict,
+    context: &Context,
+) -> Result<(), AccessError> {
+    let Some(cluster) = context.stores.cluster(key) else { return Ok(()) };
+    let status = PveClusterStatus {
+        observed_generation: cluster.metadata.generation,
+        conditions: conditions::unobserved(&cluster, verdict, (context.time)()),
+        cluster_name: Some(cluster_name(&cluster)),
+        met: cluster.status.as_ref().and_then(|status| status.met.clone()),
+        plan: Some(PlanReport { sentence: limited(&verdict.sentence), waiting: Vec::new() }),
+        ..PveClusterStatus::default()
+    };
+    context.metrics.cluster(key, &status, &[]);
+    if cluster.status.as_ref() == Some(&status) {
+        return Ok(());
+    }
+    write(key, &status, context).await
+}
+
+async fn write(
+    key: &ClusterKey,
+    status: &PveClusterStatus,
+    context: &Context,
+) -> Result<(), AccessError> {
+    let target =
+        Target { namespace: &key.namespace, name: &key.name, version: None, manager: MANAGER };
+    context.access.apply_status::<PveCluster>(target, status).await.map(drop)
+}
+
+fn cluster_name(cluster: &PveCluster) -> String {
+    cluster.effective_name().chars().take(15).collect()
 }
 
 /// An operator that has just started has not heard every host yet. What its predecessor wrote of this
 /// spec stands until it has, or else every restart would stall every cluster for a moment.
 fn too_early(cluster: &PveCluster, seen: &Observation) -> bool {
     let told = cluster.status.as_ref().and_then(|status| status.observed_generation);
-    told == cluster.metadata.generation && seen.heard.values().any(|h| *h == Heard::Unknown)
+    told == cluster.metadata.generation
+        && seen.heard.values().any(|h| *h == Heard::Unknown)
+        && !cluster.status.as_ref().is_some_and(|status| is_too_optimistic(status, seen))
+}
+
+/// Whether the newest ring has lost votes or links since this status was written. The operator may have restarted
+/// because its node failed, and the heartbeat of that node stays undecided for a whole lease duration.
+fn is_too_optimistic(status: &PveClusterStatus, seen: &Observation) -> bool {
+    let newest = seen.view.hosts.values().filter_map(HostView::ring_sequence).max();
+    let mut in_newest = seen.view.hosts.iter().filter(|(_, view)| view.ring_sequence() == newest);
+    in_newest.any(|(name, view)| {
+        let votes = seen.hosts.get(name).and_then(|host| host.status.as_ref()?.quorum.as_ref());
+        let votes = votes.zip(status.quorum.as_ref());
+        votes.is_some_and(|(now, before)| now.total_votes < before.present)
+            || !view.link_faults.is_empty() && status.links.is_empty()
+    })
 }
 
 /// The whole status.
@@ -95,7 +143,7 @@ fn status(
     PveClusterStatus {
         observed_generation: cluster.metadata.generation,
         conditions: conditions::conditions(cluster, &facts),
-        cluster_name: Some(cluster.effective_name().chars().take(15).collect()),
+        cluster_name: Some(cluster_name(cluster)),
         config_version: common_version(seen),
         authkey: authkey(seen),
         nodes_ready: Some(format!("{}/{}", ready.count(), cluster.spec.nodes.len())),
@@ -132,7 +180,7 @@ pub struct InForce<'a> {
 
 impl<'a> InForce<'a> {
     fn of(seen: &'a Observation) -> Option<Self> {
-        let views = || seen.view.hosts.values().filter(|view| view.connected);
+        let views = || seen.view.current().map(|(_, view)| view);
         let ranked = views().filter(|view| view.quorate).chain(views());
         let texts = ranked.filter_map(|view| {
             let mut files = view.pmxcfs_file.iter().chain(&view.disk_file);
@@ -146,11 +194,12 @@ impl<'a> InForce<'a> {
     }
 }
 
-/// The version that runs on every host that runs one. One that is known to be off runs none.
+/// The version that runs on every host that runs one. One that is known to be off runs none. An outdated report can
+/// contradict the version, but only a current report can establish it.
 fn common_version(seen: &Observation) -> Option<i64> {
     let views = seen.view.hosts.values().filter(|view| view.connected || view.absence.is_none());
     let mut versions = views.filter_map(|view| view.running_version);
-    let first = versions.next()?;
+    let first = seen.view.current().find_map(|(_, view)| view.running_version)?;
     versions.all(|version| version == first).then(|| i64::try_from(first.0).ok()).flatten()
 }
 
@@ -159,7 +208,8 @@ fn common_version(seen: &Observation) -> Option<i64> {
 fn authkey(seen: &Observation) -> Option<Authkey> {
     let members = seen.view.hosts.values().filter(|view| view.running_version.is_some());
     let keys: Vec<KeyView> = members.filter_map(|view| view.authkey).collect();
-    let first = keys.first()?.fingerprint;
+    let mut current = seen.view.current().filter(|(_, view)| view.running_version.is_some());
+    let first = current.find_map(|(_, view)| view.authkey)?.fingerprint;
     let same = keys.iter().all(|key| key.fingerprint == first);
     let generation = keys.iter().map(|key| key.generation).max().unwrap_or(0);
     Some(Authkey {

@@ -37,7 +37,9 @@ pub fn due(seen: &Observation) -> Option<Due> {
     let cluster = seen.cluster.as_deref()?;
     let named = cluster.spec.witness().filter(|_| !dissolution::ends(seen));
     let own_name: ClusterName = cluster.effective_name().parse().ok()?;
-    seen.witnesses.iter().find_map(|(name, witness)| {
+    let mut readable =
+        seen.witnesses.iter().filter(|(_, witness)| witness.view.unreadable.is_none());
+    readable.find_map(|(name, witness)| {
         let Witness { view, entry, .. } = witness;
         let is_taken = view.holder(&own_name).is_some();
         let is_named = named == Some(name.as_str()) && view.is_witness && !is_taken;
@@ -115,8 +117,8 @@ fn refused(seen: &Observation, witness: &Witness) -> Vec<String> {
 
 /// The file of those who have quorum; `None`: nobody has any, or has told of it.
 fn in_force(view: &ObservedCluster) -> Option<Config> {
-    let mut quorate = view.hosts.values().filter(|host| host.connected && host.quorate);
-    let text = quorate.find_map(|host| host.pmxcfs_file.as_ref()?.text.as_ref())?;
+    let mut quorate = view.current().filter(|(_, host)| host.quorate);
+    let text = quorate.find_map(|(_, host)| host.pmxcfs_file.as_ref()?.text.as_ref())?;
     Config::read(&Document::parse(text.as_bytes())).ok()
 }
 
@@ -130,11 +132,13 @@ fn is_used(seen: &Observation, witness: &Witness) -> bool {
 /// A file that is not known may say anything, and so may a name in the place of an address.
 fn may_use(host: &HostView, witness: &[IpAddr]) -> bool {
     let mut files = host.pmxcfs_file.iter().chain(&host.disk_file);
-    files.any(|file| {
-        let Some(text) = &file.text else { return true };
-        let device = Overview::of(&Document::parse(text.as_bytes())).quorum.device;
-        let device = device.iter().find(|row| row.key == "quorum.device.net.host");
-        let address = device.map(|row| row.value.parse::<IpAddr>());
-        address.is_some_and(|address| address.map_or(true, |address| witness.contains(&address)))
-    })
+    host.unreadable.is_some()
+        || files.any(|file| {
+            let Some(text) = &file.text else { return true };
+            let device = Overview::of(&Document::parse(text.as_bytes())).quorum.device;
+            let device = device.iter().find(|row| row.key == "quorum.device.net.host");
+            let address = device.map(|row| row.value.parse::<IpAddr>());
+            address
+                .is_some_and(|address| address.map_or(true, |address| witness.contains(&address)))
+        })
 }

@@ -26,6 +26,7 @@ mod claims;
 mod destination;
 mod dissolution;
 mod elsewhere;
+mod freshness;
 mod keys;
 mod links;
 mod quorum;

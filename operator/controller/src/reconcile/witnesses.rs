@@ -14,7 +14,7 @@ use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{PveCluster, PveHost, convert};
 
-use super::observe::{ObserveError, Sight, not_understood, read_cluster, read_hosts};
+use super::observe::{ObserveError, Sight, read_cluster, read_hosts};
 use crate::access::AccessError;
 use crate::context::Context;
 use crate::heartbeat::Heard;
@@ -70,9 +70,8 @@ async fn witness(
         Some(entry) if entry == served => Holder::Nobody,
         Some(_) | None => Holder::Other,
     };
-    let view =
-        convert::witness_view(&host, (heard == Heard::Fresh, (context.time)()), (holder, own))
-            .map_err(|why| not_understood("PveHost", &*host, why))?;
+    let now = (heard == Heard::Fresh, (context.time)());
+    let view = convert::witness_view_or_unreadable(&host, now, (holder, own));
     Ok(Witness { host, heard, view, entry })
 }
 

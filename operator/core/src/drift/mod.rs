@@ -24,6 +24,7 @@ pub use host::{HostDrift, Places, WHOLE_FILE, of_host};
 use crate::change::ConfText;
 use crate::conf::{Document, Flat, flat};
 use crate::desired::DesiredCluster;
+use crate::freshness::Freshness;
 use crate::ids::{Digest, HostName};
 use crate::observed::{HostView, ObservedCluster};
 use crate::plan::{is_managed, wishes};
@@ -70,9 +71,8 @@ pub fn differences(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<
     let edited = text.map(|text| edited(desired, observed, &text)).unwrap_or_default();
     let mut rows: BTreeMap<Row, Vec<HostName>> = BTreeMap::new();
     for node in &desired.nodes {
-        let Some(view) = observed.hosts.get(&node.host).filter(|view| view.connected) else {
-            continue;
-        };
+        let is_current = |view: &&HostView| observed.freshness(view) == Freshness::Current;
+        let Some(view) = observed.hosts.get(&node.host).filter(is_current) else { continue };
         let lines = datacenter::of_view(desired, observed, view);
         let lines = lines.map(|(drift, spec)| Row { drift, spec: Some(spec) });
         for row in of_view(desired, view, &edited).into_iter().chain(lines) {

@@ -127,6 +127,7 @@ fn is_temporary(blocker: Blocker) -> bool {
         || matches!(
             blocker,
             Blocker::HostNotConnected
+                | Blocker::HostUnreadable
                 | Blocker::HostPaused
                 | Blocker::HostAway
                 | Blocker::GuestsUnknown

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::report::{Blocker, Obstacle};
 use super::texts::Texts;
-use super::{away, is_managed, recover};
+use super::{away, is_managed, membership, recover};
 use crate::change::ConfText;
 use crate::conf::{Config, Document};
 use crate::desired::{DesiredCluster, DesiredNode};
@@ -88,6 +88,7 @@ pub(super) fn look<'a>(
         return Err(why);
     }
     refuse_unlisted(desired.nodes.iter().chain(leaving), &config)?;
+    membership::check_split_brain(&config, &known)?;
     let (mut members, away) = members(desired, observed, &config)?;
     let unstarted = unstarted(&mut members);
     let mut gone = gone(desired, leaving, observed, &config);
@@ -114,7 +115,9 @@ pub(super) fn look<'a>(
     };
     refuse_living(&ground, observed.witness.as_ref())?;
     away::refuse_heard(&ground)?;
+    membership::check_reports_current(&ground)?;
     ground.up().try_for_each(|(_, member)| agrees(&ground, member))?;
+    membership::check_complete(&ground)?;
     ground.strays = strays_of(desired, &ground);
     ground.is_lost = recover::is_due(&ground);
     let listed: BTreeSet<_> = ground.up().map(|(id, _)| *id).collect();
@@ -202,6 +205,7 @@ pub(super) fn present<'a>(
         let sentence = format!("{host} is a witness and cannot be a node of the cluster");
         return Obstacle::stop(Blocker::HostIsWitness, sentence);
     }
+    membership::check_readable(host, view.unreadable.as_deref())?;
     if !view.connected {
         return Obstacle::stop(
             Blocker::HostNotConnected,

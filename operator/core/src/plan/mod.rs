@@ -37,6 +37,7 @@ mod join;
 mod keys;
 mod links;
 mod logging;
+mod membership;
 mod moves;
 mod names;
 mod outage;

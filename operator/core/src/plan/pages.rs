@@ -14,6 +14,11 @@ pages! { Blocker:
         prevents: "A member that is silent would miss the change, keep its old corosync.conf and be cut off. Or its vote would be the one that is missing at the next failure.",
         act: "On that host, check that it is up, that `systemctl status pvecm-agent` shows the agent running, and that it reaches the API server. The operator goes on by itself once it hears the agent. If the machine is off for repair, say so: `kubectl pvecm host away NAME`."
     }
+    HostUnreadable {
+        means: "The status of a PveHost has an invalid value, so the state of that host is unknown. The other hosts are still reported.",
+        prevents: "An unknown host could be mistaken for an empty or a powered-off one, and be overwritten or removed while it runs.",
+        act: "Run `systemctl restart pvecm-agent` on that host to publish the status again. If the machine is off, correct the field that the message names with `kubectl edit pvehost NAME --subresource=status`. `host dead` and `host away` have no effect until the status is valid."
+    }
     HostClaimed {
         means: "The host belongs to another PveCluster.",
         prevents: "Two PveClusters would overwrite each other's corosync.conf on one machine, and both clusters would lose that member.",
@@ -110,9 +115,9 @@ pages! { Blocker:
         act: "In /etc/pve/corosync.conf, correct the line that the condition's message names, and raise config_version by one."
     }
     NotQuorate {
-        means: "corosync does not run on a member, or the member is not quorate, or it sees other members than corosync.conf lists.",
+        means: "A member is outside the quorate membership: it is powered off, cut off from the others, or does not run corosync. The other members may still have quorum: see the `Quorate` condition. A split brain also has this reason.",
         prevents: "If one more member stopped, or one vote moved, the rest could lose quorum.",
-        act: "Bring that member back: look at `systemctl status corosync pve-cluster` there, then at its network. If the machine is gone for good, have it removed first: `kubectl pvecm host dead NAME`. If quorum is lost because the other machines are gone for good: `kubectl pvecm recover CLUSTER`."
+        act: "Bring back the member that the message names: look at `systemctl status corosync pve-cluster` there, then at its network. If the machine is gone for good, have it removed first: `kubectl pvecm host dead NAME`. If quorum is lost because the other machines are gone for good: `kubectl pvecm recover CLUSTER`."
     }
     ReadOnly {
         means: "/etc/pve takes no writes on a member although the member is quorate, or on a host that is to join.",

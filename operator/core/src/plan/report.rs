@@ -150,6 +150,8 @@ pub enum Blocker {
     DeviceUnfit,
     /// A guard refuses one of the later changes that the spec needs.
     LaterChangeRefused,
+    /// The status of a `PveHost` is invalid.
+    HostUnreadable,
 }
 
 impl fmt::Display for Blocker {
@@ -182,6 +184,7 @@ impl Blocker {
             | Self::WitnessNotReady => Class::Waiting,
             Self::HostMissing
             | Self::HostNotConnected
+            | Self::HostUnreadable
             | Self::HostClaimed
             | Self::HostPaused
             | Self::HostIsWitness

@@ -7,6 +7,7 @@ use super::ground::Member;
 use super::report::{Blocker, Obstacle};
 use crate::change::ConfText;
 use crate::conf::{ConfError, Config, Document};
+use crate::freshness::Freshness;
 use crate::ids::{ClusterName, Digest, HostName};
 use crate::observed::{FileView, HostView};
 
@@ -45,7 +46,10 @@ impl<'a> Texts<'a> {
         known: &[Member<'_>],
     ) -> Result<Reference, Obstacle> {
         // Who lost its power while it was quorate says so for ever.
-        let is_quorate = |member: &&Member<'_>| member.view.connected && member.view.quorate;
+        let is_quorate = |member: &&Member<'_>| {
+            let freshness = member.view.freshness(known.iter().map(|other| other.view));
+            member.view.quorate && freshness == Freshness::Current
+        };
         let quorate = known.iter().filter(is_quorate);
         let rest = known.iter().filter(|member| !is_quorate(member));
         let all = quorate.chain(rest).flat_map(|m| files(m.view).map(|file| (&m.node.host, file)));

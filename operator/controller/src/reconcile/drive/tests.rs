@@ -61,6 +61,7 @@ fn applied(stage: u32, result: StageResult) -> AppliedStage {
 fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
     HostView {
         connected: true,
+        unreadable: None,
         claim: Claim::Ours,
         paused: false,
         witness: false,

@@ -10,6 +10,7 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::host::{AbsenceKind, LinkClass};
 use pvecm_crds::{PveCluster, limited};
 
+use super::quorate::quorate;
 use super::{Observation, Stand, Verdict};
 use crate::heartbeat::Heard;
 
@@ -33,7 +34,7 @@ pub struct Facts<'a> {
 }
 
 /// One condition before it gets its times.
-struct Claim {
+pub(super) struct Claim {
     kind: &'static str,
     status: &'static str,
     reason: String,
@@ -41,7 +42,7 @@ struct Claim {
 }
 
 impl Claim {
-    fn new(
+    pub(super) fn new(
         kind: &'static str,
         status: &'static str,
         reason: impl Into<String>,
@@ -57,12 +58,34 @@ pub fn conditions(cluster: &PveCluster, facts: &Facts<'_>) -> Vec<Condition> {
         ready(facts.verdict, (facts.nodes, facts.links), facts.device),
         reconciling(facts.verdict),
         stalled(facts.verdict),
-        quorate(facts),
-        hosts_connected(facts.seen),
+        quorate(facts.seen, facts.now),
+        unreadable_hosts(facts.seen).unwrap_or_else(|| hosts_connected(facts.seen)),
         links_healthy(facts),
         drifted(facts),
         paused(cluster),
     ];
+    with_times(cluster, claims, facts.now)
+}
+
+/// The conditions of a cluster whose hosts cannot be observed.
+pub fn unobserved(cluster: &PveCluster, verdict: &Verdict, now: Timestamp) -> Vec<Condition> {
+    let unknown = |kind| {
+        Claim::new(kind, "Unknown", reason::UNKNOWN, "the operator cannot observe the cluster")
+    };
+    let claims = [
+        ready(verdict, (&[], &[]), None),
+        reconciling(verdict),
+        stalled(verdict),
+        unknown(kind::QUORATE),
+        unknown(kind::HOSTS_CONNECTED),
+        unknown(kind::LINKS_HEALTHY),
+        unknown(kind::DRIFTED),
+        paused(cluster),
+    ];
+    with_times(cluster, claims, now)
+}
+
+fn with_times(cluster: &PveCluster, claims: [Claim; 8], now: Timestamp) -> Vec<Condition> {
     let old = |kind: &str| {
         let conditions = cluster.status.iter().flat_map(|status| &status.conditions);
         conditions.into_iter().find(|old| old.type_ == kind)
@@ -77,7 +100,7 @@ pub fn conditions(cluster: &PveCluster, facts: &Facts<'_>) -> Vec<Condition> {
             message,
             observed_generation: cluster.metadata.generation,
             last_transition_time: since
-                .map_or_else(|| Time(facts.now), |old| old.last_transition_time.clone()),
+                .map_or_else(|| Time(now), |old| old.last_transition_time.clone()),
         }
     };
     claims.into_iter().map(condition).collect()
@@ -155,22 +178,18 @@ fn stalled(verdict: &Verdict) -> Claim {
     }
 }
 
-fn quorate(facts: &Facts<'_>) -> Claim {
-    let heard = || facts.seen.view.hosts.values().filter(|view| view.connected);
-    if heard().any(|view| view.quorate) {
-        Claim::new(kind::QUORATE, "True", reason::QUORATE, "the cluster has quorum")
-    } else if heard().next().is_none() {
-        Claim::new(kind::QUORATE, "Unknown", reason::UNKNOWN, "no agent of this cluster is heard")
-    } else if heard().all(|view| view.disk_file.is_none()) {
-        Claim::new(kind::QUORATE, "Unknown", reason::NOT_FORMED, "there is no cluster yet")
-    } else {
-        Claim::new(
-            kind::QUORATE,
-            "False",
-            Blocker::NotQuorate.reason(),
-            "no host that is heard is quorate",
-        )
-    }
+/// A fresh heartbeat is of no use while the host's status is invalid.
+fn unreadable_hosts(seen: &Observation) -> Option<Claim> {
+    let hosts = seen.view.hosts.iter().map(|(name, view)| (name, &view.unreadable));
+    let witnesses = seen.witnesses.iter().map(|(name, witness)| (name, &witness.view.unreadable));
+    let errors = hosts.chain(witnesses).filter_map(|(name, error)| {
+        Some(format!("the status of PveHost {name} is invalid: {}", error.as_ref()?))
+    });
+    let errors: Vec<_> = errors.collect();
+    (!errors.is_empty()).then(|| {
+        let message = named(errors.iter().take(NAMED).cloned(), errors.len());
+        Claim::new(kind::HOSTS_CONNECTED, "False", Blocker::HostUnreadable.reason(), message)
+    })
 }
 
 fn hosts_connected(seen: &Observation) -> Claim {
@@ -207,7 +226,7 @@ fn links_healthy(facts: &Facts<'_>) -> Claim {
         facts.nodes.iter().any(|node| node.name == *name && node.absence.is_some() && !node.online)
     };
     let faults: Vec<_> = facts.links.iter().filter(|fault| !is_off(&fault.to)).collect();
-    if !facts.seen.view.hosts.values().any(|view| view.connected) {
+    if facts.seen.view.current().next().is_none() {
         let sentence = "no agent of this cluster is heard";
         return Claim::new(kind::LINKS_HEALTHY, "Unknown", reason::UNKNOWN, sentence);
     }
@@ -241,7 +260,15 @@ fn named(first: impl Iterator<Item = String>, all: usize) -> String {
 
 /// Names key and host.
 fn drifted(facts: &Facts<'_>) -> Claim {
-    let drift = facts.drift;
+    let (drift, view) = (facts.drift, &facts.seen.view);
+    if !view.hosts.is_empty() && view.current().next().is_none() {
+        return Claim::new(
+            kind::DRIFTED,
+            "Unknown",
+            reason::UNKNOWN,
+            "no host has a current report",
+        );
+    }
     if drift.is_empty() {
         let sentence = "no managed value was edited elsewhere";
         return Claim::new(kind::DRIFTED, "False", reason::AS_WANTED, sentence);

@@ -1,5 +1,6 @@
 //! New members whose certificate and SSH keys are not set up yet. A join is complete only when they are. Pure.
 
+use pvecm_core::ids::HostName;
 use pvecm_crds::cluster::{NodeStatus, PveClusterSpec};
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::limited;
@@ -17,11 +18,11 @@ pub struct Unshared {
     pub message: String,
 }
 
-/// The affected nodes of the spec. The last report of a disconnected host is not current, and is left out.
+/// The affected nodes of the spec. Hosts without a current report are left out.
 pub fn unshared(spec: &PveClusterSpec, seen: &Observation) -> Vec<Unshared> {
     let found = spec.nodes.iter().filter_map(|node| {
-        let name = node.host().parse().ok()?;
-        seen.view.hosts.get(&name).filter(|view| view.connected)?;
+        let name: HostName = node.host().parse().ok()?;
+        seen.view.current().find(|(current, _)| **current == name)?;
         let mut conditions = seen.hosts.get(&name)?.status.as_ref()?.conditions.iter();
         let condition = conditions.find(|c| c.type_ == kind::KEYS_SHARED && c.status == "False")?;
         Some(Unshared {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use pvecm_core::conf::Config;
+use pvecm_core::freshness::Freshness;
 use pvecm_core::ids::{HostName, NodeId};
 use pvecm_core::observed::HostView;
 use pvecm_crds::cluster::{LinkAddress, LinkFault, NodeStatus, PveClusterSpec};
@@ -33,7 +34,7 @@ pub fn nodes(
         addresses: listed.map(addresses).unwrap_or_default(),
         message: match view {
             None => Some("the spec does not name this node".to_owned()),
-            Some(view) => trouble(view),
+            Some(view) => trouble(view, seen),
         },
         absence: absence(&name, spec, seen),
         name,
@@ -57,18 +58,26 @@ fn addresses(node: &pvecm_core::conf::Node) -> Vec<LinkAddress> {
     node.addresses.iter().map(address).collect()
 }
 
-/// Whether a quorate host that is heard has this node in its membership.
+/// Whether a quorate host with a current report has this node in its membership.
 fn online(node: NodeId, seen: &Observation) -> bool {
-    let quorate = seen.view.hosts.values().filter(|view| view.connected && view.quorate);
-    quorate.into_iter().any(|view| view.members.contains(&node))
+    seen.view.current().any(|(_, view)| view.quorate && view.members.contains(&node))
 }
 
 /// What is wrong with a wanted node's host.
-fn trouble(view: Option<&HostView>) -> Option<String> {
+fn trouble(view: Option<&HostView>, seen: &Observation) -> Option<String> {
     let Some(view) = view else { return Some("there is no PveHost of this node".to_owned()) };
-    if !view.connected {
-        Some("the agent is not heard".to_owned())
-    } else if view.running_version.is_none() {
+    match seen.view.freshness(view) {
+        Freshness::Current => reported_trouble(view),
+        Freshness::Superseded => {
+            Some("the agent has not reported since the membership changed".to_owned())
+        }
+        Freshness::Disconnected => Some("the agent is not heard".to_owned()),
+        Freshness::Unreadable(error) => Some(format!("the host's status is invalid: {error}")),
+    }
+}
+
+fn reported_trouble(view: &HostView) -> Option<String> {
+    if view.running_version.is_none() {
         let why = view.idle.as_deref().unwrap_or("corosync does not run");
         Some(why.to_owned())
     } else if !view.quorate {
@@ -84,8 +93,7 @@ fn trouble(view: Option<&HostView>) -> Option<String> {
 pub fn links(seen: &Observation, nodes: &[NodeStatus]) -> Vec<LinkFault> {
     let names: BTreeMap<i64, &String> =
         nodes.iter().filter_map(|node| Some((node.node_id?, &node.name))).collect();
-    let heard = seen.view.hosts.iter().filter(|(_, view)| view.connected);
-    let faults = heard.flat_map(|(host, view)| {
+    let faults = seen.view.current().flat_map(|(host, view)| {
         let status = seen.hosts.get(host).and_then(|host| host.status.as_ref());
         let fault = |fault: &HostLinkFault| LinkFault {
             number: fault.link,

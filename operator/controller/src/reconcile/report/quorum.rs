@@ -94,10 +94,9 @@ pub fn quorum(
     (Some(status), fault)
 }
 
-/// The host that counts most, of the quorate ones if there are any.
+/// The current report that counts most votes, of the quorate ones if there are any.
 fn counted(seen: &Observation) -> Option<(&HostView, &HostQuorum)> {
-    let heard = seen.view.hosts.iter().filter(|(_, view)| view.connected);
-    let counts = heard.filter_map(|(name, view)| {
+    let counts = seen.view.current().filter_map(|(name, view)| {
         Some((view, seen.hosts.get(name)?.status.as_ref()?.quorum.as_ref()?))
     });
     counts.max_by_key(|(view, counts)| (view.quorate, counts.total_votes, view.device.casts))
@@ -120,10 +119,9 @@ fn silent<'a>(
     in_force: Option<&'a InForce<'_>>,
 ) -> impl Iterator<Item = String> + 'a {
     let version = in_force.map(|in_force| in_force.config.version);
-    let runs = move |view: &&HostView| {
-        view.connected && view.running_version.is_some() && view.running_version == version
-    };
-    let members = seen.view.hosts.values().filter(runs);
+    let runs =
+        move |view: &&HostView| view.running_version.is_some() && view.running_version == version;
+    let members = seen.view.current().map(|(_, view)| view).filter(runs);
     members.filter(|view| !view.device.casts).map(|view| view.hostname.clone())
 }
 

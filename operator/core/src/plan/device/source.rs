@@ -135,6 +135,7 @@ fn reached_at(
 }
 
 fn serves<'a>(witness: &HostName, view: &'a WitnessView) -> Result<&'a Authority, Obstacle> {
+    crate::plan::membership::check_readable(witness, view.unreadable.as_deref())?;
     if !view.connected {
         let sentence = format!("the agent on {witness}, the witness, is not heard");
         return Obstacle::stop(Blocker::HostNotConnected, sentence);

@@ -46,6 +46,14 @@ fn an_unsound_view_blocks_everything() {
                 w.observed.hosts.remove(&host(2));
             }),
             (Blocker::HostNotConnected, "n2", |w| w.host(2).connected = false),
+            (Blocker::HostUnreadable, "PveHost n2 is invalid: status.addresses", |w| {
+                w.host(2).connected = false;
+                w.host(2).unreadable = Some("status.addresses".to_owned());
+            }),
+            (Blocker::NotQuorate, "but n3 is not in that membership; no report from n3", |w| {
+                *w = w.clone().away(3);
+                (w.host(3).absence, w.host(3).connected) = (None, true);
+            }),
             (Blocker::HostClaimed, "n2", |w| w.host(2).claim = Claim::Other("test".to_owned())),
             (Blocker::HostIsWitness, "n2", |w| w.host(2).witness = true),
             (Blocker::NameMismatch, "give a member that was renamed its name back", |w| {

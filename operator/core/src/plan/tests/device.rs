@@ -32,6 +32,7 @@ impl World {
             Some(DeviceWish::Present(WantedDevice { voter, algorithm, generation: 0 }));
         self.observed.witness = Some(WitnessView {
             connected: true,
+            unreadable: None,
             is_witness: true,
             paused: false,
             absence: None,

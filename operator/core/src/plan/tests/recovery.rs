@@ -134,10 +134,12 @@ fn nothing_is_recovered_while_somebody_else_is_missing_than_the_dead() {
     assert_eq!(blocker(&world).0, Blocker::HostNotConnected);
     let mut world = World::running(5, &[0]).without(&[2, 4, 5]);
     world.host(3).members = [id(3)].into();
-    world.host(3).ring = Some("3.7".to_owned());
+    world.host(3).ring = Some("3.d".to_owned());
+    world.host(1).members = [id(1)].into();
+    world.host(1).ring = Some("1.d".to_owned());
     let (found, sentence) = blocker(&world);
     assert_eq!(found, Blocker::NotQuorate);
-    assert!(sentence.contains("n3 (node 3) sees the nodes 3"), "{sentence}");
+    assert!(sentence.contains("n1 (node 1) sees the nodes 1,"), "{sentence}");
 }
 
 #[test]

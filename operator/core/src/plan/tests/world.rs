@@ -458,6 +458,7 @@ fn empty_host(number: u32) -> HostView {
     let addresses = (0..8).flat_map(|l| [address(0, l), address(1, l)]);
     HostView {
         connected: true,
+        unreadable: None,
         claim: Claim::Ours,
         paused: false,
         witness: false,

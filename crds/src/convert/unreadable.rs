@@ -1,0 +1,53 @@
+//! Views of hosts whose status may be invalid. One such host must not hide the state of all the others.
+//!
+//! The view of an invalid status has no facts and is not connected. It has no declared absence either: the machine may
+//! be running, and a disconnected host that is declared dead would be removed.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use jiff::Timestamp;
+use pvecm_core::device::WitnessView;
+use pvecm_core::observed::HostView;
+
+use super::{Holder, host_view, witness_view};
+use crate::host::{PveHost, PveHostSpec, PveHostStatus, ServedCluster};
+
+/// Like [`host_view`], but an invalid status gives a view that is marked as unreadable.
+#[must_use]
+pub fn host_view_or_unreadable(
+    host: &PveHost,
+    (connected, now): (bool, Timestamp),
+    cluster_uid: &str,
+) -> HostView {
+    host_view(host, (connected, now), cluster_uid, None).unwrap_or_else(|error| {
+        let view = host_view(&without_facts(host), (false, now), cluster_uid, None);
+        let view = view.expect("a status without facts has no value to parse");
+        HostView { unreadable: Some(error.to_string()), ..view }
+    })
+}
+
+/// Like [`witness_view`], but an invalid status gives a view that is marked as unreadable.
+#[must_use]
+pub fn witness_view_or_unreadable(
+    host: &PveHost,
+    (connected, now): (bool, Timestamp),
+    (holder, own): (impl Fn(&ServedCluster) -> Holder, &BTreeSet<IpAddr>),
+) -> WitnessView {
+    witness_view(host, (connected, now), (&holder, own)).unwrap_or_else(|error| {
+        let view = witness_view(&without_facts(host), (false, now), (&holder, own));
+        let view = view.expect("a status without facts has no value to parse");
+        WitnessView { unreadable: Some(error.to_string()), ..view }
+    })
+}
+
+/// Keeps only the host name and the claim, which tie the host to its node and its cluster.
+fn without_facts(host: &PveHost) -> PveHost {
+    let status = host.status.as_ref().map(|status| PveHostStatus {
+        hostname: status.hostname.clone(),
+        cluster: status.cluster.clone(),
+        ..PveHostStatus::default()
+    });
+    let spec = PveHostSpec { absence: None, ..host.spec.clone() };
+    PveHost { metadata: host.metadata.clone(), spec, status }
+}

@@ -1,0 +1,71 @@
+//! Names what is wrong with the membership: a split brain, an outdated report, or a missing node.
+
+use super::ground::{InForce, Member};
+use super::report::{Blocker, Obstacle};
+use crate::conf::Config;
+use crate::freshness::{Freshness, split_brain};
+use crate::ids::HostName;
+use crate::observed::HostView;
+
+/// Stops at a host whose status is invalid.
+pub(super) fn check_readable(host: &HostName, error: Option<&str>) -> Result<(), Obstacle> {
+    let Some(error) = error else { return Ok(()) };
+    let message = format!("the status of PveHost {host} is invalid: {error}");
+    Obstacle::stop(Blocker::HostUnreadable, message)
+}
+
+/// Stops if listed nodes have quorum in separate partitions. Nodes that were declared dead have a check of their own.
+pub(super) fn check_split_brain(config: &Config, known: &[Member<'_>]) -> Result<(), Obstacle> {
+    let is_listed = |member: &&Member<'_>| {
+        config.nodes.iter().any(|node| node.name == member.node.name)
+            && member.view.declared_dead().is_none()
+    };
+    let listed: Vec<_> = known.iter().filter(is_listed).map(|member| member.view).collect();
+    let is_current =
+        |host: &&HostView| host.freshness(listed.iter().copied()) == Freshness::Current;
+    match split_brain(listed.iter().copied().filter(is_current)) {
+        Some(message) => Obstacle::stop(Blocker::NotQuorate, message),
+        None => Ok(()),
+    }
+}
+
+/// Stops if a member's report is from a ring that no longer exists. Its files and versions are outdated as well.
+pub(super) fn check_reports_current(ground: &InForce<'_>) -> Result<(), Obstacle> {
+    let outdated = ground.up().filter(|(_, member)| !is_current(ground, member));
+    let outdated = names(outdated.map(|(_, member)| member));
+    if outdated.is_empty() {
+        return Ok(());
+    }
+    let (outdated, missing) = (outdated.join(", "), missing(ground));
+    let missing = missing.map(|missing| format!("{missing}; ")).unwrap_or_default();
+    let message = format!("{missing}no report from {outdated} since the membership changed");
+    Obstacle::stop(Blocker::NotQuorate, message)
+}
+
+/// Stops if the cluster has quorum without one of the members that should be running.
+pub(super) fn check_complete(ground: &InForce<'_>) -> Result<(), Obstacle> {
+    missing(ground).map_or(Ok(()), |message| Obstacle::stop(Blocker::NotQuorate, message))
+}
+
+fn missing(ground: &InForce<'_>) -> Option<String> {
+    let mut members = ground.up().map(|(_, member)| member);
+    let quorate = members.find(|member| member.view.quorate && is_current(ground, member))?;
+    let side = |inside: bool| {
+        let side = ground.up().filter(|(id, _)| quorate.view.members.contains(id) == inside);
+        names(side.map(|(_, member)| member))
+    };
+    let outside = side(false);
+    (!outside.is_empty()).then(|| {
+        let verb = if outside.len() == 1 { "is" } else { "are" };
+        let (inside, outside) = (side(true).join(", "), outside.join(", "));
+        format!("the cluster has quorum on {inside}, but {outside} {verb} not in that membership")
+    })
+}
+
+fn is_current(ground: &InForce<'_>, member: &Member<'_>) -> bool {
+    member.view.freshness(ground.up().map(|(_, other)| other.view)) == Freshness::Current
+}
+
+fn names<'a>(members: impl Iterator<Item = &'a Member<'a>>) -> Vec<&'a str> {
+    members.map(|member| member.node.host.as_str()).collect()
+}
