@@ -86,7 +86,9 @@ pub struct PveHostSpec {
     /// and never becomes a member.
     #[serde(default)]
     pub role: Role,
-    /// If true, the agent changes nothing on this host, and a change that needs the host waits.
+    /// If true, the agent starts no work on this host, and a change that needs the host waits. A stage that has begun is
+    /// still finished or rolled back. The pause lasts across restarts, except that an agent that cannot read this object
+    /// for 30 seconds after its start may bring corosync back.
     #[serde(default)]
     pub paused: bool,
     /// Your declaration that this machine is powered off and stays so. `kubectl pvecm host away` and

@@ -19,6 +19,7 @@ mod measure;
 mod node_addresses;
 mod owed;
 mod pace;
+mod pause;
 mod rejoin;
 mod sharing;
 mod stale;
@@ -61,6 +62,7 @@ use idle::IdleWatch;
 use links::LinkWork;
 use measure::MeasureWork;
 use pace::Pace;
+use pause::Work;
 use rejoin::Rejoin;
 use sharing::Sharing;
 pub(crate) use sharing::sharing_failure;
@@ -113,6 +115,7 @@ pub struct Agent {
     identity: Identity,
     key: Arc<SealingKey>,
     book: Book,
+    started: Instant,
     wanted_host: Option<Box<PveHost>>,
     changes: BTreeMap<String, Arc<PveChange>>,
     changes_known: bool,
@@ -174,6 +177,7 @@ impl Agent {
             identity: own.0,
             key: Arc::new(own.1),
             book,
+            started: Instant::now(),
             wanted_host: None,
             changes: BTreeMap::new(),
             changes_known: false,
@@ -423,6 +427,7 @@ impl Agent {
     }
 
     fn step(&mut self) -> anyhow::Result<()> {
+        self.remember_pause()?;
         self.keep_installed();
         self.feed()?;
         self.pass_on()?;
@@ -444,6 +449,15 @@ impl Agent {
         self.keep_witness()?;
         self.keep_links();
         self.keep_measured();
+        self.begin_released()
+    }
+
+    /// Begins the released stage, if there is one for this host.
+    fn begin_released(&mut self) -> anyhow::Result<()> {
+        if self.is_paused_for(Work::Other) {
+            self.refusal = None;
+            return Ok(());
+        }
         let Some(host) = &self.wanted_host else { return Ok(()) };
         if !std::mem::take(&mut self.news) {
             return Ok(());

@@ -72,6 +72,9 @@ pub struct Ledger {
     pub refused: BTreeSet<Digest>,
     /// Secrets that were sealed for others in the highest change, by receiver.
     pub sealed: BTreeMap<HostName, String>,
+    /// The last value of `spec.paused` that the agent saw.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub paused: bool,
 }
 
 /// The spec that asked for a change.

@@ -5,14 +5,13 @@
 use futures::FutureExt;
 use pvecm_core::gate::Idle;
 
-use super::Agent;
+use super::{Agent, Work};
 use crate::ports::{DiskFile, Host, Unit};
 
 impl Agent {
     /// Has the gate ask again, and corosync start with what it found.
     pub(super) fn catch_up(&mut self) {
-        // Nobody is waited for who would tell: the API server may be a guest of this very host.
-        let paused = self.wanted_host.as_ref().is_some_and(|host| host.spec.paused);
+        let paused = self.is_paused_for(Work::RestoreQuorum);
         // A stage brings its own texts. Where the others are past these, its outcome can be heard only with their file.
         let pending = self.book.ledger().pending.as_ref();
         let at_hand = pending.and_then(|p| p.stage.back.as_ref()).map_or(0, |back| back.version.0);
@@ -65,6 +64,7 @@ mod tests {
     /// Whether corosync of a host runs in the end that ended so, and how often the gate asked.
     fn ends(idle: Option<Idle>, paused: Option<bool>, found: Option<&str>) -> (bool, u32) {
         let (fake, mut agent): (FakeHost, Agent) = member(TEXT);
+        agent.wanted_host = None;
         if let Some(paused) = paused {
             let spec = PveHostSpec { paused, ..PveHostSpec::default() };
             let mut host = PveHost::new("n1", spec);

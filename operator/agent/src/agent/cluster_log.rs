@@ -7,7 +7,7 @@ use futures::FutureExt;
 use pvecm_crds::PveChange;
 use pvecm_crds::change::{Outcome, Plan};
 
-use super::Agent;
+use super::{Agent, Work};
 use crate::observe::number;
 use crate::ports::LogEntry;
 
@@ -17,7 +17,9 @@ impl Agent {
     pub(super) fn log_finished(&self, changes: &BTreeMap<String, Arc<PveChange>>) {
         let Some(host) = self.wanted_host.as_deref() else { return };
         let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
-        let Some(cluster) = claim.filter(|_| self.changes_known && !host.spec.paused) else {
+        let Some(cluster) =
+            claim.filter(|_| self.changes_known && !self.is_paused_for(Work::Other))
+        else {
             return;
         };
         for (name, change) in changes {

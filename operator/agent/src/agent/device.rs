@@ -10,8 +10,8 @@ use futures::FutureExt;
 use pvecm_crds::host::{HostCertificate, HostDevice};
 use tokio::time::Instant;
 
-use super::Agent;
 use super::tries::Tries;
+use super::{Agent, Work};
 use crate::ports::{DeviceState, Host, KeptCertificate, Unit};
 use crate::stage::device::MODEL;
 
@@ -39,7 +39,7 @@ impl DeviceWatch {
 impl Agent {
     /// Starts the daemon anew where corosync expects it and does not hear it.
     pub(super) fn keep_device(&mut self) {
-        let paused = self.wanted_host.as_ref().is_none_or(|host| host.spec.paused);
+        let paused = self.is_paused_for(Work::RestoreQuorum);
         // A recovery has stopped it, and corosync counts none of its votes.
         let rests = paused || self.book.ledger().lowered.is_some();
         let device = self.wanted_device().filter(|device| !rests && !device.alive);

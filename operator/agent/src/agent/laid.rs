@@ -1,15 +1,21 @@
 //! The part of the loop that removes authkeys that nobody needs any more: those that a change laid beside the
 //! one in force, and the key that a host received for a cluster of which it did not become a member.
 
-use super::Agent;
+use pvecm_core::ids::ChangeNumber;
+
+use super::{Agent, Work};
 use crate::ports::DiskFile;
 use crate::stage::keys;
 
 impl Agent {
+    fn may_clean_up(&self, change: ChangeNumber) -> bool {
+        self.changes_known && !self.is_open(change) && !self.is_paused_for(Work::Other)
+    }
+
     /// A change that has ended exchanges nothing any more, whether it has before or not.
     pub(super) fn forget_keys(&mut self) -> anyhow::Result<()> {
         let Some(change) = self.book.ledger().laid else { return Ok(()) };
-        if !self.changes_known || self.is_open(change) {
+        if !self.may_clean_up(change) {
             return Ok(());
         }
         match keys::forget(&self.host) {
@@ -24,7 +30,7 @@ impl Agent {
     /// somebody else to judge.
     pub(super) fn forget_received(&mut self) -> anyhow::Result<()> {
         let Some(change) = self.book.ledger().received else { return Ok(()) };
-        if !self.changes_known || self.is_open(change) {
+        if !self.may_clean_up(change) {
             return Ok(());
         }
         let disk = &self.host.disk;
@@ -46,7 +52,6 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
-    use pvecm_core::ids::ChangeNumber;
     use pvecm_crds::PveChange;
     use serde_json::json;
 

@@ -10,7 +10,7 @@ use futures::FutureExt;
 use pvecm_core::ids::ChangeNumber;
 use tokio::time::Instant;
 
-use super::Agent;
+use super::{Agent, Work};
 use crate::conf_file::ConfFile;
 use crate::observe::Observation;
 use crate::ports::{DiskFile, Host};
@@ -37,7 +37,7 @@ impl Agent {
         let is_late =
             now.boot_id != note.since.boot_id || now.millis >= note.since.millis + GRACE_MS;
         let is_due = note.overdue || is_late || self.has_ended(note.change);
-        let paused = self.wanted_host.as_ref().is_some_and(|host| host.spec.paused);
+        let paused = self.is_paused_for(Work::Other);
         if is_due && !paused {
             self.expect_again(note.change);
         }

@@ -5,7 +5,7 @@
 
 use futures::FutureExt;
 
-use super::Agent;
+use super::{Agent, Work};
 
 impl Agent {
     /// Only between stages: within one the lock still guards a write that may be under way.
@@ -13,7 +13,7 @@ impl Agent {
         if !(self.seen.writable && self.host.cluster_files.owes_lock()) {
             return self.unlocking.forget();
         }
-        if self.unlocking.is_due() {
+        if !self.is_paused_for(Work::Other) && self.unlocking.is_due() {
             let files = self.host.cluster_files.clone();
             self.host.workers.spawn(async move { drop(files.lock(0).await) }.boxed());
         }

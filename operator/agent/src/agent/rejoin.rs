@@ -12,9 +12,9 @@ use pvecm_core::gate::Said;
 use pvecm_core::ids::ConfigVersion;
 use tokio::time::Instant;
 
-use super::Agent;
 use super::behind::run_boot_check;
 use super::tries::Tries;
+use super::{Agent, Work};
 use crate::api::left_for;
 use crate::ledger::Pending;
 use crate::observe::Observation;
@@ -35,7 +35,7 @@ pub(super) struct Rejoin {
 impl Agent {
     /// Repeats the boot check while corosync lacks quorum, and restarts corosync if the cluster has a newer file.
     pub(super) fn rejoin_if_outdated(&mut self) {
-        let paused = self.wanted_host.as_ref().is_some_and(|host| host.spec.paused);
+        let paused = self.is_paused_for(Work::RestoreQuorum);
         let pending = self.book.ledger().pending.as_ref();
         if paused || !lacks_quorum(&self.seen) || pending.is_some_and(|p| self.controls_corosync(p))
         {

@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::time::Instant;
 
-use super::Agent;
+use super::{Agent, Work};
 use crate::observe::Fact;
 use crate::ports::{Arrival, Trust};
 
@@ -46,7 +46,7 @@ impl Agent {
         };
         // Without quorum nothing is written, and a host on its own has nobody to tell.
         let member = self.seen.pmxcfs_conf.is_some() && self.seen.writable && self.seen.quorate();
-        let may_start = member && !self.wanted_host.as_ref().is_some_and(|host| host.spec.paused);
+        let may_start = member && !self.is_paused_for(Work::Other);
         match self.sharing {
             Sharing::Running { .. } => return self.finish_sharing(),
             Sharing::NotStarted if may_start => self.start_sharing(Some(arrival), FIRST_PAUSE),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use pvecm_core::protocol::{Phase, Record};
 use tokio::time::Instant;
 
-use super::Agent;
+use super::{Agent, Work};
 
 /// A daemon whose version stays behind its file for so long missed the reload (facts/pmxcfs.md 2).
 const STALE: Duration = Duration::from_secs(3);
@@ -19,7 +19,7 @@ impl Agent {
             let undoes = |record: &Record| matches!(record.phase, Phase::RollingBack { .. });
             pending.stage.exchanges_authkey() && pending.record.as_ref().is_some_and(undoes)
         });
-        let paused = self.wanted_host.as_ref().is_none_or(|host| host.spec.paused) || exchange;
+        let paused = self.is_paused_for(Work::RestoreQuorum) || exchange;
         if paused || !self.seen.missed_a_reload() {
             self.stale_since = None;
             self.reloads.forget();

@@ -143,10 +143,13 @@ impl Agent {
         Some(entry(last.change.0, last.digest, last.stage, (last.result, last.message)))
     }
 
-    /// Whether a change has not ended, as far as this host has heard of it.
+    /// Whether a change has not ended, as far as this host has heard of it. Each cluster numbers its own changes, so
+    /// only the cluster that the ledger names counts.
     pub(super) fn is_open(&self, change: ChangeNumber) -> bool {
+        let asked_by = self.book.ledger().asked_by.as_ref();
         let open = |c: &Arc<PveChange>| {
             c.spec.number == number(change.0)
+                && asked_by.is_none_or(|asked_by| asked_by.cluster_uid == c.spec.cluster_ref.uid)
                 && c.status.as_ref().is_none_or(|status| status.outcome.is_none())
         };
         self.changes.values().any(open)

@@ -13,8 +13,8 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::host::{ConnectedNodes, HostWitness, IssuedCertificate, Role, ServedCluster};
 use tokio::time::Instant;
 
-use super::Agent;
 use super::tries::Tries;
+use super::{Agent, Work};
 use crate::certificate::fingerprint;
 use crate::observe::Fact;
 use crate::ports::{Host, Unit, Voters};
@@ -46,7 +46,7 @@ impl Agent {
             return Ok(());
         }
         self.see_voters();
-        if self.wanted_host.as_ref().is_none_or(|host| host.spec.paused) {
+        if self.is_paused_for(Work::Other) {
             return Ok(());
         }
         if self.serves() && self.host.services.is_enabled(Unit::Qnetd) {

@@ -71,9 +71,6 @@ pub fn select(
     changes: &BTreeMap<String, Arc<PveChange>>,
     ledger: &Ledger,
 ) -> Choice {
-    if host.spec.paused {
-        return Choice::Nothing;
-    }
     let Some(change) = newest(host, changes) else { return Choice::Nothing };
     let status = change.status.clone().unwrap_or_default();
     let released = u32::try_from(status.released_stage).unwrap_or(0);
