@@ -24,6 +24,8 @@ pub use host::{PveHost, PveHostSpec, PveHostStatus};
 pub const GROUP: &str = "pvecm.io";
 /// The label that ties a `PveChange` to the name of its `PveCluster`.
 pub const CLUSTER_LABEL: &str = "pvecm.io/cluster";
+/// The name of the Lease that the leading operator renews, in the operator's own namespace.
+pub const LEADER_LEASE: &str = "pvecm-operator";
 /// The largest counter that a schema takes: JSON numbers are exact up to here, and schemas keep
 /// their bounds as JSON numbers.
 pub const LARGEST: i64 = (1 << 53) - 1;

@@ -13,6 +13,7 @@ mod first_boot;
 mod fitness;
 mod foreign;
 mod formation;
+mod freshness;
 mod gate;
 mod gitops;
 mod guides;

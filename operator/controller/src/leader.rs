@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 /// The name of the lease, as the chart's Role knows it.
-pub const LEASE: &str = "pvecm-operator";
+pub const LEASE: &str = pvecm_crds::LEADER_LEASE;
 
 /// A lease has run out after its last moment, not in it.
 const INSTANT: Duration = Duration::from_millis(1);

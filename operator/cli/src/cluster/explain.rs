@@ -7,7 +7,7 @@ use pvecm_crds::PveCluster;
 use pvecm_crds::condition::{kind, reason};
 use serde::Serialize;
 
-use super::{absence, read};
+use super::{absence, liveness, read};
 use crate::cli::{Connection, online};
 use crate::completion;
 use crate::exit::Verdict;
@@ -83,11 +83,12 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
         return Ok(Verdict::Fine);
     }
     let name = args.cluster.as_deref().unwrap_or_default();
-    let cluster = online(async {
+    let explanation = online(async {
         let (client, namespace) = connection.connect().await?;
-        read::cluster(&client, &namespace, name).await
+        let cluster = read::cluster(&client, &namespace, name).await?;
+        let outage = liveness::outage_if_known(&client, Some(&cluster)).await;
+        Ok(explain_during(&cluster, outage))
     })?;
-    let explanation = explain(&cluster);
     print(args.output, &explanation, || shown(&explanation).into_bytes())?;
     Ok(Verdict::Fine)
 }
@@ -96,14 +97,21 @@ fn page(reason: &str, sentence: &str) -> Option<&'static Page> {
     Page::of(reason, sentence).or_else(|| reason::page(reason))
 }
 
+/// The warning that no operator is running replaces any other doubt about the status.
+fn explain_during(cluster: &PveCluster, outage: Option<String>) -> Explanation {
+    let explanation = explain(cluster);
+    Explanation { stale: outage.or(explanation.stale), ..explanation }
+}
+
 fn explain(cluster: &PveCluster) -> Explanation {
     let status = cluster.status.clone().unwrap_or_default();
     let mut matters: Vec<Matter> = Vec::new();
     for (condition, bad) in MATTERS {
         let found = status.conditions.iter().find(|c| c.type_ == condition);
-        let Some(found) = found.filter(|found| bad.contains(&found.status.as_str())) else {
-            continue;
-        };
+        let found = found.filter(|found| {
+            bad.contains(&found.status.as_str()) || found.reason == reason::SPLIT_BRAIN
+        });
+        let Some(found) = found else { continue };
         // `Ready` repeats the reason of whatever stands in its way.
         if matters.iter().any(|matter| matter.reason == found.reason) {
             continue;
@@ -135,8 +143,8 @@ pub(super) fn stale(cluster: &PveCluster) -> Option<String> {
 }
 
 /// The explanation of a cluster as text.
-pub(super) fn told(cluster: &PveCluster) -> String {
-    shown(&explain(cluster))
+pub(super) fn told(cluster: &PveCluster, outage: Option<String>) -> String {
+    shown(&explain_during(cluster, outage))
 }
 
 fn shown(explanation: &Explanation) -> String {
@@ -238,6 +246,8 @@ mod tests {
     fn a_cluster_that_is_well_or_was_not_looked_at_is_not_blamed() {
         let well = with(&[("Ready", "True", "AsWanted", "all is as wanted")]);
         assert!(shown(&explain(&well)).contains("nothing has to be done"));
+        let outage = Some("no operator is running".to_owned());
+        assert_eq!(told(&well, outage), "prod: no operator is running\n");
         let fresh: PveCluster = serde_json::from_value(fake::cluster()).unwrap();
         assert!(shown(&explain(&fresh)).contains("is it running"));
         let mut edited = well;

@@ -18,7 +18,8 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::read::{self, Picture, heard};
+use super::liveness;
+use super::read::{self, Picture};
 use crate::exit::Verdict;
 use crate::host::enrol::FIELD_MANAGER;
 use crate::output::{Format, grid, print, table};
@@ -74,7 +75,7 @@ pub async fn run(
     measure: Option<Duration>,
     output: Format,
 ) -> anyhow::Result<Verdict> {
-    let mut picture = read::picture(client, namespace, name).await?;
+    let mut picture = liveness::checked_picture(client, namespace, name, output).await?;
     let mut verdict = Verdict::Fine;
     let mut asked = BTreeMap::new();
     if let Some(patience) = measure {
@@ -109,12 +110,17 @@ fn kept(picture: &Picture) -> Option<String> {
     })
 }
 
-/// Counts up on every member that is heard; the numbers that are waited for.
+/// The hosts whose reports are current.
+fn current(picture: &Picture) -> Vec<&PveHost> {
+    picture.observed().current().filter_map(|(name, _)| picture.hosts.get(name)).collect()
+}
+
+/// Counts up on every member with a current report; the numbers that are waited for.
 async fn ask(api: &Api<PveHost>, picture: &Picture) -> anyhow::Result<BTreeMap<String, i64>> {
     let params =
         PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
     let mut asked = BTreeMap::new();
-    for host in picture.hosts.values().filter(|host| heard(host)) {
+    for host in current(picture) {
         let (name, request) = (host.name_any(), host.spec.measure + 1);
         let patch = json!({"spec": {"measure": request}});
         let applied = api.patch(&name, &params, &Patch::Merge(&patch)).await;
@@ -234,13 +240,14 @@ fn names(picture: &Picture) -> BTreeMap<i64, String> {
     nodes.filter_map(|node| Some((node.node_id?, node.name.clone()))).collect()
 }
 
-/// The nodes' hosts, as far as there are such.
+/// The nodes' hosts, as far as their reports are current.
 fn hosts(picture: &Picture) -> impl Iterator<Item = (i64, &PveHost)> {
-    names(picture).into_iter().filter_map(|(id, name)| {
+    let current = current(picture);
+    names(picture).into_iter().filter_map(move |(id, name)| {
         let is_it = |host: &&PveHost| {
             host.status.as_ref().and_then(|status| status.hostname.as_ref()) == Some(&name)
         };
-        Some((id, picture.hosts.values().find(is_it)?))
+        Some((id, current.iter().copied().find(is_it)?))
     })
 }
 
@@ -254,8 +261,7 @@ fn ways(picture: &Picture) -> Vec<Way> {
     let mut ways = Vec::new();
     for link in links {
         for (from, name) in &names {
-            let told = hosts.get(from).filter(|host| heard(host));
-            let told = told.and_then(|host| host.status.as_ref());
+            let told = hosts.get(from).and_then(|host| host.status.as_ref());
             let told = told.filter(|status| status.running.is_some());
             for (to, other) in names.iter().filter(|(to, _)| *to != from) {
                 let mut faults = told.iter().flat_map(|status| &status.link_faults);
@@ -295,7 +301,7 @@ fn matrix(ways: &[Way]) -> String {
 /// What the figures speak for. Only where knet has one link carry, priorities say which.
 fn advice(picture: &Picture, measured: &[Measurement]) -> anyhow::Result<Option<String>> {
     let observed = picture.observed();
-    let mut files = observed.hosts.values().filter_map(|view| view.pmxcfs_file.as_ref());
+    let mut files = observed.current().filter_map(|(_, view)| view.pmxcfs_file.as_ref());
     let text = files.find_map(|file| file.text.as_deref());
     let config = text.and_then(|text| Config::read(&Document::parse(text.as_bytes())).ok());
     let Some(config) = config.filter(|config| config.link_mode() == LinkMode::Passive) else {
@@ -371,6 +377,18 @@ LINK   FROM   n1     n2      n3
 Link 1 from n1 to n3: UDP port 5406 does not pass
 ";
         assert_eq!(answer(&objects, &BTreeMap::new()).await.shown(), wanted);
+    }
+
+    #[tokio::test]
+    async fn the_links_of_a_node_whose_report_is_superseded_are_unknown() {
+        let objects = objects(|n| {
+            let (ring, members) =
+                if n == 3 { ("1.f", &[1, 2, 3][..]) } else { ("1.13", &[1, 2][..]) };
+            json!({"membership": {"ringId": ring, "members": members, "localNodeId": n},
+                   "authkey": {"fingerprint": "0123456789abcdef", "generation": 0}})
+        });
+        let shown = answer(&objects, &BTreeMap::new()).await.shown();
+        assert!(shown.contains("0      n3     ?      ?      -"), "{shown}");
     }
 
     /// n1 has measured both links to n2; its text prefers link 0.

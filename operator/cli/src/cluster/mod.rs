@@ -10,6 +10,7 @@ mod explain;
 mod history;
 mod import;
 mod links;
+pub mod liveness;
 mod offline;
 mod outlook;
 mod pause;

@@ -14,7 +14,7 @@ use pvecm_crds::{PveChange, PveCluster, convert};
 
 use super::answer::{Answer, Found, Shown, ask, shown, with_secret};
 use super::outlook::Outlook;
-use super::read::{self, Picture};
+use super::read::Picture;
 use super::{approve, offline};
 use crate::cli::{Connection, online};
 use crate::completion;
@@ -53,7 +53,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let answer = match (&args.cluster, &args.file) {
         (Some(cluster), _) => of_cluster(&online(async {
             let (client, namespace) = connection.connect().await?;
-            read::picture(&client, &namespace, cluster).await
+            super::liveness::checked_picture(&client, &namespace, cluster, args.output).await
         })?)?,
         (None, Some(file)) => {
             let (conf, datacenter) = (args.conf.as_deref(), args.datacenter.as_deref());

@@ -83,10 +83,10 @@ async fn recover(
 ) -> anyhow::Result<Verdict> {
     let picture = read::picture(client, namespace, &args.cluster).await?;
     let desired = convert::desired(&picture.cluster)?;
-    if let Err(why) = refuse(args, &picture, &desired)? {
+    if let Err(why) = refuse(args, &picture, &desired) {
         return Ok(Verdict::refused(&why));
     }
-    println!("{}", who_wins(args, &picture, &quorum(&picture)?));
+    println!("{}", who_wins(args, &picture, &quorum(&picture)));
     if let Err(why) = are_off(args, ask)? {
         return Ok(Verdict::refused(&why));
     }
@@ -122,16 +122,12 @@ async fn recover(
 }
 
 /// What can be seen from here. The rest is the operator's.
-fn refuse(
-    args: &Args,
-    picture: &Picture,
-    desired: &DesiredCluster,
-) -> anyhow::Result<Result<(), String>> {
-    let device = quorum(picture)?.device;
+fn refuse(args: &Args, picture: &Picture, desired: &DesiredCluster) -> Result<(), String> {
+    let device = quorum(picture).device;
     let witness = picture.witness.as_ref().filter(|_| device.is_some()).map(|(host, _)| host);
-    Ok(refuse_nodes(args, picture, (desired, witness))
+    refuse_nodes(args, picture, (desired, witness))
         .and_then(|()| lacks_nothing(args, picture))
-        .and_then(|()| refuse_witness(args, witness)))
+        .and_then(|()| refuse_witness(args, witness))
 }
 
 /// The vote of a witness, or `two_node`, may have left them quorum.
@@ -215,12 +211,12 @@ fn host_of(desired: &DesiredCluster, name: &str) -> Option<String> {
 }
 
 /// What the file in force says of quorum, as far as any host has told.
-fn quorum(picture: &Picture) -> anyhow::Result<Quorum> {
+fn quorum(picture: &Picture) -> Quorum {
     let observed = picture.observed();
-    let mut texts =
-        observed.hosts.values().filter_map(|view| view.pmxcfs_file.as_ref()?.text.as_ref());
+    let hosts = observed.current().map(|(_, view)| view).chain(observed.hosts.values());
+    let mut texts = hosts.filter_map(|view| view.pmxcfs_file.as_ref()?.text.as_ref());
     let config = texts.find_map(|text| Config::read(&Document::parse(text.as_bytes())).ok());
-    Ok(config.map(|config| config.quorum).unwrap_or_default())
+    config.map(|config| config.quorum).unwrap_or_default()
 }
 
 /// To whom the dead would be a cluster, this is the moment to look at their plugs.
@@ -463,7 +459,7 @@ mod tests {
         let server = super::super::fake::server(&bereft());
         let picture = read::picture(&client(&server), "pve", "prod").await.unwrap();
         let two = args(&["--survivors", "n1", "--dead", "n2,w1"]);
-        let said = who_wins(&two, &picture, &quorum(&picture).unwrap());
+        let said = who_wins(&two, &picture, &quorum(&picture));
         assert!(said.starts_with("n2 hold 1 of 3 votes, and the QDevice has 1: if"), "{said}");
     }
 }

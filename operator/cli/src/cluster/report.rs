@@ -57,7 +57,10 @@ async fn gather(client: &Client, namespace: &str, name: &str) -> anyhow::Result<
     let events = events.list(&ListParams::default()).await;
     let events = events.inspect_err(|error| told("events", error)).map(|list| list.items);
     let logs = operators(client, &mut told).await;
+    let outage = super::liveness::outage(client, Some(&picture.cluster)).await;
+    let outage = outage.inspect_err(|error| missing.push(format!("leader Lease: {error:#}")));
     Ok(Bundle {
+        outage: outage.unwrap_or_default(),
         server: server.map(|server| server.git_version),
         events: events.unwrap_or_default(),
         logs,

@@ -2,22 +2,28 @@
 
 use std::io::{IsTerminal as _, stdout};
 use std::pin::pin;
+use std::time::Duration;
 
 use futures::StreamExt as _;
 use jiff::SignedDuration;
 use kube::runtime::WatchStreamExt as _;
 use kube::runtime::watcher::watch_object;
-use kube::{Api, ResourceExt as _};
+use kube::{Api, Client, ResourceExt as _};
+use pvecm_core::plan::Blocker;
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::{Drifted, NodeStatus, PveClusterStatus, QuorumStatus};
-use pvecm_crds::condition::kind;
+use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::host::LinkClass;
+use tokio::time::timeout;
 
-use super::{absence, explain, links, read};
+use super::{absence, explain, links, liveness, read};
 use crate::cli::Connection;
 use crate::completion;
 use crate::exit::Verdict;
 use crate::output::{Colour, Format, has_colours, print, print_while_read, rendered, table};
+
+/// How often `--watch` checks that an operator is still running.
+const LIVENESS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// What `status` is told.
 #[derive(Debug, clap::Args)]
@@ -50,38 +56,47 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         return links::run((&client, &namespace), &args.cluster, patience, args.output).await;
     }
     let cluster = read::cluster(&client, &namespace, &args.cluster).await?;
+    let outage = liveness::outage_if_known(&client, Some(&cluster)).await;
+    if args.output != Format::Text {
+        liveness::warn(outage.as_deref(), false)?;
+    }
     if args.watch {
-        follow(Api::namespaced(client, &namespace), args).await?;
+        follow(&client, cluster, args).await?;
     } else {
-        print(args.output, &cluster.status, || shown(&cluster, has_colours()).into_bytes())?;
+        let text = || shown(&cluster, outage.as_deref(), has_colours()).into_bytes();
+        print(args.output, &cluster.status, text)?;
     }
     Ok(Verdict::Fine)
 }
 
 /// Shows a cluster anew whenever it looks different; ends when it is deleted or nobody reads any more. Watches that break
 /// off are taken up again, so that a control plane that comes back goes on being watched.
-async fn follow(api: Api<PveCluster>, args: &Args) -> anyhow::Result<()> {
+async fn follow(client: &Client, mut cluster: PveCluster, args: &Args) -> anyhow::Result<()> {
+    let api = Api::namespaced(client.clone(), &cluster.namespace().unwrap_or_default());
     let between = match args.output {
         Format::Text if stdout().is_terminal() => "\x1b[H\x1b[2J",
         Format::Text => "\n",
         Format::Json => "",
         Format::Yaml => "---\n",
     };
-    let mut seen = Vec::new();
+    let (mut seen, mut outage) = (Vec::new(), None);
     let mut states = pin!(watch_object(api, &args.cluster).default_backoff());
-    while let Some(state) = states.next().await {
-        let cluster = match state {
-            Ok(Some(cluster)) => cluster,
-            Ok(None) => {
+    loop {
+        match timeout(LIVENESS_INTERVAL, states.next()).await {
+            Ok(Some(Ok(Some(changed)))) => cluster = changed,
+            Ok(Some(Ok(None))) => {
                 eprintln!("{} is deleted", args.cluster);
-                return Ok(());
+                break;
             }
-            Err(error) => {
+            Ok(Some(Err(error))) => {
                 eprintln!("the API server does not answer, trying on: {error}");
                 continue;
             }
-        };
-        let text = || shown(&cluster, has_colours()).into_bytes();
+            Ok(None) => break,
+            Err(_unchanged) => {}
+        }
+        outage = liveness::outage(client, Some(&cluster)).await.unwrap_or(outage);
+        let text = || shown(&cluster, outage.as_deref(), has_colours()).into_bytes();
         let screen = rendered(args.output, &cluster.status, text)?;
         if screen == seen {
             continue;
@@ -94,12 +109,18 @@ async fn follow(api: Api<PveCluster>, args: &Args) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// One screen. `colours`: for a terminal.
-pub(super) fn shown(cluster: &PveCluster, colours: bool) -> String {
+/// One screen. `outage`: the warning that no operator is running. `colours`: for a terminal.
+pub(super) fn shown(cluster: &PveCluster, outage: Option<&str>, colours: bool) -> String {
     let name = cluster.name_any();
-    let mut out = explain::stale(cluster).map(|why| format!("{name}: {why}\n")).unwrap_or_default();
+    let warning = outage.map(str::to_owned).or_else(|| explain::stale(cluster));
+    let mut out = warning.map(|why| format!("{name}: {why}\n")).unwrap_or_default();
     let Some(status) = cluster.reported() else { return out };
-    out += &headline(&name, status, colours);
+    let (colour, ready) = readiness(status);
+    let ready = match outage {
+        Some(_) => Colour::Yellow.paint(&format!("unknown (last state: {ready})"), colours),
+        None => colour.paint(&ready, colours),
+    };
+    out += &headline(&name, status, &ready);
     out.push_str(&table(
         ["NODE", "ID", "VOTES", "ONLINE", "ADDRESSES", "MESSAGE"],
         &status.nodes.iter().map(row).collect::<Vec<_>>(),
@@ -131,14 +152,29 @@ pub(super) fn shown(cluster: &PveCluster, colours: bool) -> String {
     out
 }
 
-fn headline(name: &str, status: &PveClusterStatus, colours: bool) -> String {
+/// The reason `NotQuorate` also covers a quorate cluster that lacks a node, and a split brain. The headline tells them
+/// apart.
+fn readiness(status: &PveClusterStatus) -> (Colour, String) {
     let condition = |kind: &str| status.conditions.iter().find(|c| c.type_ == kind);
-    let (colour, ready) = match condition(kind::READY) {
+    let quorate = condition(kind::QUORATE).filter(|quorate| quorate.status == "True");
+    if quorate.is_some_and(|quorate| quorate.reason == reason::SPLIT_BRAIN) {
+        return (Colour::Red, "SPLIT BRAIN".to_owned());
+    }
+    let offline = status.nodes.iter().filter(|node| node.node_id.is_some() && !node.online);
+    let offline: Vec<_> = offline.map(|node| node.name.as_str()).collect();
+    let lacks_nodes = quorate.is_some() && !offline.is_empty();
+    match condition(kind::READY) {
+        Some(ready) if lacks_nodes && ready.reason == Blocker::NotQuorate.reason() => {
+            (Colour::Red, format!("not Ready (quorate without {})", offline.join(", ")))
+        }
         Some(ready) if ready.status == "True" => (Colour::Green, "Ready".to_owned()),
         Some(ready) => (Colour::Red, format!("not Ready ({})", ready.reason)),
         None => (Colour::Yellow, "unknown".to_owned()),
-    };
-    let ready = colour.paint(&ready, colours);
+    }
+}
+
+fn headline(name: &str, status: &PveClusterStatus, ready: &str) -> String {
+    let condition = |kind: &str| status.conditions.iter().find(|c| c.type_ == kind);
     let is_formed = status.nodes.iter().any(|node| node.node_id.is_some());
     let version = match status.config_version {
         Some(version) => version.to_string(),
@@ -220,9 +256,46 @@ mod tests {
     fn a_status_that_the_api_server_filled_in_is_no_word_of_the_operator() {
         let mut cluster = fake::cluster();
         cluster["status"] = json!({"observedGeneration": 0});
-        let said = shown(&serde_json::from_value(cluster).unwrap(), false);
+        let said = shown(&serde_json::from_value(cluster).unwrap(), None, false);
         assert!(said.starts_with("prod: the operator has said nothing of it yet"), "{said}");
         assert_eq!(said.lines().count(), 1, "{said}");
+    }
+
+    /// A cluster whose `Ready` and `Quorate` conditions have these reasons.
+    fn with_reasons(ready: &str, quorate: &str) -> PveCluster {
+        let is_ready = ready == reason::AS_WANTED;
+        let condition = |kind: &str, holds: bool, reason: &str| {
+            json!({"type": kind, "status": if holds { "True" } else { "False" }, "reason": reason,
+                   "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"})
+        };
+        let mut cluster = fake::cluster();
+        cluster["status"] = json!({
+            "observedGeneration": 1, "configVersion": 7,
+            "conditions": [condition("Ready", is_ready, ready),
+                           condition("Quorate", quorate != "NotQuorate", quorate)],
+            "nodes": [{"name": "n3", "nodeId": 3, "online": is_ready}],
+        });
+        serde_json::from_value(cluster).unwrap()
+    }
+
+    #[test]
+    fn the_headline_says_not_quorate_only_of_a_cluster_without_quorum() {
+        for (quorate, headline) in [
+            ("Quorate", "prod: not Ready (quorate without n3),"),
+            ("SplitBrain", "prod: SPLIT BRAIN,"),
+            ("NotQuorate", "prod: not Ready (NotQuorate),"),
+        ] {
+            let screen = shown(&with_reasons("NotQuorate", quorate), None, false);
+            assert!(screen.starts_with(headline), "{screen}");
+        }
+    }
+
+    #[test]
+    fn without_an_operator_the_last_status_is_not_shown_as_current() {
+        let cluster = with_reasons("AsWanted", "Quorate");
+        let screen = shown(&cluster, Some("no operator is running"), false);
+        let start = "prod: no operator is running\nprod: unknown (last state: Ready),";
+        assert!(screen.starts_with(start), "{screen}");
     }
 
     #[test]
@@ -267,19 +340,21 @@ Next: the agent on n3 is not heard
 Later: n4 joins
 ";
         let cluster: PveCluster = serde_json::from_value(cluster).unwrap();
-        assert_eq!(shown(&cluster, false), wanted);
+        assert_eq!(shown(&cluster, None, false), wanted);
         let mut edited = cluster.clone();
         edited.metadata.generation = Some(2);
-        assert!(shown(&edited, false).starts_with("prod: the spec was edited after the operator"));
+        assert!(
+            shown(&edited, None, false).starts_with("prod: the spec was edited after the operator")
+        );
         let mut paused = cluster.clone();
         let status = paused.status.as_mut().unwrap();
         status.conditions[0].type_ = "Paused".to_owned();
         status.conditions[0].status = "True".to_owned();
         status.config_version = None;
-        assert!(shown(&paused, false).contains("config_version differs\nPaused: ...\n"));
+        assert!(shown(&paused, None, false).contains("config_version differs\nPaused: ...\n"));
         paused.status.as_mut().unwrap().nodes.clear();
-        assert!(shown(&paused, false).contains("config_version -\n"));
-        let coloured = shown(&cluster, true);
+        assert!(shown(&paused, None, false).contains("config_version -\n"));
+        let coloured = shown(&cluster, None, true);
         assert!(coloured.starts_with("prod: \x1b[31mnot Ready (HostNotConnected)\x1b[0m, "));
         assert!(coloured.contains("\x1b[31mLink 0 from n1 to n3 is not connected\x1b[0m\n"));
     }

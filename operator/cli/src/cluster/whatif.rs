@@ -11,12 +11,14 @@ use clap::ArgGroup;
 use kube::ResourceExt as _;
 use pvecm_core::conf::Document;
 use pvecm_core::ha::HaState;
-use pvecm_core::ids::NodeId;
 use pvecm_core::observed::{Claim, HostView, ObservedCluster};
-use pvecm_core::whatif::{Asked, Electorate, Event, Outcome, Part, SplitBrain, pairs, singles};
+use pvecm_core::whatif::{
+    Asked, Electorate, Event, Faults, NoBaseline, Outcome, Part, SplitBrain, pairs,
+    quorate_partition, singles,
+};
 use serde::Serialize;
 
-use super::{offline, read};
+use super::{liveness, offline};
 use crate::cli::{Connection, online};
 use crate::completion;
 use crate::exit::Verdict;
@@ -58,6 +60,9 @@ struct Answer {
     /// All of it in one sentence.
     verdict: String,
     failures: Vec<Told>,
+    /// The faults that the cluster already has. Each failure comes on top of them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    current_faults: Vec<String>,
     /// A way to fall apart with which two parts are quorate, whether it was asked about or not.
     #[serde(skip_serializing_if = "Option::is_none")]
     split_brain_when: Option<String>,
@@ -86,6 +91,7 @@ struct Cluster {
     text: String,
     /// As far as it is known.
     ha: BTreeMap<String, HaState>,
+    faults: Faults,
     assumed: Vec<String>,
 }
 
@@ -95,14 +101,22 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
         (Some(name), _) => {
             let picture = online(async {
                 let (client, namespace) = connection.connect().await?;
-                read::picture(&client, &namespace, name).await
+                liveness::checked_picture(&client, &namespace, name, args.output).await
             })?;
-            Cluster::of(&picture.cluster.name_any(), &picture.observed()?)?
+            match Cluster::of(&picture.cluster.name_any(), &picture.observed()) {
+                Err(error) if error.is::<NoBaseline>() => {
+                    return Ok(Verdict::refused(&format!(
+                        "{name}: {error}; see `kubectl pvecm status {name}`"
+                    )));
+                }
+                cluster => cluster?,
+            }
         }
         (None, Some(file)) => Cluster {
             name: file.display().to_string(),
             text: offline::read(file)?,
             ha: BTreeMap::new(),
+            faults: Faults::default(),
             assumed: vec!["all nodes run this file, are up and quorate".to_owned()],
         },
         (None, None) => anyhow::bail!("name a cluster, or a file"),
@@ -116,8 +130,15 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
 impl Cluster {
     /// As the hosts report it. Hosts that disagree about the file stop the question.
     fn of(name: &str, observed: &ObservedCluster) -> anyhow::Result<Self> {
-        let heard = |host: &&HostView| host.connected && host.claim == Claim::Ours;
-        let hosts: Vec<&HostView> = observed.hosts.values().filter(heard).collect();
+        let current = observed.current().map(|(_, host)| host);
+        let current: Vec<&HostView> = current.filter(|host| host.claim == Claim::Ours).collect();
+        let no_file = || {
+            format!(
+                "no host of {name} that is heard reports its corosync.conf: is there a cluster yet?"
+            )
+        };
+        ensure!(current.iter().any(|host| !host.is_empty()), no_file());
+        let hosts = quorate_partition(&current)?;
         let files = || hosts.iter().filter_map(|host| host.pmxcfs_file.as_ref());
         let digests: BTreeSet<_> = files().map(|file| file.digest).collect();
         ensure!(
@@ -125,32 +146,20 @@ impl Cluster {
             "the hosts of {name} do not agree on corosync.conf: wait until they do, see `kubectl pvecm \
              status {name}`"
         );
-        let text = files().find_map(|file| file.text.clone()).with_context(|| {
-            format!(
-                "no host of {name} that is heard reports its corosync.conf: is there a cluster yet?"
-            )
-        })?;
+        let text = files().find_map(|file| file.text.clone()).with_context(no_file)?;
         let ha = hosts.iter().map(|host| (host.hostname.clone(), host.ha)).collect();
-        let members: BTreeSet<NodeId> =
-            hosts.iter().flat_map(|host| host.members.clone()).collect();
-        Ok(Self { name: name.to_owned(), assumed: vec![as_if_up(&text, &members)], text, ha })
-    }
-}
-
-/// The question is always about a cluster that is up as a whole.
-fn as_if_up(text: &str, members: &BTreeSet<NodeId>) -> String {
-    let nodes = Electorate::of(&Document::parse(text.as_bytes()));
-    let nodes = nodes.iter().flat_map(Electorate::nodes);
-    let away: Vec<&str> =
-        nodes.filter(|node| !members.contains(&node.id)).map(|node| node.name.as_str()).collect();
-    match away[..] {
-        [] => "all nodes are up and quorate, as they are now".to_owned(),
-        _ => format!("all nodes are up and quorate, though {} is not now", away.join(", ")),
+        let faults = Faults::of(&Electorate::of(&Document::parse(text.as_bytes()))?, &hosts);
+        let assumed = if faults == Faults::default() {
+            "all nodes are up and quorate, as they are now"
+        } else {
+            "the current faults are not repaired first"
+        };
+        Ok(Self { name: name.to_owned(), text, ha, faults, assumed: vec![assumed.to_owned()] })
     }
 }
 
 fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<Answer> {
-    let Cluster { name, text, ha, assumed } = cluster;
+    let Cluster { name, text, ha, faults, assumed } = cluster;
     let electorate = Electorate::of(&Document::parse(text.as_bytes()))?;
     let named = |(at, state): (&String, &HaState)| {
         let node = electorate.nodes().iter().find(|node| node.name == *at)?;
@@ -158,7 +167,7 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<Answer> {
     };
     let ha = ha.iter().filter_map(named).collect();
     let failure = |event: &Event| {
-        let outcome = Outcome::of(&electorate, event)?;
+        let outcome = Outcome::of(&electorate, &faults.added_to(&electorate, event))?;
         anyhow::Ok(Told {
             failure: event.called(&electorate).to_string(),
             survived: outcome.is_survived(),
@@ -167,7 +176,7 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<Answer> {
             outcome,
         })
     };
-    let events = events(&electorate, args)?;
+    let events = events(&electorate, faults, args)?;
     let failures = events.iter().map(failure).collect::<Result<Vec<_>, _>>()?;
     let mut assumed = assumed.clone();
     let split_brain_when = match SplitBrain::of(&electorate) {
@@ -184,21 +193,23 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<Answer> {
         cluster: name.clone(),
         verdict: verdict(&failures, args.all_pairs),
         failures,
+        current_faults: faults.describe(&electorate),
         split_brain_when,
         notes: electorate.notes().to_vec(),
         assumed,
     })
 }
 
-fn events(electorate: &Electorate, args: &Args) -> anyhow::Result<Vec<Event>> {
+fn events(electorate: &Electorate, faults: &Faults, args: &Args) -> anyhow::Result<Vec<Event>> {
     let Args { lose, cut, partition, all_pairs, .. } = args;
+    let is_new = |event: &Event| !faults.overlaps(electorate, event);
     if *all_pairs {
-        let pairs = pairs(electorate);
+        let pairs: Vec<_> = pairs(electorate).into_iter().filter(is_new).collect();
         ensure!(!pairs.is_empty(), "a pair is lost only where a third node is left");
         return Ok(pairs);
     }
     if lose.is_empty() && cut.is_empty() && partition.is_none() {
-        return Ok(singles(electorate));
+        return Ok(singles(electorate).into_iter().filter(is_new).collect());
     }
     let asked = Asked { lose: lose.clone(), cut: cut.clone(), partition: partition.clone() };
     Ok(vec![Event::read(electorate, &asked)?])
@@ -226,8 +237,12 @@ fn verdict(failures: &[Told], pairs: bool) -> String {
 }
 
 fn shown(answer: &Answer) -> String {
-    let Answer { cluster, verdict, failures, split_brain_when, notes, assumed } = answer;
+    let Answer { cluster, verdict, failures, current_faults, split_brain_when, notes, assumed } =
+        answer;
     let mut out = format!("{cluster}: {verdict}\n");
+    for fault in current_faults {
+        out.push_str(&format!("Current fault: {fault}\n"));
+    }
     out.push_str(&match &failures[..] {
         [only] => table(
             ["PART", "VOTES", "NEEDED", "DEVICE", "QUORUM"],
@@ -308,7 +323,13 @@ mod tests {
             "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 1\n  secauth: on\n}}\n\
              nodelist {{\n{nodes}}}\nquorum {{\n  provider: corosync_votequorum\n{quorum}}}\n"
         );
-        Cluster { name: "prod".to_owned(), text, ha: BTreeMap::new(), assumed: Vec::new() }
+        Cluster {
+            name: "prod".to_owned(),
+            text,
+            ha: BTreeMap::new(),
+            faults: Faults::default(),
+            assumed: Vec::new(),
+        }
     }
 
     fn told(cluster: &Cluster, words: &str) -> String {
@@ -380,9 +401,79 @@ mod tests {
             host.ha = HaState::Active;
         }
         let cluster = of(&observed);
-        assert_eq!(cluster.assumed, ["all nodes are up and quorate, though n3 is not now"]);
+        assert!(told(&cluster, "prod").contains("\nCurrent fault: n3 is offline\n"));
         let verdict = answer(&cluster, &args("prod --lose n1,n3")).unwrap().verdict;
         assert!(verdict.ends_with("and reset by high availability after about 60 s"), "{verdict}");
+    }
+
+    /// The verdict on all single failures of a live cluster with one fault.
+    fn live_verdict(nodes: u32, quorum: &str, fault: impl Fn(u32, &mut HostView)) -> String {
+        let text = cluster(nodes, quorum).text;
+        let mut hosts = offline::members(&text, &offline::Facts::new()).unwrap();
+        for (host, n) in hosts.values_mut().zip(1..) {
+            (host.claim, host.ring) = (Claim::Ours, Some("1.f".to_owned()));
+            host.device.casts = !quorum.is_empty();
+            fault(n, host);
+        }
+        let observed = ObservedCluster { hosts, ..ObservedCluster::default() };
+        answer(&Cluster::of("prod", &observed).unwrap(), &args("prod")).unwrap().verdict
+    }
+
+    const WITNESS: &str =
+        "  device {\n    model: net\n    votes: 1\n    net {\n      host: w1\n    }\n  }\n";
+
+    #[test]
+    fn a_live_answer_starts_from_a_lost_witness() {
+        assert_eq!(live_verdict(2, WITNESS, |_, _| ()), "each of 5 single failures is survived");
+        assert_eq!(
+            live_verdict(2, WITNESS, |_, host| host.device.casts = false),
+            "2 of 4 single failures are survived; not survived: n1 lost; n2 lost"
+        );
+        assert_eq!(
+            live_verdict(2, WITNESS, |n, host| host.device.casts = n == 1),
+            "4 of 5 single failures are survived; not survived: n1 lost"
+        );
+    }
+
+    #[test]
+    fn a_live_answer_starts_from_a_broken_link() {
+        let verdict = live_verdict(3, "", |n, host| {
+            let others = host.members.iter().filter(|id| id.get() != n);
+            host.link_faults = others.map(|id| (1_u32.try_into().unwrap(), *id)).collect();
+        });
+        assert_eq!(verdict, "3 of 4 single failures are survived; not survived: link 0 cut");
+    }
+
+    #[test]
+    fn a_link_that_is_down_on_one_node_costs_only_that_node() {
+        let mut observed = observed();
+        let n1 = observed.hosts.values_mut().next().unwrap();
+        let others = n1.members.iter().skip(1);
+        n1.link_faults = others.map(|id| (1_u32.try_into().unwrap(), *id)).collect();
+        let cluster = Cluster::of("prod", &observed).unwrap();
+        let answer = answer(&cluster, &args("prod --cut link:0")).unwrap();
+        assert!(answer.verdict.contains("n2, n3 keep quorum; n1 stands"), "{}", answer.verdict);
+        assert_eq!(answer.current_faults, ["link 1 is down between n1 and n2, n1 and n3"]);
+    }
+
+    #[test]
+    fn a_cluster_without_quorum_survives_nothing() {
+        let mut observed = observed();
+        observed.hosts.values_mut().for_each(|host| host.quorate = false);
+        let error = Cluster::of("prod", &observed).map(|cluster| cluster.text).unwrap_err();
+        assert_eq!(error.downcast_ref(), Some(&NoBaseline::NoQuorum));
+    }
+
+    /// The heartbeat of n3 has not expired yet, and its last report lists all three nodes.
+    #[test]
+    fn a_live_answer_starts_from_a_powered_off_node() {
+        let verdict = live_verdict(3, "", |n, host| {
+            if n != 3 {
+                host.ring = Some("1.13".to_owned());
+                host.members.retain(|id| id.get() != 3);
+            }
+        });
+        assert_eq!(verdict, "2 of 4 single failures are survived; not survived: n1 lost; n2 lost");
     }
 
     /// An answer about a file that only some of them run would be about no cluster at all.

@@ -4,11 +4,14 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
+use pvecm_core::freshness::Freshness;
 use pvecm_crds::PveHost;
 use pvecm_crds::condition::kind;
+use pvecm_crds::convert::host_view_or_unreadable;
 use pvecm_crds::host::{FileView, HaState, PveHostStatus, Role};
 
 use crate::cli::Connection;
+use crate::cluster::{heard, liveness};
 use crate::exit::Verdict;
 use crate::output::{Listing, age, print_listing, table, table_of};
 
@@ -19,11 +22,13 @@ pub async fn run(
     connection: &Connection,
 ) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
-    let api: Api<PveHost> = Api::namespaced(client, &namespace);
+    let api: Api<PveHost> = Api::namespaced(client.clone(), &namespace);
     let listed = api.list(&ListParams::default()).await.context("cannot read the PveHosts")?;
     let is_wanted = |host: &PveHost| cluster.is_none_or(|wanted| obeyed(host) == Some(wanted));
     let hosts: Vec<_> = listed.items.into_iter().filter(is_wanted).collect();
-    print_listing(output, &hosts, |wide| shown(&hosts, wide, Timestamp::now()))?;
+    let outage = liveness::outage_if_known(&client, None).await;
+    liveness::warn(outage.as_deref(), matches!(output, Listing::Text | Listing::Wide))?;
+    print_listing(output, &hosts, |wide| shown(&hosts, wide, outage.is_some(), Timestamp::now()))?;
     Ok(Verdict::Fine)
 }
 
@@ -51,12 +56,29 @@ const COLUMNS: [&str; 13] = [
 /// The columns that are always shown.
 const NARROW: [usize; 7] = [0, 1, 2, 3, 4, 5, 12];
 
-fn shown(hosts: &[PveHost], wide: bool, now: Timestamp) -> String {
-    let rows: Vec<_> = hosts.iter().map(|host| row(host, now)).collect();
+/// The column HEARD, which only a running operator keeps current.
+const FROM_OPERATOR: usize = 3;
+/// The columns CONFIG, HA and GUESTS, which describe the running host.
+const FROM_RUNNING_HOST: [usize; 3] = [4, 5, 6];
+
+/// Values that may be outdated are shown as `?`.
+fn shown(hosts: &[PveHost], wide: bool, lacks_operator: bool, now: Timestamp) -> String {
+    let view = |host| host_view_or_unreadable(host, (heard(host), now), "");
+    let views: Vec<_> = hosts.iter().map(view).collect();
+    let mut rows = Vec::new();
+    for (host, view) in hosts.iter().zip(&views) {
+        let freshness = view.freshness(&views);
+        let mut row = row(host, freshness, now);
+        let outdated = FROM_RUNNING_HOST.into_iter().filter(|_| freshness != Freshness::Current);
+        for column in outdated.chain(lacks_operator.then_some(FROM_OPERATOR)) {
+            "?".clone_into(&mut row[column]);
+        }
+        rows.push(row);
+    }
     if wide { table(COLUMNS, &rows) } else { table_of(NARROW, COLUMNS, &rows) }
 }
 
-fn row(host: &PveHost, now: Timestamp) -> [String; 13] {
+fn row(host: &PveHost, freshness: Freshness<'_>, now: Timestamp) -> [String; 13] {
     let status = host.status.clone().unwrap_or_default();
     let told = |word: Option<String>| word.unwrap_or_else(|| "-".to_owned());
     let addresses: Vec<_> = status.addresses.iter().map(|a| a.cidr.as_str()).collect();
@@ -77,7 +99,11 @@ fn row(host: &PveHost, now: Timestamp) -> [String; 13] {
         told(status.agent_version.clone()),
         told(token.map(|end| age(end.0.as_second() - now.as_second()))),
         addresses.join(","),
-        message(host, &status),
+        match freshness {
+            Freshness::Current | Freshness::Disconnected => message(host, &status),
+            Freshness::Superseded => "no report since the membership changed".to_owned(),
+            Freshness::Unreadable(error) => format!("the status is invalid: {error}"),
+        },
     ]
 }
 
@@ -147,6 +173,33 @@ mod tests {
     }
 
     #[test]
+    fn outdated_values_are_not_shown() {
+        let member = |name: &str, ring: &str, members: &[u32], cidr: &str| {
+            let status = json!({
+                "conditions": [said("Connected", "True", "")], "running": {"configVersion": 7},
+                "files": {"disk": file(7)}, "ha": {"state": "Active"},
+                "membership": {"ringId": ring, "members": members, "localNodeId": 1},
+                "addresses": [{"interface": "eth0", "cidr": cidr}],
+            });
+            host(name, &json!({}), &status)
+        };
+        let hosts = [
+            member("n1", "1.13", &[1, 3], "10.0.0.1/24"),
+            member("n2", "1.f", &[1, 2, 3], "10.0.0.2/24"),
+            member("n3", "1.13", &[1, 3], "nonsense"),
+        ];
+        let now = Timestamp::UNIX_EPOCH;
+        let wanted = "\
+NAME   ROLE     CLUSTER   HEARD   CONFIG   HA       MESSAGE
+n1     Member   -         True    7        Active   \n\
+n2     Member   -         True    ?        ?        no report since the membership changed
+n3     Member   -         True    ?        ?        the status is invalid: status.addresses does not hold a valid network address
+";
+        assert_eq!(shown(&hosts, false, false, now), wanted);
+        assert!(!shown(&hosts, false, true, now).contains("True"));
+    }
+
+    #[test]
     fn a_host_has_one_line_and_what_is_amiss_with_it() {
         let well = json!({
             "conditions": [said("Connected", "True", "heard"), said("Ready", "True", "well")],
@@ -169,7 +222,7 @@ mod tests {
             host("w1", &json!({"role": "Witness"}), &Value::Null),
         ];
         let now = "2026-01-01T00:00:00Z".parse().unwrap();
-        insta::assert_snapshot!(shown(&hosts, false, now));
-        insta::assert_snapshot!(shown(&hosts, true, now));
+        insta::assert_snapshot!(shown(&hosts, false, false, now));
+        insta::assert_snapshot!(shown(&hosts, true, false, now));
     }
 }

@@ -32,6 +32,8 @@ pub struct Log {
 #[derive(Debug)]
 pub struct Bundle {
     pub picture: Picture,
+    /// The warning that no operator is running.
+    pub outage: Option<String>,
     /// Version of the API server.
     pub server: Option<String>,
     /// The events of the namespace.
@@ -73,8 +75,11 @@ impl Bundle {
         let Picture { cluster, hosts, witness, changes } = &self.picture;
         let mut files = vec![
             ("versions.txt".to_owned(), self.versions()),
-            ("status.txt".to_owned(), lines(&status::shown(cluster, false))),
-            ("explain.txt".to_owned(), lines(&explain::told(cluster))),
+            (
+                "status.txt".to_owned(),
+                lines(&status::shown(cluster, self.outage.as_deref(), false)),
+            ),
+            ("explain.txt".to_owned(), lines(&explain::told(cluster, self.outage.clone()))),
             ("plan.txt".to_owned(), lines(&self.plan())),
             ("cluster.yaml".to_owned(), object(cluster)?),
         ];
@@ -202,6 +207,7 @@ mod tests {
         };
         let of = |value| serde_json::from_value(value).unwrap();
         Bundle {
+            outage: None,
             picture: Picture {
                 cluster: of(cluster),
                 hosts: BTreeMap::from([(
