@@ -52,6 +52,8 @@ news! {
     QuorumLost: Warning,
     /// A host is quorate again.
     QuorumRegained: Normal,
+    /// Two partitions have quorum at the same time.
+    SplitBrain: Warning,
     /// The operator does not hear the agent of a host.
     HostsSilent: Warning,
     /// The operator hears the agents of all hosts again.
@@ -121,6 +123,7 @@ fn news(old: Option<&Condition>, now: &Condition) -> Option<News> {
             Some(News::WaitingForApproval)
         }
         kind::DRIFTED if is_true && !was_true => Some(News::Drifted),
+        kind::QUORATE if reason == reason::SPLIT_BRAIN => Some(News::SplitBrain),
         kind::QUORATE if reason == no_quorum => Some(News::QuorumLost),
         kind::QUORATE if is_true && was == no_quorum => Some(News::QuorumRegained),
         kind::HOSTS_CONNECTED if reason == silent => Some(News::HostsSilent),
