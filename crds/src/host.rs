@@ -7,6 +7,7 @@
 
 mod device;
 mod link;
+mod removal;
 mod status;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -18,6 +19,7 @@ pub use device::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
 };
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
+pub use removal::{NodeRootKey, NodeSetting, SettingKind};
 pub use status::{
     AppliedStage, FileView, Files, HaState, HostAddress, HostAuthkey, HostCluster, HostDatacenter,
     HostDrift, HostHa, HostQuorum, HostTransfer, Ledger, Membership, MissingNode, ObeyedSpec,

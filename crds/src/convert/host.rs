@@ -11,6 +11,7 @@ use pvecm_core::drift::HostDrift;
 use pvecm_core::fitness::{Fitness, StrayName};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, LinkNumber, NodeId};
 use pvecm_core::inventory::InventoryState;
+use pvecm_core::node_settings::NodeSetting;
 use pvecm_core::observed::{Absence, AppliedStage, Claim, FileView, HostView, KeyView};
 use pvecm_core::references::Reference;
 
@@ -66,6 +67,7 @@ pub fn host_view(
         inventory_state: inventory_state(status),
         guests: guests(status)?,
         references: status.references.iter().cloned().map(Into::into).collect(),
+        node_settings: status.node_settings.iter().map(Into::into).collect(),
         pmxcfs_file: file(files.pmxcfs)?,
         disk_file: file(files.disk)?,
         datacenter: status.datacenter.clone().map(view_to_core).transpose()?,
@@ -101,12 +103,12 @@ pub fn host_view(
 
 /// Every agent version reports `mounted`. Older ones do not report a failed read.
 fn inventory_state(status: &PveHostStatus) -> InventoryState {
-    if !status.pmxcfs.as_ref().is_some_and(|pmxcfs| pmxcfs.mounted) {
-        InventoryState::NotMounted
+    if status.knows_guests() {
+        InventoryState::Read
     } else if status.guests_unknown {
         InventoryState::Unreadable
     } else {
-        InventoryState::Read
+        InventoryState::NotMounted
     }
 }
 
@@ -227,6 +229,19 @@ impl From<Reference> for host::Reference {
     fn from(reference: Reference) -> Self {
         let Reference { kind, name, names_others } = reference;
         Self { kind: kind.into(), name: name.chars().take(128).collect(), names_others }
+    }
+}
+
+impl From<&host::NodeSetting> for NodeSetting {
+    fn from(setting: &host::NodeSetting) -> Self {
+        Self { kind: setting.kind.into(), name: setting.name.clone() }
+    }
+}
+
+/// Shortens the name to the schema's limit.
+impl From<&NodeSetting> for host::NodeSetting {
+    fn from(setting: &NodeSetting) -> Self {
+        Self { kind: setting.kind.into(), name: setting.name.chars().take(128).collect() }
     }
 }
 

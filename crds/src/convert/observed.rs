@@ -108,7 +108,10 @@ fn use_members_inventory(view: &mut HostView, missing: &BTreeMap<&str, &MissingN
     let is_stopped = view.inventory_state == InventoryState::NotMounted && !view.is_empty();
     let needs_it = view.declared_dead().is_some() || is_stopped;
     let reported = missing.get(view.hostname.as_str()).filter(|_| needs_it);
-    if let Some(MissingNode { name: _, guests, shared_storages, references }) = reported {
+    if let Some(MissingNode { name: _, guests, shared_storages, node_settings, references }) =
+        reported
+    {
+        view.node_settings = node_settings.iter().map(Into::into).collect();
         view.shared_storages = shared_storages.iter().cloned().collect();
         view.inventory_state = InventoryState::Read;
         view.guests = guests.iter().filter_map(|id| u32::try_from(*id).ok()).collect();

@@ -14,7 +14,7 @@ use crate::change::{
     Action, ConfigText, Course, HostActions, Member, Parent, Plan, Probe, Receiver, Risk, Stage,
     StageResult, Tombstone,
 };
-use crate::host::{HaState, LinkClass, ReferenceKind};
+use crate::host::{HaState, LinkClass, ReferenceKind, SettingKind};
 
 /// The wire form of a plan, in whatever state of proof.
 pub fn plan_from_core<State>(plan: &core::Plan<State>) -> Result<Plan, ConvertError> {
@@ -423,6 +423,10 @@ same_variants!(HaState, pvecm_core::ha::HaState: Absent, Idle, Active, Disarmed,
 same_variants!(
     ReferenceKind, pvecm_core::references::ReferenceKind:
     ReplicationJob, HaRule, HaGroup, Storage, BackupJob, HaResource, CephService
+);
+same_variants!(
+    SettingKind, pvecm_core::node_settings::SettingKind:
+    SdnZone, SdnExitNode, SdnController, SdnFabric, PciMapping, UsbMapping, DirectoryMapping, CronBackupJob
 );
 same_variants!(Course, core::Course: Local, Write, Start, Restart, Outage, Datacenter);
 same_variants!(

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::device::{HostDevice, HostWitness, ServedCluster};
 use super::link::{HostLinkFault, HostMeasured};
+use super::removal::{NodeRootKey, NodeSetting};
 use crate::change::{ConfigText, StageLimits, StageResult, Tombstone};
 use crate::cluster::TransferType;
 
@@ -71,6 +72,10 @@ pub struct PveHostStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256))]
     pub sealing_key: Option<String>,
+    /// SHA-256 of the base64 data in `/root/.ssh/id_rsa.pub`; absent when there is no such key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 64, max = 64))]
+    pub root_key_digest: Option<String>,
     /// /etc/corosync/authkey; absent when there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authkey: Option<HostAuthkey>,
@@ -101,8 +106,8 @@ pub struct PveHostStatus {
     /// What was found when `spec.measure` was counted up last; absent when it never was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measured: Option<HostMeasured>,
-    /// /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references` and `sharedStorages` are
-    /// then unknown, as they are while `pmxcfs.mounted` is false.
+    /// /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references`, `nodeSettings` and
+    /// `sharedStorages` are then unknown, as they are while `pmxcfs.mounted` is false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub guests_unknown: bool,
     /// Ids of the guests configured on this machine. A standalone host lists every guest in its database.
@@ -113,6 +118,10 @@ pub struct PveHostStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub references: Vec<Reference>,
+    /// SDN settings, resource mappings and jobs in vzdump.cron that name this machine's node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub node_settings: Vec<NodeSetting>,
     /// Members that this machine, which has quorum, does not see. What they told of themselves last may be old.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
@@ -184,6 +193,10 @@ pub struct HostCluster {
     /// agent may replace that database.
     #[serde(default, skip_serializing_if = "is_false")]
     pub removed_as_dead: bool,
+    /// The root keys of the cluster's hosts. The agent uses them to revoke the right key when a node leaves.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 384))]
+    pub root_keys: Vec<NodeRootKey>,
 }
 
 /// The cluster file system.
@@ -242,6 +255,10 @@ pub struct MissingNode {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 128)))]
     pub shared_storages: Vec<String>,
+    /// SDN settings, resource mappings and jobs in vzdump.cron that name it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub node_settings: Vec<NodeSetting>,
     /// What names it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]

@@ -333,6 +333,7 @@ impl Agent {
             || host.cluster_files.writable() != seen.writable
             || host.disk.read(DiskFile::Conf).ok().flatten().as_deref() != seen.disk_conf.as_deref()
             || keys::fingerprint(host, DiskFile::Authkey) != seen.authkey
+            || host.trust.root_key() != seen.root_key
             || host.machine.addresses() != seen.addresses
             || host.machine.resolved(&seen.others.keys().cloned().collect()) != seen.resolved
             || host.machine.lacks_ssh() != seen.lacks_ssh

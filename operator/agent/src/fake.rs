@@ -15,9 +15,11 @@ use pvecm_core::change::Tombstone;
 use pvecm_core::fitness::{Measured, Pings};
 use pvecm_core::gate::Idle;
 use pvecm_core::ha::HaFiles;
-use pvecm_core::ids::{LinkNumber, NodeId, NodeName};
+use pvecm_core::ids::{Digest, LinkNumber, NodeId, NodeName};
+use pvecm_core::node_settings::SettingKind;
 use pvecm_core::protocol::Attempt;
 use pvecm_core::references::ReferenceKind;
+use pvecm_core::root_keys::RootKey;
 
 use crate::ports::{
     Arrival, BootTime, CardAddress, Clock, ClusterFiles, ConfLock, Corosync, Disk, DiskFile,
@@ -76,6 +78,7 @@ pub struct World {
     /// Guests in the directories of other nodes.
     pub other_guests: BTreeMap<u32, String>,
     pub guests_unreadable: bool,
+    pub settings: BTreeMap<SettingKind, String>,
     /// The nodes whose files were cleaned up.
     pub swept: Vec<Tombstone>,
     pub corosync_runs: bool,
@@ -287,6 +290,9 @@ impl ClusterFiles for FakeHost {
         self.world().locked.push(kind);
         self.lock(at_most_ms)
     }
+    fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>> {
+        Ok(self.world().settings.get(&kind).cloned().unwrap_or_default().into_bytes())
+    }
     fn read_datacenter(&self) -> io::Result<Vec<u8>> {
         Ok(self.world().datacenter.clone())
     }
@@ -306,11 +312,11 @@ impl ClusterFiles for FakeHost {
         drop(world);
         self.lock(at_most_ms)
     }
-    fn sweep(&self, gone: &Tombstone) -> io::Result<()> {
+    fn sweep(&self, gone: &Tombstone, _: &[RootKey]) -> io::Result<()> {
         self.world().swept.push(gone.clone());
         Ok(())
     }
-    fn put_others_away(&self, peers: &BTreeSet<NodeName>) -> io::Result<()> {
+    fn put_others_away(&self, peers: &BTreeSet<NodeName>, _: &[RootKey]) -> io::Result<()> {
         let mut world = self.world();
         assert!(world.local_runs, "without quorum nothing is written");
         world.put_away.get_or_insert_default().extend(peers.iter().cloned());
@@ -583,7 +589,10 @@ impl Trust for FakeHost {
         self.world().daemon_reloads += 1;
         Ok(())
     }
-    fn keep_keys(&self) -> io::Result<()> {
+    fn root_key(&self) -> Option<Digest> {
+        None
+    }
+    fn keep_keys(&self, _: &[RootKey]) -> io::Result<()> {
         self.world().root_keys.push("kept");
         Ok(())
     }

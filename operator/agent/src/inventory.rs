@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::IpAddr;
 
+use pvecm_core::node_settings::{NodeSetting, SettingKind, settings_of};
 use pvecm_core::references::{Reference, ReferenceKind, references};
 use pvecm_core::separation::{goes_along, ha_resources, shared_storages, storage_servers};
 
@@ -19,6 +20,8 @@ pub struct Inventory {
     pub guests: BTreeSet<u32>,
     /// Entries that name it. An unreadable file counts as an entry, because it may name the node.
     pub references: BTreeSet<Reference>,
+    /// SDN settings, resource mappings and cron jobs that name it. An unreadable file counts as one.
+    pub node_settings: BTreeSet<NodeSetting>,
     /// Storages that both this node and another node use. An unreadable storage.cfg counts as one.
     pub shared_storages: BTreeSet<String>,
     /// Storages that it reaches over the network, by the server's address. Only used for advice.
@@ -60,7 +63,9 @@ impl Inventory {
                 }
                 Err(_) => (["(storage.cfg is not readable)".to_owned()].into(), BTreeMap::new()),
             };
-        Self { guests, references, shared_storages, storage_servers }
+        let settings = SettingKind::ALL.iter().flat_map(|kind| settings_of_kind(host, node, *kind));
+        let node_settings = settings.collect();
+        Self { guests, references, node_settings, shared_storages, storage_servers }
     }
 
     /// Checks that nothing prevents the node's removal. A node that `separates` keeps its guests and its own
@@ -74,6 +79,15 @@ impl Inventory {
                 "{} name {node}, among them {name}; remove {node} from them",
                 kind.plural()
             )),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks that no setting prevents the node's removal. Only the leaving node checks this, before it stops.
+    /// The members do not: an older agent on that node would have stopped it already.
+    pub fn check_settings(&self, node: &str, separates: bool) -> Result<(), String> {
+        match self.node_settings.iter().find(|setting| setting.blocks_removal(separates)) {
+            Some(setting) => Err(format!("{node} is still named in {setting}; remove it there")),
             None => Ok(()),
         }
     }
@@ -108,6 +122,13 @@ fn references_of_kind(
             let name = format!("({} is not readable)", kind.file());
             [Reference { kind, name, names_others: false }].into()
         }
+    }
+}
+
+fn settings_of_kind(host: &Host, node: &str, kind: SettingKind) -> BTreeSet<NodeSetting> {
+    match host.cluster_files.read_settings(kind) {
+        Ok(bytes) => settings_of(kind, &String::from_utf8_lossy(&bytes), node),
+        Err(_) => [NodeSetting { kind, name: format!("({} is not readable)", kind.file()) }].into(),
     }
 }
 

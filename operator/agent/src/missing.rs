@@ -35,6 +35,7 @@ pub fn told(missing: &BTreeMap<String, Inventory>) -> Vec<MissingNode> {
         name: name.clone(),
         guests: left.guests.iter().filter_map(|id| i32::try_from(*id).ok()).take(4096).collect(),
         shared_storages: left.shared_storages.iter().take(64).map(|name| limited(name)).collect(),
+        node_settings: left.node_settings.iter().take(64).map(Into::into).collect(),
         references: left.references.iter().take(64).cloned().map(Into::into).collect(),
     };
     missing.iter().take(64).map(told).collect()

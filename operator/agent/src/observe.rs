@@ -12,7 +12,7 @@ use pvecm_core::drift::{HostDrift, Places, of_host};
 use pvecm_core::fitness::{StrayName, stray_names};
 use pvecm_core::gate::Idle;
 use pvecm_core::ha::{Ha, knows_disarm};
-use pvecm_core::ids::{ConfigVersion, Fingerprint};
+use pvecm_core::ids::{ConfigVersion, Digest, Fingerprint};
 use pvecm_core::plan::Blocker;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::host::{
@@ -47,6 +47,8 @@ pub struct Observation {
     pub datacenter: Option<Vec<u8>>,
     /// /etc/corosync/authkey, as far as it is anybody's to know.
     pub authkey: Option<Fingerprint>,
+    /// Identifies root's public SSH key.
+    pub root_key: Option<Digest>,
     /// High availability.
     pub ha: Ha,
     /// This node's guests, references and storages; `None`: they are unknown.
@@ -96,6 +98,7 @@ impl Observation {
             authkey: fingerprint(host, DiskFile::Authkey),
             ha: if mounted { Ha::read(&host.ha.files()) } else { Ha::default() },
             inventory,
+            root_key: host.trust.root_key(),
             addresses: host.machine.addresses(),
             hostname,
             resolved: host.machine.resolved(&others.keys().cloned().collect()),
@@ -212,7 +215,7 @@ pub struct Identity {
 #[must_use]
 pub fn status(seen: &Observation, identity: &Identity, known: Option<&str>) -> PveHostStatus {
     let corosync = seen.corosync.as_ref();
-    let Inventory { guests, references, shared_storages, storage_servers } =
+    let Inventory { guests, references, node_settings, shared_storages, storage_servers } =
         seen.inventory.clone().unwrap_or_default();
     PveHostStatus {
         agent_version: Some(env!("CARGO_PKG_VERSION").to_owned()),
@@ -252,6 +255,8 @@ pub fn status(seen: &Observation, identity: &Identity, known: Option<&str>) -> P
         guests_unknown: seen.mounted && seen.inventory.is_none(),
         guests: guests.iter().filter_map(|id| i32::try_from(*id).ok()).take(4096).collect(),
         references: references.iter().take(64).cloned().map(Into::into).collect(),
+        node_settings: node_settings.iter().take(64).map(Into::into).collect(),
+        root_key_digest: seen.root_key.as_ref().map(ToString::to_string),
         missing: told(&seen.missing),
         shared_storages: shared_storages.iter().take(64).map(|name| limited(name)).collect(),
         storage_servers: storage_servers.iter().take(64).map(storage_server).collect(),

@@ -20,9 +20,11 @@ use pvecm_core::conf::{TRANSPORT, Transport};
 use pvecm_core::fitness::{Measured, Pings};
 use pvecm_core::gate::Idle;
 use pvecm_core::ha::HaFiles;
-use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId, NodeName};
+use pvecm_core::ids::{ConfigVersion, Digest, LinkNumber, NodeId, NodeName};
+use pvecm_core::node_settings::SettingKind;
 use pvecm_core::protocol::Attempt;
 use pvecm_core::references::ReferenceKind;
+use pvecm_core::root_keys::RootKey;
 use serde::{Deserialize, Serialize};
 
 pub use device::{
@@ -172,6 +174,8 @@ pub trait ClusterFiles: Send + Sync {
         kind: ReferenceKind,
         at_most_ms: u64,
     ) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>>;
+    /// The file that contains settings of this kind. A missing file is returned as an empty one.
+    fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>>;
     /// datacenter.cfg; a file that is missing is an empty one.
     fn read_datacenter(&self) -> io::Result<Vec<u8>>;
     /// Replaces it by a temporary file of our own name and a rename.
@@ -180,10 +184,10 @@ pub trait ClusterFiles: Send + Sync {
     fn lock_datacenter(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>>;
     /// Moves the folder of a node that has left, and its lines in the common files of keys, to where nobody
     /// looks. Moves its guests only where they went along with it.
-    fn sweep(&self, gone: &Tombstone) -> io::Result<()>;
+    fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()>;
     /// Moves all that is of other nodes there as well: their folders with the guests in them, the keys of these
     /// and of whoever has a folder, and what high availability was to do for the cluster.
-    fn put_others_away(&self, peers: &BTreeSet<NodeName>) -> io::Result<()>;
+    fn put_others_away(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()>;
 }
 
 /// An entry of Proxmox VE's cluster log.
@@ -376,8 +380,10 @@ pub trait Trust: Send + Sync {
     fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), String>>;
     /// Makes pvedaemon and pveproxy read the node's certificate again.
     fn reload_daemons(&self) -> Result<(), String>;
+    /// The digest of root's public key, if there is one.
+    fn root_key(&self) -> Option<Digest>;
     /// Keeps the keys that open this host to people: the cluster's files, where they are, are about to go.
-    fn keep_keys(&self) -> io::Result<()>;
+    fn keep_keys(&self, keys: &[RootKey]) -> io::Result<()>;
     /// The cluster's files are gone: root takes the keys that were kept.
     fn take_kept_keys(&self) -> io::Result<()>;
 }

@@ -176,6 +176,7 @@ fn machine(n: u32) -> HostView {
         guests: BTreeSet::new(),
         absence: None,
         references: BTreeSet::new(),
+        node_settings: BTreeSet::new(),
         shared_storages: BTreeSet::new(),
         device: DeviceView::default(),
         lives_alone: false,

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::node_settings::NodeSetting;
 use crate::observed::HostView;
 use crate::references::Reference;
 
@@ -26,8 +27,17 @@ pub struct Inventory<'a> {
     pub guests: &'a BTreeSet<u32>,
     /// Entries of the cluster's configuration that name the node.
     pub references: &'a BTreeSet<Reference>,
+    /// SDN settings, resource mappings and cron jobs that name the node. An older agent reports none.
+    pub node_settings: &'a BTreeSet<NodeSetting>,
     /// Storages that both this node and another node use.
     pub shared_storages: &'a BTreeSet<String>,
+}
+
+impl<'a> Inventory<'a> {
+    /// The settings that prevent the node from leaving.
+    pub fn blocking_settings(self, separates: bool) -> impl Iterator<Item = &'a NodeSetting> {
+        self.node_settings.iter().filter(move |setting| setting.blocks_removal(separates))
+    }
 }
 
 impl HostView {
@@ -38,6 +48,7 @@ impl HostView {
             InventoryState::Read => Some(Inventory {
                 guests: &self.guests,
                 references: &self.references,
+                node_settings: &self.node_settings,
                 shared_storages: &self.shared_storages,
             }),
             InventoryState::NotMounted | InventoryState::Unreadable => None,

@@ -9,7 +9,8 @@
 //!   (datacenter.cfg), [`device`] (the QDevice), [`ha`], [`quorum`];
 //! - a change: [`plan`](mod@plan) makes it, [`change`] defines its form, [`guard`](mod@guard) proves it,
 //!   [`approval`] says whether it may begin, [`protocol`] is how the hosts agree on each stage;
-//! - members that join and leave: [`fitness`], [`inventory`], [`leaving`], [`references`], [`separation`],
+//! - members that join and leave: [`fitness`], [`inventory`], [`leaving`], [`references`], [`node_settings`],
+//!   [`root_keys`], [`guest_access`], [`separation`],
 //!   [`gate`](mod@gate) (a host that was off);
 //! - answers for people: [`adopt`](mod@adopt), [`drift`], [`whatif`], [`explain`].
 
@@ -26,15 +27,18 @@ pub mod fitness;
 pub mod freshness;
 pub mod gate;
 pub mod guard;
+pub mod guest_access;
 pub mod ha;
 pub mod ids;
 pub mod inventory;
 pub mod leaving;
+pub mod node_settings;
 pub mod observed;
 pub mod plan;
 pub mod protocol;
 pub mod quorum;
 pub mod references;
+pub mod root_keys;
 pub mod separation;
 mod text;
 pub mod whatif;

@@ -13,6 +13,7 @@ use crate::fitness::Fitness;
 use crate::ha::HaState;
 use crate::ids::{ChangeNumber, ConfigVersion, Digest, Fingerprint, HostName, LinkNumber, NodeId};
 use crate::inventory::InventoryState;
+use crate::node_settings::NodeSetting;
 use crate::quorum::Votes;
 use crate::references::Reference;
 
@@ -80,12 +81,15 @@ pub struct HostView {
     pub addresses: BTreeSet<IpNet>,
     /// The same by network card.
     pub cards: BTreeMap<String, BTreeSet<IpNet>>,
-    /// Whether `guests`, `references` and `shared_storages` are known. Read them with [`Self::inventory`].
+    /// Whether `guests`, `references`, `node_settings` and `shared_storages` are known. Read them with
+    /// [`Self::inventory`].
     pub inventory_state: InventoryState,
     /// Ids of the guests configured on this machine.
     pub guests: BTreeSet<u32>,
     /// What in the cluster's own files names this machine's node.
     pub references: BTreeSet<Reference>,
+    /// SDN settings, resource mappings and cron jobs that name this machine's node.
+    pub node_settings: BTreeSet<NodeSetting>,
     /// `/etc/pve/corosync.conf`.
     pub pmxcfs_file: Option<FileView>,
     /// `/etc/corosync/corosync.conf`.

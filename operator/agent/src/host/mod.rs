@@ -4,6 +4,7 @@ mod certificates;
 mod cluster_log;
 mod corosync;
 mod disk;
+mod guest_cleanup;
 mod ha;
 mod issuer;
 mod lock_folder;
@@ -12,6 +13,8 @@ mod naming;
 mod network;
 mod nss;
 mod pmxcfs;
+#[cfg(test)]
+mod removal_tests;
 mod renewed;
 mod resolver;
 mod services;

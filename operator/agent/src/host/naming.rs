@@ -9,8 +9,10 @@ use std::time::{Duration, Instant};
 use pvecm_core::change::Tombstone;
 use pvecm_core::ids::NodeName;
 use pvecm_core::references::ReferenceKind;
+use pvecm_core::root_keys::{Revocation, RootKey, key_digest};
 
 use super::disk::read_optional;
+use super::guest_cleanup::archive_guest_settings;
 use super::lock_folder::{lock_folder, with_path};
 use super::pmxcfs::{RealPmxcfs, ask_for, keep, unix_time};
 use super::vmlist::guest_id;
@@ -80,13 +82,20 @@ fn node_folder(root: &Path, node: &NodeName) -> PathBuf {
 }
 
 /// The keys go first and the folder last: as long as it is there, something may be left to do.
-pub(super) fn sweep(files: &RealPmxcfs, gone: &Tombstone) -> io::Result<()> {
+pub(super) fn sweep(files: &RealPmxcfs, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()> {
     let Tombstone { name, node_id, keeps_key, lives_alone, .. } = gone;
     let archive = files.root().join(ARCHIVE).join(format!("{name}-{node_id}"));
     let guests = if *lives_alone { Guests::Go } else { Guests::Stay };
     // It still has the cluster's files: switched on again, it must learn from somebody that it has left.
-    let key = if keeps_key.is_some() { RootKey::Asks } else { RootKey::Goes };
-    put_node_away(files, name, &archive, (guests, key))
+    let key = if keeps_key.is_some() { KeyFate::Asks } else { KeyFate::Goes };
+    let revocation = Revocation::of_removed(gone, keys);
+    if revocation.is_key_shared() {
+        tracing::warn!(
+            node = %name,
+            "the removed node keeps root access because another node has the same SSH key; replace that key"
+        );
+    }
+    put_node_away(files, &archive, &Departure { name, guests, key, revocation })
 }
 
 /// What becomes of the guests in a folder that is put away.
@@ -100,17 +109,19 @@ enum Guests {
 
 /// What becomes of the key of root on a node that is put away.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum RootKey {
+enum KeyFate {
     /// It opens nothing any more.
     Goes,
     /// It asks the gate's question, and opens nothing else.
     Asks,
 }
 
-/// Whose key a line says that it is. `ssh-keygen` writes the whole name of a machine that calls itself by it.
-pub(super) fn without_domain(line: &str) -> &str {
-    let comment = line.split_whitespace().next_back().unwrap_or_default();
-    comment.split('.').next().unwrap_or_default()
+/// A node whose files are archived.
+struct Departure<'a> {
+    name: &'a NodeName,
+    guests: Guests,
+    key: KeyFate,
+    revocation: Revocation,
 }
 
 /// How a line begins by which a key can do nothing but ask what the gate asks.
@@ -118,22 +129,24 @@ pub(super) fn asks_only() -> String {
     format!("restrict,command=\"{QUESTION}\"")
 }
 
-fn put_node_away(
-    files: &RealPmxcfs,
-    name: &NodeName,
-    archive: &Path,
-    (guests, key): (Guests, RootKey),
-) -> io::Result<()> {
-    let comment = format!("root@{name}");
+fn put_node_away(files: &RealPmxcfs, archive: &Path, node: &Departure<'_>) -> io::Result<()> {
+    let Departure { name, guests, key, .. } = *node;
     let asks = asks_only();
-    let is_key = |line: &str| without_domain(line) == comment;
+    // After a dead node was replaced, only the archive still identifies its restricted key.
+    let archived = read_optional(&archive.join("authorized_keys"))?.unwrap_or_default();
+    let archived: BTreeSet<_> =
+        String::from_utf8_lossy(&archived).lines().filter_map(key_digest).collect();
+    let was_restricted = |line: &str| {
+        line.starts_with(&asks) && key_digest(line).is_some_and(|key| archived.contains(&key))
+    };
+    let is_key = |line: &str| node.revocation.matches(line) || was_restricted(line);
     let becomes = |line: &str| match key {
         _ if !is_key(line) => Fate::Stays,
-        RootKey::Asks if line.starts_with(&asks) => Fate::Stays,
+        KeyFate::Asks if line.starts_with(&asks) => Fate::Stays,
         // Options that it has already go on to bind it.
-        RootKey::Asks if line.starts_with("ssh-") => Fate::Becomes(format!("{asks} {line}")),
-        RootKey::Asks => Fate::Becomes(format!("{asks},{line}")),
-        RootKey::Goes => Fate::Goes,
+        KeyFate::Asks if line.starts_with("ssh-") => Fate::Becomes(format!("{asks} {line}")),
+        KeyFate::Asks => Fate::Becomes(format!("{asks},{line}")),
+        KeyFate::Goes => Fate::Goes,
     };
     let is_host = |line: &str| {
         let mut names = line.split_whitespace().next().unwrap_or_default().split(',');
@@ -142,7 +155,11 @@ fn put_node_away(
     let is_known = |line: &str| if is_host(line) { Fate::Goes } else { Fate::Stays };
     take_lines(files, "authorized_keys", archive, becomes)?;
     take_lines(files, "known_hosts", archive, is_known)?;
-    put_away(&node_folder(files.root(), name), &archive.join("node"), guests)
+    let directory = node_folder(files.root(), name);
+    if guests == Guests::Go {
+        archive_guest_settings(files, &directory, archive)?;
+    }
+    put_away(&directory, &archive.join("node"), guests)
 }
 
 /// What high availability was to do for a cluster. A host that is alone would take itself for its master, the
@@ -151,7 +168,11 @@ const HA: [&str; 6] =
     ["resources.cfg", "rules.cfg", "groups.cfg", "manager_status", "crm_commands", "fence.cfg"];
 
 /// On a host that goes on alone. Its own folder is never touched.
-pub(super) fn put_others_away(files: &RealPmxcfs, peers: &BTreeSet<NodeName>) -> io::Result<()> {
+pub(super) fn put_others_away(
+    files: &RealPmxcfs,
+    peers: &BTreeSet<NodeName>,
+    keys: &[RootKey],
+) -> io::Result<()> {
     let archive = files.root().join(ARCHIVE);
     for name in HA {
         let path = files.root().join("ha").join(name);
@@ -165,7 +186,9 @@ pub(super) fn put_others_away(files: &RealPmxcfs, peers: &BTreeSet<NodeName>) ->
     let mut all: BTreeSet<NodeName> = names.collect();
     all.extend(peers.iter().cloned());
     for name in all.iter().filter(|name| name.as_str() != files.hostname()) {
-        put_node_away(files, name, &archive.join(name.as_str()), (Guests::Go, RootKey::Goes))?;
+        let revocation = Revocation::of_peer(name.as_str(), files.hostname(), keys);
+        let node = Departure { name, guests: Guests::Go, key: KeyFate::Goes, revocation };
+        put_node_away(files, &archive.join(name.as_str()), &node)?;
     }
     Ok(())
 }
@@ -201,12 +224,16 @@ fn take_lines(
     if gone.is_empty() {
         return Ok(());
     }
+    append(archive, name, &gone)?;
+    files.put(&path, &kept)
+}
+
+/// Appends to a file in the archive and syncs it.
+pub(super) fn append(archive: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
     fs::create_dir_all(archive)?;
     let mut file = OpenOptions::new().create(true).append(true).open(archive.join(name))?;
-    file.write_all(&gone)?;
-    file.sync_all()?;
-    drop(file);
-    files.put(&path, &kept)
+    file.write_all(bytes)?;
+    file.sync_all()
 }
 
 /// Moves the files of a folder one by one, since pmxcfs renames no folder that has something in it
@@ -230,14 +257,14 @@ fn put_away(from: &Path, to: &Path, guests: Guests) -> io::Result<()> {
 }
 
 /// What an earlier sweep put there is not written over.
-fn free_name(wanted: &Path) -> PathBuf {
+pub(super) fn free_name(wanted: &Path) -> PathBuf {
     let numbered = |number: u32| wanted.with_added_extension(number.to_string());
     let names = std::iter::once(wanted.to_owned()).chain((1..).map(numbered));
     names.into_iter().find(|name| !name.exists()).unwrap_or_else(|| wanted.to_owned())
 }
 
 /// What is in a folder, if there is one.
-fn entries(folder: &Path) -> io::Result<Vec<DirEntry>> {
+pub(super) fn entries(folder: &Path) -> io::Result<Vec<DirEntry>> {
     match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         entries => entries?.collect(),
@@ -245,14 +272,14 @@ fn entries(folder: &Path) -> io::Result<Vec<DirEntry>> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use tempfile::TempDir;
 
     use super::*;
     use crate::ports::ClusterFiles;
 
     /// Files below a mount point, as they lie in a cluster from which n4 has gone.
-    fn files(texts: &[(&str, &str)]) -> (TempDir, RealPmxcfs) {
+    pub(in crate::host) fn files(texts: &[(&str, &str)]) -> (TempDir, RealPmxcfs) {
         let folder = tempfile::tempdir().unwrap();
         for (path, text) in texts {
             let path = folder.path().join(path);
@@ -281,7 +308,7 @@ mod tests {
         found
     }
 
-    fn tombstone() -> Tombstone {
+    pub(in crate::host) fn tombstone() -> Tombstone {
         let node_id = 4.try_into().unwrap();
         let (name, machine_id, keeps_key) = ("n4".parse().unwrap(), None, None);
         Tombstone { name, node_id, machine_id, keeps_key, lives_alone: false }
@@ -356,7 +383,7 @@ mod tests {
         ];
         let (folder, real) = files(&before);
         fs::create_dir_all(folder.path().join("nodes/n4/qemu-server")).unwrap();
-        real.sweep(&tombstone()).unwrap();
+        real.sweep(&tombstone(), &[]).unwrap();
         let after = [
             ("nodes/n3/pve-ssl.pem", "three"),
             ("nodes/n40/pve-ssl.pem", "forty"),
@@ -374,7 +401,7 @@ mod tests {
         .map(|(path, text)| (path.to_owned(), text.to_owned()));
         assert_eq!(all(folder.path()), after);
         assert!(!folder.path().join("nodes/n4").exists());
-        real.sweep(&tombstone()).unwrap();
+        real.sweep(&tombstone(), &[]).unwrap();
         assert_eq!(all(folder.path()), after, "a second time there is nothing to do");
     }
 
@@ -385,7 +412,7 @@ mod tests {
             "ssh-rsa AAA root@n1\nssh-rsa BBB root@n4\nfrom=\"10.0.0.4\" ssh-rsa CCC root@n4\n";
         let (folder, real) = files(&[("priv/authorized_keys", keys)]);
         let dead = Tombstone { keeps_key: Some(0), ..tombstone() };
-        real.sweep(&dead).unwrap();
+        real.sweep(&dead, &[]).unwrap();
         let asks = "restrict,command=\"stat --format=%f /etc/pve/local && \
             tail --verbose --lines=+1 /etc/pve/corosync.conf /etc/corosync/corosync.conf; true\"";
         let left = format!(
@@ -396,9 +423,9 @@ mod tests {
         let after = [("priv/authorized_keys", left.as_str()), (path, moved)];
         let after = after.map(|(path, text)| (path.to_owned(), text.to_owned()));
         assert_eq!(all(folder.path()), after);
-        real.sweep(&dead).unwrap();
+        real.sweep(&dead, &[]).unwrap();
         assert_eq!(all(folder.path()), after, "a second time there is nothing to do");
-        real.sweep(&tombstone()).unwrap();
+        real.sweep(&tombstone(), &[]).unwrap();
         let kept = fs::read_to_string(folder.path().join("priv/authorized_keys")).unwrap();
         assert_eq!(
             kept, "ssh-rsa AAA root@n1\n",
@@ -410,7 +437,7 @@ mod tests {
     fn a_sweep_that_was_interrupted_goes_on_and_writes_over_nothing() {
         let moved = "priv/pvecm-removed/n4-4/node/pve-ssl.pem";
         let (folder, real) = files(&[(moved, "first"), ("nodes/n4/pve-ssl.pem", "second")]);
-        real.sweep(&tombstone()).unwrap();
+        real.sweep(&tombstone(), &[]).unwrap();
         let texts = [(moved, "first"), (&format!("{moved}.1"), "second")];
         assert_eq!(all(folder.path()), texts.map(|(path, text)| (path.into(), text.into())));
     }
@@ -419,14 +446,14 @@ mod tests {
     fn guests_are_never_moved() {
         let guests = [("nodes/n4/lxc/101.conf", "ct"), ("nodes/n4/qemu-server/100.conf", "vm")];
         let (folder, real) = files(&guests);
-        assert!(real.sweep(&tombstone()).is_err());
+        assert!(real.sweep(&tombstone(), &[]).is_err());
         assert_eq!(all(folder.path()), guests.map(|(path, text)| (path.into(), text.into())));
     }
 
     #[test]
     fn files_that_are_not_guests_do_not_fail_the_cleanup_of_a_removed_node() {
         let (folder, real) = files(&[("nodes/n4/qemu-server/100.conf.bak", "copy")]);
-        real.sweep(&tombstone()).unwrap();
+        real.sweep(&tombstone(), &[]).unwrap();
         let moved = "priv/pvecm-removed/n4-4/node/qemu-server/100.conf.bak";
         assert_eq!(all(folder.path()), [(moved.to_owned(), "copy".to_owned())]);
     }
@@ -435,7 +462,7 @@ mod tests {
     #[test]
     fn the_guests_of_one_that_lives_on_alone_are_put_away_with_its_folder() {
         let (folder, real) = files(&[("nodes/n4/qemu-server/100.conf", "vm")]);
-        real.sweep(&Tombstone { lives_alone: true, ..tombstone() }).unwrap();
+        real.sweep(&Tombstone { lives_alone: true, ..tombstone() }, &[]).unwrap();
         let moved = [("priv/pvecm-removed/n4-4/node/qemu-server/100.conf", "vm")];
         assert_eq!(all(folder.path()), moved.map(|(path, text)| (path.into(), text.into())));
         assert!(!folder.path().join("nodes/n4").exists());
@@ -454,7 +481,7 @@ mod tests {
             ("storage.cfg", "dir: local"),
         ]);
         let peers = ["n1", "n2", "n3"].map(|name| name.parse().unwrap()).into();
-        real.put_others_away(&peers).unwrap();
+        real.put_others_away(&peers, &[]).unwrap();
         let after = [
             ("nodes/n1/qemu-server/100.conf", "own"),
             ("priv/authorized_keys", "A root@n1\nE me\n"),
@@ -471,7 +498,7 @@ mod tests {
         ]
         .map(|(path, text)| (path.to_owned(), text.to_owned()));
         assert_eq!(all(folder.path()), after);
-        real.put_others_away(&peers).unwrap();
+        real.put_others_away(&peers, &[]).unwrap();
         assert_eq!(all(folder.path()), after, "a second time there is nothing to do");
     }
 }

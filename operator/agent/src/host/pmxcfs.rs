@@ -15,7 +15,9 @@ use nix::sys::stat::{UtimensatFlags, utimensat};
 use nix::sys::time::TimeSpec;
 use pvecm_core::change::Tombstone;
 use pvecm_core::ids::NodeName;
+use pvecm_core::node_settings::SettingKind;
 use pvecm_core::references::ReferenceKind;
+use pvecm_core::root_keys::RootKey;
 use serde_json::Value;
 
 use super::disk::read_optional;
@@ -133,7 +135,9 @@ impl ClusterFiles for RealPmxcfs {
         // The other counters (tasks, statistics) move all the time and mean nothing here.
         let wanted = ["starttime", "clinfo", "vmlist", "corosync.conf", DATACENTER];
         let naming = ReferenceKind::ALL.map(ReferenceKind::file);
-        let counters = wanted.into_iter().chain(naming).map(|key| all[key].to_string());
+        let settings = SettingKind::ALL.iter().map(|kind| kind.file());
+        let counters =
+            wanted.into_iter().chain(naming).chain(settings).map(|key| all[key].to_string());
         Some(counters.collect::<Vec<_>>().join(" "))
     }
 
@@ -178,6 +182,10 @@ impl ClusterFiles for RealPmxcfs {
         async move { naming::lock(&self.root, kind, at_most_ms) }.boxed()
     }
 
+    fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>> {
+        Ok(read_optional(&self.root.join(kind.file()))?.unwrap_or_default())
+    }
+
     fn read_datacenter(&self) -> io::Result<Vec<u8>> {
         Ok(read_optional(&self.root.join(DATACENTER))?.unwrap_or_default())
     }
@@ -190,12 +198,12 @@ impl ClusterFiles for RealPmxcfs {
         async move { naming::take(&self.root, DATACENTER_LOCK, at_most_ms) }.boxed()
     }
 
-    fn sweep(&self, gone: &Tombstone) -> io::Result<()> {
-        naming::sweep(self, gone)
+    fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()> {
+        naming::sweep(self, gone, keys)
     }
 
-    fn put_others_away(&self, peers: &BTreeSet<NodeName>) -> io::Result<()> {
-        naming::put_others_away(self, peers)
+    fn put_others_away(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()> {
+        naming::put_others_away(self, peers, keys)
     }
 }
 

@@ -2,7 +2,6 @@
 //! that every node takes, and the host's own key where the others look for it. Migrations, replication and
 //! the gate go by it.
 
-use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{OpenOptionsExt as _, symlink};
@@ -13,9 +12,11 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use pvecm_core::ids::Digest;
+use pvecm_core::root_keys::{Revocation, RootKey, key_data, key_digest};
 
 use super::disk::read_optional;
-use super::naming::{asks_only, without_domain};
+use super::naming::asks_only;
 use super::pmxcfs::RealPmxcfs;
 use super::services::{in_own_unit, run, run_within};
 use crate::ports::{Arrival, Trust};
@@ -180,16 +181,23 @@ impl Trust for NodeTrust {
         run(daemons).map_err(|why| format!("systemctl reload-or-restart pvedaemon pveproxy: {why}"))
     }
 
-    fn keep_keys(&self) -> io::Result<()> {
+    fn root_key(&self) -> Option<Digest> {
+        key_digest(&fs::read_to_string(self.ssh.join("id_rsa.pub")).ok()?)
+    }
+
+    fn keep_keys(&self, keys: &[RootKey]) -> io::Result<()> {
         let Some(bytes) = read_optional(&self.taken())? else { return Ok(()) };
         let nodes = fs::read_dir(self.cluster.root().join("nodes"))?.flatten();
-        let others: BTreeSet<_> = nodes
-            .map(|entry| format!("root@{}", entry.file_name().to_string_lossy()))
-            .filter(|comment| *comment != format!("root@{}", self.cluster.hostname()))
+        let own = self.cluster.hostname();
+        let others: Vec<_> = nodes
+            .filter_map(|entry| entry.file_name().into_string().ok())
+            .filter(|name| name != own)
+            .map(|name| Revocation::of_peer(&name, own, keys))
             .collect();
         let asks = asks_only();
-        let is_of_people =
-            |line: &&str| !line.starts_with(&asks) && !others.contains(without_domain(line));
+        let is_of_people = |line: &&str| {
+            !line.starts_with(&asks) && !others.iter().any(|other| other.matches(line))
+        };
         let text = String::from_utf8_lossy(&bytes);
         let kept: String = text.split_inclusive('\n').filter(is_of_people).collect();
         let mut file = File::options()
@@ -210,15 +218,10 @@ impl Trust for NodeTrust {
     }
 }
 
-/// The body of a key, which tells which one it is.
-fn body(line: &str) -> Option<&str> {
-    line.split_whitespace().find(|word| word.starts_with("AAAA"))
-}
-
 /// Keys without the lines by which this one may only ask.
 fn without_asking(keys: &str, key: &str) -> String {
     let asks = asks_only();
-    let is_it = |line: &&str| line.starts_with(&asks) && body(line) == body(key);
+    let is_it = |line: &&str| line.starts_with(&asks) && key_data(line) == key_data(key);
     keys.split_inclusive('\n').filter(|line| !is_it(line)).collect()
 }
 
@@ -226,8 +229,8 @@ fn without_asking(keys: &str, key: &str) -> String {
 fn merged(keys: &str, more: &str) -> String {
     let mut all = keys.to_owned();
     for line in more.lines().filter(|line| !line.trim().is_empty()) {
-        let is_there = all.lines().any(|known| match body(line) {
-            Some(key) => body(known) == Some(key),
+        let is_there = all.lines().any(|known| match key_data(line) {
+            Some(key) => key_data(known) == Some(key),
             None => known == line,
         });
         if !is_there {
@@ -352,7 +355,7 @@ mod tests {
         let all = format!("{of_people}ssh-rsa AAAAn1 root@n1\n{asks} ssh-rsa AAAAn9 root@n9\n");
         fs::create_dir_all(root.path().join("pve/nodes/n1")).unwrap();
         fs::write(root.path().join("pve/priv/authorized_keys"), all).unwrap();
-        trust.keep_keys().unwrap();
+        trust.keep_keys(&[]).unwrap();
         let own = root.path().join("ssh/authorized_keys");
         assert!(own.is_symlink(), "a member as long as it is one");
         fs::remove_dir_all(root.path().join("pve")).unwrap();
@@ -360,6 +363,19 @@ mod tests {
         assert_eq!(fs::read_to_string(&own).unwrap(), of_people);
         trust.take_kept_keys().unwrap();
         assert!(own.exists(), "a second time there is nothing to take");
+    }
+
+    #[test]
+    fn a_host_that_leaves_drops_the_keys_of_renamed_members() {
+        let root = tempfile::tempdir().unwrap();
+        let trust = machine(root.path());
+        assert_eq!(trust.root_key(), key_digest("AAAAn2"));
+        fs::create_dir_all(root.path().join("pve/nodes/n1")).unwrap();
+        let own = "ssh-rsa AAAAn2 root@pve\n";
+        fs::write(trust.taken(), format!("ssh-rsa AAAAn1 root@pve\n{own}")).unwrap();
+        let digest = key_digest("AAAAn1").unwrap();
+        trust.keep_keys(&[RootKey { node: "n1".to_owned(), machine_id: None, digest }]).unwrap();
+        assert_eq!(fs::read_to_string(trust.kept()).unwrap(), own);
     }
 
     fn with_tool(root: &Path, does: &str) -> NodeTrust {

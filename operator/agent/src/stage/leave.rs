@@ -40,13 +40,14 @@ pub async fn stop(
     if seen.mounted {
         let inventory = Inventory::read(host, &seen.hostname).map_err(not_begun)?;
         inventory.allows_removal(&seen.hostname, alone.is_some()).map_err(Undone::NotBegun)?;
+        inventory.check_settings(&seen.hostname, alone.is_some()).map_err(Undone::NotBegun)?;
         if let Some(accepted) = alone {
             refuse_shared(&inventory, accepted).map_err(Undone::NotBegun)?;
         }
     }
     // One that goes on alone keeps its database, and root's keys in it.
     if alone.is_none() {
-        keep_keys(host);
+        keep_keys(host, task);
     }
     let Err(why) = stop_units(host).await else { return Ok(()) };
     let mut started = Ok(());
@@ -60,9 +61,9 @@ pub async fn stop(
 }
 
 /// Whoever leaves without them can be reached by password alone, which stops nothing.
-fn keep_keys(host: &Host) {
+fn keep_keys(host: &Host, task: &Task<'_>) {
     if host.cluster_files.mounted()
-        && let Err(error) = host.trust.keep_keys()
+        && let Err(error) = host.trust.keep_keys(&task.pending.claim.root_keys)
     {
         tracing::warn!(%error, "the keys of root are not kept");
     }
@@ -116,7 +117,7 @@ pub async fn put_away(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
 async fn move_all(host: &Host, task: &Task<'_>) -> Result<(), String> {
     let words = |error: std::io::Error| format!("cannot move the cluster's files: {error}");
     // One that was declared dead and is switched on again has them mounted.
-    keep_keys(host);
+    keep_keys(host, task);
     stop_units(host).await?;
     let attempt = task.pending.attempt;
     host.disk.set_corosync_aside(attempt).map_err(words)?;

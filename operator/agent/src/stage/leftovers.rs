@@ -84,7 +84,7 @@ pub async fn sweep(host: &Host, task: &Task<'_>, gone: &Tombstone) -> Result<(),
         return Err(not_begun("the lock was taken away"));
     }
     // What was moved before an error is where it belongs: nothing has to be undone, and the node is to do its part.
-    let swept = files.sweep(gone);
+    let swept = files.sweep(gone, &task.pending.claim.root_keys);
     swept.map_err(|error| {
         not_begun(format!("cannot put away what /etc/pve keeps of {name}: {error}"))
     })

@@ -26,7 +26,7 @@ pub async fn separate(
 ) -> Result<(), Undone> {
     may_separate(host, task)?;
     let alone = match quiet(host, task).await {
-        Ok(()) => take_out(host, accepted).await,
+        Ok(()) => take_out(host, task, accepted).await,
         Err(why) => Err(why),
     };
     let Err(why) = alone else { return Ok(()) };
@@ -65,10 +65,10 @@ async fn quiet(host: &Host, task: &Task<'_>) -> Result<(), String> {
     give_up(host, attempt).await
 }
 
-async fn take_out(host: &Host, accepted: &BTreeSet<String>) -> Result<(), String> {
+async fn take_out(host: &Host, task: &Task<'_>, accepted: &BTreeSet<String>) -> Result<(), String> {
     // Without quorum pmxcfs takes no writes, unless it runs outside of any cluster.
     host.services.start_local_pmxcfs().await?;
-    let edited = edit(host, accepted).await;
+    let edited = edit(host, task, accepted).await;
     host.services.stop_local_pmxcfs().await?;
     edited?;
     host.services.start(Unit::PveCluster).await?;
@@ -81,13 +81,13 @@ async fn take_out(host: &Host, accepted: &BTreeSet<String>) -> Result<(), String
 }
 
 /// The file goes last: as long as it is there, something may be left to do.
-async fn edit(host: &Host, accepted: &BTreeSet<String>) -> Result<(), String> {
+async fn edit(host: &Host, task: &Task<'_>, accepted: &BTreeSet<String>) -> Result<(), String> {
     let files = &host.cluster_files;
     let inventory = Inventory::read(host, &host.machine.hostname());
     refuse_shared(&inventory.map_err(|error| error.to_string())?, accepted)?;
     let conf = files.read_conf().map_err(|error| format!("cannot read the file: {error}"))?;
     let peers = conf.as_deref().map(names).transpose()?.unwrap_or_default();
-    let put_away = files.put_others_away(&peers);
+    let put_away = files.put_others_away(&peers, &task.pending.claim.root_keys);
     put_away.map_err(|error| format!("cannot put away what is of the other nodes: {error}"))?;
     if conf.is_some() {
         let removed = files.replace_conf(None).await;

@@ -222,10 +222,11 @@ fn view(node: &DesiredNode, in_force: Option<&InForce<'_>>, facts: Option<&HostV
             .and_then(|facts| facts.authkey)
             .or_else(|| member.map(|in_force| in_force.key)),
         addresses: facts.map_or_else(|| assumed.collect(), |facts| facts.addresses.clone()),
-        inventory_state: facts.map_or(InventoryState::Read, |facts| facts.inventory_state),
+        inventory_state: InventoryState::Read,
         guests: facts.map(|facts| facts.guests.clone()).unwrap_or_default(),
         absence: None,
         references: facts.map(|facts| facts.references.clone()).unwrap_or_default(),
+        node_settings: facts.map(|facts| facts.node_settings.clone()).unwrap_or_default(),
         shared_storages: facts.map(|facts| facts.shared_storages.clone()).unwrap_or_default(),
         device: facts.map(|facts| facts.device.clone()).unwrap_or_default(),
         lives_alone: facts.is_some_and(|facts| facts.lives_alone),

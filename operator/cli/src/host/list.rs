@@ -93,7 +93,7 @@ fn row(host: &PveHost, freshness: Freshness<'_>, now: Timestamp) -> [String; 13]
         told(condition(&status, kind::CONNECTED).map(|(word, _)| word.to_owned())),
         config(&status),
         told(status.ha.as_ref().map(|ha| high_availability(ha.state).to_owned())),
-        status.guests.len().to_string(),
+        told(status.knows_guests().then(|| status.guests.len().to_string())),
         told(status.corosync_version.clone()),
         told(status.pmxcfs.as_ref().and_then(|pmxcfs| pmxcfs.version.clone())),
         told(status.agent_version.clone()),

@@ -4,7 +4,7 @@ use kube::ResourceExt;
 use pvecm_core::ids::HostName;
 use pvecm_core::leaving::was_dead;
 use pvecm_crds::convert::stated_limits;
-use pvecm_crds::host::HostCluster;
+use pvecm_crds::host::{HostCluster, NodeRootKey};
 
 use super::observe::Observation;
 
@@ -16,6 +16,7 @@ pub(super) fn desired(seen: &Observation, host: &HostName) -> Option<HostCluster
         uid: cluster.uid().unwrap_or_default(),
         config_digest: seen.known_digest.clone(),
         limits: stated_limits(&cluster.spec),
+        root_keys: root_keys(seen),
         removed_as_dead: seen.view.hosts.get(host).is_some_and(|view| was_dead(view, &seen.view)),
     })
 }
@@ -29,4 +30,9 @@ pub(super) fn is_outdated(
     let config_digest = claim.and_then(|claim| claim.config_digest.clone());
     let desired = desired(seen, host).map(|desired| HostCluster { config_digest, ..desired });
     desired.is_some_and(|desired| claim != Some(&desired))
+}
+
+/// The last report of a dead host counts here, because it identifies the key on that host's disk.
+fn root_keys(seen: &Observation) -> Vec<NodeRootKey> {
+    seen.hosts.values().filter_map(|host| host.status.as_ref()?.root_key()).take(384).collect()
 }

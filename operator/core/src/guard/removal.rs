@@ -10,7 +10,7 @@ use crate::change::{Action, Course, Tombstone};
 use crate::desired::Removal;
 use crate::ids::{HostName, NodeId};
 use crate::inventory::Inventory;
-use crate::leaving::{lacks_inventory, was_dead};
+use crate::leaving::{is_listed, lacks_inventory, was_dead};
 use crate::observed::HostView;
 use crate::references::Reference;
 use crate::separation::goes_along;
@@ -104,12 +104,22 @@ pub(super) fn nobody_leaves_who_is_referred_to(case: &Case<'_>) -> Result<(), Re
         };
         for host in step.stage.actions.keys().filter(|host| leaves(host)).chain(dropped) {
             refuse_unknown_guests(case, host)?;
-            if is_needed(host) {
+            if is_needed(host) || has_blocking_settings(case, host) {
                 return Err(Refusal::LeavesReferenced { stage: step.number, host: host.clone() });
             }
         }
     }
     Ok(())
+}
+
+/// A removed exit node cuts off its SDN zone. A host that is already off the nodelist only has an outdated copy
+/// of the settings.
+fn has_blocking_settings(case: &Case<'_>, host: &HostName) -> bool {
+    let view =
+        case.observed.hosts.get(host).filter(|view| is_listed(case.observed, &view.hostname));
+    let separates = case.separates(host).is_some();
+    view.and_then(HostView::inventory)
+        .is_some_and(|all| all.blocking_settings(separates).count() > 0)
 }
 
 /// While pmxcfs restarts, a host with guests reports none. Replacing its database then would lose them.

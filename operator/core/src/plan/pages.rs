@@ -180,9 +180,9 @@ pages! { Blocker:
         act: "Keep one member in `spec.nodes` until a new one has joined."
     }
     StillReferenced {
-        means: "Something in the cluster still refers to a member that is to leave: guests on it, replication jobs, rules or groups of high availability, `nodes` of storages, or backup jobs. Or Ceph has a daemon on it.",
+        means: "Something in the cluster still refers to a member that is to leave: guests on it, replication jobs, rules or groups of high availability, `nodes` of storages, backup jobs, SDN zones, exit nodes, controllers and fabrics, or resource mappings. Or Ceph has a daemon on it.",
         prevents: "The cluster would lose the guests on that member: nobody could start, back up or migrate them, not even the machine itself, and their IDs would stay taken. A replication job to a removed node can neither run nor be removed. Ceph would lose a monitor, or the copies on an OSD, without being told.",
-        act: "Migrate the guests to members that stay, or remove them. Remove the replication jobs that are named, and take the node out of the rules, groups, storages and backup jobs. With `rollout.removal: CleanReferences` the operator takes the node out of every list that names other nodes as well; you decide about entries that name only this node. Move Ceph's data away, then destroy its daemons on the node itself (`pveceph`). If the machine was declared dead, move the files of its guests below `/etc/pve/nodes` to the folder of another node."
+        act: "Migrate the guests to members that stay, or remove them. Remove the replication jobs that are named, and take the node out of the rules, groups, storages and backup jobs. With `rollout.removal: CleanReferences` the operator takes the node out of every list that names other nodes as well; you decide about entries that name only this node. Edit SDN settings, resource mappings and vzdump.cron yourself. Move Ceph's data away, then destroy its daemons on the node itself (`pveceph`). If the machine was declared dead, move the files of its guests below `/etc/pve/nodes` to the folder of another node."
     }
     StorageShared {
         means: "A host is to leave and go on alone with its guests (`afterRemoval: LiveAlone`), but it uses storages that the cluster reaches as well.",

@@ -62,6 +62,7 @@ pub(super) fn plan(
     let alone = separates(desired, node, observed);
     let cleaned = cleaned(desired, view);
     refuse_references(&node.host, view, &cleaned, alone.is_some())?;
+    refuse_settings(&node.host, view, alone.is_some())?;
     refuse_shared(&node.host, view, alone.as_ref())?;
 
     let mut draft = Draft::new(desired, observed, ground)?;
@@ -72,6 +73,7 @@ pub(super) fn plan(
         let dead = ground.stopped.iter().filter_map(|id| ground.members.get(id));
         for Member { node, view } in dead {
             refuse_references(&node.host, view, &self::cleaned(desired, view), false)?;
+            refuse_settings(&node.host, view, false)?;
         }
     } else {
         device::out_of_the_way(&mut draft, observed)?;
@@ -243,6 +245,20 @@ fn refuse_references(
         named.join("; ")
     );
     Obstacle::stop(Blocker::StillReferenced, sentence)
+}
+
+/// Without its exit node an EVPN zone has no external traffic, and a backup job of a removed node never runs.
+fn refuse_settings(host: &HostName, view: &HostView, separates: bool) -> Result<(), Obstacle> {
+    let settings = view.inventory().into_iter().flat_map(|all| all.blocking_settings(separates));
+    let settings: Vec<String> = settings.map(ToString::to_string).collect();
+    if settings.is_empty() {
+        return Ok(());
+    }
+    let message = format!(
+        "{host} cannot leave while these settings name it: {}; remove it from them and apply any SDN changes",
+        some_of(&settings)
+    );
+    Obstacle::stop(Blocker::StillReferenced, message)
 }
 
 /// What is taken out for a node before it stops: where other nodes are named as well. A list without any node

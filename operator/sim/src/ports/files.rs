@@ -9,7 +9,9 @@ use futures::future::BoxFuture;
 use pvecm_agent::ports::{ClusterFiles, ConfLock, LogEntry};
 use pvecm_core::change::Tombstone;
 use pvecm_core::ids::NodeName;
+use pvecm_core::node_settings::SettingKind;
 use pvecm_core::references::ReferenceKind;
+use pvecm_core::root_keys::RootKey;
 
 use super::{Port, wait_ms};
 use crate::world::{Mode, Shared, Stranger, World, denied};
@@ -81,6 +83,9 @@ impl ClusterFiles for Port {
     ) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
         self.take_lock(at_most_ms, World::take_lock).boxed()
     }
+    fn read_settings(&self, _: SettingKind) -> io::Result<Vec<u8>> {
+        Ok(Vec::new())
+    }
     fn read_datacenter(&self) -> io::Result<Vec<u8>> {
         self.look(|world| Ok(world.hosts[self.at].db.datacenter.clone()))
     }
@@ -90,7 +95,7 @@ impl ClusterFiles for Port {
     fn lock_datacenter(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
         self.take_lock(at_most_ms, World::take_lock).boxed()
     }
-    fn sweep(&self, gone: &Tombstone) -> io::Result<()> {
+    fn sweep(&self, gone: &Tombstone, _: &[RootKey]) -> io::Result<()> {
         let name = gone.name.to_string();
         let may = if gone.keeps_key.is_some() { Stranger::Asks } else { Stranger::Unknown };
         self.effect(|world| {
@@ -101,7 +106,7 @@ impl ClusterFiles for Port {
             })
         })
     }
-    fn put_others_away(&self, _: &BTreeSet<NodeName>) -> io::Result<()> {
+    fn put_others_away(&self, _: &BTreeSet<NodeName>, _: &[RootKey]) -> io::Result<()> {
         self.effect(|world| {
             world.watch_parting(self.at);
             world.edit_db(self.at, |db| db.guests.retain(|_, at| *at == self.at))

@@ -25,8 +25,9 @@ use pvecm_agent::ports::{
 use pvecm_core::fitness::{Measured, Pings};
 use pvecm_core::gate::{Held, Idle};
 use pvecm_core::ha::HaFiles;
-use pvecm_core::ids::{LinkNumber, NodeId};
+use pvecm_core::ids::{Digest, LinkNumber, NodeId};
 use pvecm_core::protocol::Attempt;
+use pvecm_core::root_keys::RootKey;
 use tokio::sync::oneshot;
 
 pub use files::rename;
@@ -305,7 +306,10 @@ impl Trust for Port {
     fn reload_daemons(&self) -> Result<(), String> {
         Ok(())
     }
-    fn keep_keys(&self) -> io::Result<()> {
+    fn root_key(&self) -> Option<Digest> {
+        None
+    }
+    fn keep_keys(&self, _: &[RootKey]) -> io::Result<()> {
         Ok(())
     }
     fn take_kept_keys(&self) -> io::Result<()> {

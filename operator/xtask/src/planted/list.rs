@@ -368,8 +368,8 @@ pub const BUGS: &[Bug] = &[
         name: "who goes on alone keeps the guests of the others",
         edits: &[(
             SEPARATE,
-            "files.put_others_away(&peers)",
-            "{ let _ = &peers; Ok::<(), std::io::Error>(()) }",
+            "files.put_others_away(&peers, &task.pending.claim.root_keys)",
+            "{ let _ = (&peers, task); Ok::<(), std::io::Error>(()) }",
         )],
     },
     Bug {

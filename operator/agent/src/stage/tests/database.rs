@@ -1,5 +1,6 @@
 //! A database that contains guests is never replaced.
 
+use pvecm_core::node_settings::SettingKind;
 use pvecm_crds::PveHost;
 use serde_json::json;
 
@@ -137,4 +138,15 @@ fn an_unreadable_guest_list_is_reported_and_stops_joins_and_removals() {
     assert!(may_join(&joiner.host(), &stage(Course::Start)).is_err());
     assert!(matches!(leaving::stop(&leaver), Err(Undone::NotBegun(_))));
     assert!(leaver.world().corosync_runs);
+}
+
+#[test]
+fn an_exit_node_is_reported_and_does_not_stop() {
+    let fake = member();
+    let zones = "evpn: wan\n\texitnodes n1,n2\n".to_owned();
+    fake.world().settings.insert(SettingKind::SdnExitNode, zones);
+    let reported = status(&Observation::take(&fake.host()), &Identity::default(), None);
+    assert_eq!(json!(reported.node_settings), json!([{"kind": "SdnExitNode", "name": "wan"}]));
+    let Err(Undone::NotBegun(why)) = leaving::stop(&fake) else { panic!("it stopped") };
+    assert!(why.contains("SDN zone wan") && fake.world().corosync_runs, "{why}");
 }

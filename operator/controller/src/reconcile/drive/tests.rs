@@ -74,6 +74,7 @@ fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
         guests: BTreeSet::new(),
         absence: None,
         references: BTreeSet::new(),
+        node_settings: BTreeSet::new(),
         shared_storages: BTreeSet::new(),
         device: DeviceView::default(),
         lives_alone: false,

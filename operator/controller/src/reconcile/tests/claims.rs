@@ -105,3 +105,16 @@ async fn the_claim_of_a_host_says_that_it_was_removed_as_dead() {
     pass(&server).await;
     assert!(is_marked());
 }
+
+#[tokio::test]
+async fn the_claim_follows_the_root_keys_that_the_hosts_report() {
+    let server = world();
+    pass(&server).await;
+    let digest = "a".repeat(64);
+    edit(&server, "pvehosts/n1", |host| host["status"]["rootKeyDigest"] = json!(digest));
+    pass(&server).await;
+    let host: PveHost = object(&server, "pvehosts/n1").unwrap();
+    let keys = host.status.unwrap().cluster.unwrap().root_keys;
+    let keys: Vec<_> = keys.iter().map(|key| (key.node.as_str(), &key.digest)).collect();
+    assert_eq!(keys, [("n1", &digest)]);
+}

@@ -7,6 +7,7 @@ use crate::change::{Plan, Proposed, Risk, Tombstone};
 use crate::desired::MaxRisk;
 use crate::guard::{Refusal, guard};
 use crate::inventory::InventoryState;
+use crate::node_settings::{NodeSetting, SettingKind};
 use crate::plan::{Blocker, State, plan};
 
 fn proposed(world: &World) -> Plan<Proposed> {
@@ -117,4 +118,31 @@ fn a_removal_states_what_the_node_loses_and_a_separation_does_not() {
     world.host(4).lives_alone = true;
     let shown = Interruption::of(&proposed(&world).stages).to_string();
     assert!(!shown.contains("firewall"), "{shown}");
+}
+
+#[test]
+fn sdn_settings_mappings_and_cron_jobs_block_a_removal_before_its_first_stage() {
+    for kind in SettingKind::ALL.iter().copied() {
+        let mut world = shrinking();
+        let earlier = proposed(&world);
+        let setting = NodeSetting { kind, name: "7".to_owned() };
+        world.host(4).node_settings.insert(setting.clone());
+        let report = plan(&world.desired, &world.observed).report;
+        assert_eq!(report.state, State::Blocked(Blocker::StillReferenced), "{kind:?}");
+        assert!(report.sentence.contains(&setting.to_string()), "{}", report.sentence);
+        let verdict = guard(earlier, &world.desired, &world.observed);
+        assert_eq!(verdict, Err(Refusal::LeavesReferenced { stage: 1, host: host(4) }));
+    }
+}
+
+#[test]
+fn a_node_that_separates_keeps_the_mappings_of_its_guests_but_cannot_stay_an_exit_node() {
+    let mut world = shrinking();
+    world.host(4).lives_alone = true;
+    let setting = |kind| NodeSetting { kind, name: "one".to_owned() };
+    world.host(4).node_settings.insert(setting(SettingKind::PciMapping));
+    guard(proposed(&world), &world.desired, &world.observed).unwrap();
+    world.host(4).node_settings.insert(setting(SettingKind::SdnExitNode));
+    let report = plan(&world.desired, &world.observed).report;
+    assert_eq!(report.state, State::Blocked(Blocker::StillReferenced));
 }

@@ -471,6 +471,7 @@ fn empty_host(number: u32) -> HostView {
         guests: BTreeSet::new(),
         absence: None,
         references: BTreeSet::new(),
+        node_settings: BTreeSet::new(),
         shared_storages: BTreeSet::new(),
         device: DeviceView::default(),
         lives_alone: false,

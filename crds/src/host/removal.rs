@@ -1,0 +1,68 @@
+//! Facts in a host's status that only the removal of a node needs.
+
+use kube::KubeSchema;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Root's public SSH key on one node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct NodeRootKey {
+    /// The node's name.
+    #[schemars(length(max = 64))]
+    pub node: String,
+    /// `machineId` in the status of the node's `PveHost`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub machine_id: Option<String>,
+    /// `rootKeyDigest` in the status of the node's `PveHost`.
+    #[schemars(length(min = 64, max = 64))]
+    pub digest: String,
+}
+
+impl super::PveHostStatus {
+    /// Whether `guests` is known. If it is not, the list is empty although the host may have guests.
+    #[must_use]
+    pub fn knows_guests(&self) -> bool {
+        self.pmxcfs.as_ref().is_some_and(|pmxcfs| pmxcfs.mounted) && !self.guests_unknown
+    }
+
+    /// The root key that this host reports, if its agent does so.
+    #[must_use]
+    pub fn root_key(&self) -> Option<NodeRootKey> {
+        let (node, digest) = self.hostname.clone().zip(self.root_key_digest.clone())?;
+        Some(NodeRootKey { node, machine_id: self.machine_id.clone(), digest })
+    }
+}
+
+/// A setting in /etc/pve that names a node, and that the operator never edits.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct NodeSetting {
+    /// The kind of setting.
+    pub kind: SettingKind,
+    /// The name of its section, or the line number in vzdump.cron.
+    #[schemars(length(max = 128))]
+    pub name: String,
+}
+
+/// A kind of setting that can name a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum SettingKind {
+    /// An SDN zone that is restricted to some nodes.
+    SdnZone,
+    /// An EVPN zone that has the node as an exit node.
+    SdnExitNode,
+    /// An SDN controller of the node.
+    SdnController,
+    /// An SDN fabric that includes the node.
+    SdnFabric,
+    /// A PCI device mapping.
+    PciMapping,
+    /// A USB device mapping.
+    UsbMapping,
+    /// A directory mapping.
+    DirectoryMapping,
+    /// A backup job in vzdump.cron.
+    CronBackupJob,
+}
