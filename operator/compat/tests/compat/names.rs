@@ -96,7 +96,7 @@ fn the_operator_keeps_its_flags() {
 fn the_operator_keeps_its_metrics() {
     let cluster: PveCluster = read_whole(&named("prod"));
     let metrics = Metrics::default();
-    metrics.cluster(&ClusterKey::new("pve", "prod"), &cluster.status.unwrap());
+    metrics.cluster(&ClusterKey::new("pve", "prod"), &cluster.status.unwrap(), &[]);
     assert_kept("operator-metrics", names::metrics(&metrics.render(true).unwrap()));
 }
 
