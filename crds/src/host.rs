@@ -21,10 +21,10 @@ pub use device::{
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use removal::{NodeRootKey, NodeSetting, SettingKind};
 pub use status::{
-    AppliedStage, FileView, Files, HaState, HostAddress, HostAuthkey, HostCluster, HostDatacenter,
-    HostDrift, HostHa, HostQuorum, HostTransfer, Ledger, Membership, MissingNode, ObeyedSpec,
-    Pmxcfs, PveHostStatus, Reference, ReferenceKind, Running, SealedSecret, StartedWith,
-    StorageServer, StrayName,
+    AppliedStage, DisarmObstacle, FileView, Files, HaState, HostAddress, HostAuthkey, HostCluster,
+    HostDatacenter, HostDrift, HostHa, HostQuorum, HostTransfer, Ledger, Membership, MissingNode,
+    ObeyedSpec, Pmxcfs, PveHostStatus, Reference, ReferenceKind, Running, SealedSecret,
+    StartedWith, StorageServer, StrayName,
 };
 
 /// What you decide about one machine.

@@ -621,6 +621,14 @@ spec:
                     default: false
                     description: '`ha-manager` is here and knows `disarm-ha`.'
                     type: boolean
+                  disarmObstacle:
+                    description: Why high availability cannot be disarmed now.
+                    enum:
+                    - LrmStopped
+                    - CrmStopped
+                    - ResourcesBusy
+                    nullable: true
+                    type: string
                   state:
                     description: What it does here.
                     enum:

@@ -15,12 +15,13 @@ pub struct Rollout {
     /// cluster is without quorum for a while.
     pub max_risk: MaxRisk,
     /// What to do before a change during which a host may lose quorum, if the watchdog of Proxmox VE's high
-    /// availability would reset that host. `RequireIdle`: the change waits until you have taken the guests out of high
-    /// availability. `Disarm`: high availability is disarmed before the change and armed again after it, which needs
+    /// availability would reset that host. `RequireIdle`: the change waits until you have stopped the HA daemons or
+    /// removed all HA resources. `Disarm`: high availability is disarmed before the change and armed again after it, which needs
     /// pve-ha-manager 5.1.3 on all hosts.
     pub high_availability: HighAvailability,
     /// Seconds that the hosts have for each stage of a change, 5 to 600. If a stage is not confirmed on every host by
     /// then, the hosts undo it. Some stages, such as a restart of all hosts' corosync, get more time by themselves.
+    /// While high availability is active, a reload with more than 40 is refused.
     #[schemars(range(min = 5, max = 600))]
     pub confirm_timeout_seconds: i32,
     /// What to do if somebody edits a managed setting by hand, or if a host's own file or its daemon differs from

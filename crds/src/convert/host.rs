@@ -162,6 +162,7 @@ fn fitness(status: &PveHostStatus) -> Result<Fitness, ConvertError> {
         root_login_refusal: status.conditions.iter().find(refuses_root).map(|c| c.message.clone()),
         stray_names: stray_names.map_err(|why| ConvertError::Ip("status.strayNames", why))?,
         clock_ahead_secs: None,
+        disarm_obstacle: status.ha.as_ref().and_then(|ha| ha.disarm_obstacle).map(Into::into),
     })
 }
 

@@ -14,7 +14,7 @@ use crate::change::{
     Action, ConfigText, Course, HostActions, Member, Parent, Plan, Probe, Receiver, Risk, Stage,
     StageResult, Tombstone,
 };
-use crate::host::{HaState, LinkClass, ReferenceKind, SettingKind};
+use crate::host::{DisarmObstacle, HaState, LinkClass, ReferenceKind, SettingKind};
 
 /// The wire form of a plan, in whatever state of proof.
 pub fn plan_from_core<State>(plan: &core::Plan<State>) -> Result<Plan, ConvertError> {
@@ -419,6 +419,7 @@ macro_rules! same_variants {
 
 same_variants!(Risk, core::Risk: Live, NodeRestart, Outage, Recovery, Dissolution);
 same_variants!(LinkClass, pvecm_core::fitness::LinkClass: Good, Slow, Lossy, Broken);
+same_variants!(DisarmObstacle, pvecm_core::ha::DisarmObstacle: LrmStopped, CrmStopped, ResourcesBusy);
 same_variants!(HaState, pvecm_core::ha::HaState: Absent, Idle, Active, Disarmed, Unknown);
 same_variants!(
     ReferenceKind, pvecm_core::references::ReferenceKind:

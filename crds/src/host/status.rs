@@ -439,6 +439,20 @@ pub struct HostHa {
     /// `ha-manager` is here and knows `disarm-ha`.
     #[serde(default)]
     pub can_disarm: bool,
+    /// Why `disarm-ha` would not finish now. Absent if this host sees no obstacle.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disarm_obstacle: Option<DisarmObstacle>,
+}
+
+/// Why high availability cannot be disarmed now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum DisarmObstacle {
+    /// pve-ha-lrm does not run on this host.
+    LrmStopped,
+    /// There are HA resources, and no CRM master has been active for a minute.
+    CrmStopped,
+    /// An HA resource is being fenced, recovered or migrated.
+    ResourcesBusy,
 }
 
 /// A part of a file below /etc/pve that names a node.
@@ -484,9 +498,9 @@ pub enum ReferenceKind {
 pub enum HaState {
     /// Its LRM never ran here.
     Absent,
-    /// The LRM runs no watchdog.
+    /// No watchdog is open or about to be opened.
     Idle,
-    /// The LRM runs its watchdog: a minute without quorum resets the host.
+    /// The LRM or the CRM master has its watchdog open, or is about to open it. A stall of one minute resets the host.
     Active,
     /// The cluster is disarmed, and this host's watchdog is released.
     Disarmed,

@@ -24,6 +24,8 @@ fn a_change_that_stalls_hosts_waits_for_their_watchdogs_or_disarms_them_and_arms
     ha::install(&lab)?;
     wait_ha(&lab, "n2", "Idle")?;
     ha::add_guest(&lab.host("n2")?, 100)?;
+    // The CRM master has a watchdog too, and the refusal names only one host.
+    ha::make_master(&lab, "n2")?;
     wait_ha(&lab, "n2", "Active")?;
     let (before, began) = (file_in_force(&lab)?, now_ms());
 

@@ -18,6 +18,7 @@ mod gate;
 mod gitops;
 mod guides;
 mod ha;
+mod ha_removal;
 mod ha_standin;
 mod image;
 mod install;

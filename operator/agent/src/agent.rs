@@ -443,6 +443,7 @@ impl Agent {
         self.forget_keys()?;
         self.forget_received()?;
         self.keep_armed()?;
+        self.drop_lrm_statuses();
         self.share_keys()?;
         self.store_node_addresses()?;
         self.keep_expected()?;

@@ -157,6 +157,9 @@ pub struct World {
     pub ha: HaFiles,
     pub crm_is_away: bool,
     pub ha_commands: Vec<&'static str>,
+    /// The HA daemons do not stop.
+    pub ha_daemons_hang: bool,
+    pub kept_lrm_statuses: BTreeSet<NodeName>,
 }
 
 /// The host.
@@ -351,6 +354,36 @@ impl HighAvailability for FakeHost {
     fn arm(&self) -> BoxFuture<'_, Result<(), String>> {
         self.ask_crm("arm-ha", "");
         ready(Ok(())).boxed()
+    }
+    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+        let mut world = self.world();
+        if world.ha_daemons_hang {
+            return ready(Err("pve-ha-crm does not stop".to_owned())).boxed();
+        }
+        // Without quorum the CRM cannot release its lock.
+        world.ha.manager_lock &= !(world.corosync_runs && world.pmxcfs_runs);
+        world.set_lrm_mode("restart");
+        ready(Ok(())).boxed()
+    }
+    fn start_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+        self.world().set_lrm_mode("active");
+        ready(Ok(())).boxed()
+    }
+    fn keep_lrm_status(&self, node: &NodeName) -> io::Result<()> {
+        self.world().kept_lrm_statuses.insert(node.clone());
+        Ok(())
+    }
+    fn drop_lrm_status(&self, node: &NodeName) -> io::Result<()> {
+        self.world().kept_lrm_statuses.remove(node);
+        Ok(())
+    }
+}
+
+impl World {
+    fn set_lrm_mode(&mut self, mode: &str) {
+        if let Some(status) = &mut self.ha.lrm_status {
+            *status = format!(r#"{{"state":"wait_for_agent_lock","mode":"{mode}"}}"#);
+        }
     }
 }
 

@@ -263,6 +263,7 @@ pub fn status(seen: &Observation, identity: &Identity, known: Option<&str>) -> P
         ha: Some(HostHa {
             state: seen.ha.state.into(),
             can_disarm: identity.installed.ha_manager.as_deref().is_some_and(knows_disarm),
+            disarm_obstacle: seen.ha.obstacle.map(Into::into),
         }),
         ledger: Some(LedgerStatus::default()),
         ..PveHostStatus::default()

@@ -214,6 +214,14 @@ pub trait HighAvailability: Send + Sync {
     fn disarm(&self) -> BoxFuture<'_, Result<(), String>>;
     /// Asks for it to be armed again.
     fn arm(&self) -> BoxFuture<'_, Result<(), String>>;
+    /// Stops this host's LRM and then its CRM, if they are installed. Each releases its lock.
+    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), String>>;
+    /// Starts this host's CRM and LRM, if they are enabled.
+    fn start_daemons(&self) -> BoxFuture<'_, Result<(), String>>;
+    /// Writes a placeholder `lrm_status` for a removed node.
+    fn keep_lrm_status(&self, node: &NodeName) -> io::Result<()>;
+    /// Deletes that placeholder, and the node's directory if it is then empty. Any other file stays.
+    fn drop_lrm_status(&self, node: &NodeName) -> io::Result<()>;
 }
 
 /// A file on the host's own disk.

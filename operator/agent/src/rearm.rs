@@ -84,7 +84,7 @@ mod tests {
     }
 
     fn ha(arming: Arming, asked: Option<Asked>) -> Ha {
-        Ha { state: HaState::Idle, arming, asked }
+        Ha { state: HaState::Idle, arming, asked, obstacle: None }
     }
 
     fn duty_at(note: &Disarmed, ha: Ha, (millis, rank, able): (u64, u32, bool)) -> Duty {

@@ -1,7 +1,7 @@
 //! May a change begin by itself, and what does it interrupt: all that a person has to know before
 //! agreeing.
 //!
-//! Owns the rule that weighs a plan's risk against the rollout. Never looks at hosts: whether a plan
+//! Owns the rule that weighs a plan's risk against the rollout. Whether a plan
 //! is safe is [`crate::guard`]'s business, and no approval overrules a guard.
 
 use std::collections::BTreeSet;
@@ -11,7 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::change::{Action, Course, Risk, Stage};
 use crate::desired::{Approval, MaxRisk, Rollout};
+use crate::ha::endangers_return;
 use crate::ids::HostName;
+use crate::observed::ObservedCluster;
 
 /// How long a host is without quorum while its corosync restarts: 3.7 s of 3 hosts, up to 5.7 s of 5
 /// (corosync.md 6.1, rolling restart).
@@ -32,6 +34,8 @@ pub enum Need {
     Restored,
     /// It cleans a host that the operator did not remove from the nodelist.
     RemovedManually,
+    /// A member is away and misses the change, and its return could get the cluster fenced.
+    AwayMember,
 }
 
 /// Whether a plan of this risk has to wait for a person; `None`: it begins by itself.
@@ -70,6 +74,13 @@ pub fn need_of_past(generation: i64, obeyed: Option<i64>) -> Option<Need> {
     obeyed.is_some_and(|obeyed| generation < obeyed).then_some(Need::Restored)
 }
 
+/// Whether a change has to wait because a member that is away will boot with an outdated
+/// corosync.conf. The boot check normally updates that file first, but it cannot always reach a peer.
+#[must_use]
+pub fn need_of_away(stages: &[Stage], observed: &ObservedCluster) -> Option<Need> {
+    endangers_return(stages, observed).then_some(Need::AwayMember)
+}
+
 impl From<MaxRisk> for Risk {
     fn from(max: MaxRisk) -> Self {
         match max {
@@ -88,6 +99,10 @@ impl fmt::Display for Need {
             Self::Above(max) => write!(f, "`rollout.maxRisk` is {max:?}"),
             Self::Always => f.write_str("such a change never begins by itself"),
             Self::RemovedManually => f.write_str("the operator did not remove this node"),
+            Self::AwayMember => f.write_str(
+                "a member is away and will boot with an outdated corosync.conf, which before corosync 3.1.10-pve3 \
+                 can hang /etc/pve on all nodes until the HA watchdog resets them",
+            ),
             Self::Restored => f.write_str(
                 "the API server was restored from a backup: the hosts have obeyed a later spec than this one",
             ),

@@ -83,6 +83,8 @@ mod tests {
             include_str!("guard/tests/mod.rs"),
             include_str!("guard/tests/reloads.rs"),
             include_str!("guard/tests/ha.rs"),
+            include_str!("plan/tests/ha_removal.rs"),
+            include_str!("plan/tests/watchdog.rs"),
             include_str!("guard/tests/keys.rs"),
             include_str!("guard/tests/recovery.rs"),
             include_str!("guard/tests/removal.rs"),

@@ -3,12 +3,26 @@
 //!
 //! Owns the reading of those files (facts: pve.md 7; their form is that of pve-ha-manager 5.2.0). Never
 //! decides about a change: that is [`crate::guard`]'s and [`crate::plan`](mod@crate::plan)'s business.
-//! Nothing here moves by itself: the stamps that both daemons write every few seconds are left out.
+//! Both daemons write a timestamp every few seconds. Only its age is used, so the result stays the same
+//! while they run.
+
+mod limits;
+mod status;
 
 use serde::{Deserialize, Serialize};
 
+pub use limits::{MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, endangers_return, stall_millis};
+use status::Status;
+
+use crate::ids::HostName;
+
 /// The first pve-ha-manager that knows `disarm-ha` and `arm-ha` (pve.md 7).
 pub const DISARM_SINCE: &str = "5.1.3";
+
+/// How to close every watchdog without `disarm-ha`. The LRMs go first, because they need the CRM to
+/// freeze their guests.
+pub(crate) const STOP_BY_HAND: &str = "run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop \
+     pve-ha-crm` on all nodes, and start both again after the change";
 
 /// The texts as one host finds them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -21,6 +35,58 @@ pub struct HaFiles {
     pub lrm_status: Option<String>,
     /// `priv/lock/ha_agent_<host>_lock` is there: this host's LRM holds it while its watchdog runs.
     pub agent_lock: bool,
+    /// `priv/lock/ha_manager_lock` exists. The CRM master holds it.
+    pub manager_lock: bool,
+    /// The node name of this host.
+    pub node: String,
+    /// The host's clock, in seconds since 1970. Without it, no status file counts as outdated.
+    pub now_secs: Option<i64>,
+}
+
+impl HaFiles {
+    /// Whether the LRM of this host runs and is not shutting down.
+    #[must_use]
+    pub fn lrm_runs(&self) -> bool {
+        Status::parse(self).is_some_and(|status| status.lrm_runs())
+    }
+
+    /// Whether the CRM lists a node; `None` if the files cannot be parsed. The CRM lists a removed
+    /// node for another hour.
+    #[must_use]
+    pub fn crm_lists(&self, node: &str) -> Option<bool> {
+        Status::parse(self).map(|status| status.node_state(node).is_some())
+    }
+}
+
+/// Why `disarm-ha` would not finish, as one host sees it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DisarmObstacle {
+    /// The LRM of this host does not run. The CRM waits for the LRM of every online node.
+    LrmStopped,
+    /// There are HA resources, and no CRM master has been active for a minute.
+    CrmStopped,
+    /// An HA resource is being fenced, recovered or migrated.
+    ResourcesBusy,
+}
+
+impl DisarmObstacle {
+    /// The cause and the remedy, for the host that reports the obstacle.
+    #[must_use]
+    pub fn message(self, host: &HostName) -> String {
+        match self {
+            Self::LrmStopped => format!(
+                "pve-ha-lrm is not running on {host}; run `systemctl start pve-ha-lrm` there"
+            ),
+            Self::CrmStopped => format!(
+                "{host} sees no CRM master; wait two minutes if the master has just failed, or run \
+                 `systemctl start pve-ha-crm` on all nodes"
+            ),
+            Self::ResourcesBusy => format!(
+                "{host} sees an HA resource that is migrating or waits for recovery; wait until \
+                 `ha-manager status` shows that it has finished"
+            ),
+        }
+    }
 }
 
 /// What high availability does on one host.
@@ -28,9 +94,10 @@ pub struct HaFiles {
 pub enum HaState {
     /// Its LRM never ran here.
     Absent,
-    /// The LRM runs no watchdog: loss of quorum resets nobody.
+    /// No watchdog is open or about to be opened, so a loss of quorum does not reset the host.
     Idle,
-    /// The LRM runs its watchdog: a minute without quorum, and the host is reset.
+    /// The LRM or the CRM master has its watchdog open, or is about to open it. A stall of one minute
+    /// resets the host.
     Active,
     /// Somebody had the whole cluster disarmed, and this host's watchdog is released.
     Disarmed,
@@ -47,6 +114,12 @@ impl HaState {
             Self::Active | Self::Unknown => true,
             Self::Absent | Self::Idle | Self::Disarmed => false,
         }
+    }
+
+    /// Whether a watchdog may be open now, or after HA has been armed again.
+    #[must_use]
+    pub const fn is_in_use(self) -> bool {
+        self.may_reset() || matches!(self, Self::Disarmed)
     }
 }
 
@@ -80,6 +153,8 @@ pub struct Ha {
     pub arming: Arming,
     /// What waits for the CRM.
     pub asked: Option<Asked>,
+    /// Why disarming would not finish now.
+    pub obstacle: Option<DisarmObstacle>,
 }
 
 impl Ha {
@@ -87,12 +162,12 @@ impl Ha {
     #[must_use]
     pub fn read(files: &HaFiles) -> Self {
         let asked = files.crm_commands.as_deref().and_then(last_asked);
-        let read = arming(files.manager_status.as_deref())
-            .and_then(|arming| Some((arming, state(files, arming)?)));
-        match read {
-            Some((arming, state)) => Self { state, arming, asked },
-            None => Self { state: HaState::Unknown, arming: Arming::Armed, asked },
-        }
+        let read = Status::parse(files).and_then(|status| {
+            let arming = status.arming()?;
+            let (state, obstacle) = (status.state(arming)?, status.obstacle(arming));
+            Some(Self { state, arming, asked, obstacle })
+        });
+        read.unwrap_or(Self { asked, ..Self::default() })
     }
 
     /// Whether it is armed, and nobody has asked for anything else.
@@ -101,60 +176,6 @@ impl Ha {
         self.arming == Arming::Armed
             && self.state != HaState::Unknown
             && self.asked != Some(Asked::Disarm)
-    }
-}
-
-/// Both files are written through a rename; an empty one is none, as PVE's own reader has it.
-fn parse<T: serde::de::DeserializeOwned + Default>(text: Option<&str>) -> Option<T> {
-    match text.map(str::trim).filter(|text| !text.is_empty()) {
-        None => Some(T::default()),
-        Some(text) => serde_json::from_str(text).ok(),
-    }
-}
-
-#[derive(Default, Deserialize)]
-struct ManagerStatus {
-    disarm: Option<Disarm>,
-}
-
-#[derive(Deserialize)]
-struct Disarm {
-    state: String,
-}
-
-#[derive(Default, Deserialize)]
-struct LrmStatus {
-    state: Option<String>,
-    #[serde(default)]
-    mode: String,
-}
-
-fn arming(manager_status: Option<&str>) -> Option<Arming> {
-    let ManagerStatus { disarm } = parse(manager_status)?;
-    match disarm.as_ref().map(|disarm| disarm.state.as_str()) {
-        None => Some(Arming::Armed),
-        Some("disarming") => Some(Arming::Disarming),
-        Some("disarmed") => Some(Arming::Disarmed),
-        Some(_) => None,
-    }
-}
-
-fn state(files: &HaFiles, arming: Arming) -> Option<HaState> {
-    let LrmStatus { state, mode } = parse(files.lrm_status.as_deref())?;
-    // An LRM that ended in good order leaves its last state behind, and gives its lock back. In maintenance it ends its
-    // watchdog when the last guest is gone, and after that gives the lock back as well.
-    let ends =
-        matches!(mode.as_str(), "restart" | "shutdown") || state.as_deref() == Some("maintenance");
-    let ended = ends && !files.agent_lock;
-    match state.as_deref() {
-        None => Some(HaState::Absent),
-        // With its lock lost the watchdog runs out.
-        Some("active" | "maintenance" | "lost_agent_lock") if !ended => Some(HaState::Active),
-        Some("active" | "maintenance" | "lost_agent_lock" | "wait_for_agent_lock") => {
-            let disarmed = arming == Arming::Disarmed;
-            Some(if disarmed { HaState::Disarmed } else { HaState::Idle })
-        }
-        Some(_) => None,
     }
 }
 

@@ -9,7 +9,7 @@ use pvecm_core::ids::{ChangeNumber, NodeId};
 use pvecm_crds::PveChange;
 use tokio::time::Instant;
 
-use super::Agent;
+use super::{Agent, Work};
 use crate::observe::number;
 use crate::rearm::{Duty, Moment, duty};
 
@@ -21,11 +21,16 @@ impl Agent {
     /// any more.
     pub(super) fn keep_armed(&mut self) -> anyhow::Result<()> {
         let Some(mut note) = self.book.ledger().disarmed.clone() else { return Ok(()) };
+        // A removed host takes part in disarming, and the remaining members arm again.
+        if self.seen.mounted && self.seen.pmxcfs_conf.is_none() && self.seen.disk_conf.is_none() {
+            self.book.change(|ledger| ledger.disarmed = None)?;
+            return Ok(());
+        }
         note.overdue |= self.has_ended(note.change);
         let corosync = self.seen.corosync.as_ref();
         let lower = |own: NodeId| self.agents.iter().filter(|agent| **agent < own).count();
         let rank = corosync.and_then(|corosync| corosync.local).map_or(0, lower);
-        let paused = self.wanted_host.as_ref().is_some_and(|host| host.spec.paused);
+        let paused = self.is_paused_for(Work::Other);
         let moment = Moment {
             now: &self.host.clock.now(),
             grace: self.arm_after,
@@ -39,6 +44,22 @@ impl Agent {
             Duty::Arm => self.ask_to_arm(),
         }
         Ok(())
+    }
+
+    /// Deletes the `lrm_status` of removed nodes once the CRM has forgotten them.
+    pub(super) fn drop_lrm_statuses(&self) {
+        let removed = &self.book.ledger().tombstones;
+        let may_write = !self.is_paused_for(Work::Other);
+        if removed.is_empty() || !may_write || !self.seen.quorate() || !self.seen.writable {
+            return;
+        }
+        let files = self.host.ha.files();
+        let names = removed.iter().map(|tombstone| &tombstone.name);
+        for node in names.filter(|node| files.crm_lists(node.as_str()) == Some(false)) {
+            if let Err(error) = self.host.ha.drop_lrm_status(node) {
+                tracing::debug!(%error, "cannot delete /etc/pve/nodes/{node}/lrm_status");
+            }
+        }
     }
 
     /// Whether the operator has written an outcome for this cluster's change of this number. Another
@@ -182,6 +203,31 @@ mod tests {
         fake.world().corosync_runs = true;
         pass(&mut agent);
         assert!(asked(&fake));
+    }
+
+    #[test]
+    fn a_host_that_has_left_the_cluster_no_longer_has_to_arm() {
+        let (fake, mut agent) = disarmed(StageResult::Confirmed);
+        fake.world().corosync_runs = false;
+        fake.world().pmxcfs_conf = None;
+        fake.world().disk.clear();
+        pass(&mut agent);
+        assert_eq!(agent.book.ledger().disarmed, None);
+    }
+
+    #[test]
+    fn the_lrm_status_of_a_removed_node_stays_until_the_crm_has_forgotten_the_node() {
+        let (fake, mut agent) = disarmed(StageResult::Confirmed);
+        let removed = serde_json::json!({"name": "n3", "nodeId": 3});
+        let removed: pvecm_core::change::Tombstone = serde_json::from_value(removed).unwrap();
+        fake.world().ha.manager_status = Some(r#"{"node_status":{"n3":"gone"}}"#.to_owned());
+        crate::stage::ha::keep_lrm_status(&fake.host(), &removed.name);
+        agent.book.change(|ledger| ledger.tombstones.extend([removed])).unwrap();
+        pass(&mut agent);
+        assert_eq!(fake.world().kept_lrm_statuses.len(), 1);
+        fake.world().ha.manager_status = Some(r#"{"node_status":{}}"#.to_owned());
+        pass(&mut agent);
+        assert!(fake.world().kept_lrm_statuses.is_empty());
     }
 
     #[test]

@@ -1,19 +1,31 @@
 //! Proxmox VE's high availability: its files below /etc/pve, and its own tool for the rest (pve.md 7).
 
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_core::ha::HaFiles;
+use pvecm_core::ids::NodeName;
 
 use super::disk::read_optional;
-use super::services::{in_own_unit, run};
+use super::services::{in_own_unit, is_enabled, run, systemctl_on};
 use crate::ports::HighAvailability;
 
 const TOOL: &str = "/usr/sbin/ha-manager";
 /// Stands for a file that is there and cannot be read: no JSON, and so never taken for an answer.
 const UNREADABLE: &str = "unreadable";
+/// The daemons in the order in which they stop: an LRM may need the CRM to freeze its guests.
+const DAEMONS: [(&str, &str); 2] = [
+    ("pve-ha-lrm.service", "/usr/sbin/pve-ha-lrm"),
+    ("pve-ha-crm.service", "/usr/sbin/pve-ha-crm"),
+];
+/// The `lrm_status` of a removed node. The node's own last file cannot stay: with the mode
+/// `maintenance` in it, the CRM would never forget the node.
+const REMOVED_LRM_STATUS: &str =
+    r#"{"mode":"shutdown","results":{},"state":"wait_for_agent_lock","timestamp":1}"#;
 
 /// The files and the tool of this host.
 #[derive(Debug, Clone)]
@@ -47,6 +59,9 @@ impl HighAvailability for HaManager {
             crm_commands: self.text("ha/crm_commands"),
             lrm_status: self.text(&format!("nodes/{host}/lrm_status")),
             agent_lock: self.root.join(format!("priv/lock/ha_agent_{host}_lock")).exists(),
+            manager_lock: self.root.join("priv/lock/ha_manager_lock").exists(),
+            node: host.clone(),
+            now_secs: UNIX_EPOCH.elapsed().ok().and_then(|now| now.as_secs().try_into().ok()),
         }
     }
 
@@ -57,6 +72,55 @@ impl HighAvailability for HaManager {
 
     fn arm(&self) -> BoxFuture<'_, Result<(), String>> {
         async { crm_command(&["arm-ha"]) }.boxed()
+    }
+
+    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+        async {
+            for (unit, program) in DAEMONS {
+                if Path::new(program).exists() {
+                    systemctl_on("stop", unit)?;
+                }
+            }
+            Ok(())
+        }
+        .boxed()
+    }
+
+    fn start_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+        async {
+            for (unit, _) in DAEMONS.into_iter().rev() {
+                if is_enabled(unit) {
+                    systemctl_on("start", unit)?;
+                }
+            }
+            Ok(())
+        }
+        .boxed()
+    }
+
+    fn keep_lrm_status(&self, node: &NodeName) -> io::Result<()> {
+        let directory = self.root.join("nodes").join(node.as_str());
+        // Not `create_dir_all`: pmxcfs does not mount over a directory that has entries.
+        match fs::create_dir(&directory) {
+            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
+            Ok(()) | Err(_) => {}
+        }
+        // The CRM fails its round on a half-written file.
+        let temporary = directory.join("lrm_status.tmp");
+        fs::write(&temporary, REMOVED_LRM_STATUS)?;
+        fs::rename(temporary, directory.join("lrm_status"))
+    }
+
+    fn drop_lrm_status(&self, node: &NodeName) -> io::Result<()> {
+        let path = format!("nodes/{node}/lrm_status");
+        if self.text(&path).as_deref() != Some(REMOVED_LRM_STATUS) {
+            return Ok(());
+        }
+        let removed = fs::remove_file(self.root.join(path))
+            .and_then(|()| fs::remove_dir(self.root.join("nodes").join(node.as_str())));
+        // Another agent may be faster, and a new node of the same name may use the directory.
+        let harmless = [io::ErrorKind::NotFound, io::ErrorKind::DirectoryNotEmpty];
+        removed.or_else(|error| if harmless.contains(&error.kind()) { Ok(()) } else { Err(error) })
     }
 }
 
@@ -80,8 +144,8 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let put = |path: &str, text: &str| {
             let path = root.path().join(path);
-            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-            std::fs::write(path, text).unwrap();
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
         };
         let manager = HaManager::new(root.path(), "n1".to_owned());
         let state = || Ha::read(&manager.files()).state;
@@ -94,5 +158,29 @@ mod tests {
         assert!(manager.files().agent_lock);
         put("ha/manager_status/x", "a folder cannot be read");
         assert_eq!(state(), HaState::Unknown);
+    }
+
+    #[test]
+    fn only_the_placeholder_of_a_removed_node_is_ever_deleted() {
+        let root = tempfile::tempdir().unwrap();
+        fs::create_dir(root.path().join("nodes")).unwrap();
+        let (manager, n3) = (HaManager::new(root.path(), "n1".to_owned()), "n3".parse().unwrap());
+        let directory = root.path().join("nodes/n3");
+        manager.keep_lrm_status(&n3).unwrap();
+        assert_eq!(
+            Ha::read(&HaManager::new(root.path(), "n3".to_owned()).files()).state,
+            HaState::Idle
+        );
+        manager.drop_lrm_status(&n3).unwrap();
+        assert!(!directory.exists());
+        manager.drop_lrm_status(&n3).unwrap();
+
+        manager.keep_lrm_status(&n3).unwrap();
+        fs::write(directory.join("pve-ssl.pem"), "").unwrap();
+        manager.drop_lrm_status(&n3).unwrap();
+        assert!(directory.join("pve-ssl.pem").exists());
+        fs::write(directory.join("lrm_status"), r#"{"state":"active"}"#).unwrap();
+        manager.drop_lrm_status(&n3).unwrap();
+        assert!(directory.join("lrm_status").exists());
     }
 }

@@ -48,7 +48,7 @@ impl Services for Systemd {
     }
 
     fn is_enabled(&self, unit: Unit) -> bool {
-        Path::new(WANTED).join(name(unit)).is_symlink()
+        is_enabled(name(unit))
     }
 
     fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>> {
@@ -116,7 +116,16 @@ const fn name(unit: Unit) -> &'static str {
 }
 
 fn systemctl(verb: &str, unit: Unit) -> Result<(), String> {
-    let name = name(unit);
+    systemctl_on(verb, name(unit))
+}
+
+/// Whether the unit of this name starts at boot.
+pub(super) fn is_enabled(name: &str) -> bool {
+    Path::new(WANTED).join(name).is_symlink()
+}
+
+/// Runs `systemctl` on the unit of this name.
+pub(super) fn systemctl_on(verb: &str, name: &str) -> Result<(), String> {
     let mut command = Command::new("systemctl");
     command.args(["--quiet", "--no-ask-password", verb, name]);
     run(command).map_err(|why| format!("systemctl {verb} {name}: {why}"))

@@ -4,7 +4,8 @@
 //! Asking twice is harmless: the CRM passes over a command for what is so already (pve.md 7).
 
 use pvecm_core::change::{Risk, Stage};
-use pvecm_core::ha::{Arming, Asked, Ha};
+use pvecm_core::ha::{Arming, Asked, DisarmObstacle, Ha};
+use pvecm_core::ids::NodeName;
 
 use super::Undone;
 use crate::ports::Host;
@@ -15,9 +16,26 @@ const LOOK_MS: u64 = 500;
 
 /// Has the cluster disarmed.
 pub async fn disarm(host: &Host, deadline_ms: u64) -> Result<(), Undone> {
-    wait(host, deadline_ms, Asked::Disarm)
-        .await
-        .map_err(|why| Undone::PutBack(format!("high availability was not disarmed in time{why}")))
+    wait(host, deadline_ms, Asked::Disarm).await.map_err(|tool_error| {
+        let cause = why_not_disarmed(Ha::read(&host.ha.files()));
+        Undone::PutBack(format!("high availability was not disarmed in time{tool_error}; {cause}"))
+    })
+}
+
+const fn why_not_disarmed(ha: Ha) -> &'static str {
+    match (ha.obstacle, ha.arming) {
+        (Some(DisarmObstacle::LrmStopped), _) => "pve-ha-lrm is not running on this host",
+        (Some(DisarmObstacle::ResourcesBusy), _) => {
+            "an HA resource is migrating or waits for recovery, see `ha-manager status`"
+        }
+        (Some(DisarmObstacle::CrmStopped), _) | (None, Arming::Armed) => {
+            "no CRM master has processed the command, see `ha-manager status`"
+        }
+        (None, Arming::Disarming) => {
+            "the LRM of a node has not entered disarm mode, see `ha-manager status`"
+        }
+        (None, Arming::Disarmed) => "the LRM of this host has not closed its watchdog",
+    }
 }
 
 /// Has the cluster armed again.
@@ -78,6 +96,24 @@ pub fn leaves_room(host: &Host, stage: &Stage) -> Result<(), String> {
     Ok(())
 }
 
+/// Starts the HA daemons on a host that has left its cluster. A failure does not fail the stage,
+/// because the next boot starts them too.
+pub async fn start_after_leaving(host: &Host) {
+    if let Err(error) = host.ha.start_daemons().await {
+        tracing::warn!(error, "cannot start the HA daemons after leaving the cluster");
+    }
+}
+
+/// Gives a removed node an `lrm_status` while the CRM still lists it. Without the file, the CRM logs
+/// an error every 10 s for an hour.
+pub fn keep_lrm_status(host: &Host, node: &NodeName) {
+    if host.ha.files().crm_lists(node.as_str()) == Some(true)
+        && let Err(error) = host.ha.keep_lrm_status(node)
+    {
+        tracing::warn!(%error, "cannot write /etc/pve/nodes/{node}/lrm_status for the CRM");
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -129,6 +165,24 @@ mod tests {
         let ended = now(arm(&fake.host(), 240_000));
         assert!(matches!(ended, Err(Undone::Stuck(_))), "{ended:?}");
         assert_eq!(fake.world().ha_commands, ["disarm-ha freeze", "arm-ha"]);
+    }
+
+    #[test]
+    fn a_timeout_while_disarming_names_the_cause() {
+        let fake = FakeHost::fresh();
+        let disarming = r#"{"disarm":{"state":"disarming"},"node_status":{"n1":"online"}}"#;
+        fake.world().ha.node = "n1".to_owned();
+        fake.world().ha.manager_status = Some(disarming.to_owned());
+        for (mode, cause) in [("restart", "not running on this host"), ("disarm", "LRM of a node")]
+        {
+            let lrm = format!(r#"{{"state":"wait_for_agent_lock","mode":"{mode}"}}"#);
+            fake.world().ha.lrm_status = Some(lrm);
+            let ended = now(disarm(&fake.host(), 60_000));
+            assert!(
+                matches!(&ended, Err(Undone::PutBack(why)) if why.contains(cause)),
+                "{ended:?}"
+            );
+        }
     }
 
     #[test]

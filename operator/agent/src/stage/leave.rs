@@ -15,6 +15,7 @@ use super::Undone;
 use super::action::{Task, end_local_pmxcfs, not_begun};
 use super::database;
 use super::device::give_up;
+use super::ha;
 use super::probe::parent_in_force;
 use super::separate::refuse_shared;
 use crate::inventory::Inventory;
@@ -35,6 +36,7 @@ pub async fn stop(
     if seen.corosync.is_some() {
         parent_in_force(task.pending.expects.as_ref(), &seen).map_err(Undone::NotBegun)?;
         all_are_here(task, &seen).map_err(Undone::NotBegun)?;
+        ha::leaves_room(host, &task.pending.stage).map_err(Undone::NotBegun)?;
     }
     // If pmxcfs is down already, the members check this node's inventory before they remove it.
     if seen.mounted {
@@ -49,10 +51,25 @@ pub async fn stop(
     if alone.is_none() {
         keep_keys(host, task);
     }
-    let Err(why) = stop_units(host).await else { return Ok(()) };
+    stop_or_stay(host).await
+}
+
+/// The HA daemons stop first, while they can still release their locks. Otherwise the cluster has no
+/// CRM master until the lock of this host expires two minutes later.
+async fn stop_or_stay(host: &Host) -> Result<(), Undone> {
+    let ha_ran = host.ha.files().lrm_runs();
+    let stopped = async {
+        host.ha.stop_daemons().await?;
+        stop_units(host).await
+    };
+    let Err(why) = stopped.await else { return Ok(()) };
     let mut started = Ok(());
     for unit in [Unit::Corosync, Unit::PveCluster] {
         started = started.and(host.services.start(unit).await);
+    }
+    // The administrator may have stopped HA for this change, and then it must stay stopped.
+    if ha_ran {
+        started = started.and(host.ha.start_daemons().await);
     }
     Err(match started {
         Ok(()) => Undone::PutBack(why),
@@ -125,6 +142,7 @@ async fn move_all(host: &Host, task: &Task<'_>) -> Result<(), String> {
     host.trust.take_kept_keys().map_err(|error| format!("cannot keep root's keys: {error}"))?;
     host.services.start(Unit::PveCluster).await?;
     begin_anew(host);
+    ha::start_after_leaving(host).await;
     give_up(host, attempt).await
 }
 

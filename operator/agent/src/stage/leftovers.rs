@@ -85,6 +85,7 @@ pub async fn sweep(host: &Host, task: &Task<'_>, gone: &Tombstone) -> Result<(),
     }
     // What was moved before an error is where it belongs: nothing has to be undone, and the node is to do its part.
     let swept = files.sweep(gone, &task.pending.claim.root_keys);
+    let swept = swept.inspect(|()| super::ha::keep_lrm_status(host, &gone.name));
     swept.map_err(|error| {
         not_begun(format!("cannot put away what /etc/pve keeps of {name}: {error}"))
     })

@@ -29,7 +29,10 @@ pub async fn separate(
         Ok(()) => take_out(host, task, accepted).await,
         Err(why) => Err(why),
     };
-    let Err(why) = alone else { return Ok(()) };
+    let Err(why) = alone else {
+        super::ha::start_after_leaving(host).await;
+        return Ok(());
+    };
     Err(match put_back(host, task).await {
         Ok(()) => Undone::PutBack(why),
         Err(also) => Undone::Stuck(format!("{why}; and it could not be put back: {also}")),

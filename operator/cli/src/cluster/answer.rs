@@ -5,7 +5,7 @@
 
 use std::net::IpAddr;
 
-use pvecm_core::approval::{Interruption, Need, need_of_stages};
+use pvecm_core::approval::{Interruption, Need, need_of_away, need_of_stages};
 use pvecm_core::change::{Parent, Risk, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer};
@@ -217,7 +217,10 @@ impl Shown {
         let stages = found.stages;
         let risk = Stage::worst(stages);
         let begun = found.change.as_ref().is_some_and(|(_, released)| *released > 0);
-        let waits = found.held.or_else(|| need_of_stages(stages, rollout));
+        let waits = found
+            .held
+            .or_else(|| need_of_away(stages, observed))
+            .or_else(|| need_of_stages(stages, rollout));
         let waits = waits.filter(|_| !found.approved && !begun);
         let first = match found.parent {
             None => (None, Some("")),

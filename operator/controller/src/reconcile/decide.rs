@@ -206,7 +206,8 @@ fn open_change(
     // A spec that is not understood allows nothing by itself.
     let allowed = |desired: &DesiredCluster| need_of_stages(&change.stages, &desired.rollout);
     let of_past = approval::need_of_past(change.generation, seen.view.obeyed_generation);
-    let need = of_past.or_else(|| desired.map_or(Some(Need::Always), allowed));
+    let of_away = || approval::need_of_away(&change.stages, &seen.view);
+    let need = of_past.or_else(of_away).or_else(|| desired.map_or(Some(Need::Always), allowed));
     let awaited = certificates::awaited(change, seen);
     let awaits = awaited.as_ref();
     let disarms = desired
@@ -370,7 +371,7 @@ fn held_back(seen: &Observation, proposed: &Plan<Proposed>) -> Option<Verdict> {
 /// That a plan is made again once high availability is back, to be disarmed for it.
 fn waits_for_ha(seen: &Observation, proposed: &Plan<Proposed>) -> Option<Verdict> {
     let last = seen.changes.last()?;
-    let is_back = seen.view.hosts.values().any(|view| view.ha == HaState::Active);
+    let is_back = seen.view.hosts.values().any(|view| view.connected && view.ha == HaState::Active);
     let left = rearmed::left((last, seen.outcome_age), is_back, Stage::worst(&proposed.stages))?;
     let sentence = format!("high availability comes back after {}", last.name_any());
     let mut verdict = Verdict::new(Stand::Waiting, reason::WAITING_FOR_HOST, sentence);

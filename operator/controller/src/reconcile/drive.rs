@@ -236,7 +236,9 @@ fn step(change: &OpenChange, around: Surroundings<'_>, parent: Option<Digest>) -
     if around.paused && rests {
         return Next::Wait(format!("stage {} waits: paused", change.released + 1));
     }
-    if around.disarms && rests && lacks_disarming(change, around.hosts) {
+    // A risky stage would wait for the watchdog forever, even if a vote is missing until it has run.
+    let may_end = rests || stage.risk > Risk::Live;
+    if around.disarms && may_end && lacks_disarming(change, around.hosts) {
         let why = "high availability has to be disarmed for the rest, which takes another plan";
         return Next::Finish(Ending::Superseded, why.to_owned());
     }
@@ -393,9 +395,11 @@ fn was_armed_again(
     hosts: &BTreeMap<HostName, HostView>,
 ) -> bool {
     let released = usize::try_from(change.released).unwrap_or(usize::MAX);
+    // The stage that stops a leaving host concerns only that host, so later stages count as well.
+    let risky = change.stages.iter().skip(released).filter(|later| later.risk > Risk::Live);
     stage.risk > Risk::Live
         && Stage::disarmed_by(change.stages.iter().take(released))
-        && stage.hosts().any(|host| runs_watchdog(hosts.get(host)))
+        && risky.flat_map(Stage::hosts).any(|host| runs_watchdog(hosts.get(host)))
 }
 
 /// Whether every member of a stage, and all in the same way, is past the text that it was made for:

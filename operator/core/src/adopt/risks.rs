@@ -6,12 +6,28 @@ use std::net::IpAddr;
 use super::hosts::Member;
 use super::{Findings, Kind};
 use crate::conf::Config;
+use crate::ha::{MAX_STALL_MILLIS, stall_millis};
 
 pub(super) fn look(config: &Config, members: &[Member<'_>], found: &mut Findings) {
     transport(config, found);
     links(config, found);
     votes(config, found);
     addresses(members, found);
+    watchdog(config, members, found);
+}
+
+/// Lint reports long timers in any file. Only the hosts show whether HA makes them a risk.
+fn watchdog(config: &Config, members: &[Member<'_>], found: &mut Findings) {
+    let stall = stall_millis(config);
+    let uses_ha = members.iter().any(|member| member.view.connected && member.view.ha.is_in_use());
+    if uses_ha && stall > MAX_STALL_MILLIS {
+        let sentence = format!(
+            "HA is in use, and one failed node stalls the cluster for {stall} ms, so the watchdog can \
+             reset the other nodes; lower `totem.tokenMillis` or `totem.consensusMillis` until token \
+             and consensus add up to at most {MAX_STALL_MILLIS} ms"
+        );
+        found.add(Kind::Risk, sentence);
+    }
 }
 
 /// What goes wrong there goes wrong in the clear, on the one link that there can be.

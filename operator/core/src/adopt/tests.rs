@@ -384,3 +384,13 @@ fn a_file_alone_is_judged_without_hosts() {
     assert!(found.iter().filter(|found| found.kind == Kind::Refusal).count() > 1, "{found:?}");
     assert!(read_alone(SINGLE).iter().all(|found| !found.kind.refuses()));
 }
+
+#[test]
+fn timers_that_outlast_the_watchdog_are_a_risk_where_ha_is_in_use() {
+    let mut world = World::running(3, &[0]);
+    world.rewrite(|text| text.replace("totem {\n", "totem {\n  token: 60000\n"));
+    let warns = |world: &World| told(&adopted(world).1).contains("Risk: HA is in use");
+    assert!(!warns(&world));
+    world.host(2).ha = crate::ha::HaState::Active;
+    assert!(warns(&world));
+}

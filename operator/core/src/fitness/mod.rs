@@ -35,6 +35,8 @@ pub struct Fitness {
     pub stray_names: Vec<StrayName>,
     /// By how many whole seconds its clock is ahead of what most of the hosts have.
     pub clock_ahead_secs: Option<i64>,
+    /// Why disarming high availability would not finish now.
+    pub disarm_obstacle: Option<crate::ha::DisarmObstacle>,
 }
 
 /// pmxcfs settles by modification times which of two copies of a file is newer (pve.md 3.4): where clocks

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 
 use super::case::{Case, Step};
 use super::refusal::Refusal;
-use crate::change::{Action, Risk, Stage};
-use crate::ids::HostName;
+use crate::change::{Action, Course, Risk, Stage};
+use crate::ha::{MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, stall_millis};
+use crate::ids::{HostName, NodeId};
 use crate::observed::HostView;
 
 /// What may stall the cluster while watchdogs run is a reset of every host that they run on, all at
@@ -42,8 +43,10 @@ pub(super) fn disarming_is_needed(case: &Case<'_>) -> Result<(), Refusal> {
 /// Every member disarms and arms, so that each knows how it ends; left disarmed, the next host that
 /// fails would take its guests along and nobody would start them elsewhere.
 pub(super) fn disarming_ends(case: &Case<'_>) -> Result<(), Refusal> {
-    let everybody: BTreeSet<_> = members(case).map(|(host, _)| host).collect();
     for step in &case.steps {
+        // A member that has stopped in an earlier stage cannot arm.
+        let running = case.members.intersection(&step.running).filter_map(|id| member(case, *id));
+        let expected: BTreeSet<_> = running.map(|(host, _)| host).collect();
         for action in [Action::DisarmHa {}, Action::ArmHa {}] {
             let acting: BTreeSet<_> = step
                 .stage
@@ -52,7 +55,7 @@ pub(super) fn disarming_ends(case: &Case<'_>) -> Result<(), Refusal> {
                 .filter(|(_, all)| all.contains(&action))
                 .map(|(host, _)| host)
                 .collect();
-            if !acting.is_empty() && acting != everybody {
+            if !acting.is_empty() && acting != expected {
                 return Err(Refusal::DisarmHalf { stage: step.number });
             }
         }
@@ -63,16 +66,67 @@ pub(super) fn disarming_ends(case: &Case<'_>) -> Result<(), Refusal> {
     }
 }
 
+/// Disarming freezes all HA guests first. If it cannot finish, no guest is recovered until the stage
+/// times out.
+pub(super) fn disarming_can_finish(case: &Case<'_>) -> Result<(), Refusal> {
+    let disarms = case.steps.iter().any(|step| step.stage.has_action(&Action::DisarmHa {}));
+    let mut obstacles =
+        members(case).filter_map(|(host, view)| Some((host, view.fitness.disarm_obstacle?)));
+    match obstacles.next().filter(|_| disarms) {
+        Some((host, obstacle)) => Err(Refusal::HaCannotDisarm { host: host.clone(), obstacle }),
+        None => Ok(()),
+    }
+}
+
+/// The failure of one node stalls /etc/pve for the token timeout plus `consensus`. If that outlasts
+/// the watchdog, the failure resets every host with an open watchdog. A stage that does not lengthen
+/// the stall passes, so that a cluster above the limit can still be changed and repaired.
+pub(super) fn token_fits_watchdog(case: &Case<'_>) -> Result<(), Refusal> {
+    let Some((host, _)) = members(case).find(|(_, view)| view.ha.is_in_use()) else {
+        return Ok(());
+    };
+    for step in &case.steps {
+        let before = step.before.as_ref().map_or(0, |before| stall_millis(&before.config));
+        let stall_millis = stall_millis(&step.config.config);
+        if stall_millis > MAX_STALL_MILLIS.max(before) {
+            let (stage, host) = (step.number, host.clone());
+            return Err(Refusal::TokenOutlastsWatchdog { stage, host, stall_millis });
+        }
+    }
+    Ok(())
+}
+
+/// A reload that cuts hosts off is rolled back only after its confirm timeout. The watchdog must not
+/// expire before that.
+pub(super) fn rollback_fits_watchdog(case: &Case<'_>) -> Result<(), Refusal> {
+    let is_late = |step: &&Step<'_>| {
+        step.stage.course == Course::Write
+            && step.stage.confirm_timeout_secs > MAX_CONFIRM_TIMEOUT_SECS
+            && !is_disarmed(case, step)
+    };
+    let late = case.steps.iter().find(is_late).filter(|_| !case.recovers());
+    match late.zip(members(case).find(|(_, view)| view.ha.may_reset())) {
+        Some((step, (host, _))) => Err(Refusal::RollbackOutlastsWatchdog {
+            stage: step.number,
+            host: host.clone(),
+            seconds: step.stage.confirm_timeout_secs,
+        }),
+        None => Ok(()),
+    }
+}
+
 fn is_disarmed(case: &Case<'_>, step: &Step<'_>) -> bool {
     let stages = case.steps.iter().take(step.number).map(|step| step.stage);
     Stage::disarmed_by(stages)
 }
 
-/// The hosts of the cluster in force.
+/// The running members. The last report of a dead or absent host is outdated, and a leaving host that
+/// has stopped pmxcfs reports `Unknown`.
 fn members<'c>(case: &'c Case<'_>) -> impl Iterator<Item = (&'c HostName, &'c HostView)> {
-    let listed = case.parent.iter().flat_map(|parent| &parent.config.nodes);
-    listed.filter_map(|node| {
-        let node = case.node(&node.name)?;
-        Some((&node.host, case.view(node)?))
-    })
+    case.members.iter().filter_map(|id| member(case, *id))
+}
+
+fn member<'a>(case: &Case<'a>, id: NodeId) -> Option<(&'a HostName, &'a HostView)> {
+    let node = case.node(&case.parent.as_ref()?.config.node(id)?.name)?;
+    Some((&node.host, case.view(node)?))
 }

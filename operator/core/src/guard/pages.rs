@@ -177,7 +177,22 @@ pages! { Refusal:
     HaActive {
         means: "The change stops corosync on one or all members, or may cut one off for a while, while high availability runs its watchdog on a member.",
         prevents: "After about a minute without quorum, the watchdog resets every host that it runs on, together with all guests there.",
-        act: "Take the guests out of high availability, and wait about ten minutes until the LRM is idle. Or set `rollout.highAvailability: Disarm`: the change then disarms high availability first, and arms it again at the end."
+        act: "Set `rollout.highAvailability: Disarm`: the change then disarms high availability first, and arms it again at the end. On Proxmox VE 8, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop pve-ha-crm` on all nodes. The guests keep running, and the change continues about a minute later. Start both again afterwards."
+    }
+    HaCannotDisarm {
+        means: "The plan disarms high availability, but that cannot finish now: an LRM or the CRM master does not run, or an HA resource is migrating or waits for recovery.",
+        prevents: "Disarming freezes all HA guests first. If it does not finish, no guest is recovered for two minutes and the change is rolled back.",
+        act: "Start the daemon that the message names, or wait for the resource. The change then begins by itself."
+    }
+    TokenOutlastsWatchdog {
+        means: "High availability is in use, and the change raises the token timeout plus `consensus` above 50 s. The token timeout also grows with each node that joins.",
+        prevents: "After one node fails, /etc/pve stalls for that time. The watchdog would then reset every other node that runs HA guests.",
+        act: "Lower `totem.tokenMillis`, `totem.tokenCoefficientMillis` or `totem.consensusMillis`. Without `consensusMillis`, the sum is 2.2 times the token timeout."
+    }
+    RollbackOutlastsWatchdog {
+        means: "High availability is active, and a reload would be rolled back only after more than 40 s.",
+        prevents: "If the reload cuts hosts off, their watchdogs would reset them before the rollback restores quorum.",
+        act: "Set `rollout.confirmTimeoutSeconds` to 40 or less."
     }
     DisarmNotNeeded {
         means: "The plan disarms high availability, but that is not active any more: somebody disarmed it by hand, or its guests are gone since the plan was made.",

@@ -3,6 +3,7 @@
 use ipnet::IpNet;
 
 use crate::conf::{Cipher, Hash, Transport};
+use crate::ha::{DisarmObstacle, MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, STOP_BY_HAND};
 use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
 
 /// The guard that refused a plan. The variant's name is the reason in the condition.
@@ -393,13 +394,47 @@ pub enum Refusal {
     },
     /// A host would be reset if the change took quorum from it for a minute.
     #[error(
-        "high availability may reset {host} while corosync stops there: wait until no guest on it is under \
-         high availability and its LRM is idle (about 10 minutes later), or set \
-         `rollout.highAvailability: Disarm`"
+        "high availability may reset {host} while corosync stops there: set \
+         `rollout.highAvailability: Disarm`; on Proxmox VE 8, {STOP_BY_HAND}"
     )]
     HaActive {
         /// A host whose watchdog runs.
         host: HostName,
+    },
+    /// Disarming would freeze all HA guests and then time out.
+    #[error("high availability cannot be disarmed: {}", obstacle.message(host))]
+    HaCannotDisarm {
+        /// The host that reports the obstacle.
+        host: HostName,
+        /// The cause.
+        obstacle: DisarmObstacle,
+    },
+    /// The failure of one node would get the others reset.
+    #[error(
+        "after stage {stage}, one failed node would stall the cluster for {stall_millis} ms, and the HA \
+         watchdog on {host} allows {MAX_STALL_MILLIS} ms: lower `totem.tokenMillis`, \
+         `totem.tokenCoefficientMillis` or `totem.consensusMillis`"
+    )]
+    TokenOutlastsWatchdog {
+        /// The stage.
+        stage: usize,
+        /// A host that uses high availability.
+        host: HostName,
+        /// The token timeout plus `consensus`.
+        stall_millis: u64,
+    },
+    /// The watchdog would expire before a failed reload is rolled back.
+    #[error(
+        "stage {stage} is rolled back only after {seconds} s, too late for the HA watchdog on {host}: set \
+         `rollout.confirmTimeoutSeconds` to {MAX_CONFIRM_TIMEOUT_SECS} or less"
+    )]
+    RollbackOutlastsWatchdog {
+        /// The stage.
+        stage: usize,
+        /// A host whose watchdog is open.
+        host: HostName,
+        /// The stage's confirm timeout.
+        seconds: u32,
     },
     /// High availability would be disarmed, and armed again, though nobody's watchdog runs.
     #[error("stage {stage} disarms high availability, which is not active on any host")]
@@ -551,7 +586,10 @@ impl Refusal {
     pub const fn may_pass(&self) -> bool {
         matches!(
             self,
-            Self::ViewNotSound { .. } | Self::NoVerifiedLink { .. } | Self::HaActive { .. }
+            Self::ViewNotSound { .. }
+                | Self::NoVerifiedLink { .. }
+                | Self::HaActive { .. }
+                | Self::HaCannotDisarm { .. }
         )
     }
 }

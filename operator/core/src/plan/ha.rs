@@ -1,12 +1,15 @@
 //! Stages that may stall the cluster, put between disarming and arming of high availability.
 //!
 //! Only where the rollout says so and a watchdog runs: what a person has disarmed by hand stays disarmed.
+//! Only running members count. The last report of a dead or absent host is outdated, and a leaving host
+//! that has stopped pmxcfs cannot read the HA files.
 
 use super::ground::{InForce, Member};
 use super::report::{Blocker, Obstacle};
 use crate::change::{Action, Course, Plan, Proposed, Risk, Stage};
 use crate::desired::{DesiredCluster, HighAvailability};
-use crate::ha::DISARM_SINCE;
+use crate::ha::{DISARM_SINCE, HaState, STOP_BY_HAND};
+use crate::ids::HostName;
 
 /// So long the hosts wait for Proxmox VE: its CRM and LRMs look every 10 s each, one after the other
 /// (pve.md 7), and a guest that is being migrated is waited for.
@@ -20,11 +23,16 @@ pub(super) fn bracketed(
 ) -> Result<Plan<Proposed>, Obstacle> {
     let risky = |stage: &Stage| stage.risk > Risk::Live;
     let range = plan.stages.iter().position(risky).zip(plan.stages.iter().rposition(risky));
-    let runs = ground.members.values().any(|member| member.view.ha.may_reset());
+    let runs = with_watchdog(ground).is_some();
     let Some((first, last)) = range.filter(|_| runs && wanted(desired)) else {
         return Ok(plan);
     };
-    ground.members.values().try_for_each(can_disarm)?;
+    ground.up().try_for_each(|(_, member)| can_disarm(member))?;
+    // A failure to arm ends the change, and no later change cleans up after a removed node.
+    let sweeps = |stage: &Stage| {
+        stage.actions.values().flatten().any(|action| matches!(action, Action::Sweep(_)))
+    };
+    let last = plan.stages.iter().rposition(sweeps).map_or(last, |sweep| sweep.max(last));
     let before = first.checked_sub(1).and_then(|at| plan.stages.get(at));
     let config = before.map_or(&ground.conf, |stage| &stage.config).clone();
     let stage = |summary: &str, action: &Action, config| Stage {
@@ -36,38 +44,72 @@ pub(super) fn bracketed(
         config,
         back: None,
         actions: ground
-            .members
-            .values()
-            .map(|member| (member.node.host.clone(), vec![action.clone()]))
+            .up()
+            .map(|(_, member)| (member.node.host.clone(), vec![action.clone()]))
             .collect(),
         probes: Vec::new(),
         limits: std::collections::BTreeMap::new(),
         confirm_timeout_secs: DISARM_TIMEOUT_SECS.max(desired.rollout.confirm_timeout_secs),
     };
     let disarm = stage("Disarm high availability", &Action::DisarmHa {}, config);
-    let arm =
+    let mut arm =
         stage("Arm high availability again", &Action::ArmHa {}, plan.stages[last].config.clone());
+    arm.actions.retain(|host, _| !stops(&plan.stages, host));
     let Plan { parent, generation, summary, mut stages, .. } = plan;
     stages.insert(last + 1, arm);
     stages.insert(first, disarm);
     Ok(Plan::proposed(parent, generation, summary, stages))
 }
 
+/// Refuses a removal while a watchdog is open, unless the removal disarms HA itself.
+pub(super) fn refuse_removal(
+    desired: &DesiredCluster,
+    ground: &InForce<'_>,
+) -> Result<(), Obstacle> {
+    let Some(member) = with_watchdog(ground).filter(|_| !wanted(desired)) else { return Ok(()) };
+    let could_disarm = !desired.dissolves && ground.up().all(|(_, member)| member.view.can_disarm);
+    let remedy = if could_disarm { "set `rollout.highAvailability: Disarm`" } else { STOP_BY_HAND };
+    let sentence = format!(
+        "high availability runs its watchdog on {}, and a member is to leave: {remedy}",
+        member.node.host
+    );
+    Obstacle::stop(Blocker::HaNotIdle, sentence)
+}
+
+/// A running member that a loss of quorum may reset.
+fn with_watchdog<'g, 'a>(ground: &'g InForce<'a>) -> Option<&'g Member<'a>> {
+    ground.up().map(|(_, member)| member).find(|member| member.view.ha.may_reset())
+}
+
+fn stops(stages: &[Stage], host: &HostName) -> bool {
+    stages.iter().filter_map(|stage| stage.actions.get(host)).flatten().any(Action::stops_for_good)
+}
+
+/// A dissolution never disarms, because it leaves no cluster to arm again.
 fn wanted(desired: &DesiredCluster) -> bool {
     match desired.rollout.high_availability {
-        HighAvailability::Disarm => true,
+        HighAvailability::Disarm => !desired.dissolves,
         HighAvailability::RequireIdle => false,
     }
 }
 
-fn can_disarm(member: &Member<'_>) -> Result<(), Obstacle> {
-    if member.view.can_disarm {
+fn can_disarm(Member { node, view }: &Member<'_>) -> Result<(), Obstacle> {
+    let host = &node.host;
+    let cause = if !view.can_disarm {
+        format!(
+            "{host} needs pve-ha-manager {DISARM_SINCE} or newer for that; upgrade it, or {STOP_BY_HAND}"
+        )
+    } else if view.ha == HaState::Unknown {
+        format!(
+            "the agent on {host} cannot read the HA status files; check `ha-manager status` there"
+        )
+    } else if let Some(obstacle) = view.fitness.disarm_obstacle {
+        obstacle.message(host)
+    } else {
         return Ok(());
-    }
-    let sentence = format!(
-        "high availability cannot be disarmed on {}: that takes pve-ha-manager {DISARM_SINCE} or newer; upgrade \
-         it, or set `rollout.highAvailability: RequireIdle` and wait until every LRM is idle",
-        member.node.host
-    );
-    Obstacle::stop(Blocker::HaCannotDisarm, sentence)
+    };
+    Obstacle::stop(
+        Blocker::HaCannotDisarm,
+        format!("high availability cannot be disarmed: {cause}"),
+    )
 }

@@ -202,7 +202,7 @@ pages! { Blocker:
     HaNotIdle {
         means: "High availability runs its watchdog on a member while a member is to leave, or on a host that is to join.",
         prevents: "High availability would take a host that stops for failed and start its guests elsewhere, and the watchdog would reset every host that is without quorum for a minute.",
-        act: "Take the guests out of high availability, and wait about ten minutes until every LRM is idle."
+        act: "For a removal, set `rollout.highAvailability: Disarm`. On Proxmox VE 8, and for a dissolution, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop pve-ha-crm` on all nodes. The guests keep running, and the change continues about a minute later. Start both again afterwards. On a host that is to join, remove its HA resources and wait about 15 minutes."
     }
     NoSpareLink {
         means: "A link has to move to other addresses, and no other link can carry the traffic meanwhile: all eight link numbers are in use, and no other link is connected between all members.",
@@ -215,9 +215,9 @@ pages! { Blocker:
         act: "Set `nodeId` to what it is, or leave it out."
     }
     HaCannotDisarm {
-        means: "The change has to disarm high availability, but `ha-manager` on one of the hosts cannot do that.",
-        prevents: "The watchdogs would go on running while corosync stops, and would reset hosts together with their guests.",
-        act: "Upgrade pve-ha-manager to 5.1.3 or newer on the host that is named, and restart its agent. Or set `rollout.highAvailability: RequireIdle`, and take the guests out of high availability for the change. On Proxmox VE 8 only RequireIdle works, because that version belongs to Proxmox VE 9."
+        means: "The change has to disarm high availability, but that cannot finish: pve-ha-manager is too old on a host, an LRM or the CRM master does not run, or an HA resource is migrating or waits for recovery.",
+        prevents: "Disarming freezes all HA guests first. If it does not finish, no guest is recovered for two minutes and the change is rolled back.",
+        act: "The message names the host and the cause. Start the stopped daemon, or wait for the resource. Disarming needs pve-ha-manager 5.1.3, which belongs to Proxmox VE 9. On Proxmox VE 8, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop pve-ha-crm` on all nodes. The guests keep running, and the change continues about a minute later. Start both again afterwards."
     }
     QuorumOptionsNotSupported {
         means: "The `quorum` section of corosync.conf has more options than `provider`, and the change touches votes or members.",

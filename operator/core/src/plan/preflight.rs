@@ -225,8 +225,8 @@ fn accepts_root(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
 fn is_idle(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let sentence = || {
         format!(
-            "high availability runs its watchdog on {}, which is to become a member: take its guests out of high \
-             availability, and wait about ten minutes until it is idle",
+            "high availability runs its watchdog on {}, which is to become a member: remove its HA resources \
+             (`ha-manager remove`), and wait about 15 minutes until it is idle",
             node.host
         )
     };

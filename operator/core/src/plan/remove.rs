@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use super::device;
 use super::draft::Draft;
 use super::ground::{InForce, Member};
+use super::ha;
 use super::keys;
 use super::preflight::guests_unknown;
 use super::report::{Blocker, Obstacle};
@@ -23,7 +24,7 @@ use crate::ids::{HostName, NodeId};
 use crate::leaving::{lacks_inventory, was_dead, was_removed_by_operator};
 use crate::observed::{HostView, ObservedCluster};
 use crate::references::{Reference, ReferenceKind};
-use crate::separation::{goes_along, separates};
+use crate::separation::{goes_along, own_ids, separates};
 
 /// Whether a removal comes next. A join that ended between nodelist and start is finished first, because its
 /// vote is missing already. If a second vote is missing too, [`refuse`] says so.
@@ -115,7 +116,8 @@ pub(super) fn plan(
     // Told apart: what failed while it lived does not hold back its removal.
     let dead = if is_dead { ", declared dead," } else { "" };
     let how = alone.as_ref().map(how).unwrap_or_default();
-    Ok(Some(draft.finish(format!("{host}{dead} leaves the cluster {}{how}", desired.name))))
+    let plan = draft.finish(format!("{host}{dead} leaves the cluster {}{how}", desired.name));
+    ha::bracketed(plan, desired, ground).map(Some)
 }
 
 /// How it goes on. What both sides go on using is never left unsaid.
@@ -162,6 +164,11 @@ pub(super) fn put_away(
     refuse_shared(&node.host, view, alone.as_ref())?;
     let mut draft = Draft::new(desired, observed, ground)?;
     leave(&mut draft, &node.host, alone.as_ref());
+    // The removal may have ended before it revoked the node's keys. This comes last, because a
+    // failure to clean up must not keep the host from leaving.
+    if let Some(tombstone) = own_tombstone(view, observed) {
+        draft.sweep(tombstone);
+    }
     let mut plan = draft.finish(put_away_summary(Member { node, view }));
     if !was_removed_by_operator(view, observed) {
         // With this risk the stage always waits for approval: see `approval::need_of_stages`.
@@ -170,6 +177,13 @@ pub(super) fn put_away(
         }
     }
     Ok(plan)
+}
+
+/// The record of a removal in which this host took part. A host that was removed as dead has none.
+fn own_tombstone<'a>(view: &HostView, observed: &'a ObservedCluster) -> Option<&'a Tombstone> {
+    let own = own_ids(view);
+    let mut living = observed.tombstones().filter(|gone| gone.keeps_key.is_none());
+    living.find(|gone| gone.name.as_str() == view.hostname && own.contains(&gone.node_id))
 }
 
 /// What is said of that.
@@ -301,15 +315,5 @@ fn refuse(desired: &DesiredCluster, ground: &InForce<'_>) -> Result<(), Obstacle
         );
         return Obstacle::stop(Blocker::NotQuorate, sentence);
     }
-    let mut living = ground.members.values().filter(|m| m.view.declared_dead().is_none());
-    match living.find(|member| member.view.ha.may_reset()) {
-        Some(member) => {
-            let sentence = format!(
-                "high availability runs its watchdog on {}, and a member is to leave: wait until it is idle",
-                member.node.host
-            );
-            Obstacle::stop(Blocker::HaNotIdle, sentence)
-        }
-        None => Ok(()),
-    }
+    ha::refuse_removal(desired, ground)
 }

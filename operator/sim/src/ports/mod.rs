@@ -283,6 +283,18 @@ impl HighAvailability for Port {
     fn arm(&self) -> BoxFuture<'_, Result<(), String>> {
         self.disarm()
     }
+    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+        async { Ok(()) }.boxed()
+    }
+    fn start_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+        async { Ok(()) }.boxed()
+    }
+    fn keep_lrm_status(&self, _node: &pvecm_core::ids::NodeName) -> io::Result<()> {
+        Ok(())
+    }
+    fn drop_lrm_status(&self, _node: &pvecm_core::ids::NodeName) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 impl Trust for Port {

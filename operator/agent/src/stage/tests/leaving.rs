@@ -387,3 +387,43 @@ fn the_votes_of_a_device_count_when_a_text_has_to_stay() {
         assert_eq!(block_on(write_back(&fake.host(), &stage, None, (true, None))), Ok(left));
     }
 }
+
+/// A member that is the CRM master of a disarmed cluster, and whose LRM is in this mode.
+fn disarmed_master(lrm_mode: &str) -> FakeHost {
+    let fake = member();
+    fake.world().ha = pvecm_core::ha::HaFiles {
+        node: "n1".to_owned(),
+        manager_status: Some(r#"{"master_node":"n1","disarm":{"state":"disarmed"}}"#.to_owned()),
+        lrm_status: Some(format!(r#"{{"state":"wait_for_agent_lock","mode":"{lrm_mode}"}}"#)),
+        manager_lock: true,
+        ..Default::default()
+    };
+    fake
+}
+
+#[test]
+fn a_leaving_crm_master_releases_its_lock_before_corosync_stops() {
+    let fake = disarmed_master("disarm");
+    assert_eq!(stop(&fake), Ok(()));
+    assert!(!fake.world().ha.manager_lock, "the other nodes have to wait for the lock to expire");
+    assert!(!fake.world().ha.lrm_runs());
+    assert_eq!(put_away(&fake), Ok(()));
+    assert!(
+        fake.world().ha.lrm_runs(),
+        "the host could not take part in disarming after a new join"
+    );
+}
+
+#[test]
+fn a_host_that_cannot_stop_stays_a_member_with_its_ha_daemons_as_they_were() {
+    for (lrm_mode, runs) in [("disarm", true), ("restart", false)] {
+        let fake = disarmed_master(lrm_mode);
+        fake.world().corosync_hangs = true;
+        assert!(matches!(stop(&fake), Err(Undone::PutBack(_))));
+        assert_eq!(fake.world().ha.lrm_runs(), runs);
+    }
+    let fake = disarmed_master("disarm");
+    fake.world().ha_daemons_hang = true;
+    assert!(matches!(stop(&fake), Err(Undone::PutBack(_))));
+    assert!(fake.world().corosync_runs);
+}

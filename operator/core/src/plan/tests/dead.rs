@@ -96,7 +96,7 @@ fn one_that_is_declared_dead_and_lives_is_not_removed() {
 fn the_watchdog_of_a_dead_machine_resets_nobody() {
     let mut world = dead();
     world.host(4).ha = HaState::Active;
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+    super::goldens::proven(&world);
     world.host(3).ha = HaState::Active;
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::HaNotIdle));

@@ -272,6 +272,9 @@ impl World {
                 view.tombstones.clear();
             }
             let view = self.observed.hosts.get_mut(host).unwrap();
+            if actions.iter().any(Action::leaves_for_good) {
+                view.ha = HaState::Absent;
+            }
             if let [Action::SetExpectedVotes { .. }] = actions.as_slice() {
                 (view.quorate, view.pmxcfs_writable) = (true, true);
             }
@@ -444,6 +447,8 @@ impl HostView {
         (self.quorate, self.pmxcfs_writable) = (false, false);
         self.inventory_state = InventoryState::NotMounted;
         self.members.clear();
+        // The HA files are below /etc/pve.
+        self.ha = HaState::Unknown;
     }
 }
 

@@ -77,3 +77,15 @@ fn a_restored_change_does_not_wait_for_a_host_without_quorum_that_the_others_hav
     rolled_back.insert(host("n1"), stuck);
     waits_for(&at(&change(1), &rolled_back), "n1");
 }
+
+/// HA became active after the leaving node had stopped. Waiting would leave its vote missing forever.
+#[test]
+fn a_removal_that_meets_a_watchdog_after_the_stop_is_planned_again_with_disarming() {
+    let mut hosts = hosts(5, applied(1, StageResult::Confirmed));
+    hosts.get_mut(&host("n2")).unwrap().ha = HaState::Active;
+    let removed = serde_json::from_value(serde_json::json!({"name": "n4", "nodeId": 4})).unwrap();
+    let mut removal = change(1);
+    removal.stages[1].risk = Risk::NodeRestart;
+    removal.stages[1].actions.insert(host("n1"), vec![Action::Bury(removed)]);
+    ends(&drive(&removal, Surroundings { disarms: true, ..usual(&hosts) }), Ending::Superseded);
+}

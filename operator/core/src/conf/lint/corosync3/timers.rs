@@ -7,6 +7,7 @@ use crate::conf::effective::{
 };
 use crate::conf::lint::Code;
 use crate::conf::lint::report::Report;
+use crate::ha::MAX_STALL_MILLIS;
 
 static TIMER_TOO_SHORT: Code = Code {
     name: "timer-too-short",
@@ -33,6 +34,14 @@ static TOKEN_SHORT: Code = Code {
                   reset. 3000 ms is the default since 3.1.0, 1000 ms before.",
     source: "measured on corosync 3.1.7; corosync.conf(5)",
 };
+static TOKEN_OUTLASTS_WATCHDOG: Code = Code {
+    name: "token-outlasts-watchdog",
+    title: "One failure stalls the cluster for longer than the HA watchdog waits",
+    explanation: "After a node fails, /etc/pve stalls for the token timeout plus `consensus`. The HA \
+                  watchdog expires 60 s after its last update, which can be 10 s old by then. With \
+                  a sum above 50 s, one failure can reset every node that runs HA guests.",
+    source: "src/watchdog-mux.c and src/PVE/HA/LRM.pm of pve-ha-manager 5.2.0",
+};
 static TOKEN_WITHOUT_LINK_0: Code = Code {
     name: "token-without-link-0",
     title: "The token does not grow with the nodes",
@@ -54,6 +63,7 @@ pub(in super::super) static CODES: &[&Code] = &[
     &TIMER_TOO_SHORT,
     &CONSENSUS_BELOW_JOIN,
     &TOKEN_SHORT,
+    &TOKEN_OUTLASTS_WATCHDOG,
     &TOKEN_WITHOUT_LINK_0,
     &PINGS_TOO_RARE,
 ];
@@ -99,6 +109,16 @@ fn judge_consensus(facts: &Facts<'_, '_>, token: u32, report: &mut Report) {
     #[expect(clippy::cast_possible_truncation, reason = "corosync goes through a C float here")]
     let derived = as_int(f64::from((1.2 * f64::from(token)) as f32));
     let consensus = set(facts, "consensus").unwrap_or(derived);
+    let stall = u64::from(token) + u64::from(consensus);
+    if stall > MAX_STALL_MILLIS {
+        let message = format!(
+            "token and consensus add up to {stall} ms; with HA, one failed node can get the other \
+             nodes reset; lower `token`, `token_coefficient` or `consensus` until the sum is at \
+             most {MAX_STALL_MILLIS} ms"
+        );
+        let line = line(facts, &["token", "consensus", "token_coefficient"]);
+        report.advises(&TOKEN_OUTLASTS_WATCHDOG, line, message);
+    }
     if consensus < join {
         let message = format!(
             "consensus is {consensus} ms (1.2 times the token where it is not written), less than \

@@ -174,6 +174,8 @@ pub(super) const CASES: &[Case] = &[
     case("secauth: on", "hold: 13", ("timer-too-short", Refuses), 5),
     case("secauth: on", "join: 5000", ("consensus-below-join", Refuses), 5),
     case("secauth: on", "token: 300\ntoken_coefficient: 0", ("token-short", Advice), 5),
+    case("secauth: on", "token: 60000", ("token-outlasts-watchdog", Advice), 5),
+    case("secauth: on", "consensus: 50000", ("token-outlasts-watchdog", Advice), 5),
     case("linknumber: 0", "knet_ping_interval: 1825", ("pings-too-rare", Breaks), 7),
     case("linknumber: 0", "knet_ping_timeout: 500", ("pings-too-rare", Breaks), 7),
     // Text.
