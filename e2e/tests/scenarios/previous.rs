@@ -53,17 +53,12 @@ fn each_part_works_with_the_others_of_the_version_before() -> Result<()> {
     removes_and_adds_a_node(&lab).context("the previous operator with present agents")
 }
 
-/// An upgrade in the wrong order. The API server refuses a status with fields that the previous CRDs lack, so the
-/// cluster need not be Ready meanwhile. It must stay unchanged, and be Ready when the previous agent is back.
+/// An upgrade in the wrong order: the present agent under the previous CRDs and operator, and back.
 fn agent_before_crds(lab: &Lab, previous: &Previous) -> Result<()> {
-    let before = (changes(lab)?.len(), file_in_force(lab)?);
     install(lab, "n3", &binaries::package()?)?;
-    std::thread::sleep(AT_REST);
+    manages(lab, 9).context("the present agent under the previous CRDs")?;
     install(lab, "n3", &previous.package())?;
-    is_left_alone(lab).context("the previous agent is back")?;
-    let after = (changes(lab)?.len(), file_in_force(lab)?);
-    ensure!(after == before, "the present agent under the previous CRDs caused a change");
-    Ok(())
+    is_left_alone(lab).context("the previous agent is back")
 }
 
 /// The versions that run now leave the cluster as it is, and carry out a change.

@@ -2,6 +2,7 @@
 //! the host is kept safe without it.
 
 mod connect;
+mod older_crd;
 mod past;
 mod publish;
 mod reach;

@@ -11,7 +11,7 @@ use pvecm_crds::revision::Revision;
 use serde_json::json;
 use tokio::sync::watch;
 
-use super::{Backoff, FIELD_MANAGER, Own, in_time};
+use super::{Backoff, FIELD_MANAGER, Own, in_time, older_crd};
 
 /// Sends what is told, each time that it is, and always the newest. `held` says whether the API server has
 /// what was told last.
@@ -41,13 +41,25 @@ pub(super) async fn publish(
 
 /// Whether the API server took the status.
 async fn apply(api: &Api<PveHost>, host: &str, status: &PveHostStatus) -> bool {
-    let params = PatchParams::apply(FIELD_MANAGER).force();
-    let object = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "status": status});
-    let done = in_time(api.patch_status(host, &params, &Patch::Apply(object))).await;
+    let mut done = patch_status(api, host, status).await;
+    if done.as_ref().is_err_and(older_crd::rejects_unknown_field) {
+        tracing::warn!("the PveHost CRD is older than this agent, so some fields are not reported");
+        done = patch_status(api, host, &older_crd::without_new_fields(status.clone())).await;
+    }
     if let Err(error) = &done {
         tracing::warn!(error = format!("{error:#}"), "cannot publish the status");
     }
     done.is_ok()
+}
+
+async fn patch_status(
+    api: &Api<PveHost>,
+    host: &str,
+    status: &PveHostStatus,
+) -> anyhow::Result<PveHost> {
+    let params = PatchParams::apply(FIELD_MANAGER).force();
+    let object = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "status": status});
+    in_time(api.patch_status(host, &params, &Patch::Apply(object))).await
 }
 
 /// Renews the host's Lease as often as the bootstrap file says, as long as the API server holds what the host
