@@ -132,6 +132,7 @@ fn is_temporary(blocker: Blocker) -> bool {
                 | Blocker::HostAway
                 | Blocker::GuestsUnknown
                 | Blocker::HaNotIdle
+                | Blocker::HaCannotDisarm
                 | Blocker::LinkNotConnected
                 | Blocker::LastLink
                 | Blocker::NotQuorate

@@ -10,6 +10,7 @@ use crate::change::{Action, ConfText, Course, Probe, Stage};
 use crate::conf::{Config, Document, values_at_start};
 use crate::datacenter::{DatacenterView, DatacenterWrite};
 use crate::device::{CertificateView, DeviceView, LaidView};
+use crate::ha::HaState;
 use crate::ids::{Digest, Fingerprint, HostName, NodeId};
 use crate::inventory::InventoryState;
 use crate::observed::{FileView, HostView, KeyView, ObservedCluster};
@@ -105,6 +106,7 @@ fn leave(view: &mut HostView) {
     view.device = DeviceView::default();
     view.tombstones.clear();
     view.references.clear();
+    (view.ha, view.fitness.disarm_obstacle) = (HaState::Absent, None);
 }
 
 fn authkey(generation: u32) -> KeyView {

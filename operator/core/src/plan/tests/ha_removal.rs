@@ -142,3 +142,14 @@ fn a_separation_resumes_after_every_stage() {
     resumes_after_every_stage(&world);
     resumes_after_every_stage(&with_ha(world));
 }
+
+#[test]
+fn a_stopped_lrm_does_not_block_a_live_change_that_precedes_a_disarming_one() {
+    let mut world = with_ha(World::running(3, &[0]));
+    world.host(2).fitness.disarm_obstacle = Some(DisarmObstacle::LrmStopped);
+    world.desired.totem.token_millis = Some(5_000);
+    world.desired.key_generation = 1;
+    round(&mut world);
+    assert_eq!(world.text().totem.token_millis, Some(5_000));
+    blocks(&world, Blocker::HaCannotDisarm);
+}
