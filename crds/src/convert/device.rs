@@ -15,12 +15,12 @@ use crate::host::{
 
 /// What a node says of its part.
 pub(super) fn device_view(device: Option<HostDevice>) -> Result<DeviceView, ConvertError> {
-    let HostDevice { enabled, alive, casts, certificate, issued, laid, request } =
+    let HostDevice { enabled, alive, casts, unreachable, certificate, issued, laid, request } =
         device.unwrap_or_default();
     let certificate = certificate.map(certificate_view).transpose()?;
     let laid = laid.map(certificate_view).transpose()?;
     let laid = laid.map(|certificate| LaidView { certificate, request });
-    Ok(DeviceView { enabled, alive, casts, certificate, issued, laid })
+    Ok(DeviceView { enabled, alive, casts, unreachable, certificate, issued, laid })
 }
 
 fn certificate_view(certificate: HostCertificate) -> Result<CertificateView, ConvertError> {

@@ -1,5 +1,10 @@
 //! What members and witnesses say of a `QDevice`. Requests and certificates are no secrets; keys never come here.
 
+#![expect(
+    clippy::struct_excessive_bools,
+    reason = "`HostDevice` has independent facts, and `KubeSchema` copies the struct without its attributes"
+)]
+
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -17,6 +22,9 @@ pub struct HostDevice {
     /// corosync counts the device's votes.
     #[serde(default)]
     pub casts: bool,
+    /// The agent cannot connect to QNetd. corosync may count the device's votes for some more seconds.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unreachable: bool,
     /// The certificate that the daemon starts with; absent when there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<HostCertificate>,

@@ -88,6 +88,7 @@ fn what_a_host_says_of_its_device_is_read() {
         enabled: true,
         alive: true,
         casts: true,
+        unreachable: false,
         certificate: Some(is("old", 1)),
         issued: Some("itself".to_owned()),
         laid: Some(LaidView { certificate: is("new", 2), request: Some("please".to_owned()) }),

@@ -18,8 +18,8 @@ use crate::support::{CLUSTER, apply, cmap_table, kubectl, two_links, wait_ready}
 
 /// The time from a failure until it is shown.
 const TARGET: Duration = Duration::from_secs(10);
-/// The time from corosync's detection until a failure is shown. It applies where corosync's own timeouts use up most
-/// of the target.
+/// The time from corosync's detection until a failure is shown. It applies to a lost node on a busy machine:
+/// corosync's token and consensus timeouts alone take 8 s with three nodes.
 const AFTER_DETECTION: Duration = Duration::from_secs(4);
 const DEADLINE: Duration = Duration::from_secs(60);
 const FORMED: Duration = Duration::from_secs(180);
@@ -38,6 +38,7 @@ fn a_failed_link_node_or_operator_is_shown_with_the_default_heartbeat() -> Resul
         status: "Link 1 from n1 to n3 is not connected",
         metric: ("link_faults", "} 4"),
         whatif: "link 1 is down between n1 and n3",
+        after_detection: None,
     };
     measure(&lab, &link, || n3.cut(Network::Net1))?;
     n3.heal(Network::Net1)?;
@@ -49,6 +50,7 @@ fn a_failed_link_node_or_operator_is_shown_with_the_default_heartbeat() -> Resul
         status: "2 of 3 votes present, 2 needed: nodes that may still fail: 0",
         metric: ("nodes_online", "} 2"),
         whatif: "Current fault: n3 is offline",
+        after_detection: Some(AFTER_DETECTION),
     };
     measure(&lab, &node, || n3.crash())?;
     let status = ask(&lab, &["status", CLUSTER])?.stdout;
@@ -77,6 +79,7 @@ fn a_failed_witness_is_shown_with_the_default_heartbeat() -> Result<()> {
         status: "nodes that may still fail: 0",
         metric: ("failures_survived", "} 0"),
         whatif: "not survived: n1 lost; n2 lost",
+        after_detection: None,
     };
     // A machine that loses power closes no connection, so the network goes first.
     let w1 = lab.host("w1")?;
@@ -116,6 +119,8 @@ struct Expected {
     /// A part of the metric's name, and the end of its line.
     metric: (&'static str, &'static str),
     whatif: &'static str,
+    /// The time allowed after corosync's detection, if that ends later than the target.
+    after_detection: Option<Duration>,
 }
 
 /// Causes a failure, prints how long each source takes to show it, and checks those times.
@@ -147,7 +152,7 @@ fn measure(lab: &Lab, expected: &Expected, fail: impl FnOnce() -> Result<()>) ->
         "{} failed: corosync {corosync:.1?}, status {status:.1?}, metrics {metrics:.1?}, whatif {whatif:.1?}",
         expected.failure
     );
-    let limit = TARGET.max(corosync + AFTER_DETECTION);
+    let limit = expected.after_detection.map_or(TARGET, |after| TARGET.max(corosync + after));
     ensure!(status.max(metrics).max(whatif) <= limit, "not shown within {limit:.1?}");
     Ok(())
 }

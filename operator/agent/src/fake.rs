@@ -548,6 +548,9 @@ impl Machine for FakeHost {
     fn ceph_services(&self) -> BTreeSet<String> {
         self.world().ceph_services.clone()
     }
+    fn is_qnetd_unreachable(&self, _: SocketAddr) -> bool {
+        self.world().device.is_alone
+    }
     fn lacks_ssh(&self) -> bool {
         self.world().lacks_ssh
     }

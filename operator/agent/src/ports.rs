@@ -326,6 +326,8 @@ pub trait Machine: Send + Sync {
     fn resolved(&self, others: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>>;
     /// Nothing takes connections on port 22, as far as it is known.
     fn lacks_ssh(&self) -> bool;
+    /// Whether the last attempt to connect to QNetd failed. Calls keep the attempts going, and do not block.
+    fn is_qnetd_unreachable(&self, address: SocketAddr) -> bool;
     /// Why sshd refuses root's key. `None`: it accepts the key, or that is unknown.
     fn root_login_refusal(&self) -> Option<String>;
     /// Whether an interface has this address, is up and has carrier.

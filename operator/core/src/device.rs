@@ -60,6 +60,7 @@ pub enum AlgorithmWish {
 
 /// What one node says of its part of the device.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about one host")]
 pub struct DeviceView {
     /// Its corosync-qdevice is started with the machine.
     pub enabled: bool,
@@ -67,12 +68,22 @@ pub struct DeviceView {
     pub alive: bool,
     /// Its corosync counts the device's votes.
     pub casts: bool,
+    /// Its agent cannot connect to QNetd, so the votes are about to be lost if they still count.
+    pub unreachable: bool,
     /// The certificate that the daemon starts with.
     pub certificate: Option<CertificateView>,
     /// That one itself, in PEM.
     pub issued: Option<String>,
     /// One that lies beside it.
     pub laid: Option<LaidView>,
+}
+
+impl DeviceView {
+    /// Whether the node can rely on the device's votes at the next failure.
+    #[must_use]
+    pub const fn is_reliable(&self) -> bool {
+        self.casts && !self.unreachable
+    }
 }
 
 /// A certificate with which a node is let in by a witness.

@@ -4,6 +4,7 @@
 //! systemd restarts a corosync-qdevice that crashed, but not one that stopped together with corosync: its unit requires
 //! corosync, and nothing starts it again afterwards (measured).
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -20,6 +21,9 @@ const ABSENT: Duration = Duration::from_secs(3);
 /// So long one that made itself known has to be silent. It is so for 8 s after its start when the witness does not
 /// answer, and that is no reason to start it anew (measured).
 const SILENT: Duration = Duration::from_secs(15);
+
+/// The default of `quorum.device.net.port`.
+const QNETD_PORT: u16 = 5403;
 
 /// What is remembered of the daemon.
 #[derive(Debug, Default)]
@@ -59,6 +63,14 @@ impl Agent {
         corosync.values.contains_key(MODEL).then_some(corosync.device)
     }
 
+    /// The address of QNetd in the running configuration, unless it is given as a host name.
+    fn qnetd_address(&self) -> Option<SocketAddr> {
+        let values = &self.seen.corosync.as_ref()?.values;
+        let host = values.get("quorum.device.net.host")?.parse().ok()?;
+        let port = values.get("quorum.device.net.port");
+        Some(SocketAddr::new(host, port.map_or(Some(QNETD_PORT), |port| port.parse().ok())?))
+    }
+
     /// This host's part of the device, where it has one.
     pub(super) fn device_status(&self) -> Option<HostDevice> {
         let (seen, corosync) = (&self.seen, self.seen.corosync.as_ref());
@@ -70,10 +82,14 @@ impl Agent {
         let in_use = seen.certificates.in_use.as_ref().filter(|kept| kept.is_issued());
         let laid = seen.certificates.laid.as_ref();
         let open = laid.filter(|laid| !laid.is_issued());
+        // corosync-qdevice takes up to two heartbeats of 8 s to notice that the witness has lost power.
+        let is_unreachable = |address| self.host.machine.is_qnetd_unreachable(address);
+        let unreachable = self.qnetd_address().is_some_and(is_unreachable);
         let status = HostDevice {
             enabled: seen.device_enabled,
             alive: device.alive,
             casts: device.casts,
+            unreachable,
             certificate: in_use.map(certificate),
             issued: in_use.and_then(|kept| kept.issued.clone()),
             laid: laid.map(certificate),
@@ -230,6 +246,7 @@ mod tests {
             enabled: true,
             alive: true,
             casts: true,
+            unreachable: false,
             certificate: Some(HostCertificate { authority: authority.clone(), generation: 1 }),
             issued: Some("certificate".to_owned()),
             laid: Some(HostCertificate { authority, generation: 2 }),
@@ -239,6 +256,17 @@ mod tests {
         fake.world().device = Device::default();
         agent.seen = Observation::take(&agent.host);
         assert_eq!(agent.device_status(), None);
+    }
+
+    #[test]
+    fn an_unreachable_witness_is_reported_while_its_vote_still_counts() {
+        let (fake, mut agent) = member();
+        fake.world().cmap.extend([("quorum.device.net.host".to_owned(), "192.0.2.9".to_owned())]);
+        agent.seen = Observation::take(&agent.host);
+        assert!(!agent.device_status().unwrap().unreachable);
+        fake.world().device.is_alone = true;
+        let status = agent.device_status().unwrap();
+        assert!(status.casts && status.unreachable);
     }
 
     /// The change of the host's cluster in which it takes a certificate, once that is there.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
@@ -17,6 +17,7 @@ use nix::time::{ClockId, clock_gettime};
 
 use super::resolver::Resolver;
 use super::sshd::RootLogin;
+use super::tcp_probe::TcpProbe;
 use crate::ports::{BootTime, CardAddress, Clock, Machine, Workers};
 
 const SSH: u16 = 22;
@@ -32,6 +33,7 @@ pub struct RealMachine {
     resolver: Resolver,
     ssh_seen: Mutex<Option<Instant>>,
     root_login: RootLogin,
+    qnetd: TcpProbe,
 }
 
 impl Machine for RealMachine {
@@ -49,6 +51,10 @@ impl Machine for RealMachine {
 
     fn resolved(&self, others: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>> {
         self.resolver.resolved(others.iter().cloned().chain([hostname()]).collect())
+    }
+
+    fn is_qnetd_unreachable(&self, address: SocketAddr) -> bool {
+        self.qnetd.is_unreachable(address)
     }
 
     fn lacks_ssh(&self) -> bool {

@@ -19,6 +19,7 @@ mod renewed;
 mod resolver;
 mod services;
 mod sshd;
+mod tcp_probe;
 mod trust;
 mod vmlist;
 

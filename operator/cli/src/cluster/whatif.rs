@@ -430,6 +430,10 @@ mod tests {
             "2 of 4 single failures are survived; not survived: n1 lost; n2 lost"
         );
         assert_eq!(
+            live_verdict(2, WITNESS, |_, host| host.device.unreachable = true),
+            live_verdict(2, WITNESS, |_, host| host.device.casts = false)
+        );
+        assert_eq!(
             live_verdict(2, WITNESS, |n, host| host.device.casts = n == 1),
             "4 of 5 single failures are survived; not survived: n1 lost"
         );

@@ -51,7 +51,9 @@ impl Faults {
                 continue;
             }
             let report = partition.iter().find(|host| host.hostname == node.name);
-            if electorate.device().is_some() && !report.is_some_and(|host| host.device.casts) {
+            if electorate.device().is_some()
+                && !report.is_some_and(|host| host.device.is_reliable())
+            {
                 faults.without_device.insert(node.id);
             }
             let broken = report.iter().flat_map(|host| &host.link_faults);

@@ -348,6 +348,9 @@ impl Machine for Port {
     fn ceph_services(&self) -> BTreeSet<String> {
         BTreeSet::new()
     }
+    fn is_qnetd_unreachable(&self, _: SocketAddr) -> bool {
+        false
+    }
     fn lacks_ssh(&self) -> bool {
         false
     }

@@ -82,6 +82,9 @@ pub fn quorum(
         let foretold = margin.and_then(|margin| margin.without_device).map(few);
         foretold.unwrap_or_else(|| counted(counts.total_votes - cast))
     });
+    let is_unreachable =
+        seen.view.current().any(|(_, view)| view.quorate && view.device.unreachable);
+    let failures_survived = without.filter(|_| is_unreachable).unwrap_or(failures_survived);
     let status = QuorumStatus {
         present: counts.total_votes,
         expected: counts.expected_votes,
@@ -113,7 +116,7 @@ fn standing(view: &HostView, counts: &HostQuorum) -> Standing {
     }
 }
 
-/// The members that run the file with the device and do not count its votes.
+/// The members that run the file with the device and cannot rely on its votes.
 fn silent<'a>(
     seen: &'a Observation,
     in_force: Option<&'a InForce<'_>>,
@@ -122,7 +125,7 @@ fn silent<'a>(
     let runs =
         move |view: &&HostView| view.running_version.is_some() && view.running_version == version;
     let members = seen.view.current().map(|(_, view)| view).filter(runs);
-    members.filter(|view| !view.device.casts).map(|view| view.hostname.clone())
+    members.filter(|view| !view.device.is_reliable()).map(|view| view.hostname.clone())
 }
 
 fn fault(device: &Device, silent: &[String], seen: &Observation) -> Option<String> {

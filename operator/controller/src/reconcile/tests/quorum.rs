@@ -74,6 +74,14 @@ async fn members_that_do_not_count_the_device_are_named() {
     assert!(votes.device_missing_on.is_empty(), "what it runs may have no device");
 }
 
+#[tokio::test]
+async fn the_vote_of_an_unreachable_witness_is_no_margin() {
+    let server = running(DEVICE, (3, 3, 2), &["n1", "n2"]);
+    edit(&server, "pvehosts/n2", |host| host["status"]["device"]["unreachable"] = json!(true));
+    let votes = quorum(&server).await;
+    assert_eq!((votes.failures_survived, votes.device_missing_on), (0, vec!["n2".to_owned()]));
+}
+
 /// Daemons that were told another number, as a recovery does: the arithmetic of what they count holds.
 #[tokio::test]
 async fn votes_that_the_file_does_not_foretell_are_counted_as_they_are() {
