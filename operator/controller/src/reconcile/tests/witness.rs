@@ -287,13 +287,19 @@ fn widowed() -> Shared {
     server
 }
 
+/// A reconcile has one effect, and the first one marks the claim of n2 as `removedAsDead`.
+async fn update_claims_and_witness(server: &Shared) {
+    pass(server).await;
+    pass(server).await;
+}
+
 /// The outage: a machine that is switched on with its old file reaches nobody but the witness, and has quorum with its
 /// vote, beside the other one of two.
 #[tokio::test]
 async fn a_node_that_was_taken_off_as_dead_is_refused_at_the_witness_and_stays_so() {
     let refused = |server: &Shared| served(server, "w1")[0].refused.clone();
     let server = widowed();
-    pass(&server).await;
+    update_claims_and_witness(&server).await;
     assert_eq!(refused(&server), ["n2's own"]);
     // Also when its object is there no more.
     edit(&server, "pvehosts/n2", |host| host["status"]["device"] = Value::Null);
@@ -307,7 +313,7 @@ async fn a_node_that_was_taken_off_as_dead_is_refused_at_the_witness_and_stays_s
     for spoil in spoils {
         let server = widowed();
         edit(&server, "pvehosts/n2", spoil);
-        pass(&server).await;
+        update_claims_and_witness(&server).await;
         assert_eq!(refused(&server), Vec::<String>::new());
     }
 }
@@ -317,7 +323,7 @@ async fn a_node_that_was_taken_off_as_dead_is_refused_at_the_witness_and_stays_s
 async fn a_certificate_by_which_the_living_vote_is_not_refused_to_the_dead() {
     let server = widowed();
     edit(&server, "pvehosts/n1", |host| host["status"]["device"] = json!({"issued": "n2's own"}));
-    pass(&server).await;
+    update_claims_and_witness(&server).await;
     assert_eq!(served(&server, "w1")[0].refused, Vec::<String>::new());
 }
 

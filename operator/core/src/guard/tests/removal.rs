@@ -6,6 +6,7 @@ use crate::conf::{Document, edit};
 use crate::desired::Removal;
 use crate::guard::{Refusal, guard};
 use crate::ids::{ConfigVersion, Fingerprint};
+use crate::inventory::InventoryState;
 use crate::observed::KeyView;
 use crate::plan::tests::world::{World, host, id};
 use crate::references::{Reference, ReferenceKind};
@@ -308,6 +309,7 @@ fn nobody_leaves_for_good_and_joins_in_one_plan() {
     let mut empty = world.clone();
     let gone = empty.host(4);
     (gone.pmxcfs_file, gone.disk_file, gone.pmxcfs_writable) = (None, None, true);
+    gone.inventory_state = InventoryState::Read;
     both.stages.extend(proposed(&empty).stages);
     let verdict = guard(both, &world.desired, &world.observed);
     let why = "has a corosync.conf already";

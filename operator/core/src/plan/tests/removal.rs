@@ -189,6 +189,7 @@ fn one_that_is_named_again_before_it_has_put_everything_away_does_so_and_joins()
     ];
     for spoil in spoils {
         let mut strange = world.clone();
+        strange.host(4).inventory_state = InventoryState::Read;
         spoil(&mut strange);
         let planned = plan(&strange.desired, &strange.observed);
         assert_eq!(planned.report.state, State::Blocked(Blocker::HostNotEmpty));

@@ -7,6 +7,7 @@ use super::world::{World, host, id};
 use crate::approval::need;
 use crate::change::{Action, Plan, Risk, Stage};
 use crate::guard::{Refusal, guard};
+use crate::inventory::InventoryState;
 use crate::observed::Claim;
 use crate::plan::{Blocker, State, plan};
 use crate::references::{Reference, ReferenceKind};
@@ -108,6 +109,7 @@ fn one_that_left_to_go_on_alone_does_so_also_when_that_was_taken_back_since() {
         let other = stones.map(|gone| crate::change::Tombstone { node_id: id(9), ..gone });
         world.host(number).tombstones = other.collect();
     }
+    world.host(4).inventory_state = InventoryState::Read;
     let away = plan(&world.desired, &world.observed).plan.unwrap();
     assert_eq!(away.stages[0].actions[&host(4)], [Action::LeaveCluster {}]);
 }
@@ -116,6 +118,8 @@ fn one_that_left_to_go_on_alone_does_so_also_when_that_was_taken_back_since() {
 fn one_that_could_not_go_on_alone_tries_again_once_nothing_else_is_to_be_done() {
     let mut world = separating();
     up_to(&mut world, 2);
+    // After a failed separation pmxcfs runs again with the old database.
+    world.host(4).inventory_state = InventoryState::Read;
     world.host(4).shared_storages = names(&["backup", "new", "san"]);
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
