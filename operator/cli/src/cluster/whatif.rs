@@ -445,7 +445,7 @@ mod tests {
             let others = host.members.iter().filter(|id| id.get() != n);
             host.link_faults = others.map(|id| (1_u32.try_into().unwrap(), *id)).collect();
         });
-        assert_eq!(verdict, "3 of 4 single failures are survived; not survived: link 0 cut");
+        assert_eq!(verdict, "4 of 5 single failures are survived; not survived: link 0 cut");
     }
 
     #[test]

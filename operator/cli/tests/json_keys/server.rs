@@ -20,19 +20,28 @@ pub fn serve(objects: Vec<Value>) -> SocketAddr {
 
 fn answer(mut connection: &TcpStream, objects: &[Value]) {
     let target = read_request(connection);
-    let path = target.split('?').next().unwrap();
+    let body = body(target.split('?').next().unwrap(), objects).to_string();
+    let length = body.len();
+    let head = format!("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n");
+    connection.write_all((head + &body).as_bytes()).unwrap();
+}
+
+fn body(path: &str, objects: &[Value]) -> Value {
+    if path == "/apis/coordination.k8s.io/v1/leases" {
+        // The leader Lease of a running operator.
+        let spec =
+            json!({"holderIdentity": "operator", "renewTime": "2999-01-01T00:00:00.000000Z"});
+        return json!({"metadata": {}, "items": [{"metadata": {}, "spec": spec}]});
+    }
     let mut parts =
         path.strip_prefix("/apis/pvecm.io/v1alpha1/namespaces/pve/").unwrap().split('/');
     let kind = parts.next().unwrap().trim_end_matches('s');
     let is_of_kind = |object: &&Value| object["kind"].as_str().unwrap().eq_ignore_ascii_case(kind);
     let mut found = objects.iter().filter(is_of_kind);
-    let body = match parts.next() {
-        Some(name) => found.find(|object| object["metadata"]["name"] == name).unwrap().to_string(),
-        None => json!({"metadata": {}, "items": found.collect::<Vec<_>>()}).to_string(),
-    };
-    let length = body.len();
-    let head = format!("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n");
-    connection.write_all((head + &body).as_bytes()).unwrap();
+    match parts.next() {
+        Some(name) => found.find(|object| object["metadata"]["name"] == name).unwrap().clone(),
+        None => json!({"metadata": {}, "items": found.collect::<Vec<_>>()}),
+    }
 }
 
 /// Reads one request to its end, and returns its path and query.
