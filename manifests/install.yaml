@@ -1084,6 +1084,13 @@ spec:
                 x-kubernetes-list-map-keys:
                 - host
                 x-kubernetes-list-type: map
+              joinDeadline:
+                description: |-
+                  Set while the released stage starts a joining host: the time, by that host's own clock, at which the members
+                  stop waiting for it. The host does not begin the stage after that time.
+                format: date-time
+                nullable: true
+                type: string
               message:
                 description: Why it ended so, in one sentence.
                 maxLength: 1024
@@ -1673,6 +1680,7 @@ spec:
                     description: |-
                       Seconds that the hosts have for each stage of a change, 5 to 600. If a stage is not confirmed on every host by
                       then, the hosts undo it. Some stages, such as a restart of all hosts' corosync, get more time by themselves.
+                      While high availability is active, a reload with more than 40 is refused.
                     format: int32
                     maximum: 600
                     minimum: 5
@@ -1690,8 +1698,8 @@ spec:
                     default: RequireIdle
                     description: |-
                       What to do before a change during which a host may lose quorum, if the watchdog of Proxmox VE's high
-                      availability would reset that host. `RequireIdle`: the change waits until you have taken the guests out of high
-                      availability. `Disarm`: high availability is disarmed before the change and armed again after it, which needs
+                      availability would reset that host. `RequireIdle`: the change waits until you have stopped the HA daemons or
+                      removed all HA resources. `Disarm`: high availability is disarmed before the change and armed again after it, which needs
                       pve-ha-manager 5.1.3 on all hosts.
                     enum:
                     - RequireIdle
@@ -2483,8 +2491,10 @@ spec:
                   rule: self >= oldSelf
               paused:
                 default: false
-                description: If true, the agent changes nothing on this host, and
-                  a change that needs the host waits.
+                description: |-
+                  If true, the agent starts no work on this host, and a change that needs the host waits. A stage that has begun is
+                  still finished or rolled back. The pause lasts across restarts, except that an agent that cannot read this object
+                  for 30 seconds after its start may bring corosync back.
                 type: boolean
               role:
                 default: Member
@@ -2666,6 +2676,38 @@ spec:
                     maxLength: 253
                     minLength: 1
                     type: string
+                  removedAsDead:
+                    description: |-
+                      The cluster removed this host as dead. The guests in the host's own database are outdated copies, so the
+                      agent may replace that database.
+                    type: boolean
+                  rootKeys:
+                    description: The root keys of the cluster's hosts. The agent uses
+                      them to revoke the right key when a node leaves.
+                    items:
+                      description: Root's public SSH key on one node.
+                      properties:
+                        digest:
+                          description: '`rootKeyDigest` in the status of the node''s
+                            `PveHost`.'
+                          maxLength: 64
+                          minLength: 64
+                          type: string
+                        machineId:
+                          description: '`machineId` in the status of the node''s `PveHost`.'
+                          maxLength: 64
+                          nullable: true
+                          type: string
+                        node:
+                          description: The node's name.
+                          maxLength: 64
+                          type: string
+                      required:
+                      - digest
+                      - node
+                      type: object
+                    maxItems: 384
+                    type: array
                   uid:
                     description: '`metadata.uid` of the `PveCluster`.'
                     maxLength: 64
@@ -3019,7 +3061,8 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               guests:
-                description: Ids of the guests configured on this machine.
+                description: Ids of the guests configured on this machine. A standalone
+                  host lists every guest in its database.
                 items:
                   format: int32
                   maximum: 999999999
@@ -3027,6 +3070,11 @@ spec:
                   type: integer
                 maxItems: 4096
                 type: array
+              guestsUnknown:
+                description: |-
+                  /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references`, `nodeSettings` and
+                  `sharedStorages` are then unknown, as they are while `pmxcfs.mounted` is false.
+                type: boolean
               ha:
                 description: Proxmox VE's high availability on this host.
                 nullable: true
@@ -3035,6 +3083,14 @@ spec:
                     default: false
                     description: '`ha-manager` is here and knows `disarm-ha`.'
                     type: boolean
+                  disarmObstacle:
+                    description: Why high availability cannot be disarmed now.
+                    enum:
+                    - LrmStopped
+                    - CrmStopped
+                    - ResourcesBusy
+                    nullable: true
+                    type: string
                   state:
                     description: What it does here.
                     enum:
@@ -3311,6 +3367,36 @@ spec:
                       maxLength: 64
                       minLength: 1
                       type: string
+                    nodeSettings:
+                      description: SDN settings, resource mappings and jobs in vzdump.cron
+                        that name it.
+                      items:
+                        description: A setting in /etc/pve that names a node, and
+                          that the operator never edits.
+                        properties:
+                          kind:
+                            description: The kind of setting.
+                            enum:
+                            - SdnZone
+                            - SdnExitNode
+                            - SdnController
+                            - SdnFabric
+                            - PciMapping
+                            - UsbMapping
+                            - DirectoryMapping
+                            - CronBackupJob
+                            type: string
+                          name:
+                            description: The name of its section, or the line number
+                              in vzdump.cron.
+                            maxLength: 128
+                            type: string
+                        required:
+                        - kind
+                        - name
+                        type: object
+                      maxItems: 64
+                      type: array
                     references:
                       description: What names it.
                       items:
@@ -3342,6 +3428,14 @@ spec:
                         type: object
                       maxItems: 64
                       type: array
+                    sharedStorages:
+                      description: Storages that both it and another node use.
+                      items:
+                        maxLength: 128
+                        minLength: 1
+                        type: string
+                      maxItems: 64
+                      type: array
                   required:
                   - name
                   type: object
@@ -3361,6 +3455,36 @@ spec:
                   type: string
                 maxItems: 16
                 nullable: true
+                type: array
+              nodeSettings:
+                description: SDN settings, resource mappings and jobs in vzdump.cron
+                  that name this machine's node.
+                items:
+                  description: A setting in /etc/pve that names a node, and that the
+                    operator never edits.
+                  properties:
+                    kind:
+                      description: The kind of setting.
+                      enum:
+                      - SdnZone
+                      - SdnExitNode
+                      - SdnController
+                      - SdnFabric
+                      - PciMapping
+                      - UsbMapping
+                      - DirectoryMapping
+                      - CronBackupJob
+                      type: string
+                    name:
+                      description: The name of its section, or the line number in
+                        vzdump.cron.
+                      maxLength: 128
+                      type: string
+                  required:
+                  - kind
+                  - name
+                  type: object
+                maxItems: 64
                 type: array
               observedGeneration:
                 description: '`metadata.generation` of the spec that the agent has
@@ -3453,6 +3577,13 @@ spec:
                   type: object
                 maxItems: 64
                 type: array
+              rootKeyDigest:
+                description: SHA-256 of the base64 data in `/root/.ssh/id_rsa.pub`;
+                  absent when there is no such key.
+                maxLength: 64
+                minLength: 64
+                nullable: true
+                type: string
               running:
                 description: The running daemon; absent while corosync does not run.
                 nullable: true
@@ -3938,6 +4069,14 @@ rules:
   - get
   - list
   - watch
+- apiGroups:
+  - coordination.k8s.io
+  resourceNames:
+  - pvecm-operator
+  resources:
+  - leases
+  verbs:
+  - list
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

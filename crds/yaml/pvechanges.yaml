@@ -976,6 +976,13 @@ spec:
                 x-kubernetes-list-map-keys:
                 - host
                 x-kubernetes-list-type: map
+              joinDeadline:
+                description: |-
+                  Set while the released stage starts a joining host: the time, by that host's own clock, at which the members
+                  stop waiting for it. The host does not begin the stage after that time.
+                format: date-time
+                nullable: true
+                type: string
               message:
                 description: Why it ended so, in one sentence.
                 maxLength: 1024

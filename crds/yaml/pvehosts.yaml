@@ -107,7 +107,10 @@ spec:
                   rule: self >= oldSelf
               paused:
                 default: false
-                description: If true, the agent changes nothing on this host, and a change that needs the host waits.
+                description: |-
+                  If true, the agent starts no work on this host, and a change that needs the host waits. A stage that has begun is
+                  still finished or rolled back. The pause lasts across restarts, except that an agent that cannot read this object
+                  for 30 seconds after its start may bring corosync back.
                 type: boolean
               role:
                 default: Member
@@ -286,6 +289,31 @@ spec:
                       The cluster removed this host as dead. The guests in the host's own database are outdated copies, so the
                       agent may replace that database.
                     type: boolean
+                  rootKeys:
+                    description: The root keys of the cluster's hosts. The agent uses them to revoke the right key when a node leaves.
+                    items:
+                      description: Root's public SSH key on one node.
+                      properties:
+                        digest:
+                          description: '`rootKeyDigest` in the status of the node''s `PveHost`.'
+                          maxLength: 64
+                          minLength: 64
+                          type: string
+                        machineId:
+                          description: '`machineId` in the status of the node''s `PveHost`.'
+                          maxLength: 64
+                          nullable: true
+                          type: string
+                        node:
+                          description: The node's name.
+                          maxLength: 64
+                          type: string
+                      required:
+                      - digest
+                      - node
+                      type: object
+                    maxItems: 384
+                    type: array
                   uid:
                     description: '`metadata.uid` of the `PveCluster`.'
                     maxLength: 64
@@ -610,8 +638,8 @@ spec:
                 type: array
               guestsUnknown:
                 description: |-
-                  /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references` and `sharedStorages` are
-                  then unknown, as they are while `pmxcfs.mounted` is false.
+                  /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references`, `nodeSettings` and
+                  `sharedStorages` are then unknown, as they are while `pmxcfs.mounted` is false.
                 type: boolean
               ha:
                 description: Proxmox VE's high availability on this host.
@@ -887,6 +915,33 @@ spec:
                       maxLength: 64
                       minLength: 1
                       type: string
+                    nodeSettings:
+                      description: SDN settings, resource mappings and jobs in vzdump.cron that name it.
+                      items:
+                        description: A setting in /etc/pve that names a node, and that the operator never edits.
+                        properties:
+                          kind:
+                            description: The kind of setting.
+                            enum:
+                            - SdnZone
+                            - SdnExitNode
+                            - SdnController
+                            - SdnFabric
+                            - PciMapping
+                            - UsbMapping
+                            - DirectoryMapping
+                            - CronBackupJob
+                            type: string
+                          name:
+                            description: The name of its section, or the line number in vzdump.cron.
+                            maxLength: 128
+                            type: string
+                        required:
+                        - kind
+                        - name
+                        type: object
+                      maxItems: 64
+                      type: array
                     references:
                       description: What names it.
                       items:
@@ -943,6 +998,33 @@ spec:
                   type: string
                 maxItems: 16
                 nullable: true
+                type: array
+              nodeSettings:
+                description: SDN settings, resource mappings and jobs in vzdump.cron that name this machine's node.
+                items:
+                  description: A setting in /etc/pve that names a node, and that the operator never edits.
+                  properties:
+                    kind:
+                      description: The kind of setting.
+                      enum:
+                      - SdnZone
+                      - SdnExitNode
+                      - SdnController
+                      - SdnFabric
+                      - PciMapping
+                      - UsbMapping
+                      - DirectoryMapping
+                      - CronBackupJob
+                      type: string
+                    name:
+                      description: The name of its section, or the line number in vzdump.cron.
+                      maxLength: 128
+                      type: string
+                  required:
+                  - kind
+                  - name
+                  type: object
+                maxItems: 64
                 type: array
               observedGeneration:
                 description: '`metadata.generation` of the spec that the agent has seen; 0: it has said nothing yet.'
@@ -1032,6 +1114,12 @@ spec:
                   type: object
                 maxItems: 64
                 type: array
+              rootKeyDigest:
+                description: SHA-256 of the base64 data in `/root/.ssh/id_rsa.pub`; absent when there is no such key.
+                maxLength: 64
+                minLength: 64
+                nullable: true
+                type: string
               running:
                 description: The running daemon; absent while corosync does not run.
                 nullable: true

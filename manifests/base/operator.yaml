@@ -30,6 +30,11 @@ rules:
 - apiGroups: [pvecm.io]
   resources: [pveclusters, pvehosts, pvechanges]
   verbs: [get, list, watch]
+# The plugin reads the leader Lease to check that an operator is running.
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  resourceNames: [pvecm-operator]
+  verbs: [list]
 ---
 # Source: pvecm-operator/templates/aggregate.yaml
 apiVersion: rbac.authorization.k8s.io/v1

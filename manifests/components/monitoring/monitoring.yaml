@@ -553,6 +553,13 @@ spec:
       annotations:
         summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} has not been what its spec says for a quarter of an hour.'
         runbook_url: operator/docs/runbooks/PvecmClusterNotReady.md
+    - alert: PvecmNodeKeysNotShared
+      expr: max by (namespace, name, node, message) (pvecm_operator_cluster_keys_not_shared) == 1
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: 'Node {{ $labels.node }} of PveCluster {{ $labels.namespace }}/{{ $labels.name }} has not completed its join: {{ $labels.message }}'
+        runbook_url: operator/docs/runbooks/PvecmNodeKeysNotShared.md
     - alert: PvecmOperatorNoLeader
       expr: absent(pvecm_operator_leader == 1)
       for: 5m
