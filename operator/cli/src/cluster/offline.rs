@@ -474,8 +474,9 @@ quorum {
     fn who_is_not_in_the_spec_leaves_and_what_the_planner_refuses_has_no_plan_and_its_reason() {
         let fewer = spec(|cluster| {
             cluster["spec"]["nodes"].as_array_mut().unwrap().pop();
+            cluster["spec"]["links"].as_array_mut().unwrap().pop();
         });
-        let answer = plan(&fewer, (Some(CONF), None), (&hosts(), None)).unwrap();
+        let answer = plan(&fewer, (Some(CONF), None), (&Facts::new(), None)).unwrap();
         let plan = answer.plan.unwrap();
         assert_eq!(plan.stages[0].summary, "Stop corosync and pmxcfs on n3");
         assert!(plan.waits.is_some(), "who is removed is asked for");
