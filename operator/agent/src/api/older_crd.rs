@@ -22,5 +22,8 @@ pub(super) fn without_new_fields(mut status: PveHostStatus) -> PveHostStatus {
     if let Some(ha) = &mut status.ha {
         ha.disarm_obstacle = None;
     }
+    if let Some(device) = &mut status.device {
+        device.unreachable = false;
+    }
     status
 }
