@@ -89,8 +89,12 @@ async fn wait(host: &Host, deadline_ms: u64, wish: Asked) -> Result<(), String> 
 
 /// Whether this host's watchdog leaves room for a stage: what was disarmed before it may have been armed
 /// since by a person, or by the hosts when the operator was away for long.
+///
+/// A recovery always may run. Without quorum HA cannot be disarmed and its files are outdated, and a
+/// refusal would take away the quorum that an LRM needs to update its watchdog.
 pub fn leaves_room(host: &Host, stage: &Stage) -> Result<(), String> {
-    if stage.risk > Risk::Live && Ha::read(&host.ha.files()).state.may_reset() {
+    let may_stall = stage.risk > Risk::Live && stage.risk != Risk::Recovery;
+    if may_stall && Ha::read(&host.ha.files()).state.may_reset() {
         return Err("high availability is active on this host and may reset it".to_owned());
     }
     Ok(())
@@ -198,6 +202,7 @@ mod tests {
         };
         assert_eq!(leaves_room(&fake.host(), &stage("Live")), Ok(()));
         assert!(leaves_room(&fake.host(), &stage("NodeRestart")).is_err());
+        assert_eq!(leaves_room(&fake.host(), &stage("Recovery")), Ok(()), "it restores quorum");
         now(disarm(&fake.host(), 60_000)).unwrap();
         assert_eq!(leaves_room(&fake.host(), &stage("NodeRestart")), Ok(()));
     }
