@@ -6,10 +6,12 @@
 
 use std::time::Duration;
 
+use pvecm_agent::ports::DiskFile;
 use serde_json::{Value, json};
 
 use crate::api::{Kind, Write};
 use crate::dice::Dice;
+use crate::features::Feature;
 use crate::separation;
 use crate::wish::Wish;
 use crate::world::{Host, Shared, World};
@@ -168,9 +170,14 @@ async fn go_on(shared: &Shared, (tale, absent): (Tale, &[usize])) {
 async fn come_back(shared: &Shared, (tale, absent): (Tale, &[usize])) {
     let (first, for_good) = shared.with(|world| {
         let are_dead = absent.iter().all(|at| world.is_dead_for_good(*at));
-        (world.dice.chance(200), tale != Tale::Away && are_dead && world.dice.chance(250))
+        let (first, may_stay_off) = (world.dice.chance(200), tale != Tale::Away && are_dead);
+        // With HA, the removal needs minutes for the recovery of the guests.
+        let is_slow = world.features.has(Feature::Ha) && world.feature_dice.chance(500);
+        (first, may_stay_off && (world.dice.chance(250) || is_slow))
     });
-    if for_good {
+    // The last survivor may have left the cluster just before the others died. Without them, no spec can be reached.
+    let has_cluster_files = |host: &Host| !host.off && host.disk.contains_key(&DiskFile::Conf);
+    if for_good && shared.with(|world| world.hosts.iter().any(has_cluster_files)) {
         return;
     }
     if first {
@@ -380,5 +387,35 @@ impl World {
             let reached = asks.cards.keys().all(|net| self.network.connects(*net, at, other));
             host.quorate() && reached && host.db.answers(&asks.name)
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::faults::Rates;
+    use crate::trace::Trace;
+    use crate::world::runtime;
+
+    /// Whether n1 and n2, which are declared dead, stay off. n3 is either a member or has left the cluster.
+    fn stay_off(seed: u64, n3_has_left: bool) -> bool {
+        runtime().block_on(async {
+            let shared = Shared::new(seed, Rates::default(), Trace::new(false));
+            shared.with(|world| {
+                world.set_up(3, if n3_has_left { 2 } else { 3 });
+                for at in [0, 1] {
+                    world.power_off(at);
+                    world.hosts[at].stated = Some(Stated { dead: true, until: None });
+                }
+            });
+            come_back(&shared, (Tale::Recovery, &[0, 1])).await;
+            shared.with(|world| world.hosts[0].off)
+        })
+    }
+
+    #[test]
+    fn dead_machines_stay_off_only_if_a_member_survives() {
+        assert!((0..40).any(|seed| stay_off(seed, false)));
+        assert!(!(0..40).any(|seed| stay_off(seed, true)));
     }
 }

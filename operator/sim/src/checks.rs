@@ -6,6 +6,7 @@ use pvecm_agent::agent::LET_GO;
 use pvecm_core::ids::Digest;
 
 use crate::gone::Graves;
+use crate::status_check::StatusCheck;
 use crate::world::Parsed;
 
 /// What was seen, as far as a rule needs it.
@@ -25,6 +26,14 @@ pub struct Checks {
     pub approved: BTreeSet<(i64, String)>,
     /// No text may be written: the cluster is adopted, or at rest.
     pub at_rest: bool,
+    /// The hosts that were removed as dead at some time.
+    pub removed_as_dead: BTreeSet<usize>,
+    /// The generations of the spec that name a node without a PveHost.
+    pub unreachable_specs: BTreeSet<i64>,
+    /// The administrator disarmed HA, so it may stay disarmed.
+    pub disarmed_manually: bool,
+    /// The comparison of the status with the cluster.
+    pub status: StatusCheck,
     /// The highest change of which a text has landed.
     newest: i64,
     /// The text under each number that we wrote.
@@ -111,11 +120,14 @@ impl Checks {
     }
 
     /// Whether a machine that is off the list ended a stage with this sentence because it is, or was taken for dead. Nobody
-    /// tells it any more how the others ended that, and it calls it failed.
+    /// tells it any more how the others ended that, and it calls it failed. The same applies to the survivors of a dead
+    /// majority, which cannot know how that majority voted. The protocol's test
+    /// `the_survivor_of_a_dead_majority_cannot_know_whether_the_stage_was_kept` shows why.
     #[must_use]
     pub fn is_let_go(&self, at: usize, sentence: &str) -> bool {
         let is_told = sentence == LET_GO || sentence.contains("was declared dead meanwhile");
-        is_told && self.graves.keys().any(|(place, _)| *place == at)
+        let lost_majority = sentence.ends_with("the others are too few to decide");
+        lost_majority || is_told && self.graves.keys().any(|(place, _)| *place == at)
     }
 
     /// A host says what became of a stage for good. What each does for itself may end differently (`together`).
@@ -127,5 +139,18 @@ impl Checks {
         if together && told.values().any(|other| *other != confirmed) {
             self.fail(format!("stage {stage:?} is confirmed here and not there"));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_may_report_a_kept_stage_as_failed_only_after_the_majority_has_died() {
+        let dead = "stage 1 of 1: n2 was declared dead meanwhile (power supply)";
+        let checks = Checks::default();
+        assert!(checks.is_let_go(0, &format!("{dead}, and the others are too few to decide")));
+        assert!(!checks.is_let_go(0, dead));
     }
 }

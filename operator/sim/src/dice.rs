@@ -12,6 +12,12 @@ impl Dice {
         Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ 0x5851_f42d_4c95_7f2d)
     }
 
+    /// A second generator for a seed, whose sequence is independent of the first.
+    #[must_use]
+    pub fn second(seed: u64) -> Self {
+        Self(Self::new(!seed).next())
+    }
+
     fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use pvecm_agent::ports::DiskFile;
 
 use crate::api::{Kind, NAMESPACE};
+use crate::features::Feature;
 use crate::setup::CLUSTER;
 use crate::wish::Wish;
 use crate::world::{Host, World};
@@ -34,6 +35,10 @@ impl World {
                 return Err(format!("{} differs from /etc/pve", host.name));
             }
         }
+        if self.features.has(Feature::Ha) {
+            wish.nodes.keys().try_for_each(|at| self.ha_converged(*at))?;
+        }
+        self.qdevice_converged()?;
         self.are_alone(|at| wish.nodes.contains_key(&at))?;
         self.keys_stand(wish)?;
         self.marks_stand()?;
@@ -56,7 +61,7 @@ impl World {
             return Err(format!("{} does not run", host.name));
         }
         // A successor may find something left to tidy up.
-        if !self.is_led() {
+        if self.leader().is_none() {
             return Err("no operator leads".to_owned());
         }
         match self.held() {

@@ -206,6 +206,7 @@ impl World {
             self.checks.slow_until = Some(self.now());
         }
         self.rates = Rates::default();
+        self.healed = true;
         self.network.mend();
         for host in &mut self.hosts {
             host.read_only = false;

@@ -64,6 +64,8 @@ async fn run(shared: Shared, (at, life): (usize, u64)) {
                 world.judge_gate(at, own);
             }
             let _refused = world.start_corosync(at);
+            world.start_enabled_qdevice_units(at);
+            world.start_ha_daemons(at);
         }
     });
 }

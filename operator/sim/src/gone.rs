@@ -100,6 +100,7 @@ impl World {
     /// has there again.
     pub(crate) fn watch_graves(&mut self, bytes: &[u8]) {
         let (gone, now) = (self.stages.buried(Digest::of(bytes)), self.now());
+        self.checks.removed_as_dead.extend(gone.iter().filter(|g| g.dead).map(|gone| gone.at));
         self.checks.graves.extend(gone.iter().map(|gone| ((gone.at, gone.id), now)));
         let parsed = self.parse(bytes);
         let Some(config) = parsed.config() else { return };

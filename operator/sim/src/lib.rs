@@ -6,8 +6,10 @@
 //! (what is simulated), [`ports`] and [`api`] (where production code plugs in), [`checks`] (the rules),
 //! [`wish`] (what users want), [`faults`], [`absence`] (machines that are off),
 //! [`separation`] (who goes on alone) and [`gate`] (before they start again).
+//! [`features`] adds HA, a QDevice, guests and mistyped specs to some of the seeds.
 
 pub mod absence;
+pub mod administrator;
 pub mod agent;
 pub mod agreement;
 pub mod alone;
@@ -16,8 +18,10 @@ pub mod checks;
 pub mod dice;
 pub mod end;
 pub mod faults;
+pub mod features;
 pub mod gate;
 pub mod gone;
+pub mod guests;
 pub mod operator;
 pub mod person;
 pub mod ports;
@@ -25,7 +29,9 @@ pub mod reload;
 pub mod separation;
 pub mod settled;
 pub mod setup;
+pub mod spec_options;
 pub mod stages;
+pub mod status_check;
 pub mod story;
 pub mod trace;
 pub mod votes;

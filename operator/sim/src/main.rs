@@ -14,6 +14,7 @@ use mimalloc as _;
 use pvecm_sim::absence::Tale;
 use pvecm_sim::agreement::simulate;
 use pvecm_sim::faults::Rates;
+use pvecm_sim::features::Features;
 use pvecm_sim::story::{Options, Report, run};
 
 /// The simulation: production operator and agents on simulated hosts.
@@ -37,6 +38,9 @@ struct Args {
     /// What is told besides; else the seed decides.
     #[arg(long, value_enum)]
     tale: Option<Tale>,
+    /// Optional parts: none, or some of ha,qdevice,guests,restarts,typos,delnode; else the seed decides.
+    #[arg(long, value_parser = Features::named)]
+    features: Option<Features>,
     /// End at the first seed that breaks a rule.
     #[arg(long)]
     first: bool,
@@ -83,11 +87,17 @@ fn agreement(args: &Args) -> ExitCode {
 }
 
 fn options(args: &Args, words: bool) -> Options {
-    Options { hosts: args.hosts, rates: args.faults, tale: args.tale, words }
+    Options {
+        hosts: args.hosts,
+        rates: args.faults,
+        tale: args.tale,
+        features: args.features,
+        words,
+    }
 }
 
 fn summary(seed: u64, report: &Report) -> String {
-    let Report { broken, hash, steps, words: _, hosts, changes, end, millis } = report;
+    let Report { broken, hash, steps, words: _, hosts, changes, counts: _, end, millis } = report;
     let verdict = broken.as_deref().unwrap_or("ok");
     format!(
         "seed {seed}: {hosts} hosts, {changes:?}, {steps} steps, {} s, {hash:016x}: {verdict} ({end})",
@@ -101,6 +111,7 @@ struct Tally {
     seeds: u64,
     steps: u64,
     changes: BTreeMap<String, usize>,
+    counts: BTreeMap<&'static str, u64>,
     broken: Vec<(u64, Report)>,
 }
 
@@ -110,6 +121,9 @@ impl Tally {
         self.steps += report.steps;
         for (outcome, count) in &report.changes {
             *self.changes.entry(outcome.clone()).or_default() += count;
+        }
+        for (what, count) in &report.counts {
+            *self.counts.entry(what).or_default() += count;
         }
         if report.broken.is_some() {
             self.broken.push((seed, report));
@@ -161,7 +175,7 @@ fn conclude(args: &Args, tally: Tally, begun: Instant) -> ExitCode {
     if stderr().is_terminal() {
         eprintln!();
     }
-    let Tally { seeds, steps, changes, mut broken } = tally;
+    let Tally { seeds, steps, changes, counts, mut broken } = tally;
     broken.sort_by_key(|(seed, _)| *seed);
     for (seed, report) in broken.iter().take(20) {
         println!("{}", summary(*seed, report));
@@ -172,6 +186,7 @@ fn conclude(args: &Args, tally: Tally, begun: Instant) -> ExitCode {
         println!("again, with every step: --seed {seed} in place of --seeds, all else as it was");
     }
     println!("changes: {changes:?}");
+    println!("events: {counts:?}");
     println!(
         "{seeds} seeds, {steps} steps, {} broken, {:.1} s",
         broken.len(),

@@ -266,10 +266,10 @@ fn lease(shared: &Shared, name: &str) -> Option<Lease> {
 }
 
 impl World {
-    /// Whether the lease names an operator that runs.
-    pub(crate) fn is_led(&self) -> bool {
-        let Some(lease) = self.api.get(Kind::Lease, LEASE) else { return false };
-        let mut running = self.operators.iter().flatten();
-        running.any(|process| lease.value["spec"]["holderIdentity"] == identity(process.life))
+    /// The identity of the running operator that the lease names.
+    pub(crate) fn leader(&self) -> Option<String> {
+        let holder = &self.api.get(Kind::Lease, LEASE)?.value["spec"]["holderIdentity"];
+        let mut running = self.operators.iter().flatten().map(|process| identity(process.life));
+        running.find(|identity| holder == identity)
     }
 }

@@ -119,6 +119,7 @@ impl World {
             let _refused = if stopped || lost { self.start_corosync(at) } else { self.reload(at) };
             // One that stopped to leave, and that the list still has.
             self.start_pmxcfs(at);
+            self.start_ha_daemons(at);
         }
     }
 }

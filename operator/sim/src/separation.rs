@@ -108,7 +108,7 @@ impl World {
         self.hosts[at].lives_on = made.is_ok();
     }
 
-    fn is_at_work(&self) -> bool {
+    pub(crate) fn is_at_work(&self) -> bool {
         let mut changes = self.api.all(Kind::Change);
         changes.any(|(_, change)| change.value["status"]["outcome"].is_null())
     }

@@ -10,9 +10,11 @@ use serde_json::{Value, json};
 
 use crate::absence::{Stated, Tale};
 use crate::api::{Kind, Write};
+use crate::features::Feature;
 use crate::separation::STORAGE;
+use crate::spec_options::SpecOptions;
 use crate::wish::{WantedLink, Wish};
-use crate::world::{Host, Mode, World};
+use crate::world::{Host, Mode, Qnetd, World};
 
 /// The cluster's name.
 pub const CLUSTER: &str = "prod";
@@ -30,6 +32,9 @@ impl World {
     pub fn set_up(&mut self, hosts: usize, formed: usize) -> Wish {
         let networks = 4;
         self.hosts = (0..hosts).map(|at| Host::new(at, networks)).collect();
+        if self.features.has(Feature::Qdevice) {
+            self.hosts.push(Host { qnetd: Some(Qnetd::default()), ..Host::new(hosts, networks) });
+        }
         let members = formed.max(1);
         let mut wish = Wish {
             nodes: (0..members).map(|at| (at, None)).collect(),
@@ -41,6 +46,7 @@ impl World {
             key: 0,
             confirm_timeout_secs: 30,
             dissolves: self.tale == Tale::Dissolution,
+            options: SpecOptions::default(),
         };
         if self.dice.chance(500) {
             wish.links.insert(1, WantedLink { network: 1, priority: Some(5), port: None });
@@ -48,7 +54,7 @@ impl World {
         if formed > 0 {
             self.install(&wish);
         }
-        for at in 0..hosts {
+        for at in 0..self.hosts.len() {
             let (name, body) = (self.hosts[at].name.clone(), self.host_object(at));
             let key = (Kind::Host, name.as_str());
             let _ = self.api.create(Write { key, manager: "user", status: false, body });
@@ -60,9 +66,11 @@ impl World {
     /// What a person writes of a machine.
     #[must_use]
     pub fn host_object(&self, at: usize) -> Value {
-        let Host { name, stated, may_share, .. } = &self.hosts[at];
+        let Host { name, stated, may_share, qnetd, .. } = &self.hosts[at];
         let mut spec = json!({});
-        if self.tale == Tale::Separation {
+        if qnetd.is_some() {
+            spec["role"] = json!("Witness");
+        } else if self.tale == Tale::Separation {
             spec["afterRemoval"] = json!("LiveAlone");
         }
         if *may_share {
@@ -89,6 +97,7 @@ impl World {
         if self.api.apply(write()).is_err() && !self.ends {
             let _ = self.api.create(write());
         }
+        self.watch_spec(wish);
     }
 
     /// A cluster that somebody made by hand: files, daemons, one ring.

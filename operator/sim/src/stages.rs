@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use memchr::memmem;
 use pvecm_agent::ports::DiskFile;
+use pvecm_core::change::Risk;
 use pvecm_core::ids::{Digest, NodeId};
 use pvecm_core::protocol::{Attempt, Phase, Record};
+use serde::Deserialize as _;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -32,8 +34,8 @@ pub struct KnownStage {
     pub digest: Option<Digest>,
     /// The text that undoes it.
     pub back: Option<Digest>,
-    /// Before its change nobody had quorum.
-    recovers: bool,
+    /// Its declared risk.
+    risk: Option<Risk>,
     /// Links that must be connected at the end.
     pub links: Vec<u8>,
     /// Whom its text takes off the list.
@@ -92,7 +94,7 @@ impl KnownStage {
             writes: stage["course"] == "Write",
             digest: digest_of(&stage["config"]),
             back: digest_of(&stage["back"]),
-            recovers: stage["risk"] == "Recovery",
+            risk: Risk::deserialize(&stage["risk"]).ok(),
             links: stage["probes"].as_array().into_iter().flatten().filter_map(link).collect(),
             buries,
             released: false,
@@ -160,7 +162,9 @@ impl Stages {
     /// Whether this text undoes a recovery.
     #[must_use]
     pub fn ends_recovery(&self, digest: Digest) -> bool {
-        self.known.values().any(|stage| stage.recovers && stage.back == Some(digest))
+        self.known
+            .values()
+            .any(|stage| stage.risk == Some(Risk::Recovery) && stage.back == Some(digest))
     }
 
     /// Whom this text takes off the list.
@@ -275,6 +279,10 @@ impl World {
         let stage = stage.clone();
         if starts_from_disk {
             self.disk_is_level(at)?;
+        }
+        // Before a recovery no host has quorum, so every watchdog has expired already.
+        if prepared && !matches!(stage.risk, Some(Risk::Live | Risk::Recovery)) {
+            self.check_not_fenceable(at)?;
         }
         if holds { self.in_truth(at, &stage) } else { Ok(()) }
     }

@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use pvecm_agent::ports::LedgerStore;
 use pvecm_agent::seal::SealingKey;
+use pvecm_core::ha::MAX_CONFIRM_TIMEOUT_SECS;
 use tokio::task::JoinHandle;
 
 use crate::absence::{self, Tale};
 use crate::faults::Rates;
+use crate::features::Features;
 use crate::setup::hosts;
 use crate::trace::Trace;
 use crate::wish::{JOIN, Wish};
@@ -25,6 +27,8 @@ pub struct Options {
     pub rates: Option<Rates>,
     /// What is told besides; `None`: the seed decides.
     pub tale: Option<Tale>,
+    /// The optional parts; `None`: the seed decides.
+    pub features: Option<Features>,
     /// Keep every step in words.
     pub words: bool,
 }
@@ -44,6 +48,8 @@ pub struct Report {
     pub hosts: usize,
     /// How the changes ended.
     pub changes: BTreeMap<String, usize>,
+    /// How often each event of the optional parts happened.
+    pub counts: BTreeMap<&'static str, u64>,
     /// How the cluster stood at the end.
     pub end: String,
     /// Milliseconds of the virtual clock.
@@ -95,6 +101,11 @@ async fn tell(seed: u64, options: Options) -> Report {
     }
     pause(&shared, 20_000).await;
     shared.with(|world| world.checks.at_rest = false);
+    if shared.with(|world| world.witness().is_some()) {
+        shared.with(|world| world.edit_device(&mut wish));
+        // Most stories go on with a QDevice that already votes.
+        pause(&shared, shared.with(|world| world.feature_dice.below(20_000))).await;
+    }
     shared.with(|world| world.rates = rates);
     let tale = tokio::spawn(absence::tell(shared.clone(), shared.with(|world| world.tale)));
     act(&shared, &mut wish).await;
@@ -124,7 +135,8 @@ fn begin(world: &mut World, options: Options) -> (Wish, Rates) {
     let drawn = hosts(world);
     let told = Tale::drawn(&mut world.dice);
     world.tale = options.tale.unwrap_or(told);
-    let count = options.hosts.unwrap_or(world.tale.hosts(drawn));
+    world.choose_features(options.features, options.tale.is_some());
+    let count = options.hosts.unwrap_or_else(|| world.node_count(world.tale.hosts(drawn)));
     let drawn = Rates::drawn(&mut world.dice);
     let rates = options.rates.unwrap_or(drawn);
     let fresh = world.dice.chance(150);
@@ -137,9 +149,12 @@ fn begin(world: &mut World, options: Options) -> (Wish, Rates) {
     world.shares = world.tale.separates() && world.dice.chance(300);
     let operators = if rates.rivals > 0 { 2 } else { 1 };
     world.operators = (0..operators).map(|_| None).collect();
-    let wish = world.set_up(count, formed.min(count));
-    let tale = world.tale;
-    world.note("begins", 0, || format!("{count} hosts, {formed} formed, {tale:?}, {rates:?}"));
+    let mut wish = world.set_up(count, formed.min(count));
+    let (tale, features) = (world.tale, world.features);
+    world.note("begins", 0, || {
+        format!("{count} hosts, {formed} formed, {tale:?}, {features:?}, {rates:?}")
+    });
+    world.set_up_features(&mut wish);
     (wish, rates)
 }
 
@@ -152,6 +167,8 @@ pub(crate) async fn pause(shared: &Shared, millis: u64) {
         shared.with(|world| {
             world.watch_alone();
             world.watch_gone();
+            world.check_guests();
+            world.check_status();
         });
         left -= now;
     }
@@ -162,6 +179,7 @@ async fn act(shared: &Shared, wish: &mut Wish) {
     let steps = shared.with(|world| world.dice.between(2, 7));
     for _ in 0..steps {
         happen(shared, wish);
+        shared.with(|world| world.feature_step(wish));
         let wait = shared.with(|world| {
             let long = world.rates.hosts > 0 && world.dice.chance(80);
             // What follows at once meets what nobody has noticed yet.
@@ -172,7 +190,7 @@ async fn act(shared: &Shared, wish: &mut Wish) {
                 (false, false) => world.dice.between(200, 15_000),
             }
         });
-        pause(shared, wait).await;
+        pause(shared, wait.max(shared.with(World::long_outage))).await;
         if shared.with(|world| world.checks.broken.is_some()) {
             return;
         }
@@ -217,6 +235,10 @@ fn wants(world: &mut World, wish: &mut Wish) {
     let separates = world.tale == Tale::Separation;
     let turns = separates && world.dice.chance(500);
     let kind = if turns { wish.turn(&mut world.dice) } else { wish.walk(&mut world.dice) };
+    if wish.options.device.is_some() {
+        // With a QDevice the spec gives every node one vote.
+        wish.nodes.values_mut().for_each(|votes| *votes = None);
+    }
     world.name_a_member(wish);
     world.note("the user wants", 0, || format!("{kind}: {wish:?}"));
     if separates {
@@ -263,12 +285,14 @@ async fn settle(shared: &Shared, wish: &mut Wish) {
             shared.with(|world| {
                 world.repair();
                 lists_who_is_missed(world, wish);
+                world.unblock(wish, round / 6);
                 if world.tale == Tale::Separation {
                     world.move_guests(wish);
                 }
             });
         }
         shared.with(|world| {
+            world.approve_waiting_change();
             if world.tale.separates() {
                 world.agree_to_part();
             }
@@ -279,7 +303,9 @@ async fn settle(shared: &Shared, wish: &mut Wish) {
         });
         stalled = if reason.is_some_and(|r| AGAIN.contains(&r.as_str())) { stalled + 1 } else { 0 };
         if stalled == 4 {
-            wish.confirm_timeout_secs += 1;
+            // A longer timeout is refused while HA is armed.
+            wish.confirm_timeout_secs =
+                (wish.confirm_timeout_secs % MAX_CONFIRM_TIMEOUT_SECS + 1).max(10);
             shared.with(|world| {
                 world.note("the user tries again", 0, String::new);
                 world.want(wish);
@@ -320,6 +346,7 @@ fn report(world: &mut World) -> Report {
         words: world.trace.words().to_vec(),
         hosts: world.hosts.len(),
         changes: world.outcomes(),
+        counts: world.counts.clone(),
         end: world.said(),
         millis: world.now(),
     }

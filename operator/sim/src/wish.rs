@@ -8,6 +8,7 @@ use pvecm_core::ids::LinkNumber;
 use serde_json::{Value, json};
 
 use crate::dice::Dice;
+use crate::spec_options::SpecOptions;
 
 /// One wanted link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,6 +42,8 @@ pub struct Wish {
     pub confirm_timeout_secs: u32,
     /// With its object the cluster is to end.
     pub dissolves: bool,
+    /// What the optional parts of the story add.
+    pub options: SpecOptions,
 }
 
 /// One kind of edit; false: it does not fit.
@@ -141,9 +144,11 @@ impl Wish {
             totem["keyGeneration"] = json!(self.key);
         }
         let policy = if self.dissolves { "Dissolve" } else { "Orphan" };
-        json!({"nodes": nodes, "links": links, "totem": totem, "deletionPolicy": policy,
+        let mut spec = json!({"nodes": nodes, "links": links, "totem": totem, "deletionPolicy": policy,
                "rollout": {"confirmTimeoutSeconds": self.confirm_timeout_secs,
-                           "maxRisk": "NodeRestart"}})
+                           "maxRisk": "NodeRestart"}});
+        self.options.apply(&mut spec);
+        spec
     }
 
     /// Whether a text gives what is wanted; else what it does not.
@@ -174,6 +179,7 @@ impl Wish {
         if let Some(link) = extra {
             return Err(format!("link {link} is still there"));
         }
+        self.options.check(config)?;
         self.options_hold(config)
     }
 

@@ -4,10 +4,16 @@ use std::collections::BTreeMap;
 
 use pvecm_sim::absence::Tale;
 use pvecm_sim::faults::Rates;
+use pvecm_sim::features::Features;
 use pvecm_sim::story::{Options, Report, run};
 
 /// The seeds that every run of the tests goes through. Thousands more: `cargo xtask sim`.
 const SEEDS: u64 = 60;
+
+/// Stories without optional parts.
+fn plain() -> Options {
+    Options { features: Some(Features::NONE), ..Options::default() }
+}
 
 #[test]
 fn a_seed_repeats_exactly() {
@@ -20,7 +26,7 @@ fn a_seed_repeats_exactly() {
 
 #[test]
 fn without_faults_every_wish_comes_true_on_three_hosts() {
-    let options = Options { hosts: Some(3), rates: Some(Rates::default()), ..Options::default() };
+    let options = Options { hosts: Some(3), rates: Some(Rates::default()), ..plain() };
     for seed in 1_000..1_010 {
         let report = run(seed, options);
         assert_eq!(report.broken, None, "seed {seed}");
@@ -68,7 +74,7 @@ fn the_dead_are_held_who_was_away_follows_and_quorum_is_recovered() {
     ];
     for (tale, words) in told {
         let options =
-            Options { rates: Some(Rates::default()), tale: Some(tale), hosts: None, words: true };
+            Options { rates: Some(Rates::default()), tale: Some(tale), words: true, ..plain() };
         let mut happened = 0;
         for seed in 2_000..2_006 {
             let report = run(seed, options);
@@ -83,6 +89,10 @@ fn the_dead_are_held_who_was_away_follows_and_quorum_is_recovered() {
 #[test]
 fn the_seeds_that_broke_a_rule_once_do_not_any_more() {
     for seed in [3_748, 6_551, 42_731, 76_462, 88_159, 97_699] {
-        assert_eq!(run(seed, Options::default()).broken, None, "cargo xtask sim --seed {seed}");
+        assert_eq!(
+            run(seed, plain()).broken,
+            None,
+            "cargo xtask sim --seed {seed} --features none"
+        );
     }
 }

@@ -1,26 +1,67 @@
-//! The simulated hosts are without a QDevice, as hosts are on which its packages are not installed.
+//! The QDevice's certificates on a node, and QNetd on the witness.
+//!
+//! Requests and certificates are plain strings. Only the CA is a real certificate, because the
+//! agent computes its fingerprint.
 
 use futures::FutureExt;
-use futures::future::BoxFuture;
-use pvecm_agent::ports::{Certificates, Issuer, LyingCertificates, RequestFor, Voters};
-use pvecm_core::ids::ClusterName;
+use futures::future::{BoxFuture, ready};
+use pvecm_agent::ports::{
+    Certificates, Issuer, KeptCertificate, LyingCertificates, RequestFor, Voters,
+};
+use pvecm_core::ids::{ClusterName, Digest};
 use pvecm_core::protocol::Attempt;
 
 use super::Port;
+use crate::setup::CLUSTER;
+use crate::world::{Host, QdeviceFiles, Qnetd, qnetd_network_address};
 
-/// What whoever asks for it is told.
-pub(super) const NOT_THERE: &str = "there is no QDevice on this host";
+const AUTHORITY: &str = include_str!("../../../agent/src/certificate/authority.crt");
+/// The SHA-256 of [`AUTHORITY`] in DER form.
+const FINGERPRINT: &str = "a518f3c6dba5ecf1c7cebab83edd4214ab3523a778fea6071c5014d535f8539a";
 
-fn not_there<T>() -> Result<T, String> {
-    Err(NOT_THERE.to_owned())
+fn signed(request: &str) -> String {
+    format!("certificate for {request}")
+}
+
+impl Port {
+    fn edit_certificates<T>(&self, edit: impl FnOnce(&mut QdeviceFiles) -> T) -> T {
+        self.effect(|world| edit(&mut world.hosts[self.at].qdevice_files))
+    }
+
+    fn qnetd<T>(&self, read: impl FnOnce(&Qnetd) -> Option<T>) -> Option<T> {
+        self.look(|world| world.hosts[self.at].qnetd.as_ref().and_then(read))
+    }
+
+    fn edit_qnetd(&self, edit: impl FnOnce(&mut Qnetd)) -> Result<(), String> {
+        let edited = self.effect(|world| world.hosts[self.at].qnetd.as_mut().map(edit));
+        edited.ok_or_else(|| "corosync-qnetd is not installed".to_owned())
+    }
+
+    fn stage_request(&self, wanted: RequestFor<'_>) -> Result<(), String> {
+        let authority = FINGERPRINT.parse::<Digest>().map_err(|error| error.to_string())?;
+        let generation = wanted.generation;
+        let key = self.shared.with(crate::world::World::next_number);
+        self.edit_certificates(|files| {
+            let staged = &mut files.certificates.laid;
+            if staged.as_ref().is_none_or(|staged| staged.generation != generation) {
+                let request = Some(format!("key {key}"));
+                *staged = Some(KeptCertificate { authority, generation, issued: None, request });
+            }
+        });
+        Ok(())
+    }
 }
 
 impl Certificates for Port {
     fn lying(&self) -> LyingCertificates {
-        LyingCertificates::default()
+        self.look(|world| world.hosts[self.at].qdevice_files.certificates.clone())
     }
-    fn request<'a>(&'a self, _: RequestFor<'a>, _: Attempt) -> BoxFuture<'a, Result<(), String>> {
-        async { not_there() }.boxed()
+    fn request<'a>(
+        &'a self,
+        wanted: RequestFor<'a>,
+        _: Attempt,
+    ) -> BoxFuture<'a, Result<(), String>> {
+        ready(self.stage_request(wanted)).boxed()
     }
     fn import<'a>(
         &'a self,
@@ -28,39 +69,69 @@ impl Certificates for Port {
         _: &'a [u8],
         _: Attempt,
     ) -> BoxFuture<'a, Result<(), String>> {
-        async { not_there() }.boxed()
+        ready(Err("the simulation has no external QNetd".to_owned())).boxed()
     }
-    fn take<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<(), String>> {
-        async { not_there() }.boxed()
+    fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), String>> {
+        let taken = self.edit_certificates(|files| {
+            let staged = files.certificates.laid.as_mut()?;
+            let matches = signed(staged.request.as_ref()?) == certificate;
+            matches.then(|| staged.issued = Some(certificate.to_owned()))
+        });
+        ready(taken.ok_or_else(|| "the certificate is for another key".to_owned())).boxed()
     }
-    fn exchange(&self, _: Attempt) -> Result<(), String> {
-        not_there()
+    fn exchange(&self, attempt: Attempt) -> Result<(), String> {
+        self.edit_certificates(|files| {
+            if let Some(staged) = files.certificates.laid.take_if(|staged| staged.is_issued()) {
+                files.replaced = Some((attempt, files.certificates.in_use.replace(staged)));
+            }
+        });
+        Ok(())
     }
-    fn exchange_back(&self, _: Attempt) -> Result<(), String> {
-        not_there()
+    fn exchange_back(&self, attempt: Attempt) -> Result<(), String> {
+        self.edit_certificates(|files| {
+            if let Some((_, old)) = files.replaced.take_if(|(known, _)| *known == attempt) {
+                files.certificates.laid = std::mem::replace(&mut files.certificates.in_use, old);
+            }
+        });
+        Ok(())
     }
     fn put_away(&self, _: Attempt) -> Result<(), String> {
+        if self.lying() != LyingCertificates::default() {
+            self.edit_certificates(|files| files.certificates = LyingCertificates::default());
+        }
         Ok(())
     }
 }
 
 impl Issuer for Port {
     fn authority(&self) -> Option<String> {
-        None
+        self.qnetd(|qnetd| qnetd.initialised.then(|| AUTHORITY.to_owned()))
     }
     fn serves(&self) -> bool {
-        false
+        self.qnetd(|qnetd| Some(qnetd.running)) == Some(true)
     }
     fn voters(&self) -> Option<Voters> {
-        None
+        self.serves().then(|| {
+            self.look(|world| {
+                let is_client = |(_, host): &(usize, &Host)| host.is_connected_to_qnetd();
+                let clients = world.hosts.iter().enumerate().filter(is_client);
+                let mut voters = Voters::new();
+                for address in clients.filter_map(|(at, _)| qnetd_network_address(at).parse().ok())
+                {
+                    voters.entry(CLUSTER.to_owned()).or_default().insert(address);
+                }
+                voters
+            })
+        })
     }
     fn initialise(&self) -> BoxFuture<'_, Result<(), String>> {
-        async { not_there() }.boxed()
+        ready(self.edit_qnetd(|qnetd| qnetd.initialised = true)).boxed()
     }
-    fn sign(&self, _: &ClusterName, _: &str) -> Result<String, String> {
-        not_there()
+    fn sign(&self, _: &ClusterName, request: &str) -> Result<String, String> {
+        Ok(signed(request))
     }
-    fn refuse(&self, _: &ClusterName, _: &str) -> Result<(), String> {
-        not_there()
+    fn refuse(&self, _: &ClusterName, certificate: &str) -> Result<(), String> {
+        self.shared.with(|world| world.record("QDevice certificate revoked", self.at));
+        self.edit_qnetd(|qnetd| _ = qnetd.revoked.insert(certificate.to_owned()))
     }
 }

@@ -45,7 +45,7 @@ impl ClusterFiles for Port {
     fn stamp(&self) -> Option<String> {
         self.look(|world| {
             let host = &world.hosts[self.at];
-            (host.mode != Mode::Down).then(|| host.db.version.to_string())
+            (host.mode != Mode::Down).then(|| (host.db.version + host.db.ha.version).to_string())
         })
     }
     fn lock(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
@@ -71,7 +71,14 @@ impl ClusterFiles for Port {
         })
     }
     fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
-        self.look(|world| Ok(if kind == ReferenceKind::Storage { world.storages() } else { None }))
+        self.look(|world| {
+            let resources = || world.hosts[self.at].db.ha.resources_cfg();
+            Ok(match kind {
+                ReferenceKind::Storage => world.storages(),
+                ReferenceKind::HaResource => resources(),
+                _ => None,
+            })
+        })
     }
     fn replace_naming(&self, _: ReferenceKind, _: &[u8]) -> io::Result<()> {
         Err(denied())

@@ -4,6 +4,8 @@
 
 mod device;
 mod files;
+mod ha;
+mod services;
 mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,12 +21,10 @@ use pvecm_agent::ledger::Ledger;
 use pvecm_agent::ports::Host;
 use pvecm_agent::ports::{
     Arrival, BootTime, CardAddress, Clock, Corosync, CorosyncError, CorosyncView, DeviceState,
-    Disk, DiskFile, HighAvailability, LedgerStore, Machine, Network, Services, Survey, Trust, Unit,
-    Way, Workers,
+    Disk, DiskFile, LedgerStore, Machine, Network, Survey, Trust, Way, Workers,
 };
 use pvecm_core::fitness::{Measured, Pings};
-use pvecm_core::gate::{Held, Idle};
-use pvecm_core::ha::HaFiles;
+use pvecm_core::gate::Held;
 use pvecm_core::ids::{Digest, LinkNumber, NodeId};
 use pvecm_core::protocol::Attempt;
 use pvecm_core::root_keys::RootKey;
@@ -32,8 +32,8 @@ use tokio::sync::oneshot;
 
 pub use files::rename;
 
-use crate::gate;
-use crate::world::{Crash, Mode, Shared, World};
+use crate::features::Feature;
+use crate::world::{Crash, Daemon, Shared, World};
 
 /// One life of an agent, or of the gate.
 #[derive(Debug, Clone)]
@@ -133,7 +133,7 @@ impl Corosync for Port {
         BTreeMap::new()
     }
     fn device(&self) -> Option<DeviceState> {
-        self.look(|world| world.hosts[self.at].daemon.as_ref().map(|_| DeviceState::default()))
+        self.look(|world| world.hosts[self.at].daemon.as_ref().map(Daemon::device))
     }
     fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError> {
         self.effect(|world| {
@@ -181,6 +181,7 @@ impl Disk for Port {
     }
     fn set_database_aside(&self, attempt: Attempt) -> io::Result<()> {
         self.effect(|world| {
+            world.check_database_replacement(self.at);
             let host = &mut world.hosts[self.at];
             if host.aside.as_ref().is_none_or(|(known, _)| *known != attempt) {
                 host.aside = Some((attempt, std::mem::take(&mut host.db)));
@@ -210,89 +211,6 @@ impl Disk for Port {
                 host.db = db;
             }
         });
-        Ok(())
-    }
-}
-
-impl Services for Port {
-    fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
-        let (shared, at) = (self.shared.clone(), self.at);
-        if unit == Unit::Gate {
-            return self.outside(gate::ask_again(shared, (self.clone(), at)));
-        }
-        self.outside(async move {
-            let pause = shared.with(|world| world.dice.between(300, 900));
-            wait_ms(pause).await;
-            shared.with(|world| match unit {
-                Unit::Corosync => world.start_corosync(at),
-                Unit::PveCluster => {
-                    world.start_pmxcfs(at);
-                    Ok(())
-                }
-                Unit::Qdevice | Unit::Qnetd | Unit::Gate => Err(device::NOT_THERE.to_owned()),
-            })
-        })
-    }
-    fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
-        let (shared, at) = (self.shared.clone(), self.at);
-        self.outside(async move {
-            let pause = shared.with(|world| world.dice.between(300, 1_100));
-            wait_ms(pause).await;
-            shared.with(|world| match unit {
-                Unit::Corosync => world.end_corosync(at),
-                Unit::PveCluster => world.end_pmxcfs(at),
-                Unit::Qdevice | Unit::Qnetd | Unit::Gate => {}
-            });
-            Ok(())
-        })
-    }
-    fn enable(&self, _: Unit) -> BoxFuture<'_, Result<(), String>> {
-        async { Err(device::NOT_THERE.to_owned()) }.boxed()
-    }
-    fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
-        self.enable(unit)
-    }
-    fn is_enabled(&self, _: Unit) -> bool {
-        false
-    }
-    fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>> {
-        self.effect(|world| world.hosts[self.at].mode = Mode::Local);
-        async { Ok(()) }.boxed()
-    }
-    fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>> {
-        self.effect(|world| world.end_pmxcfs(self.at));
-        async { Ok(()) }.boxed()
-    }
-    fn why_idle(&self) -> Option<Idle> {
-        self.look(|world| {
-            let host = &world.hosts[self.at];
-            let held = host.held.as_ref().filter(|_| host.is_held());
-            held.map(|(_, held)| Idle::Held(held.clone())).or_else(|| host.outrun.clone())
-        })
-    }
-}
-
-/// The simulated hosts are without high availability, as a host is whose LRM never ran.
-impl HighAvailability for Port {
-    fn files(&self) -> HaFiles {
-        HaFiles::default()
-    }
-    fn disarm(&self) -> BoxFuture<'_, Result<(), String>> {
-        async { Err("there is no ha-manager on this host".to_owned()) }.boxed()
-    }
-    fn arm(&self) -> BoxFuture<'_, Result<(), String>> {
-        self.disarm()
-    }
-    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
-        async { Ok(()) }.boxed()
-    }
-    fn start_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
-        async { Ok(()) }.boxed()
-    }
-    fn keep_lrm_status(&self, _node: &pvecm_core::ids::NodeName) -> io::Result<()> {
-        Ok(())
-    }
-    fn drop_lrm_status(&self, _node: &pvecm_core::ids::NodeName) -> io::Result<()> {
         Ok(())
     }
 }
@@ -365,10 +283,15 @@ impl Machine for Port {
         None
     }
     fn packages_changed(&self) -> Option<SystemTime> {
-        None
+        Some(SystemTime::UNIX_EPOCH)
     }
-    fn package_version(&self, _: &str) -> Option<String> {
-        None
+    fn package_version(&self, package: &str) -> Option<String> {
+        let (feature, version) = match package {
+            "pve-ha-manager" => (Feature::Ha, "5.2.0"),
+            "corosync-qdevice" => (Feature::Qdevice, "3.0.3"),
+            _ => return None,
+        };
+        self.look(|world| world.features.has(feature)).then(|| version.to_owned())
     }
 }
 
@@ -393,7 +316,8 @@ impl Network for Port {
         })
     }
     fn answers(&self, _: SocketAddr) -> BoxFuture<'_, Result<(), String>> {
-        async { Err("there is no witness".to_owned()) }.boxed()
+        let answer = self.look(|world| world.qnetd_from(self.at).map(|_| ()));
+        async move { answer.ok_or_else(|| "no answer from QNetd".to_owned()) }.boxed()
     }
 }
 

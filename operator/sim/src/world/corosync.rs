@@ -8,10 +8,10 @@ use pvecm_agent::ports::{CorosyncEvent, DiskFile};
 use pvecm_core::conf::Config;
 use pvecm_core::ids::NodeId;
 
-use super::World;
 use super::cmap::Cmap;
 use super::group::Item;
 use super::text::{Parsed, with_transport};
+use super::{Qdevice, World};
 
 /// A running corosync.
 #[derive(Debug)]
@@ -50,6 +50,8 @@ pub struct Daemon {
     pub queued: Vec<Vec<u8>>,
     /// A reload that waits for a ring that turns.
     pub reload_waits: bool,
+    /// corosync-qdevice, whose unit requires corosync.
+    pub qdevice: Option<Qdevice>,
 }
 
 impl Daemon {
@@ -103,6 +105,7 @@ impl World {
             delivered: self.counter,
             queued: Vec::new(),
             reload_waits: false,
+            qdevice: None,
             running: parsed,
         };
         self.hosts[at].daemon = Some(daemon);
@@ -210,6 +213,7 @@ impl World {
             }
             self.tell(member);
         }
+        self.reload_qdevice(at);
         self.count_ring(at);
         self.settle();
     }

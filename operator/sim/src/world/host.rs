@@ -9,6 +9,7 @@ use pvecm_core::protocol::Attempt;
 use super::agents::AgentProcess;
 use super::corosync::Daemon;
 use super::pmxcfs::Db;
+use super::{HaDaemons, QdeviceFiles, Qnetd};
 use crate::absence::Stated;
 use crate::stages::StageKey;
 
@@ -61,6 +62,16 @@ pub struct Host {
     pub daemon: Option<Daemon>,
     /// How pmxcfs runs.
     pub mode: Mode,
+    /// The agent runs `pmxcfs -l` in place of the service.
+    pub runs_local_pmxcfs: bool,
+    /// The systemd job that is about to start pmxcfs again. Stopping the unit cancels it.
+    pub pmxcfs_restart: Option<u64>,
+    /// The LRM and the CRM.
+    pub ha: HaDaemons,
+    /// The certificates of corosync-qdevice, and whether it is enabled.
+    pub qdevice_files: QdeviceFiles,
+    /// QNetd, if this host is the witness.
+    pub qnetd: Option<Qnetd>,
     /// /etc/pve takes no writes although there is quorum.
     pub read_only: bool,
     /// Writes to /etc/pve take seconds.
@@ -121,6 +132,11 @@ impl Host {
             ledger: None,
             daemon: None,
             mode: Mode::Local,
+            runs_local_pmxcfs: false,
+            pmxcfs_restart: None,
+            ha: HaDaemons::default(),
+            qdevice_files: QdeviceFiles::default(),
+            qnetd: None,
             read_only: false,
             slow: false,
             lags: false,
@@ -153,6 +169,12 @@ impl Host {
     pub fn is_held(&self) -> bool {
         let disk = self.disk.get(&DiskFile::Conf);
         self.held.as_ref().is_some_and(|(file, _)| disk == Some(file))
+    }
+
+    /// Whether the administrator has declared this host dead.
+    #[must_use]
+    pub fn is_declared_dead(&self) -> bool {
+        self.stated.is_some_and(|stated| stated.dead)
     }
 
     /// Whether corosync says that this host is in the quorate part.

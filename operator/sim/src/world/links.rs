@@ -84,6 +84,7 @@ impl World {
         for (key, wanted) in wanted {
             self.turn(key, wanted);
         }
+        self.update_device_vote();
         self.settle_rings();
     }
 

@@ -6,11 +6,14 @@ mod agents;
 mod cmap;
 mod corosync;
 mod group;
+mod ha;
 mod host;
 mod links;
 mod network;
 mod pmxcfs;
 mod power;
+mod qdevice;
+mod restarts;
 mod rings;
 mod text;
 mod watch;
@@ -30,15 +33,19 @@ use crate::api::{Backup, Server};
 use crate::checks::Checks;
 use crate::dice::Dice;
 use crate::faults::Rates;
+use crate::features::Features;
+use crate::guests::Guests;
 use crate::stages::Stages;
 use crate::trace::Trace;
 
 pub use agents::{AgentProcess, Crash, OperatorProcess};
 pub use corosync::Daemon;
+pub use ha::{HaCommand, HaDaemons, HaStore};
 pub use host::{Host, Mode};
 pub use links::{Link, LinkKey};
 pub use network::Network;
 pub use pmxcfs::{Db, Lock, Stranger, denied};
+pub use qdevice::{Qdevice, QdeviceFiles, Qnetd, device_votes, qnetd_network_address};
 pub use rings::Reform;
 pub use text::Parsed;
 
@@ -49,6 +56,18 @@ type Later = (u64, Box<dyn FnOnce(&mut World) + Send>);
 pub struct World {
     /// All choices.
     pub dice: Dice,
+    /// The choices of the optional parts.
+    pub feature_dice: Dice,
+    /// The optional parts of this story.
+    pub features: Features,
+    /// How often each event of the optional parts happened.
+    pub counts: BTreeMap<&'static str, u64>,
+    /// The guests.
+    pub guests: Guests,
+    /// The host that the administrator removed with `pvecm delnode`.
+    pub deleted_node: Option<usize>,
+    /// The faults have stopped.
+    pub healed: bool,
     /// What happened, hashed.
     pub trace: Trace,
     /// The rules, and the first that was broken.
@@ -118,6 +137,12 @@ impl Shared {
     pub fn new(seed: u64, rates: Rates, trace: Trace) -> Self {
         Self(Arc::new(Mutex::new(World {
             dice: Dice::new(seed),
+            feature_dice: Dice::second(seed),
+            features: Features::NONE,
+            counts: BTreeMap::new(),
+            guests: Guests::default(),
+            deleted_node: None,
+            healed: false,
             trace,
             checks: Checks::default(),
             stages: Stages::default(),

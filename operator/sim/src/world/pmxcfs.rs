@@ -2,11 +2,12 @@
 //! (facts/pmxcfs.md 2 to 4).
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use pvecm_agent::ports::DiskFile;
 
-use super::World;
 use super::host::Mode;
+use super::{HaStore, World};
 
 /// What is in /etc/pve, as far as it matters here.
 #[derive(Debug, Clone, Default)]
@@ -23,6 +24,8 @@ pub struct Db {
     pub strangers: BTreeMap<String, Stranger>,
     /// Guests, and the place of the machine in whose folder each is configured.
     pub guests: BTreeMap<u32, usize>,
+    /// The HA files. They are written every few seconds, and have a version of their own.
+    pub ha: Arc<HaStore>,
 }
 
 /// What a node that has left may still do with its keys.
@@ -77,6 +80,8 @@ impl World {
     /// Ends pmxcfs.
     pub fn end_pmxcfs(&mut self, at: usize) {
         self.hosts[at].mode = Mode::Down;
+        self.hosts[at].runs_local_pmxcfs = false;
+        self.hosts[at].pmxcfs_restart = None;
         self.hosts[at].local_lock = None;
         self.note("pmxcfs ends", at, String::new);
     }
@@ -92,6 +97,23 @@ impl World {
         daemon.members.iter().copied().filter(here).collect()
     }
 
+    /// The hosts that receive a write of this host at once, including itself.
+    pub(super) fn replicas(&self, at: usize) -> Vec<usize> {
+        if self.hosts[at].mode != Mode::Cluster {
+            return vec![at];
+        }
+        let mut level = self.level(at);
+        level.retain(|other| self.hosts[*other].synchronised == self.hosts[at].synchronised);
+        level
+    }
+
+    /// Whether a write on this host succeeds now and overtakes no earlier write.
+    #[must_use]
+    pub fn can_commit(&self, at: usize) -> bool {
+        let is_current = |other: &usize| self.hosts[*other].behind == 0;
+        self.hosts[at].writable() && !self.is_stuck(at) && self.level(at).iter().all(is_current)
+    }
+
     /// Brings one host to what the most recent database of its ring holds. Nobody reloads: a daemon
     /// that missed a write goes on with the old text (facts/pmxcfs.md 2).
     pub fn synchronise(&mut self, at: usize) {
@@ -104,7 +126,9 @@ impl World {
             .copied()
             .max_by_key(|other| (self.hosts[*other].db.version, std::cmp::Reverse(*other)));
         let Some(newest) = newest else { return };
-        let db = self.hosts[newest].db.clone();
+        let mut db = self.hosts[newest].db.clone();
+        let stores = level.iter().map(|other| &self.hosts[*other].db.ha);
+        db.ha = stores.max_by_key(|store| store.version).cloned().unwrap_or_default();
         let ring = self.hosts[at].daemon.as_ref().map_or(0, |daemon| daemon.ring);
         let host = &mut self.hosts[at];
         let moved = host.db.version != db.version;
@@ -140,6 +164,8 @@ impl World {
         let reached = if everywhere { self.level(at) } else { vec![at] };
         let version = self.hosts[at].db.version + 1;
         for other in reached {
+            // A host that has just joined the ring catches up before it applies the write.
+            self.hosts[other].db.guests = self.hosts[at].db.guests.clone();
             if everywhere && other != at && self.hosts[other].lags {
                 self.arrive_late(other, (version, conf.cloned()));
             } else {
@@ -253,13 +279,9 @@ impl World {
         if !self.hosts[at].writable() {
             return Err(denied());
         }
-        let reached = if self.hosts[at].mode == Mode::Cluster { self.level(at) } else { vec![at] };
         let version = self.hosts[at].db.version + 1;
-        for other in reached {
-            // Who has just come gets it with all that it missed. With the number alone its database would pass for the newest.
-            if self.hosts[other].synchronised != self.hosts[at].synchronised {
-                continue;
-            }
+        // Who has just come gets it with all that it missed. With the number alone its database would pass for the newest.
+        for other in self.replicas(at) {
             let db = &mut self.hosts[other].db;
             db.version = version;
             edit(db);

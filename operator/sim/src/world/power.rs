@@ -1,6 +1,6 @@
 //! Machines that lose their power and get it back, and whether a person wants it so.
 
-use super::World;
+use super::{HaDaemons, World};
 
 impl World {
     /// Everything that runs on a machine ends; it starts again some seconds later.
@@ -36,6 +36,8 @@ impl World {
         self.hosts[at].up = false;
         self.hosts[at].gate = None;
         self.hosts[at].renames = false;
+        self.hosts[at].ha = HaDaemons::default();
+        self.set_qnetd(at, false);
         self.end_corosync(at);
         self.end_pmxcfs(at);
         true

@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use pvecm_core::conf::Node;
+use pvecm_core::conf::{Config, Node};
 use pvecm_core::gate::Idle;
 use pvecm_core::ids::NodeId;
 
-use super::World;
+use super::{World, device_votes};
 
 /// A membership change that is under way.
 #[derive(Debug, Clone)]
@@ -18,6 +18,11 @@ pub struct Reform {
 
 /// corosync's default and what it adds for each node beyond the second.
 const TOKEN_MS: u64 = 1_000;
+
+/// The votes of all nodes and of the QDevice.
+pub(super) fn expected_votes(config: &Config) -> u32 {
+    config.nodes.iter().map(Node::votes).sum::<u32>() + device_votes(config)
+}
 
 impl World {
     /// Who would be together if all that is seen now stayed so: sets in which each reaches each.
@@ -144,6 +149,7 @@ impl World {
             self.later(wait, move |world| world.synchronise(at));
         }
         self.compare_versions(part);
+        self.update_device_vote();
         self.count_ring(part[0]);
         self.say_agents(part[0]);
         for (from, bytes) in again {
@@ -232,16 +238,17 @@ impl World {
     pub fn votes(&self, at: usize) -> Option<(u32, u32, u32)> {
         let daemon = self.hosts[at].daemon.as_ref()?;
         let config = daemon.config()?;
-        let expected: u32 = config.nodes.iter().map(Node::votes).sum();
+        let expected = expected_votes(config);
         let own = |member: &usize| {
             let other = self.hosts[*member].daemon.as_ref()?;
             let told = other.config().and_then(|config| config.node(other.id));
             Some(told.or_else(|| config.node(other.id))?.votes())
         };
-        let total = daemon.members.iter().filter_map(own).sum();
+        let device = if self.hosts[at].has_device_vote() { device_votes(config) } else { 0 };
+        let total = daemon.members.iter().filter_map(own).sum::<u32>() + device;
         let told = |member: &usize| {
             let daemon = self.hosts[*member].daemon.as_ref()?;
-            let listed = || Some(daemon.config()?.nodes.iter().map(Node::votes).sum());
+            let listed = || daemon.config().map(expected_votes);
             Some((daemon.lowered.is_some(), daemon.lowered.map(|(told, _)| told).or_else(listed)?))
         };
         let told: Vec<(bool, u32)> = daemon.members.iter().filter_map(told).collect();

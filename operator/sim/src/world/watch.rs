@@ -38,6 +38,7 @@ impl World {
         let stage = (u64::try_from(number).unwrap_or(0), stage);
         let gone = self.stages.released(stage);
         self.watch_dead_released(&gone);
+        self.check_unreachable_spec(&spec["plan"], &gone);
         let risk = spec["plan"]["risk"].as_str().unwrap_or_default();
         let asks = risk == "Recovery" || risk == "Dissolution";
         let this = || (number, spec["plan"].to_string());

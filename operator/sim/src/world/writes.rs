@@ -6,7 +6,8 @@ use pvecm_agent::ports::DiskFile;
 use pvecm_core::conf::Config;
 use pvecm_core::ids::Digest;
 
-use super::World;
+use super::rings::expected_votes;
+use super::{World, device_votes};
 
 /// After a cut, a crash or a repair so many milliseconds pass before a loss counts as our own: what was
 /// checked when a stage was prepared could not have known of it.
@@ -128,7 +129,9 @@ impl World {
     fn lost_majority(&self, members: &[usize], new: &Config) -> Option<String> {
         let ids = members.iter().filter_map(|at| Some(self.hosts[*at].daemon.as_ref()?.id));
         let present: u32 = ids.filter_map(|id| Some(new.node(id)?.votes())).sum();
-        let expected: u32 = new.nodes.iter().map(pvecm_core::conf::Node::votes).sum();
+        let has_device = members.iter().all(|at| self.hosts[*at].has_device_vote());
+        let present = present + if has_device { device_votes(new) } else { 0 };
+        let expected = expected_votes(new);
         (2 * present <= expected).then(|| {
             format!("a text of ours leaves {present} of {expected} votes to those who run")
         })

@@ -1,0 +1,29 @@
+//! `systemctl restart pve-cluster`, as an administrator or a package upgrade runs it.
+
+use super::{Mode, World};
+
+impl World {
+    /// Restarts pmxcfs on a member or a standalone host. /etc/pve is unmounted for some seconds.
+    pub fn restart_pve_cluster(&mut self, at: usize) {
+        let host = &self.hosts[at];
+        let is_service = match host.mode {
+            Mode::Down => false,
+            Mode::Local => !host.runs_local_pmxcfs,
+            Mode::Cluster => true,
+        };
+        if !is_service {
+            return;
+        }
+        self.outside("pve-cluster is restarted", at);
+        self.record("pmxcfs restarted", at);
+        self.end_pmxcfs(at);
+        let job = self.next_number();
+        self.hosts[at].pmxcfs_restart = Some(job);
+        let wait = self.feature_dice.between(1_000, 9_000);
+        self.later(wait, move |world| {
+            if world.hosts[at].pmxcfs_restart.take_if(|pending| *pending == job).is_some() {
+                world.start_pmxcfs(at);
+            }
+        });
+    }
+}
