@@ -51,6 +51,10 @@ const REMOVE: &str = "operator/core/src/plan/remove.rs";
 const DISSOLUTION: &str = "operator/controller/src/reconcile/dissolution.rs";
 const SEPARATE: &str = "operator/agent/src/stage/separate.rs";
 const PAST: &str = "operator/agent/src/api/past.rs";
+const LEAVING: &str = "operator/core/src/leaving.rs";
+const PLAN: &str = "operator/core/src/plan/mod.rs";
+const GUARD_HA: &str = "operator/core/src/guard/ha.rs";
+const HA_STATUS: &str = "operator/core/src/ha/status.rs";
 const STATED: &str = "crds/src/convert/host.rs";
 
 /// All of them, numbered from 1 in this order.
@@ -393,5 +397,35 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a cluster's object goes before its hosts do",
         edits: &[(DISSOLUTION, "!obeys && !named", "{ let _ = (obeys, named); true }")],
+    },
+    Bug {
+        name: "an unmounted /etc/pve counts as having no guests",
+        edits: &[
+            (
+                LEAVING,
+                "InventoryState::NotMounted => «!was_removed_by_operator(view, observed)»,",
+                "false",
+            ),
+            (STAGE_LEAVE, "if «!task.pending.claim.removed_as_dead» {", "false"),
+        ],
+    },
+    Bug {
+        name: "the last HA report of a dead host counts",
+        edits: &[(
+            GUARD_HA,
+            "«case.members.iter()».filter_map(|id| member(case, *id))",
+            "{ let listed = case.parent.iter().flat_map(|parent| &parent.config.nodes).map(|node| node.id); \
+             let dead = listed.filter(|id| member(case, *id).is_some_and(|(_, view)| view.declared_dead().is_some())); \
+             let all: BTreeSet<NodeId> = dead.chain(case.members.iter().copied()).collect(); \
+             Box::leak(Box::new(all)).iter() }",
+        )],
+    },
+    Bug {
+        name: "the first change starts although the spec cannot be reached",
+        edits: &[(PLAN, "forecast::refuse_unreachable(desired, observed, next)", "Ok(())")],
+    },
+    Bug {
+        name: "a restarting LRM counts as idle",
+        edits: &[(HA_STATUS, "self.has_services() || self.is_master()", "false")],
     },
 ];
