@@ -169,10 +169,7 @@ impl World {
         // It would have to be reinstalled before it could join again.
         wish.hosts = at;
         self.want(wish);
-        for _ in 0..2 {
-            let wait = self.feature_dice.between(1_000, 30_000);
-            self.later(wait, move |world| world.restart_pve_cluster(at));
-        }
+        self.soon(move |world| world.restart_pve_cluster(at));
     }
 
     /// The next corosync.conf without a node, if the other nodes keep quorum without it.
@@ -189,6 +186,9 @@ impl World {
     pub fn unblock(&mut self, wish: &mut Wish, round: u32) {
         // The first round leaves the operator time to do harm.
         if round == 0 {
+            if let Some(at) = self.deleted_node {
+                self.restart_pve_cluster(at);
+            }
             if self.waits_for_idle_ha(wish) {
                 (0..self.hosts.len()).for_each(|at| self.restart_lrm(at));
             }

@@ -56,7 +56,9 @@ impl World {
 
     /// Whether every machine that has power runs, and nothing that ended is still held.
     pub(crate) fn all_run(&self) -> Result<(), String> {
-        let runs = |host: &Host| host.off || host.up && host.agent.is_some();
+        let runs = |host: &Host| {
+            host.off || host.up && host.agent.is_some() && host.pmxcfs_restart.is_none()
+        };
         if let Some(host) = self.hosts.iter().find(|host| !runs(host)) {
             return Err(format!("{} does not run", host.name));
         }

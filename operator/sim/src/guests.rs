@@ -57,11 +57,13 @@ impl World {
         let target = staying.iter().copied().find(is_target);
         for (id, at) in self.guests.hosts.clone() {
             let host = &self.hosts[at];
+            // After a recovery, a dead node can join again only when its directory has no guests.
+            let is_orphan = self.checks.removed_as_dead.contains(&at) && !host.quorate();
             if host.db.conf.is_none() && host.db.guests.contains_key(&id) {
                 if staying.contains(&at) && target.is_some() {
                     self.destroy_guest(id, at);
                 }
-            } else if let Some(to) = target.filter(|_| !staying.contains(&at)) {
+            } else if let Some(to) = target.filter(|_| is_orphan || !staying.contains(&at)) {
                 self.migrate_guest(id, at, to);
             }
         }

@@ -139,6 +139,13 @@ impl World {
         }
         self.copy_to_disk(at);
         self.tell(at);
+        // This host may have brought writes that the others missed while their pmxcfs was down.
+        for other in level {
+            let (host, version) = (&self.hosts[other], self.hosts[at].db.version);
+            if host.synchronised == ring && host.behind == 0 && host.db.version < version {
+                self.synchronise(other);
+            }
+        }
     }
 
     /// The database's file goes to the disk, unless the disk's is newer or has no number.

@@ -9,7 +9,11 @@ impl World {
         let is_service = match host.mode {
             Mode::Down => false,
             Mode::Local => !host.runs_local_pmxcfs,
-            Mode::Cluster => true,
+            // If the restarts of all members overlap, the real pmxcfs loses writes too.
+            Mode::Cluster => host.daemon.iter().flat_map(|daemon| &daemon.members).all(|member| {
+                self.hosts[*member].mode == Mode::Cluster
+                    && self.hosts[*member].db.version == host.db.version
+            }),
         };
         if !is_service {
             return;
