@@ -50,8 +50,13 @@ fn a_node_that_crashed_with_an_ha_guest_is_replaced_while_the_survivors_use_ha()
 
     lab.reinstall("n3")?;
     ha::install_on(&n3)?;
-    eventually("the new machine to be a member", || {
+    eventually("the new machine to be accepted as n3", || {
         ask(&lab, &["host", "replace", "n3"])?;
+        let spec = get(&lab, &["pvehost", "n3"])?["spec"].take();
+        ensure!(spec["absence"].is_null(), "{spec}");
+        Ok(())
+    })?;
+    eventually("the new machine to be a member", || {
         ensure!(votes(&n1) == Some((3, 3)), "{}", outcomes(&lab)?);
         Ok(())
     })?;
