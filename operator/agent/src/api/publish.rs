@@ -41,11 +41,12 @@ pub(super) async fn publish(
 
 /// Whether the API server took the status.
 async fn apply(api: &Api<PveHost>, host: &str, status: &PveHostStatus) -> bool {
-    let mut done = patch_status(api, host, status).await;
-    if done.as_ref().is_err_and(older_crd::rejects_unknown_field) {
-        tracing::warn!("the PveHost CRD is older than this agent, so some fields are not reported");
-        done = patch_status(api, host, &older_crd::without_new_fields(status.clone())).await;
-    }
+    let done = match patch_status(api, host, status).await {
+        Err(error) if older_crd::rejects_unknown_field(&error) => {
+            patch_status(api, host, &older_crd::without_new_fields(status.clone())).await
+        }
+        done => done,
+    };
     if let Err(error) = &done {
         tracing::warn!(error = format!("{error:#}"), "cannot publish the status");
     }
