@@ -1,0 +1,192 @@
+//! /etc/pve of the host in memory, with the files of the HA manager.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::net::IpAddr;
+
+use futures::FutureExt;
+use futures::future::{BoxFuture, ready};
+use pvecm_core::change::Tombstone;
+use pvecm_core::ha::HaFiles;
+use pvecm_core::ids::NodeName;
+use pvecm_core::node_settings::SettingKind;
+use pvecm_core::references::ReferenceKind;
+use pvecm_core::root_keys::RootKey;
+
+use super::FakeHost;
+use crate::ports::{ClusterFiles, ConfLock, Corosync as _, DiskFile, HighAvailability, LogEntry};
+
+struct FakeLock;
+
+impl ConfLock for FakeLock {
+    fn is_own(&self) -> bool {
+        true
+    }
+}
+
+impl ClusterFiles for FakeHost {
+    fn mounted(&self) -> bool {
+        let world = self.world();
+        world.pmxcfs_runs || world.local_runs
+    }
+    fn writable(&self) -> bool {
+        let world = self.world();
+        let has_quorum = world.corosync_runs && world.is_quorate() && !world.is_read_only;
+        let in_cluster = world.pmxcfs_conf.is_none() || has_quorum;
+        world.local_runs || world.pmxcfs_runs && in_cluster
+    }
+    fn read_conf(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(self.world().pmxcfs_conf.clone())
+    }
+    fn replace_conf<'a>(&'a self, text: Option<&'a [u8]>) -> BoxFuture<'a, io::Result<()>> {
+        let clustered = self.world().corosync_runs;
+        self.world().pmxcfs_conf = text.map(<[u8]>::to_vec);
+        if let Some(text) = text.filter(|_| clustered) {
+            self.world().disk.insert(DiskFile::Conf, text.to_vec());
+            let _ = self.reload();
+        }
+        ready(Ok(())).boxed()
+    }
+    fn stamp(&self) -> Option<String> {
+        None
+    }
+    fn owes_lock(&self) -> bool {
+        self.world().owes_lock
+    }
+    fn lock(&self, _: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
+        if self.world().foreign_lock {
+            let held = io::Error::new(io::ErrorKind::TimedOut, "somebody else holds the lock");
+            return ready(Err(held)).boxed();
+        }
+        let mut world = self.world();
+        world.owes_lock = false;
+        if let Some(text) = world.meanwhile.take() {
+            world.pmxcfs_conf = Some(text);
+        }
+        let lock: Box<dyn ConfLock> = Box::new(FakeLock);
+        ready(Ok(lock)).boxed()
+    }
+    fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
+        if !self.mounted() || self.world().guests_unreadable {
+            return Err(io::ErrorKind::NotConnected.into());
+        }
+        let world = self.world();
+        let own = world.guests.iter().map(|id| (*id, "n1".to_owned()));
+        Ok(own.chain(world.other_guests.clone()).collect())
+    }
+    fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
+        self.world().node_addresses.clone()
+    }
+    fn log(&self, entry: &LogEntry) -> Result<(), String> {
+        self.world().cluster_log.push(entry.clone());
+        Ok(())
+    }
+    fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
+        match self.world().naming.get(&kind) {
+            None => Ok(None),
+            Some(Some(text)) => Ok(Some(text.clone().into_bytes())),
+            Some(None) => Err(io::Error::other("torn")),
+        }
+    }
+    fn replace_naming(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()> {
+        let mut world = self.world();
+        if world.refuses_naming == Some(kind) {
+            return Err(io::Error::other("no quorum"));
+        }
+        let text = String::from_utf8(bytes.to_vec()).unwrap();
+        world.naming.insert(kind, Some(text));
+        Ok(())
+    }
+    fn lock_naming(
+        &self,
+        kind: ReferenceKind,
+        at_most_ms: u64,
+    ) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
+        self.world().locked.push(kind);
+        self.lock(at_most_ms)
+    }
+    fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>> {
+        Ok(self.world().settings.get(&kind).cloned().unwrap_or_default().into_bytes())
+    }
+    fn read_datacenter(&self) -> io::Result<Vec<u8>> {
+        Ok(self.world().datacenter.clone())
+    }
+    fn replace_datacenter(&self, bytes: &[u8]) -> io::Result<()> {
+        let mut world = self.world();
+        if world.refuses_datacenter {
+            return Err(io::Error::other("no quorum"));
+        }
+        world.datacenter = bytes.to_vec();
+        Ok(())
+    }
+    fn lock_datacenter(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
+        let mut world = self.world();
+        if let Some(bytes) = world.datacenter_meanwhile.take() {
+            world.datacenter = bytes;
+        }
+        drop(world);
+        self.lock(at_most_ms)
+    }
+    fn sweep(&self, gone: &Tombstone, _: &[RootKey]) -> io::Result<()> {
+        self.world().swept.push(gone.clone());
+        Ok(())
+    }
+    fn put_others_away(&self, peers: &BTreeSet<NodeName>, _: &[RootKey]) -> io::Result<()> {
+        let mut world = self.world();
+        assert!(world.local_runs, "without quorum nothing is written");
+        world.put_away.get_or_insert_default().extend(peers.iter().cloned());
+        Ok(())
+    }
+}
+
+impl FakeHost {
+    fn ask_crm(&self, command: &'static str, disarm: &str) {
+        let mut world = self.world();
+        world.ha_commands.push(command);
+        if world.crm_is_away {
+            world.ha.crm_commands = Some(format!("{command}\n"));
+            return;
+        }
+        world.ha.manager_status = Some(format!("{{{disarm}}}"));
+        if world.ha.lrm_status.is_some() && !disarm.is_empty() {
+            let released = r#"{"state":"wait_for_agent_lock","mode":"disarm"}"#;
+            world.ha.lrm_status = Some(released.to_owned());
+        }
+    }
+}
+
+impl HighAvailability for FakeHost {
+    fn files(&self) -> HaFiles {
+        self.world().ha.clone()
+    }
+    fn disarm(&self) -> BoxFuture<'_, Result<(), String>> {
+        self.ask_crm("disarm-ha freeze", r#""disarm":{"mode":"freeze","state":"disarmed"}"#);
+        ready(Ok(())).boxed()
+    }
+    fn arm(&self) -> BoxFuture<'_, Result<(), String>> {
+        self.ask_crm("arm-ha", "");
+        ready(Ok(())).boxed()
+    }
+    fn stop_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+        let mut world = self.world();
+        if world.ha_daemons_hang {
+            return ready(Err("pve-ha-crm does not stop".to_owned())).boxed();
+        }
+        // Without quorum the CRM cannot release its lock.
+        world.ha.manager_lock &= !(world.corosync_runs && world.pmxcfs_runs);
+        world.set_lrm_mode("restart");
+        ready(Ok(())).boxed()
+    }
+    fn start_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
+        self.world().set_lrm_mode("active");
+        ready(Ok(())).boxed()
+    }
+    fn keep_lrm_status(&self, node: &NodeName) -> io::Result<()> {
+        self.world().kept_lrm_statuses.insert(node.clone());
+        Ok(())
+    }
+    fn drop_lrm_status(&self, node: &NodeName) -> io::Result<()> {
+        self.world().kept_lrm_statuses.remove(node);
+        Ok(())
+    }
+}
