@@ -51,7 +51,13 @@ impl HostView {
             && self.ring != other.ring
             && self.ring_sequence().zip(other.ring_sequence()).is_some_and(|(new, old)| new > old)
             && !self.members.is_disjoint(&other.members)
-            && self.is_in_cluster_of(other)
+            && (self.is_in_cluster_of(other) || self.reports_same_change(other))
+    }
+
+    /// A host that fails during an authkey rotation last reported an older key and an older file than the others.
+    fn reports_same_change(&self, other: &Self) -> bool {
+        let stages = self.applied.as_ref().zip(other.applied.as_ref());
+        stages.is_some_and(|(own, other)| own.digest == other.digest)
     }
 
     /// Node IDs repeat across clusters, and a spec may name a host of another cluster by mistake.
@@ -102,7 +108,9 @@ pub fn split_brain<'a>(current: impl IntoIterator<Item = &'a HostView>) -> Optio
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::{Digest, Fingerprint};
+    use crate::change::StageResult;
+    use crate::ids::{ChangeNumber, Digest, Fingerprint};
+    use crate::observed::AppliedStage;
     use crate::plan::tests::world::{World, id};
 
     /// Three nodes whose last reports have these rings and members.
@@ -140,6 +148,24 @@ mod tests {
     fn a_disconnected_host_supersedes_nothing() {
         let mut world = reporting([("1.8", &[1, 2]), ("1.8", &[1, 2]), ("1.f0", &[1, 2, 3])]);
         world.host(3).connected = false;
+        assert_eq!(current(&world), ["n1", "n2"]);
+    }
+
+    #[test]
+    fn a_host_that_fails_during_an_authkey_rotation_is_superseded() {
+        let mut world = reporting([("1.10", &[1, 2]), ("1.10", &[1, 2]), ("1.c", &[1, 2, 3])]);
+        for number in 1..=3 {
+            world.host(number).applied = Some(AppliedStage {
+                change: ChangeNumber(1),
+                digest: Digest::of(b"rotation"),
+                stage: 2,
+                result: StageResult::Acting,
+                message: String::new(),
+            });
+        }
+        let failed = world.host(3);
+        failed.authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"old");
+        failed.disk_file.as_mut().unwrap().digest = Digest::of(b"old");
         assert_eq!(current(&world), ["n1", "n2"]);
     }
 
