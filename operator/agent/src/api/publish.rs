@@ -47,10 +47,10 @@ async fn apply(api: &Api<PveHost>, host: &str, status: &PveHostStatus) -> bool {
         }
         done => done,
     };
-    if let Err(error) = &done {
+    let failed = |error: &anyhow::Error| {
         tracing::warn!(error = format!("{error:#}"), "cannot publish the status");
-    }
-    done.is_ok()
+    };
+    done.inspect_err(failed).is_ok()
 }
 
 async fn patch_status(
