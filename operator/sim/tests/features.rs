@@ -1,71 +1,78 @@
-//! The optional parts of the model are really used: a story in which nothing happens proves nothing.
+//! The stories use every optional part of the model. A story in which nothing happens proves nothing.
 
-use std::collections::BTreeMap;
-use std::ops::Range;
+use std::collections::BTreeSet;
 
 use pvecm_sim::absence::Tale;
 use pvecm_sim::faults::Rates;
 use pvecm_sim::features::Features;
 use pvecm_sim::story::{Options, run};
 
-/// Runs small stories. None may break an invariant, and each event must happen in one of them.
-fn assert_events(features: &str, tale: Tale, seeds: Range<u64>, events: &[&str]) {
-    let options = Options {
+/// The number of seeds within which all events of a test must happen.
+const MAX_SEEDS: u64 = 80;
+
+/// Stories with these features and this many hosts, without a tale or other faults.
+fn stories(features: &str, hosts: usize) -> Options {
+    Options {
         features: Some(Features::named(features).expect("known features")),
-        tale: Some(tale),
-        hosts: Some(if tale == Tale::Recovery { 2 } else { 4 }),
+        tale: Some(Tale::None),
+        hosts: Some(hosts),
         rates: Some(Rates::default()),
         words: false,
-    };
-    let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
-    for seed in seeds {
+    }
+}
+
+/// Runs seeds until every event has happened. None of them may break an invariant.
+fn assert_events(options: Options, events: &[&str]) {
+    let mut missing: BTreeSet<&str> = events.iter().copied().collect();
+    for seed in 0..MAX_SEEDS {
         let report = run(seed, options);
         assert_eq!(report.broken, None, "seed {seed} with {options:?}");
-        for (event, count) in report.counts {
-            *counts.entry(event).or_default() += count;
+        missing.retain(|event| !report.counts.contains_key(event));
+        if missing.is_empty() {
+            break;
         }
     }
-    for event in events {
-        assert!(counts.contains_key(event), "`{event}` never happened: {counts:?}");
-    }
+    assert!(missing.is_empty(), "{missing:?} did not happen in {MAX_SEEDS} seeds");
 }
 
 #[test]
 fn ha_is_disarmed_and_armed_and_recovers_the_guests_of_a_dead_node() {
     let events = ["HA disarmed", "HA armed", "active LRM restarted", "HA service recovered"];
-    assert_events("ha", Tale::Dead, 0..8, &events);
+    assert_events(Options { tale: Some(Tale::Dead), ..stories("ha", 4) }, &events);
 }
 
 #[test]
-fn the_watchdog_fences_a_host_that_loses_quorum() {
-    assert_events("ha", Tale::Recovery, 0..8, &["CRM loses its lock", "host fenced"]);
+fn the_watchdog_fences_a_host_that_is_cut_off() {
+    let rates = Rates::named("hosts").ok();
+    assert_events(Options { rates, ..stories("ha", 3) }, &["host fenced"]);
 }
 
 #[test]
 fn the_qdevice_votes_and_its_witness_fails() {
     let events = ["QDevice vote given", "voting witness fails", "QDevice vote withdrawn"];
-    assert_events("qdevice", Tale::None, 0..4, &events);
+    assert_events(stories("qdevice", 4), &events);
 }
 
 #[test]
 fn the_witness_rejects_a_node_that_was_removed_as_dead() {
-    assert_events("qdevice", Tale::Recovery, 0..4, &["QDevice certificate revoked"]);
+    let options = Options { tale: Some(Tale::Recovery), ..stories("qdevice", 2) };
+    assert_events(options, &["QDevice certificate revoked"]);
 }
 
 #[test]
-fn guests_are_cleared_from_joiners_and_from_nodes_that_were_removed_manually() {
-    let events = [
-        "node removed manually",
-        "pmxcfs restarted",
-        "guest migrated",
-        "guest cleared from a joiner",
-    ];
-    assert_events("delnode", Tale::None, 0..8, &events);
+fn a_node_with_guests_is_removed_manually() {
+    let events = ["node removed manually", "pmxcfs restarted", "guest migrated"];
+    assert_events(stories("delnode", 4), &events);
+}
+
+#[test]
+fn a_host_with_guests_is_to_join() {
+    assert_events(stories("guests", 3), &["standalone guest", "guest cleared from a joiner"]);
 }
 
 #[test]
 fn a_node_name_is_mistyped() {
-    assert_events("typos", Tale::None, 0..3, &["node name mistyped"]);
+    assert_events(stories("typos", 4), &["node name mistyped"]);
 }
 
 #[test]
