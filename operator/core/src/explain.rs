@@ -102,6 +102,7 @@ mod tests {
             include_str!("plan/tests/forecast.rs"),
             include_str!("plan/tests/ha.rs"),
             include_str!("plan/tests/inventory.rs"),
+            include_str!("plan/tests/join_requirements.rs"),
             include_str!("plan/tests/recovery.rs"),
             include_str!("plan/tests/removal.rs"),
             include_str!("plan/tests/separation.rs"),

@@ -193,7 +193,9 @@ fn one_that_is_named_again_before_it_has_put_everything_away_does_so_and_joins()
         spoil(&mut strange);
         let planned = plan(&strange.desired, &strange.observed);
         assert_eq!(planned.report.state, State::Blocked(Blocker::HostNotEmpty));
-        let before = plan(&world.desired, &world.observed).plan.unwrap();
+        let mut before = plan(&world.desired, &world.observed).plan.unwrap();
+        // Without the tombstone, another guard would refuse the cleanup stage first.
+        before.stages.truncate(1);
         let verdict = guard(before, &strange.desired, &strange.observed);
         assert!(matches!(verdict, Err(Refusal::ActionMisplaced { stage: 1, .. })), "{verdict:?}");
     }
