@@ -2963,6 +2963,10 @@ spec:
                     minLength: 1
                     nullable: true
                     type: string
+                  unreachable:
+                    description: The agent cannot connect to QNetd. corosync may count
+                      the device's votes for some more seconds.
+                    type: boolean
                 type: object
                 x-kubernetes-map-type: atomic
               drift:
