@@ -25,7 +25,7 @@ fn after_a_power_cut_nothing_is_changed_before_the_last_host_is_back() -> Result
     let first = now_ms();
     lab.host("n3")?.boot()?;
     says(&lab, "HostsConnected", "False", "not heard: n1, n2")?;
-    says(&lab, "Quorate", "False", "no host that is heard is quorate")?;
+    says(&lab, "Quorate", "False", "no host with a current report is quorate")?;
     let second = now_ms();
     lab.host("n1")?.boot()?;
     says(&lab, "Quorate", "True", "")?;

@@ -74,6 +74,7 @@ fn removes_and_adds_a_node(lab: &Lab) -> Result<()> {
     for nodes in [&HOSTS[..2], &HOSTS[..]] {
         let mut cluster = with_links(&links);
         cluster["spec"]["nodes"] = nodes.iter().map(|name| json!({"name": name})).collect();
+        cluster["spec"]["rollout"]["maxRisk"] = json!("NodeRestart");
         apply(lab, &cluster)?;
         wait_ready(lab, Duration::from_secs(120))?;
         let text = file_in_force(lab)?;
