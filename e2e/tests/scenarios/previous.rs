@@ -77,7 +77,7 @@ fn removes_and_adds_a_node(lab: &Lab) -> Result<()> {
         cluster["spec"]["rollout"]["maxRisk"] = json!("NodeRestart");
         apply(lab, &cluster)?;
         wait_ready(lab, Duration::from_secs(120))?;
-        let text = file_in_force(lab)?;
+        let text = lab.host("n1")?.run(&["cat", "/etc/pve/corosync.conf"])?;
         ensure!(text.matches("nodeid:").count() == nodes.len(), "expected {nodes:?} in:\n{text}");
     }
     for change in &changes(lab)?[before..] {
