@@ -15,13 +15,24 @@ use tempfile::TempDir;
 use crate::support::{CLUSTER, changes};
 
 /// Lines with these words are typed by other tests: those of the lab by `tour` and `install`, those that need no cluster
-/// by the plugin's own.
-const ELSEWHERE: [&str; 4] = ["cargo xtask ", "pvecm conf ", " --conf ", " --reason "];
+/// by the plugin's own. `manual_removal` runs the scripts with `pmxcfs -l`, and xtask runs `cargo test`.
+const ELSEWHERE: [&str; 6] =
+    ["cargo xtask ", "cargo test ", "pvecm conf ", " --conf ", " --reason ", "pmxcfs -l"];
+
+/// The database of the pmxcfs stand-in is not in the format of the real one, so a script with this command cannot run.
+const NEEDS_REAL_PMXCFS: &str = "sqlite3 ";
 
 /// A lab has no pods, no repository, no password of root's, no jq on a host and no guests under high availability; and
 /// its namespace `pve` is there from the start.
-const NOT_IN_A_LAB: [&str; 6] =
-    ["kubectl logs ", "apt update", "scp ", "| jq ", "ha-manager ", "kubectl create namespace "];
+const NOT_IN_A_LAB: [&str; 7] = [
+    "kubectl logs ",
+    "apt update",
+    "scp ",
+    "| jq ",
+    "ha-manager ",
+    " pve-ha-",
+    "kubectl create namespace ",
+];
 
 /// The change that the book takes for its examples.
 const CHANGE: &str = "prod-7";
@@ -129,7 +140,9 @@ fn lines_of(block: &str) -> Vec<String> {
     let (prompt, text) = match block.split_once('\n') {
         Some(("console", text)) => ("$ ", text),
         // A script is typed as a whole.
-        Some(("sh", text)) if !has_any(text, &ELSEWHERE) => ("", text),
+        Some(("sh", text)) if !has_any(text, &ELSEWHERE) && !text.contains(NEEDS_REAL_PMXCFS) => {
+            ("", text)
+        }
         _ => return Vec::new(),
     };
     let lines = text.lines().filter_map(|line| line.strip_prefix(prompt)?.split('#').next());
