@@ -79,6 +79,12 @@ resources:
   requests: {cpu: 20m, memory: 32Mi}
   limits: {memory: 256Mi}
 
+securityContext:
+  # User ID of the operator. Set it to null where the platform assigns one, as OpenShift does.
+  runAsUser: 65532
+  # Group ID of the operator. Set it to null where the platform assigns one.
+  runAsGroup: 65532
+
 # Further arguments of the operator.
 extraArgs: []
 # Further labels of its pods.

@@ -59,15 +59,19 @@ spec:
       {{- end }}
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
+        {{- with (.Values.securityContext).runAsUser }}
+        runAsUser: {{ int64 . }}
+        {{- end }}
+        {{- with (.Values.securityContext).runAsGroup }}
+        runAsGroup: {{ int64 . }}
+        {{- end }}
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: operator
         image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
         imagePullPolicy: {{ .Values.image.pullPolicy }}
         args:
-        - --listen=0.0.0.0:8080
+        - --listen=[::]:8080
         - --log-format={{ .Values.log.format }}
         - --lease-duration={{ $election.leaseDurationSeconds }}
         - --lease-renew-deadline={{ $election.renewDeadlineSeconds }}

@@ -1,5 +1,4 @@
-# The operator has `patch` on pveclusters for its finalizer. What a cluster should be stays the user's word. It is known by its
-# account's name in whatever namespace, so that the policy also holds where kustomize puts it into another one.
+# The operator has `patch` on pveclusters for its finalizer. This policy keeps it from changing a spec.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -15,10 +14,7 @@ spec:
       operations: [CREATE, UPDATE]
       resources: [pveclusters]
   matchConditions:
-  - name: operator
-    expression: >-
-      request.userInfo.username.startsWith('system:serviceaccount:') &&
-      request.userInfo.username.endsWith(':{{ .Release.Name }}')
+  {{- include "pvecm.isOperator" . | nindent 2 }}
   validations:
   - expression: oldObject != null && object.spec == oldObject.spec
     reason: Forbidden
