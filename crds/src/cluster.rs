@@ -11,7 +11,7 @@ mod rollout;
 mod rules;
 mod status;
 mod totem;
-mod transfer;
+mod migration;
 
 use kube::{CustomResource, KubeSchema, ResourceExt as _};
 use serde::{Deserialize, Serialize};
@@ -26,7 +26,7 @@ pub use status::{
 pub use totem::{
     Cipher, Compression, CompressionModel, Crypto, Hash, IpVersion, LinkMode, Totem, Transport,
 };
-pub use transfer::{Transfer, TransferType, UnencryptedTraffic};
+pub use migration::{Transfer, TransferType, UnencryptedTraffic};
 
 use crate::reference::HostRef;
 

@@ -2,20 +2,20 @@
 
 mod adopted;
 mod desired;
-mod device;
+mod qdevice;
 mod host;
-mod lent;
+mod temporary_votes;
 mod limits;
 mod observed;
 mod plan;
-mod transfer;
+mod migration;
 mod unreadable;
 
 use pvecm_core::ids::IdError;
 
 pub use adopted::{LeftOut, adopted};
 pub use desired::{InvalidSpec, desired, dissolves};
-pub use device::{Holder, witness_view};
+pub use qdevice::{Holder, witness_view};
 pub use host::host_view;
 pub use limits::{limits_to_core, stated_limits};
 pub use observed::{

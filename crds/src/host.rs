@@ -5,7 +5,7 @@
     reason = "each printer column is an attribute with the same keys"
 )]
 
-mod device;
+mod qdevice;
 mod link;
 mod removal;
 mod status;
@@ -15,7 +15,7 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use device::{
+pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
 };
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};

@@ -13,7 +13,7 @@ pub mod convert;
 pub mod host;
 pub mod install;
 pub mod reference;
-pub mod revision;
+pub mod restore_detection;
 pub mod yaml;
 
 pub use change::{PveChange, PveChangeSpec, PveChangeStatus};

@@ -10,7 +10,7 @@ use crate::binaries;
 use crate::command;
 use crate::controlplane::ControlPlane;
 use crate::hosts::Host;
-use crate::previous::Previous;
+use crate::previous_release::Previous;
 use crate::supervisor::Supervisor;
 
 /// A lab's time is short: lost agents are noticed within seconds.

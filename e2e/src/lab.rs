@@ -15,7 +15,7 @@ use crate::hosts::root::{self, Programs};
 use crate::hosts::{Host, Machine, hosts_file, machines};
 use crate::network;
 use crate::operator::Operator;
-use crate::previous::Previous;
+use crate::previous_release::Previous;
 use crate::state::{self, StateDir};
 use crate::supervisor::{Life, Supervisor};
 

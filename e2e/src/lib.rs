@@ -23,7 +23,7 @@ pub mod image;
 pub mod lab;
 pub mod network;
 pub mod operator;
-pub mod previous;
+pub mod previous_release;
 pub mod prometheus;
 pub mod record;
 pub mod relay;

@@ -1,9 +1,9 @@
 //! A `PveCluster`'s spec as the planner sees it. Checks what the API server cannot.
 
-mod device;
+mod qdevice;
 mod logging;
 mod totem;
-mod transfer;
+mod migration;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -15,7 +15,7 @@ use pvecm_core::desired::{
     Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, MaxRisk, Removal,
     Rollout,
 };
-use pvecm_core::fitness::Limits;
+use pvecm_core::link_quality::Limits;
 use pvecm_core::ids::{IdError, LinkNumber, NodeId};
 
 use crate::cluster::{self, DeletionPolicy, Link, LinkAddress, LinkLimits, Node, PveCluster};
@@ -58,12 +58,12 @@ pub fn desired(cluster: &PveCluster) -> Result<DesiredCluster, InvalidSpec> {
         links,
         totem,
         logging: spec.logging.map(logging::options).unwrap_or_default(),
-        datacenter: transfer::wishes(spec)?,
+        datacenter: migration::wishes(spec)?,
         device: spec
             .quorum
             .as_ref()
             .and_then(|quorum| quorum.device.as_ref())
-            .map(device::wish)
+            .map(qdevice::wish)
             .transpose()?,
         key_generation: optional("spec.totem.keyGeneration", key_generation)?.unwrap_or(0),
         rollout: rollout(&spec.rollout)?,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use pvecm_core::fitness::Limits;
+use pvecm_core::link_quality::Limits;
 use pvecm_core::ids::LinkNumber;
 
 use super::{ConvertError, id_number, number};

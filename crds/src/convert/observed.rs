@@ -11,7 +11,7 @@ use pvecm_core::inventory::InventoryState;
 use pvecm_core::observed::{HostView, Met, ObservedCluster};
 use pvecm_core::quorum::Votes;
 
-use super::lent::lent;
+use super::temporary_votes::lent;
 use super::{ConvertError, host_view, host_view_or_unreadable, stage_to_core};
 use crate::change::{ConfigText, Course, Outcome, PveChange, Stage, StageResult};
 use crate::cluster::{PveCluster, SpecMet};

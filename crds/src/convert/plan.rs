@@ -8,7 +8,7 @@ use pvecm_core::datacenter::Traffic;
 use pvecm_core::ids::{ClusterName, ConfigVersion, Digest, HostName, NodeId};
 
 use super::limits::{limits_from_core, limits_to_core};
-use super::transfer::{write_from_core, write_to_core};
+use super::migration::{write_from_core, write_to_core};
 use super::{ConvertError, counter, id, id_number, number};
 use crate::change::{
     Action, ConfigText, Course, HostActions, Member, Parent, Plan, Probe, Receiver, Risk, Stage,
@@ -418,7 +418,7 @@ macro_rules! same_variants {
 }
 
 same_variants!(Risk, core::Risk: Live, NodeRestart, Outage, Recovery, Dissolution);
-same_variants!(LinkClass, pvecm_core::fitness::LinkClass: Good, Slow, Lossy, Broken);
+same_variants!(LinkClass, pvecm_core::link_quality::LinkClass: Good, Slow, Lossy, Broken);
 same_variants!(DisarmObstacle, pvecm_core::ha::DisarmObstacle: LrmStopped, CrmStopped, ResourcesBusy);
 same_variants!(HaState, pvecm_core::ha::HaState: Absent, Idle, Active, Disarmed, Unknown);
 same_variants!(

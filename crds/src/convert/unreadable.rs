@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use jiff::Timestamp;
-use pvecm_core::device::WitnessView;
+use pvecm_core::qdevice::WitnessView;
 use pvecm_core::observed::HostView;
 
 use super::{Holder, host_view, witness_view};

@@ -5,7 +5,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::device::{HostDevice, HostWitness, ServedCluster};
+use super::qdevice::{HostDevice, HostWitness, ServedCluster};
 use super::link::{HostLinkFault, HostMeasured};
 use super::removal::{NodeRootKey, NodeSetting};
 use crate::change::{ConfigText, StageLimits, StageResult, Tombstone};

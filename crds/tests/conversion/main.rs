@@ -1,9 +1,9 @@
 //! The way between the wire form and the checked types.
 
 mod datacenter;
-mod device;
+mod qdevice;
 mod inventory;
-mod lent;
+mod temporary_votes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ use pvecm_core::conf::{
     Transport,
 };
 use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer, TransferType};
-use pvecm_core::fitness::Limits;
+use pvecm_core::link_quality::Limits;
 use pvecm_core::ids::{ConfigVersion, Digest, HostName, LinkNumber, NodeId};
 use pvecm_core::observed::Claim;
 use pvecm_core::references::{Reference, ReferenceKind};

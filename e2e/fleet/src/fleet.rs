@@ -8,8 +8,8 @@ use pvecm_e2e::{Lab, Level, Options, wait_until};
 use tokio::sync::watch;
 
 use crate::objects::{Fleet, with_client};
-use crate::shipped::Shipped;
-use crate::{Args, rest, row};
+use crate::release_operator::Shipped;
+use crate::{Args, idle_load, row};
 
 /// For whatever takes as long as there are clusters.
 const LONG: Duration = Duration::from_secs(1800);
@@ -51,7 +51,7 @@ impl Bench<'_> {
         self.operator.start(0)?;
         wait_until(LONG, "every cluster to be ready", || self.are_ready())?;
         row("every cluster adopted and ready", "", &seconds(began));
-        rest::wait(self.lab, LONG)?;
+        idle_load::wait(self.lab, LONG)?;
         self.rest()?;
         self.broken_watch()?;
         self.cold_start()?;
@@ -60,7 +60,7 @@ impl Bench<'_> {
 
     fn rest(&self) -> Result<()> {
         let (process, duration) = (self.operator.process()?, Duration::from_secs(self.args.rest));
-        let (seen, writes) = rest::watch(self.lab, &[&process], duration)?;
+        let (seen, writes) = idle_load::watch(self.lab, &[&process], duration)?;
         let (now, most) = process.memory()?;
         let beat = self.args.heartbeat;
         row("operator: resident at rest", "120 MiB", &format!("{now:.1} MiB"));
@@ -87,7 +87,7 @@ impl Bench<'_> {
             Ok(lists) if lists > before => Ok(()),
             lists => Err(format!("{lists:?} lists")),
         })?;
-        rest::wait(self.lab, LONG)?;
+        idle_load::wait(self.lab, LONG)?;
         wait_until(LONG, "every cluster to be ready again", || self.are_ready())?;
         let (now, most) = process.memory()?;
         let seen = format!("{most:.1} MiB, {now:.1} afterwards");
@@ -105,7 +105,7 @@ impl Bench<'_> {
         row("every cluster looked at after a cold start", "10 s", &seen);
         wait_until(LONG, "every cluster to be ready again", || self.are_ready())?;
         row("every host heard and every cluster found ready after that", "", &seconds(began));
-        rest::wait(self.lab, LONG)?;
+        idle_load::wait(self.lab, LONG)?;
         let (now, most) = self.operator.process()?.memory()?;
         let seen = format!("{most:.1} MiB, {now:.1} afterwards");
         row("operator: most after a cold start", "200 MiB", &seen);
@@ -115,7 +115,7 @@ impl Bench<'_> {
     fn takeover(&self) -> Result<()> {
         self.operator.start(1)?;
         wait_until(LONG, "a second operator", || self.operator.ask(1, "/ready"))?;
-        rest::wait(self.lab, LONG)?;
+        idle_load::wait(self.lab, LONG)?;
         let began = Instant::now();
         self.lab.operator()?.kill()?;
         wait_until(LONG, "the second operator to lead", || {

@@ -7,10 +7,10 @@
 
 mod fleet;
 mod objects;
-mod one;
+mod single_cluster;
 mod process;
-mod rest;
-mod shipped;
+mod idle_load;
+mod release_operator;
 
 use anyhow::{Result, ensure};
 use clap::Parser;
@@ -45,7 +45,7 @@ fn main() -> Result<()> {
     ensure!(provider.is_ok(), "a TLS provider is installed already");
     row("what", "wanted", "seen");
     if !args.fleet_only {
-        one::measure(&args)?;
+        single_cluster::measure(&args)?;
     }
     fleet::measure(&args)
 }

@@ -18,7 +18,7 @@ use kube::core::Request;
 use kube::{Api, Client, Config, Resource, ResourceExt as _};
 use pvecm_crds::{PveChange, PveCluster, PveHost};
 use pvecm_e2e::Lab;
-use pvecm_sim::settled::{Settled, settled};
+use pvecm_sim::steady_cluster::{Settled, settled};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::sync::watch;

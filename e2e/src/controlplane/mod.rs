@@ -2,7 +2,7 @@
 //! network, with RBAC, bound service-account tokens and an admin token for the lab itself; or a
 //! relay to somebody else's API server in its place.
 
-mod foreign;
+mod external;
 pub mod tools;
 
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ use crate::network::CONTROL_ADDRESS;
 use crate::state::StateDir;
 use crate::supervisor::{Process, Supervisor};
 use crate::wait::wait_until;
-use foreign::{Foreign, LAB_LABEL};
+use external::{Foreign, LAB_LABEL};
 use tools::Tool;
 
 /// Namespace of the clusters and hosts, and the default of `lab kubectl`.

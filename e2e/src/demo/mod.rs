@@ -1,6 +1,6 @@
 //! The demo: three hosts, one apply, and every step of what follows told as it happens.
 
-mod story;
+mod narration;
 
 use std::io::{IsTerminal, Write, stdout};
 use std::thread;
@@ -11,7 +11,7 @@ use pvecm_e2e::operator::repository;
 use pvecm_e2e::state::StateDir;
 use pvecm_e2e::{Lab, Level, Lifetime, Options};
 
-use story::{Scene, Story};
+use narration::{Scene, Story};
 
 /// The demo's lab, unless it is told another name.
 pub const NAME: &str = "demo";

@@ -1,6 +1,6 @@
 //! The life of one cluster, from the installation to the way back to `pvecm`, by the commands of the book.
 
-mod reader;
+mod command_runner;
 
 use std::fs;
 use std::time::Duration;
@@ -11,8 +11,8 @@ use pvecm_e2e::lab::Level;
 use pvecm_e2e::{Lab, Options, agents, binaries, wait_until};
 use serde_json::{Value, json};
 
-use self::reader::Reader;
-use crate::outage::{ask, on_disk};
+use self::command_runner::Reader;
+use crate::full_restart::{ask, on_disk};
 use crate::qdevice::with_device;
 use crate::recovery::{silent, wait_votes, writes};
 use crate::removal::{of, stands_alone};

@@ -8,7 +8,7 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 use serde_json::json;
 
-use crate::restarts::one_at_a_time;
+use crate::rolling_restart::one_at_a_time;
 use crate::support::{
     apply, changes, file_in_force, formed, get, now_ms, wait_ready, wait_stalled, with_links,
 };

@@ -8,7 +8,7 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
-use crate::outage::ask;
+use crate::full_restart::ask;
 use crate::removal::{of, stands_alone, votes};
 use crate::support::{HOSTS, apply, changes, formed, get, kubectl, wait_ready};
 

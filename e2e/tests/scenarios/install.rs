@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use pvecm_e2e::chart::{self, RELEASE};
 use pvecm_e2e::lab::{Lab, Level, Options};
 use pvecm_e2e::operator::repository;
-use pvecm_e2e::previous::Previous;
+use pvecm_e2e::previous_release::Previous;
 use pvecm_e2e::{command, wait_until};
 use serde_json::{Value, json};
 

@@ -1,8 +1,8 @@
 //! A witness votes from outside: with real corosync-qnetd there and real corosync-qdevice on every node.
 
-mod dead;
+mod dead_nodes;
 mod external;
-mod lost;
+mod lost_quorum;
 
 use std::time::{Duration, Instant};
 

@@ -9,8 +9,8 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::approval::plugin;
-use crate::gate::trust_each_other;
-use crate::outage::ask;
+use crate::boot_check::trust_each_other;
+use crate::full_restart::ask;
 use crate::removal::{Votes, of, stands_alone, undisturbed_but_for, votes};
 use crate::support::{
     CLUSTER, apply, apply_sample, changes, condition, get, lab, now_ms, record, wait_ready,

@@ -9,7 +9,7 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
-use crate::gate::told;
+use crate::boot_check::told;
 use crate::support::{
     HOSTS, apply, changes, formed, get, kubectl, now_ms, record, wait_ready, wait_stalled,
     with_links,

@@ -8,7 +8,7 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
-use crate::outage::ask;
+use crate::full_restart::ask;
 use crate::removal::{authorizes, of, stands_alone, undisturbed_but_for, votes};
 use crate::support::{
     CLUSTER, HOSTS, apply, changes, formed, get, kubectl, now_ms, wait_ready, wait_stalled,

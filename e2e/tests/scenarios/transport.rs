@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use crate::adoption::{adopted, built, plain};
 use crate::approval::wait_for_question;
-use crate::outage::{approved, ask, on_disk, one_outage};
-use crate::restarts::daemons;
+use crate::full_restart::{approved, ask, on_disk, one_outage};
+use crate::rolling_restart::daemons;
 use crate::support::{
     CLUSTER, HOSTS, apply, cmap, file_in_force, formed, now_ms, record, wait_ready, wait_stalled,
     with_links,

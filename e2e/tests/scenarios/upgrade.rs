@@ -8,15 +8,15 @@ use anyhow::{Context, Result, ensure};
 use pvecm_e2e::binaries;
 use pvecm_e2e::lab::Lab;
 use pvecm_e2e::network::Network;
-use pvecm_e2e::previous::Previous;
+use pvecm_e2e::previous_release::Previous;
 use serde_json::Value;
 
-use crate::previous::install;
+use crate::previous_release::install;
 use crate::support::{
     apply, apply_sample, assert_undisturbed, changes, file_in_force, formed, now_ms, two_links,
     wait_ready,
 };
-use crate::undo::{wait_undone, wait_written};
+use crate::rollback::{wait_undone, wait_written};
 
 const SOON: Duration = Duration::from_secs(90);
 

@@ -1,33 +1,33 @@
 //! The loop: recover, observe, publish, and work on the released stage. Events drive it; the timer only
 //! stands in for what sends none (FUSE, links).
 
-mod armed;
-mod begun;
-mod behind;
+mod rearm_ha;
+mod start_stage;
+mod outdated_config;
 mod cluster_log;
-mod device;
-mod elsewhere;
-mod ended;
-mod figures;
-mod idle;
-mod installed;
-mod laid;
-mod late;
+mod restart_qdevice;
+mod relayed_outcome;
+mod finish_stage;
+mod metrics;
+mod exit_reason;
+mod packages;
+mod authkey_cleanup;
+mod late_peers;
 mod links;
-mod lowered;
+mod restore_expected_votes;
 mod measure;
 mod node_addresses;
-mod owed;
-mod pace;
+mod release_lock;
+mod status_throttle;
 mod pause;
 mod rejoin;
-mod sharing;
-mod stale;
+mod ssh_keys;
+mod missed_reload;
 #[cfg(test)]
 mod tests;
-mod told;
-pub(crate) mod traced;
-mod tries;
+mod status;
+pub(crate) mod spans;
+mod backoff;
 mod witness;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,29 +44,29 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use crate::api::Wanted;
-use crate::drifting::Drifting;
+use crate::drift_debounce::Drifting;
 use crate::ledger::{Book, Started};
 use crate::observe::{Conditions, Identity, Observation, drift, started_with};
 use crate::ports::{CorosyncEvent, DiskFile, Host, Unit};
-use crate::rearm::GRACE;
-use crate::seal::SealingKey;
+use crate::rearm_ha::GRACE;
+use crate::encryption::SealingKey;
 use crate::stage::action::Sealed;
 use crate::stage::run::{GroupRun, JobEvent};
 use crate::stage::select::{Choice, select};
-use crate::stage::{Undone, keys};
+use crate::stage::{Undone, authkey};
 use crate::watchdog::Beat;
-use device::DeviceWatch;
-pub use elsewhere::LET_GO;
-use figures::FiguresWork;
-use idle::IdleWatch;
+use restart_qdevice::DeviceWatch;
+pub use relayed_outcome::LET_GO;
+use metrics::FiguresWork;
+use exit_reason::IdleWatch;
 use links::LinkWork;
 use measure::MeasureWork;
-use pace::Pace;
+use status_throttle::Pace;
 use pause::Work;
 use rejoin::Rejoin;
-use sharing::Sharing;
-pub(crate) use sharing::sharing_failure;
-use tries::Tries;
+use ssh_keys::Sharing;
+pub(crate) use ssh_keys::sharing_failure;
+use backoff::Tries;
 use witness::WitnessWork;
 
 /// How often the timer looks while a stage runs, and at rest.
@@ -332,7 +332,7 @@ impl Agent {
             || (seen.mounted && seen.inventory.is_none())
             || host.cluster_files.writable() != seen.writable
             || host.disk.read(DiskFile::Conf).ok().flatten().as_deref() != seen.disk_conf.as_deref()
-            || keys::fingerprint(host, DiskFile::Authkey) != seen.authkey
+            || authkey::fingerprint(host, DiskFile::Authkey) != seen.authkey
             || host.trust.root_key() != seen.root_key
             || host.machine.addresses() != seen.addresses
             || host.machine.resolved(&seen.others.keys().cloned().collect()) != seen.resolved

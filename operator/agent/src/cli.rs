@@ -15,13 +15,13 @@ use tokio::sync::{mpsc, oneshot, watch};
 use crate::agent::{Agent, Inputs};
 use crate::api::Outlets;
 use crate::enrol::Enrol;
-use crate::host::{FileStore, PublicFile, remove_unfinished, watch as watch_corosync};
+use crate::adapters::{FileStore, PublicFile, remove_unfinished, watch as watch_corosync};
 use crate::ledger::Book;
 use crate::observe::{Identity, Installed, Observation, status};
 use crate::ports::Host;
-use crate::seal::SealingKey;
+use crate::encryption::SealingKey;
 use crate::watchdog::{Beat, watch_over};
-use crate::{STATE_FOLDER, api, doctor, gate, systemd};
+use crate::{STATE_FOLDER, api, doctor, boot_check, systemd};
 
 /// The agent of one Proxmox VE host.
 #[derive(Debug, Parser)]
@@ -89,7 +89,7 @@ impl Cli {
             Command::Doctor { bootstrap } => {
                 return block_on(async { Ok(doctor::run(&bootstrap).await) });
             }
-            Command::Gate { bootstrap } => block_on(gate::run(&bootstrap)),
+            Command::Gate { bootstrap } => block_on(boot_check::run(&bootstrap)),
             Command::Run(run) => block_on(serve(run)),
         }
         .map(|()| ExitCode::SUCCESS)

@@ -14,7 +14,7 @@ use anyhow::{Context, bail, ensure};
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 
 use crate::api::{self, Reached, Unreached};
-use crate::host::{hostname, replace_file, run_within};
+use crate::adapters::{hostname, replace_file, run_within};
 
 /// Far more than a bootstrap file has; what is piped in by mistake may have no end.
 const LONGEST: u64 = 256 * 1024;

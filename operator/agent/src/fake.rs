@@ -1,7 +1,7 @@
 //! A host in memory, for tests: corosync, pmxcfs, systemd and the disk as far as stages see them.
 
 mod corosync;
-mod device;
+mod qdevice;
 mod pmxcfs;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,8 +13,8 @@ use std::time::{Duration, Instant, SystemTime};
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use pvecm_core::change::Tombstone;
-use pvecm_core::fitness::{Measured, Pings};
-use pvecm_core::gate::Idle;
+use pvecm_core::link_quality::{Measured, Pings};
+use pvecm_core::boot_check::Idle;
 use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::{Digest, LinkNumber, NodeId, NodeName};
 use pvecm_core::node_settings::SettingKind;
@@ -27,7 +27,7 @@ use crate::ports::{
     Network, Services, Survey, Trust, Unit, Votes, Way, Workers,
 };
 
-pub use device::{Device, certificate};
+pub use qdevice::{Device, certificate};
 
 /// Bytes in memory.
 #[derive(Debug, Default)]

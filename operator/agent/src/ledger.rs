@@ -418,7 +418,7 @@ impl Book {
 mod tests {
     use super::*;
     use crate::fake::MemoryStore;
-    use crate::host::FileStore;
+    use crate::adapters::FileStore;
 
     fn book_at(number: u64) -> Book {
         let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();

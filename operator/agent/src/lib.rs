@@ -2,7 +2,7 @@
 //! agents of the other hosts, and leaves the host as it is when nobody answers.
 //!
 //! Where to read next: [`agent`] (the loop), [`stage`] (one stage), [`ports`] (what it needs of its host), [`ledger`]
-//! (what it remembers), [`gate`] (what comes before corosync at boot). The decisions about a stage are made in
+//! (what it remembers), [`boot_check`] (what comes before corosync at boot). The decisions about a stage are made in
 //! `pvecm_core::protocol`.
 
 pub mod agent;
@@ -12,23 +12,23 @@ pub mod claim;
 pub mod cli;
 mod conf_file;
 pub mod doctor;
-mod drifting;
+mod drift_debounce;
 mod enrol;
 #[cfg(test)]
 mod fake;
-pub mod gate;
-pub mod host;
+pub mod boot_check;
+pub mod adapters;
 pub mod inventory;
 pub mod ledger;
-mod missing;
+mod offline_nodes;
 pub mod observe;
 pub mod ports;
-pub mod rearm;
-pub mod seal;
+pub mod rearm_ha;
+pub mod encryption;
 pub mod stage;
 mod systemd;
 mod watchdog;
-mod ways;
+mod paths;
 
 /// Where the agent keeps what must survive it.
 pub const STATE_FOLDER: &str = "/var/lib/pvecm-agent";

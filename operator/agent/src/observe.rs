@@ -9,8 +9,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use pvecm_core::conf::{TRANSPORT, values_at_start};
 use pvecm_core::datacenter::DatacenterView;
 use pvecm_core::drift::{HostDrift, Places, of_host};
-use pvecm_core::fitness::{StrayName, stray_names};
-use pvecm_core::gate::Idle;
+use pvecm_core::join_requirements::{StrayName, stray_names};
+use pvecm_core::boot_check::Idle;
 use pvecm_core::ha::{Ha, knows_disarm};
 use pvecm_core::ids::{ConfigVersion, Digest, Fingerprint};
 use pvecm_core::plan::Blocker;
@@ -23,11 +23,11 @@ use pvecm_crds::host::{
 
 use crate::conf_file::ConfFile;
 use crate::inventory::Inventory;
-use crate::missing::{missing, told};
+use crate::offline_nodes::{missing, told};
 use crate::ports::{
     CardAddress, CorosyncView, DiskFile, Host, LyingCertificates, Machine, Unit, runs_on,
 };
-use crate::stage::keys::fingerprint;
+use crate::stage::authkey::fingerprint;
 
 /// What was seen.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -1,11 +1,11 @@
-//! What the agent needs of its host, as traits. The adapters in [`crate::host`] are the real ones; a
+//! What the agent needs of its host, as traits. The adapters in [`crate::adapters`] are the real ones; a
 //! simulation and the tests bring their own.
 //!
 //! Calls are short and blocking. Those that may take long give a future instead: the real ones block
 //! inside it, on the thread of the job that waits for them ([`Workers`]); a simulation has other
 //! things happen meanwhile.
 
-mod device;
+mod qdevice;
 mod host;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,8 +17,8 @@ use std::time::SystemTime;
 use futures::future::BoxFuture;
 use pvecm_core::change::Tombstone;
 use pvecm_core::conf::{TRANSPORT, Transport};
-use pvecm_core::fitness::{Measured, Pings};
-use pvecm_core::gate::Idle;
+use pvecm_core::link_quality::{Measured, Pings};
+use pvecm_core::boot_check::Idle;
 use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::{ConfigVersion, Digest, LinkNumber, NodeId, NodeName};
 use pvecm_core::node_settings::SettingKind;
@@ -27,7 +27,7 @@ use pvecm_core::references::ReferenceKind;
 use pvecm_core::root_keys::RootKey;
 use serde::{Deserialize, Serialize};
 
-pub use device::{
+pub use qdevice::{
     Certificates, DeviceState, Issuer, KeptCertificate, LyingCertificates, RequestFor, Voters,
 };
 pub use host::Host;

@@ -83,7 +83,7 @@ mod tests {
     use clap::CommandFactory as _;
 
     use super::*;
-    use crate::book::{call, parse};
+    use crate::docs_test::{call, parse};
     use crate::cli::Args;
 
     /// The examples in the help of every command that does something, by its name.

@@ -1,7 +1,7 @@
 //! `kubectl-pvecm`: what people type. Every write is made as field manager `pvecm`.
 
 #[cfg(test)]
-mod book;
+mod docs_test;
 mod cli;
 mod cluster;
 mod completion;
@@ -10,8 +10,8 @@ mod exit;
 mod help;
 mod host;
 mod output;
-mod owner;
-mod unified;
+mod field_owner;
+mod diff;
 
 use std::process::ExitCode;
 

@@ -11,10 +11,10 @@ use kube::runtime::events::{Event, Recorder, Reporter};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
-use crate::access::{Access, PATIENCE};
+use crate::client::{Access, PATIENCE};
 use crate::backoff::Backoff;
 use crate::heartbeat::Heartbeats;
-use crate::keys::{ClusterKey, HostKey};
+use crate::object_key::{ClusterKey, HostKey};
 use crate::leader::Leadership;
 use crate::metrics::Metrics;
 use crate::queue::Triggers;

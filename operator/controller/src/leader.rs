@@ -13,7 +13,7 @@ use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, Client};
-use pvecm_crds::revision::Revision;
+use pvecm_crds::restore_detection::Revision;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 

@@ -12,7 +12,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use pvecm_crds::cluster::PveClusterStatus;
 
-use crate::keys::ClusterKey;
+use crate::object_key::ClusterKey;
 use crate::reconcile::{Ending, Unshared};
 
 /// How a pass over a cluster ended.

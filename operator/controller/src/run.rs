@@ -12,14 +12,14 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
-use crate::access::MANAGER;
+use crate::client::MANAGER;
 use crate::context::Context;
 use crate::flags::Flags;
 use crate::heartbeat::Heartbeats;
 use crate::leader::{Claim, Leadership};
 use crate::queue::Queue;
 use crate::stores::{News, Source, watch_all};
-use crate::{hosts, http, reconcile};
+use crate::{host_controller, http, reconcile};
 
 /// Clusters that are worked on at once. A pass is mostly waiting for the API server, with a connection for each host.
 const CLUSTERS_AT_ONCE: usize = 8;
@@ -55,7 +55,7 @@ pub async fn run(flags: Flags) -> anyhow::Result<()> {
     );
     let told_of = (context.metrics.clone(), leadership.clone());
     let serving = tokio::spawn(http::serve(listener, told_of, is_warm.clone(), told(stop.clone())));
-    tokio::spawn(hosts::notice_silence(news.clone()));
+    tokio::spawn(host_controller::notice_silence(news.clone()));
     tokio::spawn(start_over(leadership, news, context.clone()));
     let of_hosts = context.clone();
     tokio::join!(
@@ -63,7 +63,7 @@ pub async fn run(flags: Flags) -> anyhow::Result<()> {
             reconcile::reconcile(key, context.clone())
         }),
         host_queue.run(HOSTS_AT_ONCE, told(stop.clone()), move |key| {
-            hosts::pass(key, of_hosts.clone())
+            host_controller::pass(key, of_hosts.clone())
         }),
         keep_once_warm(&mut claim, is_warm, stop),
     );

@@ -4,8 +4,8 @@
 //! server first. Triggers come after the copy has the new object, so that no pass works with an older
 //! one than the one that started it; nobody writes before all first lists are complete.
 
-mod items;
-mod lean;
+mod list_splitter;
+mod prune;
 mod reflector;
 mod watches;
 
@@ -18,9 +18,9 @@ use kube::runtime::watcher::Event;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost};
 
 use crate::heartbeat::Heartbeats;
-use crate::keys::{ClusterKey, HostKey};
+use crate::object_key::{ClusterKey, HostKey};
 use crate::queue::Triggers;
-use crate::shelf::{Kept, Mark, Shelf};
+use crate::compressed_cache::{Kept, Mark, Shelf};
 
 pub use watches::{Source, watch_all};
 

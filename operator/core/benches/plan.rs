@@ -11,15 +11,15 @@ use std::time::Instant;
 
 use pvecm_core::change::ConfText;
 use pvecm_core::conf::{
-    Config, Document, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form,
+    Config, Document, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, create,
     values_at_start,
 };
 use pvecm_core::desired::{
     Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, MaxRisk, Removal,
     Rollout,
 };
-use pvecm_core::device::DeviceView;
-use pvecm_core::fitness::Fitness;
+use pvecm_core::qdevice::DeviceView;
+use pvecm_core::join_requirements::Fitness;
 use pvecm_core::guard::guard;
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};

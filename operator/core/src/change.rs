@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::conf::Config;
 use crate::datacenter::DatacenterWrite;
-use crate::fitness::{Limits, Release};
+use crate::join_requirements::Release;
+use crate::link_quality::Limits;
 use crate::ids::{ClusterName, ConfigVersion, Digest, HostName, LinkNumber, NodeId, NodeName};
 use crate::references::Reference;
 

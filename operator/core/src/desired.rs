@@ -8,8 +8,8 @@ use ipnet::IpNet;
 
 use crate::conf::{LinkOptions, LoggingOptions, TotemOptions};
 use crate::datacenter::{Traffic, TransferWish};
-use crate::device::DeviceWish;
-use crate::fitness::Limits;
+use crate::qdevice::DeviceWish;
+use crate::link_quality::Limits;
 use crate::ids::{ClusterName, HostName, LinkNumber, NodeId, NodeName};
 
 /// The checked form of a `PveCluster`'s spec.

@@ -85,14 +85,14 @@ mod tests {
             include_str!("guard/tests/ha.rs"),
             include_str!("plan/tests/ha_removal.rs"),
             include_str!("plan/tests/watchdog.rs"),
-            include_str!("guard/tests/keys.rs"),
+            include_str!("guard/tests/authkey.rs"),
             include_str!("guard/tests/recovery.rs"),
             include_str!("guard/tests/removal.rs"),
             include_str!("guard/tests/separation.rs"),
             include_str!("guard/tests/transport.rs"),
-            include_str!("guard/tests/away.rs"),
+            include_str!("guard/tests/away_nodes.rs"),
             include_str!("guard/tests/datacenter.rs"),
-            include_str!("guard/tests/device.rs"),
+            include_str!("guard/tests/qdevice.rs"),
             include_str!("plan/tests/forecast.rs"),
             include_str!("plan/tests/timing.rs"),
         ]
@@ -107,9 +107,9 @@ mod tests {
             include_str!("plan/tests/removal.rs"),
             include_str!("plan/tests/separation.rs"),
             include_str!("plan/tests/transport.rs"),
-            include_str!("plan/tests/away.rs"),
+            include_str!("plan/tests/away_nodes.rs"),
             include_str!("plan/tests/datacenter.rs"),
-            include_str!("plan/tests/device.rs"),
+            include_str!("plan/tests/qdevice.rs"),
         ]
         .concat();
         let tests = [

@@ -6,32 +6,34 @@
 //!
 //! Where to read next:
 //! - current and wanted state: [`desired`], [`observed`], [`freshness`], [`conf`] (corosync.conf), [`datacenter`]
-//!   (datacenter.cfg), [`device`] (the QDevice), [`ha`], [`quorum`];
+//!   (datacenter.cfg), [`qdevice`] (the QDevice), [`ha`], [`quorum`];
 //! - a change: [`plan`](mod@plan) makes it, [`change`] defines its form, [`guard`](mod@guard) proves it,
 //!   [`approval`] says whether it may begin, [`protocol`] is how the hosts agree on each stage;
-//! - members that join and leave: [`fitness`], [`inventory`], [`leaving`], [`references`], [`node_settings`],
+//! - members that join and leave: [`join_requirements`], [`link_quality`], [`inventory`], [`removed_nodes`], [`references`], [`node_settings`],
 //!   [`root_keys`], [`guest_access`], [`separation`],
-//!   [`gate`](mod@gate) (a host that was off);
+//!   [`boot_check`](mod@boot_check) (a host that was off);
 //! - answers for people: [`adopt`](mod@adopt), [`drift`], [`whatif`], [`explain`].
 
 pub mod adopt;
 pub mod approval;
 pub mod change;
+mod compat;
 pub mod conf;
 pub mod datacenter;
 pub mod desired;
-pub mod device;
+pub mod qdevice;
 pub mod drift;
 pub mod explain;
-pub mod fitness;
+pub mod join_requirements;
 pub mod freshness;
-pub mod gate;
+pub mod boot_check;
 pub mod guard;
 pub mod guest_access;
 pub mod ha;
 pub mod ids;
 pub mod inventory;
-pub mod leaving;
+pub mod removed_nodes;
+pub mod link_quality;
 pub mod node_settings;
 pub mod observed;
 pub mod plan;

@@ -7,9 +7,9 @@ use ipnet::IpNet;
 
 use crate::change::{ConfText, StageResult, Tombstone};
 use crate::datacenter::{DatacenterView, Lines};
-use crate::device::{DeviceView, SecretView, WitnessView};
+use crate::qdevice::{DeviceView, SecretView, WitnessView};
 use crate::drift::HostDrift;
-use crate::fitness::Fitness;
+use crate::join_requirements::Fitness;
 use crate::ha::HaState;
 use crate::ids::{ChangeNumber, ConfigVersion, Digest, Fingerprint, HostName, LinkNumber, NodeId};
 use crate::inventory::InventoryState;
@@ -254,7 +254,7 @@ impl HostView {
     pub fn foreign_name_address(&self) -> Option<IpAddr> {
         let resolved = self.fitness.name_addresses.as_ref()?;
         let own: Vec<_> = self.addresses.iter().map(IpNet::addr).collect();
-        crate::fitness::foreign_address(resolved, &own)
+        crate::join_requirements::foreign_address(resolved, &own)
     }
 
     /// The host's addresses inside a network.

@@ -3,14 +3,14 @@
 
 #![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
 
-mod desk;
+mod sandbox;
 
 use std::fs;
 use std::path::Path;
 
 use pvecm_core::conf::{ConvertError, Document, Overview, convert};
 
-use desk::Desk;
+use sandbox::Desk;
 
 /// Every file of the corpus, by name.
 fn corpus() -> Vec<(String, Vec<u8>)> {

@@ -3,7 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
 
-mod desk;
+mod sandbox;
 
 use std::collections::BTreeMap;
 
@@ -13,11 +13,11 @@ use pvecm_core::conf::edit::{
 };
 use pvecm_core::conf::{
     Cipher, Compression, Debugging, Document, Formation, Hash, IpVersion, LinkMode, LinkOptions,
-    LoggingOptions, NodeEntry, Priority, SectionPath, Switch, TotemOptions, Transport, form,
+    LoggingOptions, NodeEntry, Priority, SectionPath, Switch, TotemOptions, Transport, create,
 };
 use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
 
-use desk::Desk;
+use sandbox::Desk;
 
 fn link(number: u32) -> LinkNumber {
     LinkNumber::try_from(number).unwrap()

@@ -3,14 +3,14 @@
 
 #![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
 
-mod desk;
+mod sandbox;
 
 use std::fmt::Write as _;
 
 use pvecm_core::conf::Document;
 use pvecm_core::conf::keys::{Key, Kind, Number, Section, Width, sections};
 
-use desk::Desk;
+use sandbox::Desk;
 
 /// The file around one key: one node on the loopback address, found by it.
 fn file(desk: &Desk, section: &Section, key: &Key, value: &str) -> String {

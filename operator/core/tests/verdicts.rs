@@ -6,7 +6,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
 
-mod desk;
+mod sandbox;
 #[path = "verdicts/files.rs"]
 mod files;
 #[path = "verdicts/messages.rs"]
@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use pvecm_core::conf::Document;
 use pvecm_core::conf::lint::{Effect, Finding, Reader, lint};
 
-use desk::Desk;
+use sandbox::Desk;
 use messages::{MESSAGES, Message, SOUND};
 
 use files::{Chance, Lent, bytes, mutate, sound};

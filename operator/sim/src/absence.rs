@@ -10,10 +10,10 @@ use pvecm_agent::ports::DiskFile;
 use serde_json::{Value, json};
 
 use crate::api::{Kind, Write};
-use crate::dice::Dice;
+use crate::rng::Dice;
 use crate::features::Feature;
 use crate::separation;
-use crate::wish::Wish;
+use crate::spec_edits::Wish;
 use crate::world::{Host, Shared, World};
 
 /// What a seed tells besides its wishes.

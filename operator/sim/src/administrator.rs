@@ -10,7 +10,7 @@ use crate::absence::Tale;
 use crate::api::Kind;
 use crate::features::Feature;
 use crate::spec_options::{DeviceMode, DeviceSpec};
-use crate::wish::Wish;
+use crate::spec_edits::Wish;
 use crate::world::{HaCommand, Host, Mode, World};
 
 impl World {

@@ -9,7 +9,7 @@ use pvecm_agent::api::Wanted;
 use pvecm_agent::ledger::Book;
 use pvecm_agent::observe::Identity;
 use pvecm_agent::ports::LedgerStore;
-use pvecm_agent::seal::SealingKey;
+use pvecm_agent::encryption::SealingKey;
 use pvecm_crds::PveChange;
 use pvecm_crds::host::PveHostStatus;
 use serde_json::json;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use pvecm_agent::agent::LET_GO;
 use pvecm_core::ids::Digest;
 
-use crate::gone::Graves;
+use crate::removed_nodes::Graves;
 use crate::status_check::StatusCheck;
 use crate::world::Parsed;
 

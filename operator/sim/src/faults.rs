@@ -1,6 +1,6 @@
 //! What goes wrong, how often, and one fault at a time.
 
-use crate::dice::Dice;
+use crate::rng::Dice;
 use crate::world::{Mode, World};
 
 /// Chances in a thousand.

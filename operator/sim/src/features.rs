@@ -5,7 +5,7 @@
 use std::fmt;
 
 use crate::absence::Tale;
-use crate::dice::Dice;
+use crate::rng::Dice;
 use crate::world::World;
 
 /// One optional part of a story.

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::features::Feature;
-use crate::wish::Wish;
+use crate::spec_edits::Wish;
 use crate::world::{Mode, World};
 
 /// The guests that exist, whatever the databases say.

@@ -2,38 +2,38 @@
 //! one clock that only moves while everybody waits, and one seed that decides the rest.
 //!
 //! Owns what is around the production code, and the rules that it is held against. Never a copy of
-//! that code: operator and agents are the crates themselves. Where to read next: [`story`] (how a seed goes), [`world`]
+//! that code: operator and agents are the crates themselves. Where to read next: [`run`] (how a seed goes), [`world`]
 //! (what is simulated), [`ports`] and [`api`] (where production code plugs in), [`checks`] (the rules),
-//! [`wish`] (what users want), [`faults`], [`absence`] (machines that are off),
-//! [`separation`] (who goes on alone) and [`gate`] (before they start again).
+//! [`spec_edits`] (what users want), [`faults`], [`absence`] (machines that are off),
+//! [`separation`] (who goes on alone) and [`boot_check`] (before they start again).
 //! [`features`] adds HA, a QDevice, guests and mistyped specs to some of the seeds.
 
 pub mod absence;
 pub mod administrator;
 pub mod agent;
-pub mod agreement;
-pub mod alone;
+pub mod protocol_sim;
+pub mod isolated_rollback;
 pub mod api;
 pub mod checks;
-pub mod dice;
-pub mod end;
+pub mod rng;
+pub mod convergence;
 pub mod faults;
 pub mod features;
-pub mod gate;
-pub mod gone;
+pub mod boot_check;
+pub mod removed_nodes;
 pub mod guests;
 pub mod operator;
-pub mod person;
+pub mod manual_edits;
 pub mod ports;
 pub mod reload;
 pub mod separation;
-pub mod settled;
+pub mod steady_cluster;
 pub mod setup;
 pub mod spec_options;
 pub mod stages;
 pub mod status_check;
-pub mod story;
+pub mod run;
 pub mod trace;
 pub mod votes;
-pub mod wish;
+pub mod spec_edits;
 pub mod world;

@@ -12,10 +12,10 @@ use clap::Parser;
 // Takes the place of `malloc`: a seed is millions of small allocations, all by one thread.
 use mimalloc as _;
 use pvecm_sim::absence::Tale;
-use pvecm_sim::agreement::simulate;
+use pvecm_sim::protocol_sim::simulate;
 use pvecm_sim::faults::Rates;
 use pvecm_sim::features::Features;
-use pvecm_sim::story::{Options, Report, run};
+use pvecm_sim::run::{Options, Report, run};
 
 /// The simulation: production operator and agents on simulated hosts.
 #[derive(Debug, Parser)]

@@ -10,15 +10,15 @@ use k8s_openapi::api::coordination::v1::Lease;
 use kube::Client;
 use kube::runtime::events::Reporter;
 use kube::runtime::watcher::Event;
-use pvecm_operator::access::MANAGER;
+use pvecm_operator::client::MANAGER;
 use pvecm_operator::context::Context;
 use pvecm_operator::heartbeat::Heartbeats;
-use pvecm_operator::keys::ClusterKey;
+use pvecm_operator::object_key::ClusterKey;
 use pvecm_operator::leader::{Claim, LEASE, LeaseTimes};
 use pvecm_operator::queue::{Queue, REST};
 use pvecm_operator::run::start_over;
 use pvecm_operator::stores::{Intake, News, intakes};
-use pvecm_operator::{hosts, reconcile};
+use pvecm_operator::{host_controller, reconcile};
 use serde::Deserialize;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
@@ -108,10 +108,10 @@ fn start(shared: &Shared, index: usize) {
     let tasks = [
         spawn(of("lease"), async move { claim.keep(std::future::pending()).await }),
         spawn(of("watches"), feed(shared.clone(), intakes)),
-        spawn(of("silence"), hosts::notice_silence(news.clone())),
+        spawn(of("silence"), host_controller::notice_silence(news.clone())),
         spawn(of("start over"), start_over(leadership, news, context)),
         spawn(of("clusters"), passes),
-        spawn(of("hosts"), serve(own(), host_queue, move |key| hosts::pass(key, of_hosts.clone()))),
+        spawn(of("hosts"), serve(own(), host_queue, move |key| host_controller::pass(key, of_hosts.clone()))),
     ];
     shared.with(|world| {
         if let Some(process) = &mut world.operators[index] {

@@ -9,7 +9,7 @@ use pvecm_agent::ports::DiskFile;
 use crate::absence::wait;
 use crate::api::{Kind, Write};
 use crate::setup::CLUSTER;
-use crate::wish::Wish;
+use crate::spec_edits::Wish;
 use crate::world::{Host, Shared, World};
 
 /// A storage that all hosts reach.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::conf::{Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form};
+use pvecm_core::conf::{Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, create};
 use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ use crate::api::{Kind, Write};
 use crate::features::Feature;
 use crate::separation::STORAGE;
 use crate::spec_options::SpecOptions;
-use crate::wish::{WantedLink, Wish};
+use crate::spec_edits::{WantedLink, Wish};
 use crate::world::{Host, Mode, Qnetd, World};
 
 /// The cluster's name.

@@ -4,9 +4,9 @@ use pvecm_core::conf::Config;
 use serde_json::{Value, json};
 
 use crate::api::Kind;
-use crate::gone::Buried;
+use crate::removed_nodes::Buried;
 use crate::setup::CLUSTER;
-use crate::wish::Wish;
+use crate::spec_edits::Wish;
 use crate::world::{World, qnetd_network_address};
 
 /// The spec's `quorum.device.algorithm`, or `type: None`.

@@ -12,7 +12,7 @@ use serde::Deserialize as _;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::gone::Buried;
+use crate::removed_nodes::Buried;
 use crate::votes::Votes;
 use crate::world::World;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use pvecm_sim::absence::Tale;
 use pvecm_sim::faults::Rates;
 use pvecm_sim::features::Features;
-use pvecm_sim::story::{Options, run};
+use pvecm_sim::run::{Options, run};
 
 /// The number of seeds within which all events of a test must happen.
 const MAX_SEEDS: u64 = 80;

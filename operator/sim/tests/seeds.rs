@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use pvecm_sim::absence::Tale;
 use pvecm_sim::faults::Rates;
 use pvecm_sim::features::Features;
-use pvecm_sim::story::{Options, Report, run};
+use pvecm_sim::run::{Options, Report, run};
 
 /// The seeds that every run of the tests goes through. Thousands more: `cargo xtask sim`.
 const SEEDS: u64 = 60;

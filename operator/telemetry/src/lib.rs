@@ -119,7 +119,7 @@ mod tests {
     fn a_module_has_a_level_of_its_own_and_nonsense_silences_nobody() {
         let told = levels(Some("warn,pvecm_operator::leader=debug"));
         assert!(told.would_enable("pvecm_operator::leader", &Level::DEBUG));
-        assert!(!told.would_enable("pvecm_operator::hosts", &Level::INFO));
+        assert!(!told.would_enable("pvecm_operator::host_controller", &Level::INFO));
         for wanted in [None, Some(""), Some("kube=loud")] {
             assert_eq!(levels(wanted).default_level(), Some(LevelFilter::INFO), "{wanted:?}");
         }

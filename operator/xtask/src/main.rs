@@ -11,7 +11,7 @@ mod fuzz;
 mod image;
 mod package;
 mod packages;
-mod planted;
+mod mutations;
 mod step;
 mod test;
 
@@ -140,7 +140,7 @@ fn main() -> Result<ExitCode> {
         }
         Command::Sim { planted: true, arguments: _ } => {
             packages::ensure()?;
-            planted::run()
+            mutations::run()
         }
         Command::Sim { planted: false, arguments } => {
             packages::ensure()?;

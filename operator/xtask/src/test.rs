@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result};
 use crate::check::{self, Missing};
 use crate::count::Count;
 use crate::step::step;
-use crate::{cargo, deny, fuzz, image, package, packages, planted};
+use crate::{cargo, deny, fuzz, image, package, packages, mutations};
 
 /// For how long each parser is fuzzed: enough to find again what it found once.
 const FUZZ_SECONDS: u32 = 10;
@@ -20,11 +20,11 @@ const LABS_AT_ONCE: &str = "2";
 
 /// What cannot run where the API server's store is somebody else's.
 const NEED_OWN_STORE: [&str; 5] = [
-    "rest::at_rest_only_leases_are_written",
+    "idle_writes::at_rest_only_leases_are_written",
     "lab::the_api_server_stops_and_comes_back_with_what_it_knew",
     "lab::a_write_to_the_api_is_seen_in_etcd",
-    "foreign::",
-    "restored::",
+    "external_api_server::",
+    "etcd_restore::",
 ];
 
 /// Runs everything, or only the scenarios whose names contain one of these; the exit code says whether all
@@ -40,7 +40,7 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
         package::lint()?;
     }
     if all {
-        planted::check()?;
+        mutations::check()?;
         image::build(false)?;
         // Here, and not by the scenario that needs it: others would have half a machine meanwhile.
         step("the version before this one", || cargo::lab(&["previous".to_owned()]))?;

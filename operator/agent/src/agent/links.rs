@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use pvecm_core::conf::Config;
-use pvecm_core::fitness::{Limits, LinkClass, LinkWatch};
+use pvecm_core::link_quality::{Limits, LinkClass, LinkWatch};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_crds::convert::limits_to_core;
 use pvecm_crds::host::HostLinkFault;
@@ -21,7 +21,7 @@ use tokio::time::Instant;
 use super::Agent;
 use crate::observe::{Observation, link_faults};
 use crate::ports::{CorosyncView, Host};
-use crate::ways::{asks, measured};
+use crate::paths::{asks, measured};
 
 /// How often knet's counters are read: several times while a link is judged, which one late answer does not decide then.
 const LOOK: Duration = Duration::from_secs(10);
@@ -221,7 +221,7 @@ fn goes_on(told: &HostLinkFault) -> LinkWatch {
 pub(super) mod tests {
     use std::sync::Arc;
 
-    use pvecm_core::fitness::Pings;
+    use pvecm_core::link_quality::Pings;
     use pvecm_crds::host::{LinkClass as Told, PveHostStatus};
     use pvecm_crds::{PveHost, PveHostSpec};
 
@@ -231,7 +231,7 @@ pub(super) mod tests {
     use crate::ledger::Book;
     use crate::observe::Identity;
     use crate::ports::CardAddress;
-    use crate::seal::SealingKey;
+    use crate::encryption::SealingKey;
 
     pub const TEXT: &str = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: 1\n}\n\
         quorum {\n  provider: corosync_votequorum\n}\nnodelist {\n\

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures::FutureExt;
 use pvecm_core::conf::Config;
-use pvecm_core::fitness::{Limits, LinkClass, Measured};
+use pvecm_core::link_quality::{Limits, LinkClass, Measured};
 use pvecm_core::ids::LinkNumber;
 use pvecm_crds::host::{DuplicateAddress, HostMeasured, MeasuredWay};
 use pvecm_crds::limited;
@@ -13,7 +13,7 @@ use tokio::sync::oneshot::{Receiver, channel};
 
 use super::Agent;
 use crate::ports::{CardAddress, CorosyncView, Host};
-use crate::ways::{Ask, asks, measured, own_new};
+use crate::paths::{Ask, asks, measured, own_new};
 
 /// What was measured, and what is being measured.
 #[derive(Debug, Default)]
@@ -257,7 +257,7 @@ mod tests {
         let fake = FakeHost::fresh();
         let book =
             crate::ledger::Book::open(Arc::new(crate::fake::MemoryStore::default())).unwrap();
-        let key = crate::seal::SealingKey::open(&crate::fake::MemoryStore::default()).unwrap();
+        let key = crate::encryption::SealingKey::open(&crate::fake::MemoryStore::default()).unwrap();
         let own = (crate::observe::Identity::default(), key);
         let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
         let found = asked(&mut agent, 1, PveHostStatus::default()).unwrap();

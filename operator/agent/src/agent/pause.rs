@@ -47,7 +47,7 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
-    use pvecm_core::gate::Idle;
+    use pvecm_core::boot_check::Idle;
     use pvecm_core::ids::ChangeNumber;
     use pvecm_crds::{PveHost, PveHostSpec};
     use serde_json::json;
@@ -59,7 +59,7 @@ mod tests {
     use crate::ledger::{AskedBy, Book};
     use crate::observe::Identity;
     use crate::ports::DiskFile;
-    use crate::seal::SealingKey;
+    use crate::encryption::SealingKey;
 
     /// Starts an agent on the ledger in `store`. It has not seen its PveHost yet.
     fn start(fake: &FakeHost, store: &Arc<MemoryStore>) -> Agent {

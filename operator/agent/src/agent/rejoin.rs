@@ -8,18 +8,18 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use pvecm_core::change::Course;
-use pvecm_core::gate::Said;
+use pvecm_core::boot_check::Said;
 use pvecm_core::ids::ConfigVersion;
 use tokio::time::Instant;
 
-use super::behind::run_boot_check;
-use super::tries::Tries;
+use super::outdated_config::run_boot_check;
+use super::backoff::Tries;
 use super::{Agent, Work};
 use crate::api::left_for;
 use crate::ledger::Pending;
 use crate::observe::Observation;
 use crate::ports::{DiskFile, Host, Unit};
-use crate::stage::turns::stop_corosync;
+use crate::stage::daemon_lock::stop_corosync;
 
 /// How long corosync may lack quorum before the boot check runs again. A starting corosync needs about two seconds to
 /// join. After ten seconds, a host that rebooted during a stage rolls that stage back, so the check must come earlier.

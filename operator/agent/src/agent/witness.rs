@@ -13,7 +13,7 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::host::{ConnectedNodes, HostWitness, IssuedCertificate, Role, ServedCluster};
 use tokio::time::Instant;
 
-use super::tries::Tries;
+use super::backoff::Tries;
 use super::{Agent, Work};
 use crate::certificate::fingerprint;
 use crate::observe::Fact;
@@ -214,7 +214,7 @@ mod tests {
     use crate::fake::{FakeHost, MemoryStore};
     use crate::ledger::Book;
     use crate::observe::Identity;
-    use crate::seal::SealingKey;
+    use crate::encryption::SealingKey;
 
     fn witness(fake: &FakeHost) -> Agent {
         let book = Book::open(Arc::new(MemoryStore::default())).unwrap();

@@ -24,7 +24,7 @@ use rustls::{ClientConfig, RootCertStore};
 use tower::{BoxError, ServiceBuilder};
 
 use crate::STATE_FOLDER;
-use crate::host::replace_file;
+use crate::adapters::replace_file;
 
 /// Where every renewal puts the newest token and certificates.
 pub(super) const TOKEN: &str = "token";

@@ -3,9 +3,9 @@
 
 mod connect;
 mod older_crd;
-mod past;
+mod change_history;
 mod publish;
-mod reach;
+mod connectivity_check;
 mod token;
 mod watch;
 
@@ -22,8 +22,8 @@ use tokio::task::JoinSet;
 
 use connect::client;
 pub use connect::{read_bootstrap, renewed};
-pub use past::{left_by_changes, left_for};
-pub use reach::{Reached, Unreached, reach, token_end};
+pub use change_history::{left_by_changes, left_for};
+pub use connectivity_check::{Reached, Unreached, reach, token_end};
 
 /// The most that one call may take.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);

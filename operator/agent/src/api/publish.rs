@@ -7,7 +7,7 @@ use kube::Api;
 use kube::api::{Patch, PatchParams};
 use pvecm_crds::PveHost;
 use pvecm_crds::host::PveHostStatus;
-use pvecm_crds::revision::Revision;
+use pvecm_crds::restore_detection::Revision;
 use serde_json::json;
 use tokio::sync::watch;
 

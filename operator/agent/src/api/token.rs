@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 use super::connect::{AUTHORITY, TOKEN};
 use super::{Backoff, in_time};
 use crate::STATE_FOLDER;
-use crate::host::replace_file;
+use crate::adapters::replace_file;
 
 /// While an API server gets other certificates, the old and the new ones are published together: for hours perhaps,
 /// and a tenth of a token's life may be nine days.

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use jiff::SignedDuration;
 use pvecm_core::change::StageResult;
-use pvecm_core::fitness::foreign_address;
+use pvecm_core::join_requirements::foreign_address;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::Role;
 

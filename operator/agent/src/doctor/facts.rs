@@ -9,16 +9,16 @@ use std::process::Command;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use pvecm_core::gate::Idle;
+use pvecm_core::boot_check::Idle;
 use pvecm_crds::bootstrap::Bootstrap;
 use tokio::sync::mpsc;
 
 use crate::api::{self, Reached, Unreached};
-use crate::host::{resolve, run_within, watch};
+use crate::adapters::{resolve, run_within, watch};
 use crate::ledger::{Book, Ledger};
 use crate::observe::Observation;
 use crate::ports::Host;
-use crate::{STATE_FOLDER, host::FileStore};
+use crate::{STATE_FOLDER, adapters::FileStore};
 
 /// Long enough for any answer from this machine itself.
 const SOON: Duration = Duration::from_secs(5);

@@ -3,7 +3,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use pvecm_core::change::{StageResult, Tombstone};
-use pvecm_core::gate::{Held as HeldFile, Idle};
+use pvecm_core::boot_check::{Held as HeldFile, Idle};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, Digest};
 use pvecm_crds::PveHost;
 use serde_json::json;
@@ -176,7 +176,7 @@ fn a_foreign_name_address_a_refused_root_login_and_missing_keys_are_reported() {
     });
     one(Wrong, "ssh: sshd refuses root's key because of `PermitRootLogin no`", |facts| {
         facts.seen.root_login_refusal =
-            pvecm_core::fitness::root_login_refusal("permitrootlogin no");
+            pvecm_core::join_requirements::root_login_refusal("permitrootlogin no");
     });
     let joined = |error: Option<&str>| -> Result<Ledger, String> {
         let (unshared, sharing_error) = (Some(Arrival::Joined), error.map(str::to_owned));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use pvecm_core::conf::{Document, flat};
-use pvecm_core::fitness::Pings;
+use pvecm_core::link_quality::Pings;
 use pvecm_core::ids::{LinkNumber, NodeId};
 
 use super::{FakeHost, World};

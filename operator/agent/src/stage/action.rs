@@ -9,18 +9,18 @@ use pvecm_core::ids::{HostName, NodeId};
 use pvecm_core::protocol::{Attempt, InForce};
 use zeroize::Zeroizing;
 
-use super::device::Asked;
+use super::qdevice::Asked;
 use super::probe::{in_force, parent_in_force};
 use super::refresh::{refresh_stale_config, reload};
-use super::turns::{Turn, stop_corosync};
+use super::daemon_lock::{Turn, stop_corosync};
 use super::write::{own_disk_is_of, why_idle};
-use super::{Undone, database, device, ha, keys, leave, leftovers, recover, separate};
+use super::{Undone, database, qdevice, ha, authkey, leave, node_cleanup, recover, separate};
 use crate::conf_file::ConfFile;
 use crate::inventory::Inventory;
 use crate::ledger::Pending;
 use crate::observe::Observation;
 use crate::ports::{DiskFile, Host, Unit};
-use crate::seal::{SealingKey, seal};
+use crate::encryption::{SealingKey, seal};
 
 /// So long a started corosync may be away before it counts as ended.
 const GONE_MS: u64 = 3_000;
@@ -85,25 +85,25 @@ pub async fn run(host: &Host, task: &Task<'_>, actions: &[Action]) -> Result<Sea
             Action::SetExpectedVotes { votes, dead } => {
                 recover::lower(host, task, (*votes, dead)).await?;
             }
-            Action::Sweep(gone) => leftovers::sweep(host, task, gone).await?,
+            Action::Sweep(gone) => node_cleanup::sweep(host, task, gone).await?,
             Action::CleanReferences { node, references } => {
-                leftovers::clean(host, task, (node, references)).await?;
+                node_cleanup::clean(host, task, (node, references)).await?;
             }
             Action::WriteDatacenterConfig(_) => {
                 return Err(not_begun("a group changes datacenter.cfg, not a host for itself"));
             }
             Action::RequestCertificate { cluster, authority, witness, generation } => {
                 let asked = Asked::new(cluster, authority, (*witness, *generation));
-                device::request(host, task, asked).await?;
+                qdevice::request(host, task, asked).await?;
             }
-            Action::TakeCertificate {} => device::take(host, task).await?,
+            Action::TakeCertificate {} => qdevice::take(host, task).await?,
             Action::ImportCertificate { cluster, authority, witness, generation, .. } => {
                 let asked = Asked::new(cluster, authority, (*witness, *generation));
-                device::import(host, task, asked).await?;
+                qdevice::import(host, task, asked).await?;
             }
-            Action::StartDevice {} => device::start(host, task).await?,
-            Action::StopDevice {} => device::stop(host, task).await?,
-            Action::PutDeviceAway {} => device::put_away(host, task).await?,
+            Action::StartDevice {} => qdevice::start(host, task).await?,
+            Action::StopDevice {} => qdevice::stop(host, task).await?,
+            Action::PutDeviceAway {} => qdevice::put_away(host, task).await?,
             Action::Bury(_) => {
                 return Err(not_begun("a group remembers who leaves it, not a host for itself"));
             }
@@ -124,7 +124,7 @@ fn seal_authkey(
     if may_be_listed(&task.pending.stage.config.text, to, &seen) {
         is_pinned(task, to, recipient)?;
     }
-    let key = keys::read(host, DiskFile::Authkey).map_err(Undone::NotBegun)?;
+    let key = authkey::read(host, DiskFile::Authkey).map_err(Undone::NotBegun)?;
     let key = key.ok_or_else(|| not_begun("this host has no authkey"))?;
     seal(recipient, &key).map_err(not_begun)
 }
@@ -151,7 +151,7 @@ fn is_pinned(task: &Task<'_>, to: &HostName, recipient: &str) -> Result<(), Undo
 
 fn receive_authkey(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
     let authkey = open_sealed(task)?;
-    let found = keys::read(host, DiskFile::Authkey).map_err(Undone::NotBegun)?;
+    let found = authkey::read(host, DiskFile::Authkey).map_err(Undone::NotBegun)?;
     if found.is_some_and(|found| found == authkey) {
         return Ok(());
     }
@@ -175,7 +175,7 @@ fn make_authkey(
     parent_in_force(task.pending.expects.as_ref(), &Observation::take(host))
         .map_err(Undone::NotBegun)?;
     receivers.iter().try_for_each(|(to, recipient)| is_pinned(task, to, recipient))?;
-    let key = keys::random_authkey().map_err(not_begun)?;
+    let key = authkey::random_authkey().map_err(not_begun)?;
     let seal_for = |(to, recipient): (&HostName, &String)| {
         Ok((to.clone(), seal(recipient, &key).map_err(not_begun)?))
     };
@@ -245,7 +245,7 @@ fn ensure_authkey(host: &Host) -> Result<(), String> {
     if host.disk.read(DiskFile::Authkey).map_err(words)?.is_some() {
         return Ok(());
     }
-    let key = keys::random_authkey().map_err(words)?;
+    let key = authkey::random_authkey().map_err(words)?;
     host.disk.replace(DiskFile::Authkey, &key).map_err(words)
 }
 
@@ -433,7 +433,7 @@ async fn put_back(host: &Host, attempt: Attempt) -> Result<(), String> {
     host.disk.remove(DiskFile::Authkey).map_err(words)?;
     host.disk.bring_database_back(attempt).map_err(words)?;
     host.services.start(Unit::PveCluster).await?;
-    device::give_up(host, attempt).await
+    qdevice::give_up(host, attempt).await
 }
 
 /// Starts corosync anew on a member and waits until it is one again. A daemon that was started since the

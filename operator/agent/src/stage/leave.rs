@@ -14,7 +14,7 @@ use pvecm_core::ids::NodeId;
 use super::Undone;
 use super::action::{Task, end_local_pmxcfs, not_begun};
 use super::database;
-use super::device::give_up;
+use super::qdevice::give_up;
 use super::ha;
 use super::probe::parent_in_force;
 use super::separate::refuse_shared;

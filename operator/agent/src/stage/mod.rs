@@ -1,23 +1,23 @@
-//! One stage on one host: which one ([`select`]), what must hold ([`probe`], [`reach`], [`away`]), what is done
-//! ([`action`], [`datacenter`], [`leave`], [`separate`], [`leftovers`], [`recover`], [`refresh`], [`write`], [`keys`], [`device`]), and the run of the group's protocol ([`run`], [`turns`]).
+//! One stage on one host: which one ([`select`]), what must hold ([`probe`], [`path_check`], [`excluded_nodes`]), what is done
+//! ([`action`], [`datacenter`], [`leave`], [`separate`], [`node_cleanup`], [`recover`], [`refresh`], [`write`], [`authkey`], [`qdevice`]), and the run of the group's protocol ([`run`], [`daemon_lock`]).
 
 pub mod action;
-pub mod away;
+pub mod excluded_nodes;
 mod database;
 pub mod datacenter;
-pub mod device;
+pub mod qdevice;
 pub mod ha;
-pub mod keys;
+pub mod authkey;
 pub mod leave;
-pub mod leftovers;
+pub mod node_cleanup;
 pub mod probe;
-pub mod reach;
+pub mod path_check;
 pub mod recover;
 pub mod refresh;
 pub mod run;
 pub mod select;
 pub mod separate;
-pub mod turns;
+pub mod daemon_lock;
 pub mod write;
 
 #[cfg(test)]

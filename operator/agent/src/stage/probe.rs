@@ -8,7 +8,7 @@ use pvecm_core::protocol::InForce;
 use crate::conf_file::ConfFile;
 use crate::observe::Observation;
 use crate::ports::CorosyncView;
-use crate::ways::asks;
+use crate::paths::asks;
 
 /// Whether a stage is in force as this host sees it; else one sentence about the first thing that is
 /// not. Nothing that a command returned counts, only what is seen (facts/corosync.md 4).

@@ -110,7 +110,7 @@ mod tests {
     use crate::fake::{Device, FakeHost, MemoryStore};
     use crate::ledger::Pending;
     use crate::ports::{Clock as _, Votes};
-    use crate::seal::SealingKey;
+    use crate::encryption::SealingKey;
     use pvecm_core::change::{Action, ConfText, Course, Parent, Risk, Stage};
     use pvecm_core::ids::{ChangeNumber, ConfigVersion};
     use pvecm_core::protocol::Attempt;

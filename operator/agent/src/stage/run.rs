@@ -16,21 +16,21 @@ use tokio::sync::mpsc::UnboundedSender;
 use tracing::{Instrument as _, Span};
 
 use super::action::{Task, has_restarted, join, may_join, restart, start_with, undo_join};
-use super::away::the_left_out_are_silent;
+use super::excluded_nodes::the_left_out_are_silent;
 use super::datacenter;
 use super::ha::leaves_room;
-use super::keys::{self, Exchange};
+use super::authkey::{self, Exchange};
 use super::leave::{the_gone_are_not_needed, the_gone_have_stopped};
 use super::probe::{holds, links_carry, parent_in_force, text_run, which};
-use super::reach::new_ways_are_fit;
-use super::turns::{Turn, Turns};
+use super::path_check::new_ways_are_fit;
+use super::daemon_lock::{Turn, Turns};
 use super::write::{must_stay, restore_own_disk, take_cluster_file, write, write_back};
-use crate::agent::traced::{Step, step};
+use crate::agent::spans::{Step, step};
 use crate::ledger::{Book, LedgerError, Pending};
 use crate::observe::Observation;
 use crate::ports::DiskFile;
 use crate::ports::Host;
-use crate::seal::SealingKey;
+use crate::encryption::SealingKey;
 
 /// How long another program's lock is waited for before an exchange of the authkey: the others wait as well.
 const LOCK_MS: u64 = 5_000;
@@ -53,7 +53,7 @@ pub struct GroupRun {
     jobs: Jobs,
     exchange: Exchange,
     turns: Turns,
-    proof: keys::Proof,
+    proof: authkey::Proof,
     /// What the log says around each of its lines.
     log: Span,
     steps: Vec<Step>,
@@ -117,7 +117,7 @@ impl GroupRun {
             jobs,
             exchange: Exchange::default(),
             turns: Turns::default(),
-            proof: keys::Proof::default(),
+            proof: authkey::Proof::default(),
             log: Span::current(),
         }
     }
@@ -331,7 +331,7 @@ fn setup(pending: &Pending, name: &HostName, host: &Host) -> Option<Setup> {
         has_back: stage.back.is_some() || stage.course == Course::Datacenter,
         confirm_timeout_ms: u64::from(stage.confirm_timeout_secs) * 1000,
         in_force: in_force(pending, &seen),
-        keys: keys::lying(host, pending.keys.as_ref()),
+        keys: authkey::lying(host, pending.keys.as_ref()),
         runs: text_run(stage, parent, &seen),
         recovered: pending.record_at(&host.clock.now()),
     })
@@ -374,7 +374,7 @@ async fn job(
             Some(Event::Started(start_with(host, stage, parent, text).await))
         }
         // Somebody else in the ring would read another key.
-        Effect::RestoreOwnDisk if stage.exchanges_authkey() && keys::has_quorum(host) => None,
+        Effect::RestoreOwnDisk if stage.exchanges_authkey() && authkey::has_quorum(host) => None,
         Effect::RestoreOwnDisk => silent(restore_own_disk(host, stage, parent).await),
         Effect::TakeClusterFile => silent(take_cluster_file(host, stage)),
         Effect::Persist(_)
@@ -447,7 +447,7 @@ fn checks(host: &Host, pending: &Pending, me: NodeId) -> Result<(), String> {
             the_gone_have_stopped(stage, seen.corosync.as_ref())?;
             the_gone_are_not_needed(host, stage)?;
             if stage.exchanges_authkey() {
-                keys::set_aside(host, pending.keys.as_ref())?;
+                authkey::set_aside(host, pending.keys.as_ref())?;
             }
             new_ways_are_fit(host, stage, pending.parent.as_deref(), me)
         }

@@ -12,7 +12,7 @@ use pvecm_core::ids::NodeName;
 
 use super::Undone;
 use super::action::{Task, end_local_pmxcfs, not_begun};
-use super::device::give_up;
+use super::qdevice::give_up;
 use super::leave::stop_units;
 use crate::inventory::Inventory;
 use crate::observe::Observation;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures::executor::block_on;
 use pvecm_core::change::{Action, ConfText, Course, Parent, Risk, Stage, StageResult, Tombstone};
-use pvecm_core::gate::Idle;
+use pvecm_core::boot_check::Idle;
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, NodeId};
 use pvecm_core::protocol::{Attempt, Event, InForce, Message, Phase};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
@@ -14,25 +14,25 @@ use tokio::sync::mpsc::{self, UnboundedReceiver};
 use super::action::{Task, has_restarted, join, may_join, restart, run as run_actions};
 use super::action::{start_with, undo_join};
 use super::run::{GroupRun, JobEvent, Jobs};
-use super::turns::Turns;
+use super::daemon_lock::Turns;
 use super::write::restore_own_disk;
-use super::{Undone, keys};
+use super::{Undone, authkey};
 use crate::claim::ClaimFacts;
 use crate::fake::{FakeHost, MemoryStore, World};
 use crate::ledger::{Book, Pending};
 use crate::observe::Observation;
 use crate::ports::{Clock, ClusterFiles, DiskFile, Votes};
-use crate::seal::{SealingKey, seal};
+use crate::encryption::{SealingKey, seal};
 
 mod database;
 mod datacenter;
-mod device;
-mod exchange;
+mod qdevice;
+mod authkey_rotation;
 mod joining;
 mod leaving;
-mod leftovers;
-mod returned;
-mod sealing;
+mod node_cleanup;
+mod outdated_stage;
+mod authkey_handoff;
 mod separating;
 
 fn text(version: u64) -> String {
@@ -77,7 +77,7 @@ fn pending(fake: &FakeHost, stage: Stage, expects: Option<Parent>) -> Pending {
         daemon,
         had_authkey,
         claim: ClaimFacts::default(),
-        keys: keys::laid(&fake.host()),
+        keys: authkey::laid(&fake.host()),
         record: None,
         recorded_at: fake.now(),
     }

@@ -2,7 +2,7 @@
 
 use pvecm_core::change::{ConfText, Course, Risk, Stage};
 use pvecm_core::conf::{Config, Document, Node};
-use pvecm_core::gate::Idle;
+use pvecm_core::boot_check::Idle;
 use pvecm_core::ids::ConfigVersion;
 use pvecm_core::protocol::InForce;
 use pvecm_core::quorum;

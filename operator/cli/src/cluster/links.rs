@@ -10,7 +10,7 @@ use anyhow::Context as _;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_core::conf::{Config, Document, LinkMode};
-use pvecm_core::fitness::advice::{LinkFigures, sentence};
+use pvecm_core::link_quality::advice::{LinkFigures, sentence};
 use pvecm_core::ids::LinkNumber;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostMeasured, LinkClass, MeasuredWay};
@@ -23,7 +23,7 @@ use super::read::{self, Picture};
 use crate::exit::Verdict;
 use crate::host::enrol::FIELD_MANAGER;
 use crate::output::{Format, grid, print, table};
-use crate::owner::owner;
+use crate::field_owner::owner;
 
 const LOOK: Duration = Duration::from_millis(500);
 

@@ -4,7 +4,7 @@
 //! is the operator's `pvecm-core`, asked here in the same way.
 
 mod absence;
-mod answer;
+mod plan_output;
 mod approve;
 mod explain;
 mod history;
@@ -12,7 +12,7 @@ mod import;
 mod links;
 pub mod liveness;
 mod offline;
-mod outlook;
+mod later_changes;
 mod pause;
 mod plan;
 mod read;

@@ -15,7 +15,7 @@ use pvecm_core::change::ConfText;
 use pvecm_core::conf::{Config, Document, Node};
 use pvecm_core::datacenter::DatacenterView;
 use pvecm_core::desired::{DesiredCluster, DesiredNode};
-use pvecm_core::device::WitnessView;
+use pvecm_core::qdevice::WitnessView;
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::{Fingerprint, HostName, NodeId};
 use pvecm_core::inventory::InventoryState;
@@ -25,7 +25,7 @@ use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{PveCluster, PveHost, convert, yaml};
 use serde_json::Value;
 
-use super::answer::{Answer, ask};
+use super::plan_output::{Answer, ask};
 
 /// The files to plan from.
 #[derive(Debug, Clone, Copy)]
@@ -308,7 +308,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cluster::answer::shown;
+    use crate::cluster::plan_output::shown;
     use crate::cluster::fake;
 
     const CONF: &str = "\

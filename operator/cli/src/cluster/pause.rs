@@ -10,7 +10,7 @@ use super::read;
 use crate::cli::Connection;
 use crate::exit::Verdict;
 use crate::host::enrol::FIELD_MANAGER;
-use crate::owner::owner;
+use crate::field_owner::owner;
 
 /// The field.
 const PAUSED: [&str; 3] = ["spec", "rollout", "paused"];

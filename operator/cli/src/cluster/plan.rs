@@ -12,8 +12,8 @@ use pvecm_core::observed::ObservedCluster;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveChange, PveCluster, convert};
 
-use super::answer::{Answer, Found, Shown, ask, shown, with_secret};
-use super::outlook::Outlook;
+use super::plan_output::{Answer, Found, Shown, ask, shown, with_secret};
+use super::later_changes::Outlook;
 use super::read::Picture;
 use super::{approve, offline};
 use crate::cli::{Connection, online};

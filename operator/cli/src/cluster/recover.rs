@@ -18,7 +18,7 @@ use pvecm_crds::host::AbsenceKind;
 use pvecm_crds::{PveChange, PveHost, change::Risk, convert};
 use tokio::time::{Instant, sleep};
 
-use super::answer::shown;
+use super::plan_output::shown;
 use super::read::{self, Picture};
 use super::{approve, plan};
 use crate::cli::Connection;

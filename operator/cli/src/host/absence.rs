@@ -12,7 +12,7 @@ use super::enrol::FIELD_MANAGER;
 use crate::cli::Connection;
 use crate::cluster::heard;
 use crate::exit::Verdict;
-use crate::owner::owner;
+use crate::field_owner::owner;
 
 /// A host's status may change between the look at its object and the write.
 const TRIES: u32 = 5;

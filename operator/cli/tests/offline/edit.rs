@@ -3,7 +3,7 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
 
-use crate::desk::{Desk, Ended};
+use crate::sandbox::{Desk, Ended};
 
 const TOKEN: &str = "edit corosync.conf --set totem.token=5000";
 

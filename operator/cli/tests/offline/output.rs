@@ -1,6 +1,6 @@
 //! Exit codes, streams and forms of the other commands.
 
-use crate::desk::Desk;
+use crate::sandbox::Desk;
 
 #[test]
 fn lint_ends_with_1_for_harm_and_with_0_for_advice() {

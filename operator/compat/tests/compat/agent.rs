@@ -4,10 +4,10 @@ use std::fs;
 use std::sync::Arc;
 
 use pvecm_agent::api::read_bootstrap;
-use pvecm_agent::gate::{Hold, Holding as _};
-use pvecm_agent::host::FileStore;
+use pvecm_agent::boot_check::{Hold, Holding as _};
+use pvecm_agent::adapters::FileStore;
 use pvecm_agent::ledger::Book;
-use pvecm_agent::seal::SealingKey;
+use pvecm_agent::encryption::SealingKey;
 use pvecm_compat::{PREVIOUS, stored, stored_path};
 use pvecm_core::protocol::Message;
 use pvecm_crds::yaml;

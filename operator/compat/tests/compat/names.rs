@@ -10,7 +10,7 @@ use pvecm_core::guard::Refusal;
 use pvecm_core::plan::Blocker;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveCluster, install};
-use pvecm_operator::keys::ClusterKey;
+use pvecm_operator::object_key::ClusterKey;
 use pvecm_operator::metrics::Metrics;
 use serde_json::{Value, json};
 

@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 
 use pvecm_core::change::Stage;
-use pvecm_core::device::{LaidView, SecretView};
+use pvecm_core::qdevice::{LaidView, SecretView};
 use pvecm_core::ids::{Digest, HostName};
 use pvecm_core::observed::HostView;
 use pvecm_core::plan::Blocker;
 
-use super::drive::OpenChange;
+use super::advance::OpenChange;
 use super::observe::Observation;
 use super::witnesses::Witness;
 

@@ -2,7 +2,7 @@
 
 use kube::ResourceExt;
 use pvecm_core::ids::HostName;
-use pvecm_core::leaving::was_dead;
+use pvecm_core::removed_nodes::was_dead;
 use pvecm_crds::convert::stated_limits;
 use pvecm_crds::host::{HostCluster, NodeRootKey};
 

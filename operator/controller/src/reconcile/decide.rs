@@ -13,7 +13,7 @@ use pvecm_core::desired::{DesiredCluster, HighAvailability};
 use pvecm_core::guard::{Refusal, guard};
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::HostName;
-use pvecm_core::leaving::is_listed;
+use pvecm_core::removed_nodes::is_listed;
 use pvecm_core::observed::{Claim, HostView};
 use pvecm_core::plan::{Blocker, Class, Planned, Report, State, plan};
 use pvecm_crds::PveChange;
@@ -21,10 +21,10 @@ use pvecm_crds::change::Outcome;
 use pvecm_crds::condition::reason;
 use pvecm_crds::convert;
 
-use super::drive::{Ending, Next, OpenChange, Surroundings, drive};
+use super::advance::{Ending, Next, OpenChange, Surroundings, drive};
 use super::observe::{Observation, of_cluster};
-use super::passed::{self, Passed};
-use super::{IN_FLIGHT, certificates, dissolution, elsewhere, namesakes, rearmed, reservation};
+use super::handoff::{self, Passed};
+use super::{IN_FLIGHT, certificates, dissolution, relay_outcome, name_conflict, ha_cooldown, witness_registration};
 use crate::heartbeat::Heard;
 
 /// Changes that are kept per cluster.
@@ -46,7 +46,7 @@ pub enum Effect {
     /// Give up the claim on these hosts.
     LetGo(Vec<HostName>),
     /// Put the cluster's entry in at a witness, or take it away there.
-    Serve(reservation::Due),
+    Serve(witness_registration::Due),
     /// Create the change.
     Create(Box<Plan<Proven>>),
     /// Set what is on its way from host to host.
@@ -144,7 +144,7 @@ fn standing(seen: &Observation) -> Verdict {
 /// That the cluster's name is another one's.
 fn namesake(seen: &Observation) -> Option<Verdict> {
     let (cluster, first) = (seen.cluster.as_deref()?, seen.namesake.as_deref()?);
-    let sentence = namesakes::sentence(cluster, first);
+    let sentence = name_conflict::sentence(cluster, first);
     Some(Verdict::new(Stand::Stalled, reason::NAME_TAKEN, sentence))
 }
 
@@ -175,7 +175,7 @@ fn next_change(seen: &Observation, desired: &DesiredCluster) -> Verdict {
     if !unclaimed.is_empty() && !desired.rollout.paused {
         return verdict.with(Effect::Claim(unclaimed));
     }
-    if let Some(due) = reservation::due(seen).filter(|_| !desired.rollout.paused) {
+    if let Some(due) = witness_registration::due(seen).filter(|_| !desired.rollout.paused) {
         return verdict.with(Effect::Serve(due));
     }
     let Some(proposed) = proposed else { return verdict };
@@ -199,7 +199,7 @@ fn open_change(
 ) -> Verdict {
     let paused = seen.cluster.as_ref().is_some_and(|cluster| cluster.spec.rollout.paused);
     let generation = seen.cluster.as_ref().and_then(|cluster| cluster.metadata.generation);
-    if let Some(due) = passed::due(change, object, seen) {
+    if let Some(due) = handoff::due(change, object, seen) {
         return working(object.spec.plan.summary.clone()).with(Effect::PassOn(due));
     }
     let hosts = &seen.view.hosts;
@@ -230,7 +230,7 @@ fn open_change(
         Next::Wait(why) if paused && change.released == 0 => {
             Verdict::new(Stand::Paused, reason::PAUSED, why)
         }
-        Next::Wait(why) if elsewhere::due(change, object, hosts) => {
+        Next::Wait(why) if relay_outcome::due(change, object, hosts) => {
             waiting(change, seen, why).with(Effect::Tell)
         }
         Next::Wait(why) => {
@@ -372,7 +372,7 @@ fn held_back(seen: &Observation, proposed: &Plan<Proposed>) -> Option<Verdict> {
 fn waits_for_ha(seen: &Observation, proposed: &Plan<Proposed>) -> Option<Verdict> {
     let last = seen.changes.last()?;
     let is_back = seen.view.hosts.values().any(|view| view.connected && view.ha == HaState::Active);
-    let left = rearmed::left((last, seen.outcome_age), is_back, Stage::worst(&proposed.stages))?;
+    let left = ha_cooldown::left((last, seen.outcome_age), is_back, Stage::worst(&proposed.stages))?;
     let sentence = format!("high availability comes back after {}", last.name_any());
     let mut verdict = Verdict::new(Stand::Waiting, reason::WAITING_FOR_HOST, sentence);
     verdict.again = Some(left);
@@ -422,7 +422,7 @@ fn no_longer_ours(seen: &Observation) -> Vec<HostName> {
 
 /// Whether an entry at a witness may be written whatever the planner says: where it goes, and where an open
 /// change of this cluster has requests to be signed.
-fn is_for_now(due: &reservation::Due, seen: &Observation) -> bool {
+fn is_for_now(due: &witness_registration::Due, seen: &Observation) -> bool {
     let paused = seen.cluster.as_ref().is_none_or(|cluster| cluster.spec.rollout.paused);
     due.entry.is_none() || seen.open.is_some() && !paused
 }
@@ -439,7 +439,7 @@ fn tidy(seen: &Observation) -> Option<Effect> {
     if !free.is_empty() {
         return Some(Effect::LetGo(free));
     }
-    if let Some(due) = reservation::due(seen).filter(|due| is_for_now(due, seen)) {
+    if let Some(due) = witness_registration::due(seen).filter(|due| is_for_now(due, seen)) {
         return Some(Effect::Serve(due));
     }
     let oldest = seen.changes.first().filter(|_| seen.changes.len() > KEPT)?;

@@ -18,12 +18,12 @@ use pvecm_crds::{CLUSTER_LABEL, PveChange, PveChangeSpec, PveCluster, PveHost, c
 use serde_json::json;
 
 use super::decide::Effect;
-use super::drive::{Ending, given_up};
+use super::advance::{Ending, given_up};
 use super::observe::Observation;
-use super::passed::Passed;
-use super::reservation::Due;
+use super::handoff::Passed;
+use super::witness_registration::Due;
 use super::{DISSOLVES, IN_FLIGHT};
-use crate::access::{Access, AccessError, MANAGER, Target};
+use crate::client::{Access, AccessError, MANAGER, Target};
 
 /// Why an effect could not be carried out.
 #[derive(Debug, thiserror::Error)]

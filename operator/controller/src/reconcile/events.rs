@@ -9,7 +9,7 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveChange, limited};
 
 use super::dispatch::Sent;
-use super::drive::Ending;
+use super::advance::Ending;
 use super::observe::Observation;
 use crate::context::Context;
 

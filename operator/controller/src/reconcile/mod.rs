@@ -10,17 +10,17 @@ mod claim;
 mod decide;
 mod dispatch;
 mod dissolution;
-mod drive;
-mod elsewhere;
+mod advance;
+mod relay_outcome;
 mod events;
-mod namesakes;
+mod name_conflict;
 mod observe;
-mod passed;
-mod rearmed;
-mod report;
-mod reservation;
+mod handoff;
+mod ha_cooldown;
+mod status;
+mod witness_registration;
 mod secret;
-mod traced;
+mod spans;
 mod witnesses;
 
 use std::panic::AssertUnwindSafe;
@@ -32,20 +32,20 @@ use pvecm_crds::condition::reason;
 use tracing::field::Empty;
 use tracing::{Instrument as _, Span};
 
-use crate::access::AccessError;
+use crate::client::AccessError;
 use crate::backoff::spread;
 use crate::context::Context;
-use crate::keys::ClusterKey;
+use crate::object_key::ClusterKey;
 use crate::metrics::Pass;
 use decide::{Stand, Verdict, decide};
 use dispatch::{DispatchError, Sent, dispatch};
 use observe::{Observation, ObserveError, Sight, observe};
-use report::{report, report_unobserved};
+use status::{report, report_unobserved};
 
-pub use drive::Ending;
-pub use report::keys::Unshared;
-pub use report::quorum::{Foretold, Question};
-pub use traced::Stages;
+pub use advance::Ending;
+pub use status::ssh_keys::Unshared;
+pub use status::quorum::{Foretold, Question};
+pub use spans::Stages;
 
 /// On a change from its first released stage to its outcome.
 pub const IN_FLIGHT: &str = "pvecm.io/in-flight";
@@ -106,7 +106,7 @@ async fn pass_over(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
                 Sent::Released(..) => tokio::time::sleep(BEGUN).map(Ok).await,
                 _ => report(&seen, &verdict, &context).await.map_err(Error::Report),
             };
-            verdict.again = verdict.again.into_iter().chain(report::recheck(&seen)).min();
+            verdict.again = verdict.again.into_iter().chain(status::recheck(&seen)).min();
             (Some((verdict, sent)), reported.err())
         }
         Err(error) => (None, Some(error)),

@@ -15,14 +15,14 @@ use pvecm_core::ids::{ChangeNumber, HostName};
 use pvecm_core::observed::ObservedCluster;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
 
-use super::drive::{OpenChange, next_stage};
-use super::namesakes::first_of_name;
+use super::advance::{OpenChange, next_stage};
+use super::name_conflict::first_of_name;
 use super::secret;
 use super::witnesses::{self, Witness};
-use crate::access::AccessError;
+use crate::client::AccessError;
 use crate::context::Context;
 use crate::heartbeat::Heard;
-use crate::keys::{ClusterKey, HostKey};
+use crate::object_key::{ClusterKey, HostKey};
 
 /// Where to look.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

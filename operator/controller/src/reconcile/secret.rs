@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
-use pvecm_core::device::{Authority, SecretView};
+use pvecm_core::qdevice::{Authority, SecretView};
 use pvecm_core::ids::Digest;
 use pvecm_crds::PveCluster;
 use x509_cert::Certificate;
@@ -16,8 +16,8 @@ use x509_cert::der::pem::LineEnding;
 use x509_cert::der::{Decode, DecodePem, Encode, EncodePem};
 use zeroize::Zeroizing;
 
-use crate::access::{Access, AccessError};
-use crate::keys::ClusterKey;
+use crate::client::{Access, AccessError};
+use crate::object_key::ClusterKey;
 
 /// `QNetd`'s own certificate, as its own tool writes it: words, and PEM after them.
 const AUTHORITY: &str = "qnetd-cacert.crt";

@@ -16,21 +16,21 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::heartbeat::Heartbeats;
-use crate::keys::HostKey;
+use crate::object_key::HostKey;
 use crate::leader::Leadership;
 use crate::queue::Queue;
 use crate::stores::Stores;
 
 mod certificates;
 mod claims;
-mod destination;
+mod spec_recheck;
 mod dissolution;
-mod elsewhere;
+mod relay_outcome;
 mod freshness;
-mod keys;
+mod ssh_keys;
 mod links;
 mod quorum;
-mod restored;
+mod etcd_restore;
 mod secret;
 mod witness;
 

@@ -8,17 +8,17 @@ use std::sync::Arc;
 
 use futures::future::try_join_all;
 use kube::ResourceExt;
-use pvecm_core::device::WitnessView;
+use pvecm_core::qdevice::WitnessView;
 use pvecm_core::ids::HostName;
 use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{PveCluster, PveHost, convert};
 
 use super::observe::{ObserveError, Sight, read_cluster, read_hosts};
-use crate::access::AccessError;
+use crate::client::AccessError;
 use crate::context::Context;
 use crate::heartbeat::Heard;
-use crate::keys::{ClusterKey, HostKey};
+use crate::object_key::{ClusterKey, HostKey};
 
 /// One of them.
 #[derive(Debug)]

@@ -16,8 +16,8 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{sleep, timeout};
 
-use super::items::Items;
-use super::lean::{Lean, Watched};
+use super::list_splitter::Items;
+use super::prune::{Lean, Watched};
 
 /// After so long the API server ends a watch.
 const WATCH_SECONDS: u32 = 30;

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use super::lean::Watched;
+use super::prune::Watched;
 use super::reflector::{Broken, Reflector};
 use super::{Intake, News, Stores, intakes};
 

@@ -5,8 +5,8 @@
 //!   sees in them;
 //! - [`Config`]: the typed view, refused in words where a guess would be needed;
 //! - [`edit`]: document in, document out, every untouched line byte-identical;
-//! - [`carried`](carried()): addresses on a new network, made of those on an old one;
-//! - [`form`]: the text of a new cluster, as Proxmox VE 9 writes it;
+//! - [`derive_addresses`](carried()): addresses on a new network, made of those on an old one;
+//! - [`create`]: the text of a new cluster, as Proxmox VE 9 writes it;
 //! - [`Dialect`], [`Overview`] and [`convert`](convert()): files of any dialect, also those which [`Config`]
 //!   refuses, shown and made fit for knet;
 //! - [`diff`](mod@diff): what a new text changes, and what a reload would do with it;
@@ -18,7 +18,7 @@
 //! Files that only corosync 2 runs are kept without loss but refused by [`Config::read`]; those of udp and udpu
 //! are read, and the only edit that takes them is that of the transport.
 
-mod carried;
+mod derive_addresses;
 mod config;
 mod convert;
 mod dialect;
@@ -27,15 +27,15 @@ mod document;
 pub mod edit;
 mod effective;
 mod flat;
-mod form;
+mod create;
 pub mod keys;
 pub mod lint;
 mod logging;
-mod objections;
+mod validation_errors;
 mod old_transports;
 mod options;
 pub mod overview;
-mod owners;
+mod duplicate_addresses;
 mod patch;
 mod reader;
 mod running;
@@ -46,7 +46,7 @@ mod values;
 #[cfg(test)]
 mod tests;
 
-pub use carried::{CarryError, carried};
+pub use derive_addresses::{CarryError, carried};
 pub use config::{Config, Interface, Node, Quorum, QuorumDevice};
 pub use convert::{ConvertError, Converted, Step, convert, convert_running};
 pub use dialect::Dialect;
@@ -55,9 +55,9 @@ pub use document::{Document, SectionPath, SectionView, Value};
 pub use edit::EditError;
 pub use effective::{Encryption, Timers, Valued, Votes, default_port, token_growth_millis};
 pub use flat::{Flat, flat, flat_cmap, section_and_name};
-pub use form::{Formation, NodeEntry, form};
+pub use create::{Formation, NodeEntry, form};
 pub use logging::{Debugging, LoggingOptions, Priority, Switch};
-pub use objections::objections;
+pub use validation_errors::objections;
 pub use options::{
     Cipher, Compression, Crypto, Hash, IpVersion, LinkMode, LinkOptions, TotemOptions, Transport,
 };

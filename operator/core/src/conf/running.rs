@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use compact_str::ToCompactString as _;
 
 use super::config::{Config, Node, QuorumDevice};
-use super::form::address_key;
+use super::create::address_key;
 use super::options::{Compression, LinkOptions, TotemOptions};
 use crate::ids::LinkNumber;
 

@@ -8,7 +8,7 @@ use std::ops::Range;
 use ipnet::IpNet;
 
 use super::document::{Document, Line, What};
-use super::transfer::{Traffic, Transfer, TransferType};
+use super::migration::{Traffic, Transfer, TransferType};
 use super::value::{Piece, ValueError, in_bounds, parts};
 use crate::text::{Splices, line_end};
 

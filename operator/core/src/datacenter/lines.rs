@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::document::Document;
 use super::edit::{EditError, remove, set_network, set_type};
-use super::transfer::{Traffic, Transfer, TransferType};
+use super::migration::{Traffic, Transfer, TransferType};
 use crate::ids::Digest;
 
 /// What a spec wants of a line.

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::document::{Document, Entry, What};
 use super::schema::{self, NEXT_ID};
-use super::transfer::{Traffic, TransferType};
+use super::migration::{Traffic, TransferType};
 use super::value::whole;
 use crate::conf::lint::{Code, Effect, Finding, Reader};
 

@@ -15,7 +15,7 @@ pub mod edit;
 mod lines;
 mod lint;
 mod schema;
-mod transfer;
+mod migration;
 mod value;
 
 #[cfg(test)]
@@ -25,5 +25,5 @@ pub use document::{Document, Entry};
 pub use edit::EditError;
 pub use lines::{DatacenterView, DatacenterWrite, Lines, TransferWish, WriteError};
 pub use lint::{codes, lint};
-pub use transfer::{Traffic, Transfer, TransferType};
+pub use migration::{Traffic, Transfer, TransferType};
 pub use value::ValueError;

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::case::{Case, Step};
+use super::input::{Case, Step};
 use super::refusal::Refusal;
 use super::separation::{is_as_said, is_the_last};
 use crate::change::{Action, Course, MOST_RESTARTS, Probe, Risk, Tombstone};
 use crate::conf::{changed_values, values_at_start};
 use crate::desired::HighAvailability;
 use crate::ids::{HostName, NodeId};
-use crate::leaving::{is_listed, was_removed_by_operator};
+use crate::removed_nodes::{is_listed, was_removed_by_operator};
 
 /// Forming and joining set a host's own configuration database aside: on a member, or on the wrong
 /// host, that is the loss of a running cluster.

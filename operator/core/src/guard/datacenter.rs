@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use super::case::{Case, Step};
+use super::input::{Case, Step};
 use super::refusal::Refusal;
 use crate::change::{Action, Course};
 use crate::datacenter::{DatacenterWrite, Traffic, Transfer};

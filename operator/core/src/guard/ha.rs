@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::case::{Case, Step};
+use super::input::{Case, Step};
 use super::refusal::Refusal;
 use crate::change::{Action, Course, Risk, Stage};
 use crate::ha::{MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, stall_millis};

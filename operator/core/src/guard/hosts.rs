@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::case::{Case, Step, Text};
-use super::keys::members;
+use super::input::{Case, Step, Text};
+use super::authkey::members;
 use super::refusal::Refusal;
 use crate::change::Course;
 use crate::ids::{HostName, NodeId, NodeName};

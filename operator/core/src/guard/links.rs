@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::case::{Case, Step, Text};
+use super::input::{Case, Step, Text};
 use super::refusal::Refusal;
 use crate::change::Probe;
 use crate::conf::Config;

@@ -1,6 +1,6 @@
 //! The guard that lints every planned corosync.conf.
 
-use super::case::{Case, Text};
+use super::input::{Case, Text};
 use super::refusal::Refusal;
 use crate::conf::lint::{Effect, Finding, Reader, lint};
 

@@ -7,21 +7,21 @@
 //! `totem`, `transport`, `datacenter`, `hosts`, `removal`, `separation`, `away`, `recovery`, `actions`, `keys`.
 
 mod actions;
-mod away;
-mod case;
+mod away_nodes;
+mod input;
 mod datacenter;
-mod device;
+mod qdevice;
 mod ha;
 mod hosts;
-mod keys;
+mod authkey;
 mod links;
 mod lint;
-mod pages;
+mod help;
 mod recovery;
 mod refusal;
 mod removal;
 mod separation;
-mod texts;
+mod config;
 mod totem;
 mod transport;
 mod votes;
@@ -33,9 +33,9 @@ pub use refusal::Refusal;
 
 use crate::change::{Plan, Proposed, Proven};
 use crate::desired::DesiredCluster;
-use crate::leaving::{in_effect, leaving};
+use crate::removed_nodes::{in_effect, leaving};
 use crate::observed::ObservedCluster;
-use case::Case;
+use input::Case;
 
 /// Proves a plan, or says which outage it might cause.
 pub fn guard(
@@ -51,10 +51,10 @@ pub fn guard(
 
 fn prove(case: &Case<'_>) -> Result<(), Refusal> {
     let guards = [
-        texts::named_rightly,
-        texts::one_cluster,
-        texts::versions_ascend,
-        texts::ways_back,
+        config::named_rightly,
+        config::one_cluster,
+        config::versions_ascend,
+        config::ways_back,
         hosts::view_is_sound,
         hosts::names_are_host_names,
         removal::only_those_who_leave_are_dropped,
@@ -67,7 +67,7 @@ fn prove(case: &Case<'_>) -> Result<(), Refusal> {
         removal::who_joins_remembers,
         removal::only_the_gone_are_swept,
         separation::who_goes_on_alone_shares_only_what_is_said,
-        away::nobody_away_is_needed,
+        away_nodes::nobody_away_is_needed,
         recovery::is_needed,
         recovery::no_witness_votes,
         recovery::votes_are_taken_from_the_dead_alone,
@@ -77,12 +77,12 @@ fn prove(case: &Case<'_>) -> Result<(), Refusal> {
         votes::arithmetic_is_known,
         votes::margin_is_kept,
         votes::move_by_one,
-        device::daemons_start,
-        device::devices_are_asked_for,
-        device::nobody_casts_meanwhile,
-        device::nodes_have_quorum_alone,
-        device::certificates_are_of_the_witness,
-        device::given_keys_go_to_their_owners,
+        qdevice::daemons_start,
+        qdevice::devices_are_asked_for,
+        qdevice::nobody_casts_meanwhile,
+        qdevice::nodes_have_quorum_alone,
+        qdevice::certificates_are_of_the_witness,
+        qdevice::given_keys_go_to_their_owners,
         links::addresses_stay,
         links::ports_stay,
         links::links_have_sockets_of_their_own,
@@ -94,9 +94,9 @@ fn prove(case: &Case<'_>) -> Result<(), Refusal> {
         totem::token_is_kept,
         totem::pings_follow_the_token,
         actions::are_in_their_place,
-        keys::keys_go_to_their_owners,
-        keys::keys_are_the_same,
-        keys::exchanges_are_whole,
+        authkey::keys_go_to_their_owners,
+        authkey::keys_are_the_same,
+        authkey::exchanges_are_whole,
         datacenter::all_write_the_same,
         datacenter::the_file_is_the_parent,
         datacenter::lines_are_wanted,

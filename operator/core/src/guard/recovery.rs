@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::case::{Case, Step, Text};
-use super::keys;
+use super::input::{Case, Step, Text};
+use super::authkey;
 use super::refusal::Refusal;
 use crate::change::{Action, Course};
-use crate::device::{DeviceWish, Voter, WitnessView};
+use crate::qdevice::{DeviceWish, Voter, WitnessView};
 use crate::ids::HostName;
 use crate::quorum::{Votes, expected, is_quorate};
 
@@ -14,7 +14,7 @@ use crate::quorum::{Votes, expected, is_quorate};
 /// taken from anybody: that would only let two parts hold a majority.
 pub(super) fn is_needed(case: &Case<'_>) -> Result<(), Refusal> {
     let Some(parent) = case.parent.as_ref().filter(|_| case.recovers()) else { return Ok(()) };
-    let members = keys::members(case);
+    let members = authkey::members(case);
     let quorate = members.iter().find(|(_, view)| view.quorate);
     let enough = is_quorate(expected(&of_members(case, parent)), all(parent));
     match quorate.or(members.iter().next().filter(|_| enough)) {
@@ -75,7 +75,7 @@ fn lowers_rightly(case: &Case<'_>, step: &Step<'_>, parent: &Text) -> bool {
         .map(|votes| vec![Action::SetExpectedVotes { votes, dead: case.stopped.clone() }]);
     let acting: BTreeSet<&HostName> = step.stage.actions.keys().collect();
     step.stage.course == Course::Local
-        && acting == keys::members(case).into_keys().collect()
+        && acting == authkey::members(case).into_keys().collect()
         && step.stage.actions.values().all(|own| Some(own) == wanted.as_ref())
 }
 

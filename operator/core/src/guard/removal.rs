@@ -2,21 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use super::case::{Case, Step, Text};
-use super::keys;
+use super::input::{Case, Step, Text};
+use super::authkey;
 use super::refusal::Refusal;
 use super::separation::is_the_last;
 use crate::change::{Action, Course, Tombstone};
 use crate::desired::Removal;
 use crate::ids::{HostName, NodeId};
 use crate::inventory::Inventory;
-use crate::leaving::{is_listed, lacks_inventory, was_dead};
+use crate::removed_nodes::{is_listed, lacks_inventory, was_dead};
 use crate::observed::HostView;
 use crate::references::Reference;
 use crate::separation::goes_along;
 
 /// A node that the spec names, or that it never named, would be thrown out with its guests. Who leaves is
-/// what the spec named once and names no more (see [`crate::leaving`]).
+/// what the spec named once and names no more (see [`crate::removed_nodes`]).
 pub(super) fn only_those_who_leave_are_dropped(case: &Case<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let before = step.before.iter().flat_map(|before| &before.config.nodes);
@@ -66,7 +66,7 @@ pub(super) fn the_dead_are_not_seen(case: &Case<'_>) -> Result<(), Refusal> {
             links.iter().any(|link| !view.link_faults.contains(&(*link, node.id)))
         };
         let votes = case.observed.witness.as_ref().is_some_and(|witness| witness.hears(dead));
-        if dead.connected || votes || keys::members(case).into_values().any(sees) {
+        if dead.connected || votes || authkey::members(case).into_values().any(sees) {
             return Err(Refusal::DeadIsSeen { host: host.clone() });
         }
     }
@@ -187,7 +187,7 @@ fn tombstone(case: &Case<'_>, step: &Step<'_>, id: NodeId) -> Option<Tombstone> 
     let node = case.node(&listed.name)?;
     let (view, lives_alone) = (case.view(node)?, case.separates(&node.host).is_some());
     let machine_id = view.machine_id.clone();
-    let keeps_key = view.declared_dead().map(|_because| keys::known(case).unwrap_or(0));
+    let keeps_key = view.declared_dead().map(|_because| authkey::known(case).unwrap_or(0));
     let name = listed.name.clone();
     Some(Tombstone { name, node_id: id, machine_id, keeps_key, lives_alone })
 }
@@ -210,7 +210,7 @@ pub(super) fn buried_numbers_stay_buried(case: &Case<'_>) -> Result<(), Refusal>
 /// told, the last such member would take the knowledge along: the node's id would be free again, and its old
 /// machine would count as a new one.
 pub(super) fn who_joins_remembers(case: &Case<'_>) -> Result<(), Refusal> {
-    let members = keys::members(case);
+    let members = authkey::members(case);
     let known: BTreeSet<&Tombstone> = members.values().flat_map(|view| &view.tombstones).collect();
     for step in &case.steps {
         let forgets = |action: &Action| match action {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::case::{Case, Step};
+use super::input::{Case, Step};
 use super::refusal::Refusal;
 use crate::change::Action;
 use crate::ids::HostName;

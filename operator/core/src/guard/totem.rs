@@ -1,6 +1,6 @@
 //! Guards on the keys of totem: encryption, the token timeout and what follows from it.
 
-use super::case::{Case, Step, Text};
+use super::input::{Case, Step, Text};
 use super::refusal::Refusal;
 use crate::change::Probe;
 use crate::conf::derived_pings;

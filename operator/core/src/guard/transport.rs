@@ -1,6 +1,6 @@
 //! Guards on the transport: what runs on udp or udpu, and what everybody stops for.
 
-use super::case::{Case, Step};
+use super::input::{Case, Step};
 use super::refusal::Refusal;
 use crate::change::{Action, Course};
 use crate::conf::{Config, IP_VERSION, TRANSPORT, changed_values};

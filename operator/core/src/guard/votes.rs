@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::case::{Case, Step, Text};
-use super::device::goes_with_the_dead;
+use super::input::{Case, Step, Text};
+use super::qdevice::goes_with_the_dead;
 use super::refusal::Refusal;
 use crate::change::Course;
 use crate::ids::NodeId;

@@ -9,8 +9,8 @@ use std::net::{IpAddr, Ipv6Addr};
 use compact_str::{CompactString, ToCompactString as _};
 use ipnet::IpNet;
 
-use super::away;
-use super::ground::Member;
+use super::away_nodes;
+use super::baseline::Member;
 use super::report::{Blocker, Obstacle};
 use crate::conf::Config;
 use crate::desired::DesiredCluster;
@@ -40,7 +40,7 @@ pub(super) fn wanted(
     let found: Vec<_> = view.addresses_in(network).map(|ip| ip.to_string()).collect();
     match found.as_slice() {
         [one] => Ok(one.clone()),
-        [] if away::is_missed(view) => Obstacle::stop(
+        [] if away_nodes::is_missed(view) => Obstacle::stop(
             Blocker::AddressMissing,
             format!(
                 "{host} is away and had no address in {network}, the network of link {link}, when it was last \
@@ -71,7 +71,7 @@ pub(super) fn is_on_host(
     let Member { node, view } = member;
     let here = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
     match address.parse::<IpAddr>() {
-        Ok(ip) if !here(ip) && !away::is_missed(view) => Obstacle::stop(
+        Ok(ip) if !here(ip) && !away_nodes::is_missed(view) => Obstacle::stop(
             Blocker::AddressNotOnHost,
             format!("{} has no address {address}, which is to be on link {link}", node.host),
         ),

@@ -9,13 +9,13 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::draft::Draft;
-use super::ground::{self, InForce, Member};
+use super::builder::Draft;
+use super::baseline::{self, InForce, Member};
 use super::report::{Blocker, Obstacle};
 use crate::change::{Plan, Proposed};
 use crate::datacenter::{DatacenterView, DatacenterWrite, Lines, Traffic, TransferWish};
 use crate::desired::DesiredCluster;
-use crate::fitness::REPLICATION_SINCE;
+use crate::join_requirements::REPLICATION_SINCE;
 use crate::ids::HostName;
 use crate::observed::{HostView, ObservedCluster};
 
@@ -167,7 +167,7 @@ fn faults<'a>(
 pub(super) fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
     let views = || {
         let all = desired.nodes.iter();
-        all.filter_map(|node| Some((&node.host, ground::view(node, observed)?)))
+        all.filter_map(|node| Some((&node.host, baseline::view(node, observed)?)))
     };
     let in_force = |(traffic, wish): (&Traffic, &TransferWish)| {
         let mut told =

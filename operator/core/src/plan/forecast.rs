@@ -3,13 +3,13 @@
 //!
 //! The same planner and guards that will run later run now, on what [`super::projection`] predicts.
 
-use super::ground::InForce;
+use super::baseline::InForce;
 use super::report::{Blocker, Class, Obstacle, Report};
 use super::{Next, decide, projection};
 use crate::change::{Action, Plan, Proposed, Stage};
 use crate::desired::DesiredCluster;
 use crate::guard::guard;
-use crate::leaving::in_effect;
+use crate::removed_nodes::in_effect;
 use crate::observed::ObservedCluster;
 
 /// Bounds the loop. A cluster has at most 64 nodes, and each takes one change to leave or to join.

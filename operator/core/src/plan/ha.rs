@@ -4,7 +4,7 @@
 //! Only running members count. The last report of a dead or absent host is outdated, and a leaving host
 //! that has stopped pmxcfs cannot read the HA files.
 
-use super::ground::{InForce, Member};
+use super::baseline::{InForce, Member};
 use super::report::{Blocker, Obstacle};
 use crate::change::{Action, Course, Plan, Proposed, Risk, Stage};
 use crate::desired::{DesiredCluster, HighAvailability};

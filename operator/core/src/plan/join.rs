@@ -7,10 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::addresses::{self, Owners};
-use super::device;
-use super::draft::Draft;
-use super::ground::{InForce, Member, present};
-use super::keys;
+use super::qdevice;
+use super::builder::Draft;
+use super::baseline::{InForce, Member, present};
+use super::authkey;
 use super::links;
 use super::preflight;
 use super::report::{Blocker, Obstacle};
@@ -37,7 +37,7 @@ pub(super) fn plan(
 
     let mut draft = Draft::new(desired, observed, ground)?;
     let (name, host, id) = (entry.name.clone(), node.host.clone(), entry.id);
-    device::out_of_the_way(&mut draft, observed)?;
+    qdevice::out_of_the_way(&mut draft, observed)?;
     sweep(&mut draft, ground, node);
     seal(&mut draft, ground, (joiner, recipient));
     let lent = lend(&mut draft, &entry)?;
@@ -46,7 +46,7 @@ pub(super) fn plan(
     draft.write(summary, &connected, |text| edit::add_node(text, &entry))?;
     draft.start(format!("Start corosync and pmxcfs on {host}"), (id, host.clone()));
     take_back(&mut draft, ground, lent)?;
-    device::back(&mut draft, desired, observed)?;
+    qdevice::back(&mut draft, desired, observed)?;
     Ok(draft.finish(format!("{host} joins the cluster {}", desired.name)))
 }
 
@@ -66,7 +66,7 @@ pub(super) fn resume(
     links::refuse_faults(ground, &ground.config.links())?;
     votes::refuse_options(desired, ground)?;
     let mut draft = Draft::new(desired, observed, ground)?;
-    device::out_of_the_way(&mut draft, observed)?;
+    qdevice::out_of_the_way(&mut draft, observed)?;
     // The way back takes the node off the list, and no more than one vote may go at once.
     votes::lower_to_one(&mut draft, id)?;
     let host = joiner.node.host.clone();
@@ -74,7 +74,7 @@ pub(super) fn resume(
     let summary = format!("Start corosync and pmxcfs on {host}, which is listed as node {id}");
     draft.start_listed(summary, (id, host.clone()))?;
     take_back(&mut draft, ground, 0)?;
-    device::back(&mut draft, desired, observed)?;
+    qdevice::back(&mut draft, desired, observed)?;
     Ok(draft.finish(format!("{host}, already listed, joins the cluster {}", desired.name)))
 }
 
@@ -160,7 +160,7 @@ fn seal(draft: &mut Draft<'_>, ground: &InForce<'_>, (joiner, recipient): (Membe
     let summary = format!("{sealer} seals the authkey for {to}, which takes it");
     let actions = BTreeMap::from([
         (sealer, vec![Action::SealAuthkey { to: to.clone(), recipient }]),
-        (to, vec![Action::ReceiveAuthkey { generation: keys::generation(ground) }]),
+        (to, vec![Action::ReceiveAuthkey { generation: authkey::generation(ground) }]),
     ]);
     draft.local(summary, actions);
 }

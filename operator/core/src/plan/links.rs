@@ -8,15 +8,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::addresses::{self, Owners};
-use super::draft::Draft;
-use super::ground::InForce;
-use super::moves::{self, Move, Way};
+use super::builder::Draft;
+use super::baseline::InForce;
+use super::migrate_link::{self, Move, Way};
 use super::report::{Blocker, Obstacle};
-use super::wishes::{Wishes, node_key};
+use super::managed_keys::{Wishes, node_key};
 use crate::change::{Plan, Proposed};
 use crate::conf::{Config, IpVersion, LinkOptions, Node, edit};
 use crate::desired::{DesiredCluster, DesiredLink};
-use crate::fitness::Limits;
+use crate::link_quality::Limits;
 use crate::ids::{LinkNumber, NodeId};
 use crate::observed::ObservedCluster;
 
@@ -134,7 +134,7 @@ pub(super) fn goal(desired: &DesiredCluster, ground: &InForce<'_>) -> Result<Goa
         Goal { remove: current.difference(&wanted).copied().collect(), ..Goal::default() };
     let mut owners = Owners::of(&ground.config);
     for link in current.intersection(&wanted) {
-        let to = moves::wanted(desired, ground, *link, &mut owners)?;
+        let to = migrate_link::wanted(desired, ground, *link, &mut owners)?;
         goal.moves.extend(to.map(|to| (*link, to)));
         let changed = options(desired, *link).beyond(ground.config.link_options(*link));
         let live = LinkOptions { port: None, ..changed };
@@ -176,7 +176,7 @@ fn first(goal: Goal, ground: &InForce<'_>) -> Result<(Goal, Option<Way>, Goal), 
         let now = Goal { add, options, ..Goal::default() };
         return Ok((now, None, Goal { moves, remove, ..Goal::default() }));
     }
-    let way = moves.keys().find_map(|link| Some((*link, moves::way(ground, *link)?)));
+    let way = moves.keys().find_map(|link| Some((*link, migrate_link::way(ground, *link)?)));
     let taken = way.and_then(|(link, way)| Some((way, link, moves.remove(&link)?)));
     if let Some((way, link, to)) = taken {
         let now = Goal { moves: BTreeMap::from([(link, to)]), ..Goal::default() };
@@ -228,14 +228,14 @@ fn stages(
         })?;
     }
     for ((link, to), way) in moves.iter().zip(way) {
-        moves::stages((*link, to, way), draft)?;
+        migrate_link::stages((*link, to, way), draft)?;
     }
     if !remove.is_empty() {
         connected.retain(|link| !remove.contains(link));
         let summary = format!("Remove {} from every node", list(remove.iter()));
         // Without link 0 the number of nodes does not count, and the file has to say the whole.
         let token = draft.config().token_in_force_millis();
-        let quick = moves::left_quick(desired, draft.config(), remove);
+        let quick = migrate_link::left_quick(desired, draft.config(), remove);
         draft.write(summary, &connected, |text| {
             let mut links = remove.iter();
             let text =

@@ -1,7 +1,7 @@
 //! The keys of logging, which a reload takes (corosync.md 5.6): one stage.
 
-use super::draft::Draft;
-use super::ground::InForce;
+use super::builder::Draft;
+use super::baseline::InForce;
 use super::report::Obstacle;
 use crate::change::{Plan, Proposed};
 use crate::conf::{LoggingOptions, edit};

@@ -1,6 +1,6 @@
 //! Names what is wrong with the membership: a split brain, an outdated report, or a missing node.
 
-use super::ground::{InForce, Member};
+use super::baseline::{InForce, Member};
 use super::report::{Blocker, Obstacle};
 use crate::conf::Config;
 use crate::freshness::{Freshness, split_brain};

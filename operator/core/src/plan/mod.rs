@@ -24,52 +24,52 @@
 //! - stages: `draft` (how they are numbered), `ha` (what surrounds stages that may stall the cluster).
 
 mod addresses;
-mod away;
+mod away_nodes;
 mod datacenter;
-mod device;
-mod draft;
-mod due;
+mod qdevice;
+mod builder;
+mod pending;
 mod forecast;
-mod form;
-mod ground;
+mod create;
+mod baseline;
 mod ha;
 mod join;
-mod keys;
+mod authkey;
 mod links;
 mod logging;
 mod membership;
-mod moves;
-mod names;
-mod outage;
-mod pages;
+mod migrate_link;
+mod name_resolution;
+mod full_restart;
+mod help;
 mod preflight;
 mod projection;
 mod recover;
 mod refresh;
 mod remove;
 mod report;
-mod restarts;
-mod shared;
-mod texts;
+mod rolling_restart;
+mod shared_nic;
+mod current_config;
 mod totem;
 mod transport;
 mod votes;
-mod wishes;
+mod managed_keys;
 
 #[cfg(test)]
 pub(crate) mod tests;
 
 pub use forecast::{Forecast, forecast};
-pub use names::name_warnings;
+pub use name_resolution::name_warnings;
 pub use report::{Blocker, Class, Report, State};
-pub use wishes::{Wishes, is_managed, wishes};
+pub use managed_keys::{Wishes, is_managed, wishes};
 
 use crate::change::{Plan, Proposed};
 use crate::desired::{DesiredCluster, DesiredNode, Drift};
-use crate::leaving::{in_effect, leaving};
+use crate::removed_nodes::{in_effect, leaving};
 use crate::observed::ObservedCluster;
 use forecast::Motive;
-use ground::{Ground, InForce};
+use baseline::{Ground, InForce};
 use report::Obstacle;
 
 /// The planner's answer.
@@ -86,12 +86,12 @@ pub struct Planned {
 pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
     let desired = &*in_effect(desired, observed);
     let mut planned = next(desired, observed);
-    planned.report.waiting_for.extend(ground::remarks(desired, observed));
-    planned.report.waiting_for.extend(away::remarks(desired, observed));
+    planned.report.waiting_for.extend(baseline::remarks(desired, observed));
+    planned.report.waiting_for.extend(away_nodes::remarks(desired, observed));
     planned.report.waiting_for.extend(datacenter::remarks(desired, observed));
-    planned.report.waiting_for.extend(device::remarks(desired));
+    planned.report.waiting_for.extend(qdevice::remarks(desired));
     planned.report.waiting_for.extend(preflight::remarks(desired, observed));
-    planned.report.waiting_for.extend(shared::remarks(desired, observed));
+    planned.report.waiting_for.extend(shared_nic::remarks(desired, observed));
     if planned.report.state != State::Settled {
         planned.report.waiting_for.extend(name_warnings(desired, observed));
     }
@@ -103,7 +103,7 @@ fn next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
         Err(obstacle) => Planned { report: obstacle.into(), plan: None },
         Ok(None) => {
             let name = &desired.name;
-            let there = desired.nodes.iter().filter(|node| !away::is_absent(node, observed));
+            let there = desired.nodes.iter().filter(|node| !away_nodes::is_absent(node, observed));
             let sentence = if desired.dissolves {
                 format!("no host has anything of {name} any more")
             } else {
@@ -168,15 +168,15 @@ fn reachable(
 
 fn decide(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option<Next>, Obstacle> {
     let leaving = leaving(desired, observed);
-    let next = match ground::look(desired, &leaving, observed)? {
+    let next = match baseline::look(desired, &leaving, observed)? {
         Ground::Empty(_) if desired.dissolves => None,
         Ground::Empty(nodes) => {
-            let plan = form::plan(desired, observed, &nodes)?;
+            let plan = create::plan(desired, observed, &nodes)?;
             let later = desired.nodes.iter().skip(1).map(join::summary).collect();
             Some(Next { plan, later, puts_back: false, motive: Motive::Spec })
         }
         Ground::Cluster(ground) => {
-            keys::refuse_differing(desired, observed, &ground)?;
+            authkey::refuse_differing(desired, observed, &ground)?;
             let next = of_cluster(desired, observed, &ground)?;
             next.iter().try_for_each(|next| preflight::refuse_mixed(&ground, &next.plan))?;
             next
@@ -224,7 +224,7 @@ fn of_cluster(
         }));
     }
     if remove::is_due(ground) {
-        away::refuse(ground, "a member leaves")?;
+        away_nodes::refuse(ground, "a member leaves")?;
         let later = remove::later(ground, remove::next(ground));
         let plan = remove::plan(desired, observed, ground)?;
         return Ok(plan.map(|plan| Next {
@@ -236,7 +236,7 @@ fn of_cluster(
     }
     let next = match ground.unstarted {
         Some((id, joiner)) => {
-            away::refuse(ground, &join::summary(joiner.node))?;
+            away_nodes::refuse(ground, &join::summary(joiner.node))?;
             let plan = join::resume(desired, observed, (ground, id, joiner))?;
             Some(Next {
                 plan,
@@ -266,10 +266,10 @@ fn change(
     observed: &ObservedCluster,
     ground: &InForce<'_>,
 ) -> Result<Option<Next>, Obstacle> {
-    let mut due = transport::first(due::all(desired, observed, ground)?, ground)?.into_iter();
+    let mut due = transport::first(pending::all(desired, observed, ground)?, ground)?.into_iter();
     let Some(first) = due.next() else { return Ok(None) };
     if first.needs_everybody() {
-        away::refuse(ground, &first.summary().unwrap_or_default())?;
+        away_nodes::refuse(ground, &first.summary().unwrap_or_default())?;
     }
     // Texts are read for it, and only with `Report` does it matter.
     let reports = desired.rollout.drift == Drift::Report;

@@ -3,12 +3,12 @@
 
 use std::net::IpAddr;
 
-use super::ground::{self, InForce, Member};
-use super::names::foreign_address;
+use super::baseline::{self, InForce, Member};
+use super::name_resolution::foreign_address;
 use super::report::{Blocker, Obstacle};
 use crate::change::{Action, Course, Plan, Proposed, Risk, Stage};
 use crate::desired::DesiredCluster;
-use crate::fitness::{CLOCKS_DIFFER_SECS, Fitness, Package, StrayName};
+use crate::join_requirements::{CLOCKS_DIFFER_SECS, Fitness, Package, StrayName};
 use crate::ha::HaState;
 use crate::ids::{HostName, NodeId};
 use crate::inventory::InventoryState;
@@ -111,7 +111,7 @@ pub(super) fn refuse_old_agents(
 pub(super) fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
     let nodes = desired.nodes.iter();
     let running =
-        nodes.filter_map(|node| Some(Member { node, view: ground::view(node, observed)? }));
+        nodes.filter_map(|node| Some(Member { node, view: baseline::view(node, observed)? }));
     let running: Vec<_> = running.filter(|member| member.view.running_version.is_some()).collect();
     let names =
         running.iter().filter_map(|member| has_a_name(member).or_else(|| foreign_address(member)));

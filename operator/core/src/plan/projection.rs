@@ -9,7 +9,7 @@ use super::votes;
 use crate::change::{Action, ConfText, Course, Probe, Stage};
 use crate::conf::{Config, Document, values_at_start};
 use crate::datacenter::{DatacenterView, DatacenterWrite};
-use crate::device::{CertificateView, DeviceView, LaidView};
+use crate::qdevice::{CertificateView, DeviceView, LaidView};
 use crate::ha::HaState;
 use crate::ids::{Digest, Fingerprint, HostName, NodeId};
 use crate::inventory::InventoryState;

@@ -4,19 +4,19 @@
 //! (corosync.md 9.2), so a single dead node left on it would cost quorum again. No vote is lent: everybody on
 //! the shorter nodelist is there. A device and `two_node` leave in the same text: the device's votes are
 //! missing like those of the dead, and a later plan brings it back once its witness answers
-//! ([`super::device`]).
+//! ([`super::qdevice`]).
 //!
 //! The cluster keeps what it has of the dead, above all their keys, until they join again. If a dead machine
 //! is switched on, its gate uses those keys to ask the survivors before corosync starts (ADR 0009). Otherwise
 //! several such machines together would be quorate by their old nodelist.
 
-use super::draft::Draft;
-use super::ground::{InForce, Member};
+use super::builder::Draft;
+use super::baseline::{InForce, Member};
 use super::report::{Blocker, Obstacle};
-use super::{device, keys, transport, votes};
+use super::{qdevice, authkey, transport, votes};
 use crate::change::{Plan, Proposed, Tombstone};
 use crate::desired::{DesiredCluster, DesiredNode};
-use crate::device::{DeviceWish, Voter, WantedDevice, WitnessView};
+use crate::qdevice::{DeviceWish, Voter, WantedDevice, WitnessView};
 use crate::ids::{HostName, NodeId};
 use crate::observed::ObservedCluster;
 use crate::quorum::{expected, is_quorate};
@@ -53,7 +53,7 @@ pub(super) fn plan(
     draft.lower(of_living, &ground.stopped);
     let gone: Vec<_> = dead(ground).map(|(id, member)| tombstone(ground, id, member)).collect();
     draft.remove_dead(&gone)?;
-    device::stop_without_text(&mut draft, observed);
+    qdevice::stop_without_text(&mut draft, observed);
     Ok(draft.finish(summary(ground)))
 }
 
@@ -94,7 +94,7 @@ fn tombstone(
         name: node.name.clone(),
         node_id,
         machine_id: view.machine_id.clone(),
-        keeps_key: Some(keys::generation(ground)),
+        keeps_key: Some(authkey::generation(ground)),
         lives_alone: false,
     }
 }

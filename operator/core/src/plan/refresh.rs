@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use super::draft::Draft;
-use super::ground::{InForce, Stray};
+use super::builder::Draft;
+use super::baseline::{InForce, Stray};
 use super::report::Obstacle;
 use crate::change::{Action, Plan, Proposed};
 use crate::desired::DesiredCluster;

@@ -10,18 +10,18 @@
 
 use std::collections::BTreeSet;
 
-use super::device;
-use super::draft::Draft;
-use super::ground::{InForce, Member};
+use super::qdevice;
+use super::builder::Draft;
+use super::baseline::{InForce, Member};
 use super::ha;
-use super::keys;
+use super::authkey;
 use super::preflight::guests_unknown;
 use super::report::{Blocker, Obstacle};
 use super::votes;
 use crate::change::{Action, Plan, Proposed, Risk, Tombstone};
 use crate::desired::{DesiredCluster, Removal};
 use crate::ids::{HostName, NodeId};
-use crate::leaving::{lacks_inventory, was_dead, was_removed_by_operator};
+use crate::removed_nodes::{lacks_inventory, was_dead, was_removed_by_operator};
 use crate::observed::{HostView, ObservedCluster};
 use crate::references::{Reference, ReferenceKind};
 use crate::separation::{goes_along, own_ids, separates};
@@ -68,7 +68,7 @@ pub(super) fn plan(
 
     let mut draft = Draft::new(desired, observed, ground)?;
     let is_dead = view.declared_dead().is_some();
-    let with_device = is_dead && device::goes_with_the_dead(&draft, &node.host)?;
+    let with_device = is_dead && qdevice::goes_with_the_dead(&draft, &node.host)?;
     if with_device {
         // The device comes back after the last of the dead: what holds one of them back is said before it goes.
         let dead = ground.stopped.iter().filter_map(|id| ground.members.get(id));
@@ -77,7 +77,7 @@ pub(super) fn plan(
             refuse_settings(&node.host, view, false)?;
         }
     } else {
-        device::out_of_the_way(&mut draft, observed)?;
+        qdevice::out_of_the_way(&mut draft, observed)?;
     }
     let host = &node.host;
     votes::lower_to_one(&mut draft, id)?;
@@ -93,12 +93,12 @@ pub(super) fn plan(
         draft.stop(id, host, alone.clone());
     }
     let machine_id = view.machine_id.clone();
-    let keeps_key = view.declared_dead().map(|_because| keys::generation(ground));
+    let keeps_key = view.declared_dead().map(|_because| authkey::generation(ground));
     let (name, lives_alone) = (node.name.clone(), alone.is_some());
     let tombstone = Tombstone { name, node_id: id, machine_id, keeps_key, lives_alone };
     if with_device {
         draft.remove_with_device(&tombstone)?;
-        device::stop_without_text(&mut draft, observed);
+        qdevice::stop_without_text(&mut draft, observed);
     } else {
         draft.remove(&tombstone)?;
     }
@@ -112,7 +112,7 @@ pub(super) fn plan(
     if draft.config().nodes.len() > 1 {
         votes::take_back(&mut draft, lent)?;
     }
-    device::back(&mut draft, desired, observed)?;
+    qdevice::back(&mut draft, desired, observed)?;
     // Told apart: what failed while it lived does not hold back its removal.
     let dead = if is_dead { ", declared dead," } else { "" };
     let how = alone.as_ref().map(how).unwrap_or_default();

@@ -3,8 +3,8 @@
 //! One reload for each of these groups, proven by what the daemon then works with; a changed token
 //! timeout takes a second one, because the ping times follow it one reload late (corosync.md 5.4).
 
-use super::draft::Draft;
-use super::ground::InForce;
+use super::builder::Draft;
+use super::baseline::InForce;
 use super::report::Obstacle;
 use crate::change::{Plan, Proposed};
 use crate::conf::{Config, Crypto, TotemOptions, edit, token_growth_millis};

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use super::due::Due;
-use super::ground::{InForce, Member};
+use super::pending::Due;
+use super::baseline::{InForce, Member};
 use super::remove;
 use super::report::{Blocker, Obstacle};
 use crate::conf::{Cipher, Hash, TRANSPORT, Transport};

@@ -3,9 +3,9 @@
 //! One vote per stage: while a text spreads some hosts count by the old list and some by the new
 //! one, and only lists one vote apart never give both sides the majority (see [`crate::quorum`]).
 
-use super::device;
-use super::draft::Draft;
-use super::ground::InForce;
+use super::qdevice;
+use super::builder::Draft;
+use super::baseline::InForce;
 use super::report::{Blocker, Obstacle};
 use crate::change::{Plan, Proposed};
 use crate::conf::{Config, edit};
@@ -78,7 +78,7 @@ pub(super) fn plan(
 ) -> Result<Plan<Proposed>, Obstacle> {
     refuse_options(desired, ground)?;
     let mut draft = Draft::new(desired, observed, ground)?;
-    device::out_of_the_way(&mut draft, observed)?;
+    qdevice::out_of_the_way(&mut draft, observed)?;
     for (up, direction) in [(true, Step::Raise), (false, Step::Lower)] {
         for (id, wanted) in goal {
             while draft.stages() < MOST_STAGES {
@@ -90,7 +90,7 @@ pub(super) fn plan(
             }
         }
     }
-    device::back(&mut draft, desired, observed)?;
+    qdevice::back(&mut draft, desired, observed)?;
     let names = goal.keys().filter_map(|id| ground.members.get(id));
     let names: Vec<_> = names.map(|member| member.node.host.to_string()).collect();
     Ok(draft.finish(format!("Change the votes of {}", names.join(", "))))

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::electorate::Electorate;
+use super::vote_model::Electorate;
 use crate::ids::{LinkNumber, NodeId};
 
 /// The word that stands for the QNetd of a device.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::electorate::Electorate;
+use super::vote_model::Electorate;
 use super::event::{Event, Side, names};
 use crate::freshness::split_brain;
 use crate::ids::{LinkNumber, NodeId};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::electorate::Electorate;
+use super::vote_model::Electorate;
 use super::event::Event;
 use super::outcome::Outcome;
 use crate::ids::NodeId;

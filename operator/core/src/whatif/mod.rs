@@ -11,19 +11,19 @@
 //! disagree this model is wrong. Read in exec/votequorum.c of corosync 3.1.7 and in qnetd-algo-ffsplit.c and
 //! qnetd-algo-lms.c of corosync-qdevice 3.0.3, besides facts/corosync.md 5.7, 5.8 and 8.
 
-mod device;
-mod electorate;
+mod qdevice;
+mod vote_model;
 mod event;
 mod faults;
 mod margin;
 mod outcome;
-mod words;
+mod display;
 
 #[cfg(test)]
 mod tests;
 
-pub use device::{Algorithm, Device, Preferred};
-pub use electorate::{Electorate, TieBreaker, Unclear, Voter};
+pub use qdevice::{Algorithm, Device, Preferred};
+pub use vote_model::{Electorate, TieBreaker, Unclear, Voter};
 pub use event::{Asked, Event, Misasked, Side, pairs, singles};
 pub use faults::{Faults, NoBaseline, quorate_partition};
 pub use margin::{Margin, Standing};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use super::electorate::{Electorate, TieBreaker, Unclear};
+use super::vote_model::{Electorate, TieBreaker, Unclear};
 use super::event::{Event, Side, halves, names};
 use crate::ids::NodeId;
 use crate::quorum::needed_by;

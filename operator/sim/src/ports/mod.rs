@@ -2,7 +2,7 @@
 //! may be killed: the code then unwinds from here and nothing of it goes on, but what was handed to
 //! the kernel or to systemd does.
 
-mod device;
+mod qdevice;
 mod files;
 mod ha;
 mod services;
@@ -16,15 +16,15 @@ use std::time::{Duration, SystemTime};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use pvecm_agent::gate::Holding;
+use pvecm_agent::boot_check::Holding;
 use pvecm_agent::ledger::Ledger;
 use pvecm_agent::ports::Host;
 use pvecm_agent::ports::{
     Arrival, BootTime, CardAddress, Clock, Corosync, CorosyncError, CorosyncView, DeviceState,
     Disk, DiskFile, LedgerStore, Machine, Network, Survey, Trust, Way, Workers,
 };
-use pvecm_core::fitness::{Measured, Pings};
-use pvecm_core::gate::Held;
+use pvecm_core::link_quality::{Measured, Pings};
+use pvecm_core::boot_check::Held;
 use pvecm_core::ids::{Digest, LinkNumber, NodeId};
 use pvecm_core::protocol::Attempt;
 use pvecm_core::root_keys::RootKey;

@@ -3,17 +3,17 @@
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use pvecm_agent::ports::{Services, Unit};
-use pvecm_core::gate::Idle;
+use pvecm_core::boot_check::Idle;
 
 use super::{Port, wait_ms};
-use crate::gate;
+use crate::boot_check;
 use crate::world::{Mode, World};
 
 impl Services for Port {
     fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
         let (shared, at) = (self.shared.clone(), self.at);
         if unit == Unit::Gate {
-            return self.outside(gate::ask_again(shared, (self.clone(), at)));
+            return self.outside(boot_check::ask_again(shared, (self.clone(), at)));
         }
         self.outside(async move {
             let pause = shared.with(|world| world.dice.between(300, 900));

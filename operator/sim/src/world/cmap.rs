@@ -7,7 +7,7 @@ use std::sync::Arc;
 use pvecm_core::conf::Config;
 use pvecm_core::ids::NodeId;
 
-use super::text::Parsed;
+use super::parsed_config::Parsed;
 
 type Values = BTreeMap<String, String>;
 

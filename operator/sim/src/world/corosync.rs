@@ -10,7 +10,7 @@ use pvecm_core::ids::NodeId;
 
 use super::cmap::Cmap;
 use super::group::Item;
-use super::text::{Parsed, with_transport};
+use super::parsed_config::{Parsed, with_transport};
 use super::{Qdevice, World};
 
 /// A running corosync.

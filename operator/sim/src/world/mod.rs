@@ -15,7 +15,7 @@ mod power;
 mod qdevice;
 mod restarts;
 mod rings;
-mod text;
+mod parsed_config;
 mod watch;
 mod writes;
 
@@ -31,7 +31,7 @@ use tokio::time::Instant;
 use crate::absence::Tale;
 use crate::api::{Backup, Server};
 use crate::checks::Checks;
-use crate::dice::Dice;
+use crate::rng::Dice;
 use crate::faults::Rates;
 use crate::features::Features;
 use crate::guests::Guests;
@@ -47,7 +47,7 @@ pub use network::Network;
 pub use pmxcfs::{Db, Lock, Stranger, denied};
 pub use qdevice::{Qdevice, QdeviceFiles, Qnetd, device_votes, qnetd_network_address};
 pub use rings::Reform;
-pub use text::Parsed;
+pub use parsed_config::Parsed;
 
 /// Something that happens later, at a moment of the virtual clock.
 type Later = (u64, Box<dyn FnOnce(&mut World) + Send>);

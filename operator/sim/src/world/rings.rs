@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use pvecm_core::conf::{Config, Node};
-use pvecm_core::gate::Idle;
+use pvecm_core::boot_check::Idle;
 use pvecm_core::ids::NodeId;
 
 use super::{World, device_votes};

@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::super::read::Picture;
-use super::super::{answer, explain, plan, status};
+use super::super::{plan_output, explain, plan, status};
 
 /// Begins what is encrypted or is a key, wherever it may stand.
 const SECRETS: [&str; 2] = ["BEGIN AGE ENCRYPTED FILE", "PRIVATE KEY"];
@@ -109,7 +109,7 @@ impl Bundle {
     /// What the planner says of it now; why it says nothing is worth reading as well.
     fn plan(&self) -> String {
         match plan::of_cluster(&self.picture) {
-            Ok(answer) => answer::shown(&answer, true),
+            Ok(answer) => plan_output::shown(&answer, true),
             Err(error) => format!("{error:#}\n"),
         }
     }

@@ -8,7 +8,7 @@ use super::Verdict;
 use super::input::Input;
 use super::lint::{is_harm, line};
 use super::output::{self, Format};
-use crate::unified::unified_bytes;
+use crate::diff::unified_bytes;
 use anyhow::{Context as _, Result, bail};
 use clap::Args as ClapArgs;
 use flags::Steps;

@@ -2,7 +2,7 @@
 
 use age::x25519::Identity;
 use k8s_openapi::ByteString;
-use pvecm_core::device::SecretView;
+use pvecm_core::qdevice::SecretView;
 use pvecm_crds::PveChangeStatus;
 use pvecm_crds::change::SealedFor;
 

@@ -53,7 +53,7 @@ pub fn entry(name: &str, uid: &str, requests: &[&str]) -> ServedCluster {
 pub fn told_before(server: &Shared, entries: &[ServedCluster]) {
     edit(server, "pvehosts/w1", |host| host["status"]["clusters"] = json!(entries));
     for ServedCluster { cluster_name, .. } in entries {
-        let manager = format!("fieldManager={}-serves-{cluster_name}", crate::access::MANAGER);
+        let manager = format!("fieldManager={}-serves-{cluster_name}", crate::client::MANAGER);
         let key = (format!("{GROUP}/pvehosts/w1"), manager);
         server.lock().unwrap().served.insert(key, [cluster_name.clone()].into());
     }
@@ -130,7 +130,7 @@ async fn an_entry_is_written_only_at_a_witness_that_is_still_as_it_was_read() {
     .unwrap();
     told_before(&server, &[entry("prod", "u-2", &[])]);
     edit(&server, "pvehosts/w1", |host| host["metadata"]["resourceVersion"] = json!("8"));
-    let due = reservation::due(&seen).unwrap();
+    let due = witness_registration::due(&seen).unwrap();
     let access = &context(&server, Leadership::always()).access;
     assert!(dispatch(decide::Effect::Serve(due), &seen, access).await.is_err());
     assert_eq!(served(&server, "w1"), [entry("prod", "u-2", &[])]);
@@ -347,7 +347,7 @@ async fn a_dead_node_that_waits_to_be_taken_off_is_refused_as_soon_as_the_others
             context.beats.forget(&HostKey::new("pve", "n2"));
         }
         let seen = observe(&ClusterKey::new("pve", "prod"), Sight::Live, &context).await.unwrap();
-        reservation::due(&seen).unwrap().entry.unwrap().refused
+        witness_registration::due(&seen).unwrap().entry.unwrap().refused
     };
     assert_eq!(refused("", false).await, ["n2's own"]);
     assert!(refused("", true).await.is_empty());

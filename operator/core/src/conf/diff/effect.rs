@@ -3,7 +3,7 @@
 use super::super::dialect::Dialect;
 use super::super::effective::{Encryption, Timers, Votes};
 use super::super::keys::{Kind, TakesEffect, Width, find};
-use super::words::parts;
+use super::display::parts;
 use super::{Change, Sides, What};
 
 /// What a single change has to know of both files.

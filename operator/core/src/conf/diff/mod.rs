@@ -7,7 +7,7 @@
 
 mod effect;
 mod find;
-mod words;
+mod display;
 
 #[cfg(test)]
 mod tests;

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use super::corosync3::dialect::Dialect;
 use super::corosync3::nodes::{Host, IpVersion, Node, interface_links};
-use super::corosync3::stored::Stored;
+use super::corosync3::cmap::Stored;
 use super::corosync3::{Facts, Transport, nodelist, quorum, text, timers, values};
 use super::report::{Report, quoted};
 use super::{Code, Finding, Reader, syntax};

@@ -1,10 +1,10 @@
 //! Tests of the document model.
 
-mod carried;
-mod device;
+mod derive_addresses;
+mod qdevice;
 mod documents;
 mod edits;
-mod forming;
+mod create;
 mod logging;
 mod overview;
 mod properties;

@@ -69,11 +69,11 @@ macro_rules! refuses {
     };
 }
 
-mod away;
+mod away_nodes;
 mod datacenter;
-mod device;
+mod qdevice;
 mod ha;
-mod keys;
+mod authkey;
 mod recovery;
 mod removal;
 mod separation;

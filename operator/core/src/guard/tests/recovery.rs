@@ -3,7 +3,7 @@
 use super::{proposed, verdict};
 use crate::change::{Action, ConfText, Course, Parent, Risk, Stage};
 use crate::conf::{Document, SectionPath, edit};
-use crate::device::AlgorithmWish;
+use crate::qdevice::AlgorithmWish;
 use crate::guard::{Refusal, guard};
 use crate::ids::ConfigVersion;
 use crate::plan::tests::recovery::{bereft, waiting};

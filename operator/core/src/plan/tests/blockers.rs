@@ -2,7 +2,7 @@
 
 use super::world::{World, host, id, link, wanted_link};
 use crate::conf::{Cipher, Hash, TotemOptions};
-use crate::fitness::StrayName;
+use crate::join_requirements::StrayName;
 use crate::ha::HaState;
 use crate::ids::{ConfigVersion, Fingerprint};
 use crate::observed::{Claim, FileView};

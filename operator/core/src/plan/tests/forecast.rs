@@ -4,7 +4,7 @@ use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host, link, wanted_link};
 use crate::change::Risk;
 use crate::conf::{IpVersion, LinkMode};
-use crate::device::AlgorithmWish;
+use crate::qdevice::AlgorithmWish;
 use crate::guard::{Refusal, guard};
 use crate::plan::{Blocker, State, forecast, plan};
 

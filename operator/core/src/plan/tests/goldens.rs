@@ -8,7 +8,7 @@ use crate::conf::{
     Cipher, Compression, Debugging, Hash, IP_VERSION, IpVersion, LINK_MODE, LinkMode,
     LoggingOptions, Priority, Switch, TotemOptions,
 };
-use crate::fitness::Limits;
+use crate::link_quality::Limits;
 use crate::guard::guard;
 use crate::plan::{Blocker, State, plan};
 

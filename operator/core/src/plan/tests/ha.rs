@@ -5,7 +5,7 @@ use crate::change::{Action, Plan, Proposed, Risk, Stage};
 use crate::desired::HighAvailability;
 use crate::guard::guard;
 use crate::ha::HaState;
-use crate::plan::ground::{Ground, look};
+use crate::plan::baseline::{Ground, look};
 use crate::plan::report::Obstacle;
 use crate::plan::{Blocker, ha, plan};
 

@@ -4,7 +4,7 @@ use super::goldens::{blocks, proven};
 use super::world::{World, link, moved, wanted_link};
 use crate::adopt::adopt;
 use crate::datacenter::{DatacenterView, Traffic, TransferType, TransferWish};
-use crate::fitness::root_login_refusal;
+use crate::join_requirements::root_login_refusal;
 use crate::guard::guard;
 use crate::plan::{Blocker, State, plan};
 

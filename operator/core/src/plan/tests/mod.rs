@@ -1,10 +1,10 @@
 //! The planner against a simulated cluster.
 
-mod away;
+mod away_nodes;
 mod blockers;
 pub(crate) mod datacenter;
-mod dead;
-pub(crate) mod device;
+mod dead_nodes;
+pub(crate) mod qdevice;
 mod drift;
 mod forecast;
 mod goldens;

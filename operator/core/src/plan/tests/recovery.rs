@@ -4,7 +4,7 @@ use super::goldens::{proven, round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, Course, Risk};
 use crate::conf::TRANSPORT;
-use crate::device::AlgorithmWish;
+use crate::qdevice::AlgorithmWish;
 use crate::ha::HaState;
 use crate::observed::Absence;
 use crate::plan::{Blocker, Planned, State, plan};

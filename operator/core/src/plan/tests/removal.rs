@@ -1,6 +1,6 @@
 //! Members that leave.
 
-use super::dead::dead;
+use super::dead_nodes::dead;
 use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, ConfText, Plan, Risk, Tombstone};
@@ -10,7 +10,7 @@ use crate::guard::{Refusal, guard};
 use crate::ha::HaState;
 use crate::ids::Digest;
 use crate::inventory::InventoryState;
-use crate::leaving::is_listed;
+use crate::removed_nodes::is_listed;
 use crate::observed::{Absence, Claim, FileView};
 use crate::plan::{Blocker, State, plan};
 use crate::references::{Reference, ReferenceKind};

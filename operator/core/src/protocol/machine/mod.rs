@@ -6,13 +6,13 @@ use super::{Effect, Event, InForce, Outcome, Setup, View};
 use crate::change::Course;
 use crate::ids::NodeId;
 
-mod keys;
-mod outage;
-mod steps;
-mod undo;
+mod authkey;
+mod full_restart;
+mod forward;
+mod rollback;
 
-use keys::Exchange;
-use outage::Outage;
+use authkey::Exchange;
+use full_restart::Outage;
 
 /// How long a prepared host waits for the others.
 const PREPARE_MS: u64 = 10_000;

@@ -1,7 +1,7 @@
-mod bench;
-mod cut_off;
-mod exchange;
-mod outage;
+mod harness;
+mod isolated_joiner;
+mod authkey_rotation;
+mod full_restart;
 mod recovery;
 mod rules;
 

@@ -1,6 +1,6 @@
 //! An agent that was killed goes on from what its ledger holds.
 
-use super::bench::{Bench, ids, keys, recovered, setup, undo, view, without_agents};
+use super::harness::{Bench, ids, keys, recovered, setup, undo, view, without_agents};
 use crate::change::Course;
 use crate::protocol::{Effect, Event, InForce, Key, Outcome, Phase, Record, Setup};
 

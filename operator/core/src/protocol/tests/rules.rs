@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::bench::{Bench, id, ids, recovered, setup, undo, view, without_agents};
+use super::harness::{Bench, id, ids, recovered, setup, undo, view, without_agents};
 use crate::change::Course;
 use crate::protocol::{Effect, Event, InForce, Outcome, Phase, Setup};
 

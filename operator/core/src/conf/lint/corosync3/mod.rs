@@ -7,12 +7,12 @@
 
 mod crypto;
 pub(super) mod dialect;
-mod freed;
+mod double_free;
 mod links;
 pub(super) mod nodelist;
 pub(super) mod nodes;
 pub(super) mod quorum;
-pub(super) mod stored;
+pub(super) mod cmap;
 pub(super) mod text;
 pub(super) mod timers;
 pub(super) mod values;
@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 
 use self::dialect::Dialect;
 use self::nodes::{Host, IpVersion, Nodes};
-use self::stored::Stored;
+use self::cmap::Stored;
 use super::report::{Report, quoted};
 use super::{Code, Finding, Reader, syntax};
 use crate::conf::{Document, SectionPath};
@@ -29,7 +29,7 @@ use crate::conf::{Document, SectionPath};
 /// Every code of this reader.
 pub(super) fn codes() -> impl Iterator<Item = &'static Code> {
     let all =
-        [stored::CODES, freed::CODES, values::CODES, nodelist::CODES, links::CODES, crypto::CODES];
+        [cmap::CODES, double_free::CODES, values::CODES, nodelist::CODES, links::CODES, crypto::CODES];
     let more = [timers::CODES, quorum::CODES, text::CODES];
     all.into_iter().chain(more).flatten().copied()
 }
@@ -44,7 +44,7 @@ pub(super) fn findings(document: &Document) -> Vec<Finding> {
         Stored::read(document, Dialect::Three, &mut walked);
         let before = |found: &Finding| found.line.is_some_and(|line| line < first.line);
         let aborts = walked.into_findings().into_iter();
-        let aborts = aborts.filter(|found| stored::is_abort(found.code) && before(found));
+        let aborts = aborts.filter(|found| cmap::is_abort(found.code) && before(found));
         return report.into_findings().into_iter().chain(aborts).collect();
     }
     let stored = Stored::read(document, Dialect::Three, &mut report);

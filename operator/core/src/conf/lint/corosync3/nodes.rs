@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use super::stored::{Entry, Stored};
+use super::cmap::{Entry, Stored};
 
 /// The number of links that corosync has room for.
 pub(in super::super) const LINKS: u32 = 8;

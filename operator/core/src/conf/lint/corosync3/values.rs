@@ -2,7 +2,7 @@
 //!
 //! Owns the judgement of one value by itself, by the table in [`keys`]. Never compares two keys.
 
-use super::stored::Stored;
+use super::cmap::Stored;
 use crate::conf::document::Value;
 use crate::conf::keys::{self, Bounds, Key, Kind, Number, Width};
 use crate::conf::lint::Code;

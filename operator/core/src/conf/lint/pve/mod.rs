@@ -5,9 +5,9 @@
 //! were compared with the original parser of pve-cluster 9.1.6.
 
 mod codes;
-mod differs;
+mod parser_mismatch;
 mod parser;
-mod refused;
+mod fatal_errors;
 mod rewrite;
 mod verify;
 
@@ -23,9 +23,9 @@ use parser::Tree;
 /// What Proxmox VE makes of a file, in the order of its lines.
 pub(super) fn findings(document: &Document) -> Vec<Finding> {
     let tree = Tree::parse(document.as_bytes());
-    let mut found = refused::findings(&tree);
+    let mut found = fatal_errors::findings(&tree);
     if found.is_empty() {
-        found.extend(differs::findings(document, &tree));
+        found.extend(parser_mismatch::findings(document, &tree));
         found.extend(verify::findings(&tree));
         found.extend(rewrite::findings(document, &tree));
     }

@@ -1,0 +1,154 @@
+//! An upgrade from the version before, one part after the other, and the way back: whoever is of which version, the
+//! cluster stays as it is, and can be changed.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use pvecm_e2e::chart::{self, RELEASE};
+use pvecm_e2e::lab::{Lab, Level, Options};
+use pvecm_e2e::previous_release::Previous;
+use pvecm_e2e::wait::wait_until;
+use pvecm_e2e::{binaries, command};
+use serde_json::{Value, json};
+
+use crate::install::helm;
+use crate::support::{
+    CLUSTER, HOSTS, apply, assert_undisturbed, changes, file_in_force, get, kubectl, now_ms,
+    wait_ready, with_links,
+};
+
+const SOON: Duration = Duration::from_secs(60);
+
+/// For so long whoever is new in a cluster has to leave it as it is.
+const AT_REST: Duration = Duration::from_secs(15);
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn each_part_works_with_the_others_of_the_version_before() -> Result<()> {
+    let previous = Previous::find()?;
+    let lab = formed_before(&previous)?;
+    let (began, package) = (now_ms(), binaries::package()?);
+    agent_before_crds(&lab, &previous)?;
+
+    lab.operator()?.kill()?;
+    helm(&lab, &["upgrade", RELEASE, &chart::folder().display().to_string()])?;
+    lab.operator()?.start_installed()?;
+    manages(&lab, 11).context("the present operator with previous agents")?;
+    assert_undisturbed(&lab, began)?;
+    removes_and_adds_a_node(&lab).context("the present operator with previous agents")?;
+
+    let began = now_ms();
+    for (host, priority) in HOSTS.into_iter().zip(12..) {
+        install(&lab, host, &package)?;
+        manages(&lab, priority).with_context(|| format!("the present agent on {host}"))?;
+    }
+
+    // The operator alone goes back: definitions and agents stay.
+    lab.operator()?.kill()?;
+    start_before(&lab, &previous)?;
+    manages(&lab, 20).context("the previous operator with present agents")?;
+    assert_undisturbed(&lab, began)?;
+    removes_and_adds_a_node(&lab).context("the previous operator with present agents")
+}
+
+/// An upgrade in the wrong order: the present agent under the previous CRDs and operator, and back.
+fn agent_before_crds(lab: &Lab, previous: &Previous) -> Result<()> {
+    install(lab, "n3", &binaries::package()?)?;
+    manages(lab, 9).context("the present agent under the previous CRDs")?;
+    install(lab, "n3", &previous.package())?;
+    is_left_alone(lab).context("the previous agent is back")
+}
+
+/// The versions that run now leave the cluster as it is, and carry out a change.
+fn manages(lab: &Lab, priority: u8) -> Result<()> {
+    is_left_alone(lab)?;
+    changes_a_priority(lab, priority)
+}
+
+/// A removal and a join, which have far more kinds of actions than a change of a priority.
+fn removes_and_adds_a_node(lab: &Lab) -> Result<()> {
+    let before = changes(lab)?.len();
+    let links = get(lab, &["pvecluster", CLUSTER])?["spec"]["links"].take();
+    for nodes in [&HOSTS[..2], &HOSTS[..]] {
+        let mut cluster = with_links(&links);
+        cluster["spec"]["nodes"] = nodes.iter().map(|name| json!({"name": name})).collect();
+        cluster["spec"]["rollout"]["maxRisk"] = json!("NodeRestart");
+        apply(lab, &cluster)?;
+        wait_ready(lab, Duration::from_secs(120))?;
+        let text = lab.host("n1")?.run(&["cat", "/etc/pve/corosync.conf"])?;
+        ensure!(text.matches("nodeid:").count() == nodes.len(), "expected {nodes:?} in:\n{text}");
+    }
+    for change in &changes(lab)?[before..] {
+        ensure!(change["status"]["outcome"] == "Succeeded", "{}", change["status"]);
+    }
+    Ok(())
+}
+
+/// A lab of the version before, whose hosts have formed the sample cluster.
+fn formed_before(previous: &Previous) -> Result<Lab> {
+    let options = Options { level: Level::Bare, ..Options::scenario("previous") };
+    let lab = Lab::up(options, &mut |_| ())?;
+    helm(&lab, &["install", RELEASE, &Previous::chart().display().to_string()])?;
+    kubectl(&lab, &["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"])?;
+    lab.operator()?.give_account()?;
+    start_before(&lab, previous)?;
+    lab.install_previous_agents(previous)?;
+    apply(&lab, &prioritised(10))?;
+    wait_ready(&lab, Duration::from_secs(120))?;
+    HOSTS.iter().try_for_each(|host| runs(&lab, host, &previous.package()))?;
+    Ok(lab)
+}
+
+/// Starts the operator of before, as its own chart has it.
+fn start_before(lab: &Lab, previous: &Previous) -> Result<()> {
+    let rendered = chart::objects_of(&Previous::chart(), &[])?;
+    lab.operator()?.start_program(&previous.operator(), 0, &rendered)
+}
+
+fn prioritised(priority: u8) -> Value {
+    with_links(&json!([{"number": 0, "network": "10.50.0.0/24", "priority": priority}]))
+}
+
+/// Installs an agent's package on a host, and waits until it runs.
+pub fn install(lab: &Lab, host: &str, package: &Path) -> Result<()> {
+    lab.put_agent(host, package)?;
+    runs(lab, host, package)
+}
+
+/// Waits until the agent's process is the binary of this package. Both agents may report the same version.
+fn runs(lab: &Lab, host: &str, package: &Path) -> Result<()> {
+    const PACKAGED: &str =
+        r#"dpkg-deb --fsys-tarfile "$0" | tar -xO ./usr/bin/pvecm-agent | sha256sum"#;
+    const RUNNING: &str = "sha256sum </proc/$(systemctl show --value -p MainPID pvecm-agent)/exe";
+    let expected = command::run(Command::new("sh").args(["-c", PACKAGED]).arg(package))?;
+    let host = lab.host(host)?;
+    wait_until(SOON, &format!("{} to run on {}", package.display(), host.name()), || {
+        let running = host.sh(RUNNING).map_err(|error| format!("{error:#}"))?;
+        if running.trim() == expected.trim() { Ok(()) } else { Err(running) }
+    })
+}
+
+/// The cluster is ready, and nobody plans or writes anything.
+fn is_left_alone(lab: &Lab) -> Result<()> {
+    let (before, text) = (changes(lab)?.len(), file_in_force(lab)?);
+    wait_ready(lab, SOON)?;
+    // Not to do anything takes time.
+    std::thread::sleep(AT_REST);
+    wait_ready(lab, SOON)?;
+    ensure!(changes(lab)?.len() == before, "a change was made");
+    ensure!(file_in_force(lab)? == text, "the file was changed");
+    Ok(())
+}
+
+fn changes_a_priority(lab: &Lab, priority: u8) -> Result<()> {
+    apply(lab, &prioritised(priority))?;
+    wait_ready(lab, SOON)?;
+    let (text, wanted) = (file_in_force(lab)?, format!("knet_link_priority: {priority}"));
+    ensure!(text.contains(&wanted), "{wanted} is not in force:\n{text}");
+    let all = changes(lab)?;
+    let last = all.last().map(|change| &change["status"]["outcome"]);
+    ensure!(last.is_some_and(|outcome| outcome == "Succeeded"), "{last:?}");
+    Ok(())
+}

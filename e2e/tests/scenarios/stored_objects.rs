@@ -1,0 +1,82 @@
+//! What was stored under the definitions of the version before stays what it was under today's.
+
+use anyhow::{Context, Result, ensure};
+use pvecm_compat::{VERSIONS, stored};
+use pvecm_crds::cases;
+use pvecm_e2e::chart;
+use pvecm_e2e::command;
+use pvecm_e2e::lab::{Lab, Level, Options};
+use pvecm_e2e::previous_release::Previous;
+use serde_json::{Value, json};
+
+use crate::support::{get, kubectl};
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn objects_of_the_version_before_are_kept_read_and_written_under_todays_definitions() -> Result<()>
+{
+    let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("stored") };
+    let lab = Lab::up(options, &mut |_| ())?;
+    define(&lab, &chart::objects_of(&Previous::chart(), &[])?)?;
+    for version in VERSIONS {
+        make_all(&lab, version, version)?;
+    }
+    define(&lab, &chart::objects(&[])?)?;
+    for version in VERSIONS {
+        for object in &objects(version)? {
+            is_whole(&lab, version, object)?;
+            let name = of(object);
+            kubectl(&lab, &["label", &name, "written=again", "-n", version])?;
+            is_whole(&lab, version, object).with_context(|| format!("{name}, written again"))?;
+        }
+        // An object that is there already may keep what new ones may not have.
+        make_all(&lab, &format!("{version}-new"), version)?;
+    }
+    Ok(())
+}
+
+fn objects(version: &str) -> Result<Vec<Value>> {
+    Ok(cases::listed(&stored(version, "objects.yaml"))?)
+}
+
+/// Creates a namespace with the objects that a version stored.
+fn make_all(lab: &Lab, namespace: &str, version: &str) -> Result<()> {
+    kubectl(lab, &["create", "namespace", namespace])?;
+    objects(version)?.iter().try_for_each(|object| make(lab, namespace, object))
+}
+
+fn of(object: &Value) -> String {
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    format!("{}/{}", text(&object["kind"]), text(&object["metadata"]["name"]))
+}
+
+/// Installs the definitions among these objects.
+fn define(lab: &Lab, objects: &[Value]) -> Result<()> {
+    let definitions = objects.iter().filter(|o| o["kind"] == "CustomResourceDefinition");
+    for definition in definitions {
+        lab.control_plane()?.apply(definition)?;
+    }
+    kubectl(lab, &["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"])?;
+    Ok(())
+}
+
+/// Makes an object with its status, and sees that nothing of it is refused or left out.
+fn make(lab: &Lab, namespace: &str, object: &Value) -> Result<()> {
+    let name = of(object);
+    let create = ["create", "--validate=strict", "-n", namespace, "-f", "-"];
+    let mut create = lab.control_plane()?.kubectl_command(&create)?;
+    let mut spec = object.clone();
+    let status = json!({"status": spec["status"].take()}).to_string();
+    spec.as_object_mut().context("no object")?.remove("status");
+    command::run_with_input(&mut create, spec.to_string().as_bytes()).context(name.clone())?;
+    let patch = ["patch", &name, "-n", namespace, "--subresource=status", "--type=merge", "-p"];
+    kubectl(lab, &[&patch[..], &[&status]].concat())?;
+    is_whole(lab, namespace, object)
+}
+
+fn is_whole(lab: &Lab, namespace: &str, object: &Value) -> Result<()> {
+    let found = get(lab, &[&of(object), "-n", namespace])?;
+    let lost = ["spec", "status"].map(|part| cases::lost(&object[part], &found[part])).concat();
+    ensure!(lost.is_empty(), "of {} in {namespace} is lost: {}", of(object), lost.join(", "));
+    Ok(())
+}

@@ -1,0 +1,237 @@
+//! The figures of this host for the textfile collector of `node_exporter`, where somebody wants them: the
+//! agent opens no port.
+//!
+//! The collector reads Prometheus' first text format, and the library that the operator has writes the one after it.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
+use pvecm_crds::change::StageResult;
+use tokio::time::Instant;
+
+use super::Agent;
+use crate::ports::Board;
+
+/// How often figures are written that always move. What moves only when something happens is written then.
+const EVERY: Duration = Duration::from_secs(30);
+
+type At = (NodeId, LinkNumber);
+
+/// Where figures go, and what was put there last.
+pub(super) struct FiguresWork {
+    board: Arc<dyn Board>,
+    last: Option<(Facts, Instant)>,
+    is_refused: bool,
+}
+
+/// What moves only when something happens.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct Facts {
+    quorate: bool,
+    writable: bool,
+    version: Option<ConfigVersion>,
+    stage: Option<StageResult>,
+    links: BTreeMap<At, bool>,
+}
+
+impl Agent {
+    /// Has the figures put where others read them.
+    #[must_use]
+    pub fn showing(self, board: Arc<dyn Board>) -> Self {
+        Self { figures: Some(FiguresWork { board, last: None, is_refused: false }), ..self }
+    }
+
+    /// What is shown is true, or half a minute old where it always moves.
+    pub(super) fn keep_figures(&mut self) {
+        let Some(work) = &self.figures else { return };
+        let facts = self.facts();
+        let is_known = |(last, at): &(Facts, Instant)| *last == facts && at.elapsed() < EVERY;
+        if work.last.as_ref().is_some_and(is_known) {
+            return;
+        }
+        let text = self.figures(&facts);
+        let Some(work) = &mut self.figures else { return };
+        work.last = Some((facts, Instant::now()));
+        let shown = work.board.show(&text);
+        let was_refused = std::mem::replace(&mut work.is_refused, shown.is_err());
+        if let (Err(error), false) = (shown, was_refused) {
+            tracing::warn!(%error, "the figures cannot be written");
+        }
+    }
+
+    fn facts(&self) -> Facts {
+        Facts {
+            quorate: self.seen.quorate(),
+            writable: self.seen.writable,
+            version: self.seen.running_version(),
+            stage: self.applied().map(|applied| applied.result),
+            links: self.seen.corosync.as_ref().map(|c| c.links.clone()).unwrap_or_default(),
+        }
+    }
+
+    fn figures(&self, facts: &Facts) -> String {
+        let mut sheet = Sheet { host: &self.seen.hostname, text: String::new() };
+        let own = |value: u64| [(String::new(), value)];
+        let quorate = "1: this host is in the quorate part of its cluster";
+        sheet.put(("quorate", "gauge", quorate), own(facts.quorate.into()));
+        let writable = "1: /etc/pve takes writes on this host";
+        sheet.put(("writable", "gauge", writable), own(facts.writable.into()));
+        let version = "config_version that corosync runs on this host";
+        let runs = facts.version.into_iter().map(|version| (String::new(), version.0));
+        sheet.put(("config_version", "gauge", version), runs);
+        let stage = "1: how far this host got with its last stage";
+        let results = RESULTS.map(|result| {
+            (format!(r#",result="{result:?}""#), u8::from(facts.stage == Some(result)))
+        });
+        sheet.put(("stage_result", "gauge", stage), results);
+        self.put_links(&mut sheet, facts);
+        sheet.text
+    }
+
+    fn put_links(&self, sheet: &mut Sheet<'_>, facts: &Facts) {
+        let nodes = self.config().map(|config| config.nodes).unwrap_or_default();
+        let at = |(id, link): &At| {
+            let node = nodes.iter().find(|node| node.id == *id);
+            let peer = node.map_or_else(|| id.to_string(), |node| node.name.to_string());
+            format!(r#",peer="{peer}",link="{link}""#)
+        };
+        let connected = "1: the link to this node is connected";
+        let links = facts.links.iter().map(|(link, is_up)| (at(link), u8::from(*is_up)));
+        sheet.put(("link_connected", "gauge", connected), links);
+        let mut pings = self.host.corosync.pings();
+        // knet has a link of the node to itself as well, on which it sends none.
+        pings.retain(|_, pings| pings.sent > 0);
+        let trip = "Moving average of the round trips of corosync's own pings";
+        let trips = pings.iter().map(|(link, pings)| (at(link), seconds(pings.average_us)));
+        sheet.put(("link_round_trip_seconds", "gauge", trip), trips);
+        let all = pings.iter().map(|(link, pings)| (at(link), pings.sent));
+        sheet.put(("link_pings_total", "counter", "Pings that corosync sent"), all);
+        let answered = "Pings of corosync that were answered";
+        let all = pings.iter().map(|(link, pings)| (at(link), pings.answered));
+        sheet.put(("link_pings_answered_total", "counter", answered), all);
+    }
+}
+
+/// What a stage can have come to.
+const RESULTS: [StageResult; 6] = [
+    StageResult::Prepared,
+    StageResult::Acting,
+    StageResult::Confirmed,
+    StageResult::RolledBack,
+    StageResult::Refused,
+    StageResult::Failed,
+];
+
+fn seconds(micros: u32) -> String {
+    format!("{}.{:06}", micros / 1_000_000, micros % 1_000_000)
+}
+
+/// Text in Prometheus' format. Names of nodes and numbers need no escapes.
+struct Sheet<'a> {
+    host: &'a str,
+    text: String,
+}
+
+impl Sheet<'_> {
+    /// Adds a metric with its series: their further labels, each with a comma before it, and their values.
+    fn put(
+        &mut self,
+        (name, kind, help): (&str, &str, &str),
+        series: impl IntoIterator<Item = (String, impl Display)>,
+    ) {
+        let Self { host, text } = self;
+        let name = format!("pvecm_agent_{name}");
+        text.push_str(&format!("# HELP {name} {help}\n# TYPE {name} {kind}\n"));
+        for (labels, value) in series {
+            text.push_str(&format!("{name}{{host=\"{host}\"{labels}}} {value}\n"));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+    use std::sync::Mutex;
+
+    use pvecm_core::link_quality::Pings;
+
+    use super::*;
+    use crate::agent::links::tests::{TEXT, link, member, node};
+    use crate::fake::FakeHost;
+
+    /// Every text that was shown.
+    #[derive(Default)]
+    struct Shown(Mutex<Vec<String>>);
+
+    impl Board for Shown {
+        fn show(&self, text: &str) -> io::Result<()> {
+            self.0.lock().unwrap().push(text.to_owned());
+            Ok(())
+        }
+    }
+
+    fn shown() -> (FakeHost, Agent, Arc<Shown>) {
+        let (fake, agent) = member(TEXT);
+        let pings = Pings { sent: 200, answered: 199, average_us: 1_234, samples: 100 };
+        fake.world().pings.insert((node(3), link(1)), pings);
+        fake.world().pings.insert((node(1), link(1)), Pings::default());
+        let board = Arc::new(Shown::default());
+        let mut agent = agent.showing(board.clone());
+        agent.look().unwrap();
+        (fake, agent, board)
+    }
+
+    #[tokio::test]
+    async fn the_agent_keeps_its_metrics() {
+        let (_fake, mut agent, board) = shown();
+        agent.keep_figures();
+        let text = board.0.lock().unwrap().remove(0);
+        pvecm_compat::assert_kept("agent-metrics", pvecm_compat::names::metrics(&text));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn what_happens_is_shown_at_once_and_what_always_moves_every_half_minute() {
+        let (fake, mut agent, board) = shown();
+        let mut shown = || {
+            agent.look().unwrap();
+            agent.keep_figures();
+            board.0.lock().unwrap().len()
+        };
+        assert_eq!(shown(), 1);
+        fake.world().pings.clear();
+        assert_eq!(shown(), 1, "pings alone are no reason");
+        fake.world().links.insert((node(3), link(1)), false);
+        assert_eq!(shown(), 2);
+        tokio::time::advance(EVERY).await;
+        assert_eq!(shown(), 3);
+    }
+
+    #[tokio::test]
+    async fn the_way_to_each_peer_has_its_figures_and_every_metric_is_documented() {
+        const PAGE: &str = include_str!("../../../docs/metrics.md");
+        let (_fake, mut agent, board) = shown();
+        agent.keep_figures();
+        let text = board.0.lock().unwrap().remove(0);
+        for line in [
+            r#"pvecm_agent_quorate{host="n1"} 1"#,
+            r#"pvecm_agent_config_version{host="n1"} 1"#,
+            r#"pvecm_agent_link_connected{host="n1",peer="n2",link="0"} 1"#,
+            r#"pvecm_agent_link_round_trip_seconds{host="n1",peer="n3",link="1"} 0.001234"#,
+            r#"pvecm_agent_link_pings_total{host="n1",peer="n3",link="1"} 200"#,
+            r#"pvecm_agent_link_pings_answered_total{host="n1",peer="n3",link="1"} 199"#,
+        ] {
+            assert!(text.lines().any(|found| found == line), "no `{line}` in\n{text}");
+        }
+        let names = text.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
+        for name in names {
+            let row = format!("| `{name}` |");
+            assert!(
+                PAGE.contains(&row),
+                "operator/docs/metrics.md has no row that begins with {row}"
+            );
+        }
+    }
+}

@@ -1,0 +1,77 @@
+//! The part of the loop that makes up for a reload that was missed.
+
+use std::time::Duration;
+
+use pvecm_core::protocol::{Phase, Record};
+use tokio::time::Instant;
+
+use super::{Agent, Work};
+
+/// A daemon whose version stays behind its file for so long missed the reload (facts/pmxcfs.md 2).
+const STALE: Duration = Duration::from_secs(3);
+
+impl Agent {
+    /// A member whose disk is right and whose runtime is old missed a reload, and nobody else will make
+    /// up for it (facts/pmxcfs.md 2).
+    pub(super) fn reload_if_stale(&mut self) {
+        // The daemons would read their keys as well, and while an exchange is undone they may be mixed.
+        let exchange = self.book.ledger().pending.as_ref().is_some_and(|pending| {
+            let undoes = |record: &Record| matches!(record.phase, Phase::RollingBack { .. });
+            pending.stage.exchanges_authkey() && pending.record.as_ref().is_some_and(undoes)
+        });
+        let paused = self.is_paused_for(Work::RestoreQuorum) || exchange;
+        if paused || !self.seen.missed_a_reload() {
+            self.stale_since = None;
+            self.reloads.forget();
+            return;
+        }
+        let since = *self.stale_since.get_or_insert_with(Instant::now);
+        if since.elapsed() < STALE {
+            return;
+        }
+        // A text that corosync refuses is refused each time, by every member.
+        if !self.reloads.is_due() {
+            return;
+        }
+        if let Err(error) = self.host.corosync.reload() {
+            tracing::warn!(%error, "cannot have corosync read its file again");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use pvecm_crds::{PveHost, PveHostSpec};
+
+    use super::*;
+    use crate::api::Wanted;
+    use crate::fake::{FakeHost, MemoryStore};
+    use crate::ledger::Book;
+    use crate::observe::Identity;
+    use crate::ports::DiskFile;
+    use crate::encryption::SealingKey;
+
+    /// Somebody wrote another address of a link by hand, say, which no daemon takes.
+    #[tokio::test(start_paused = true)]
+    async fn a_text_that_corosync_refuses_is_tried_more_and_more_seldom() {
+        let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
+        let newer = b"totem {\n  config_version: 2\n}\n".to_vec();
+        fake.world().refuses_reload = true;
+        fake.world().disk.insert(DiskFile::Conf, newer.clone());
+        fake.world().pmxcfs_conf = Some(newer);
+        let key = SealingKey::open(&MemoryStore::default()).unwrap();
+        let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+        let own = (Identity::default(), key);
+        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
+        agent.wanted(Wanted::Host(Box::new(PveHost::new("n1", PveHostSpec::default()))));
+        agent.look().unwrap();
+        assert!(agent.seen.missed_a_reload());
+        for (seconds, reloads) in [(0, 0), (3, 1), (9, 1), (1, 2), (60, 3), (600, 4)] {
+            tokio::time::advance(Duration::from_secs(seconds)).await;
+            agent.reload_if_stale();
+            assert_eq!(fake.world().reloads, reloads, "{seconds} s later");
+        }
+    }
+}

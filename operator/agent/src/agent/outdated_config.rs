@@ -1,0 +1,119 @@
+//! The part of the loop that brings a host back whose corosync ended because the others run a higher version of
+//! corosync.conf. Such a host was switched on during a change, and the gate asked the others a moment too early
+//! (ADR 0009).
+
+use futures::FutureExt;
+use pvecm_core::boot_check::Idle;
+
+use super::{Agent, Work};
+use crate::ports::{DiskFile, Host, Unit};
+
+impl Agent {
+    /// Has the gate ask again, and corosync start with what it found.
+    pub(super) fn catch_up(&mut self) {
+        let paused = self.is_paused_for(Work::RestoreQuorum);
+        // A stage brings its own texts. Where the others are past these, its outcome can be heard only with their file.
+        let pending = self.book.ledger().pending.as_ref();
+        let at_hand = pending.and_then(|p| p.stage.back.as_ref()).map_or(0, |back| back.version.0);
+        let is_behind =
+            matches!(self.seen.idle, Some(Idle::Outrun { theirs, .. }) if theirs > at_hand);
+        if paused || !is_behind {
+            self.behind.forget();
+            return;
+        }
+        let what = "corosync, which the others have outrun";
+        self.behind.again(&self.host, what, |host| async move { follow(&host).await }.boxed());
+    }
+}
+
+/// With the file that it has corosync would end again, and each time the others would see it come and go.
+async fn follow(host: &Host) -> Result<(), String> {
+    let conf = || host.disk.read(DiskFile::Conf).ok().flatten();
+    let before = conf();
+    let asked = run_boot_check(host).await;
+    // What it found counts, also where it took too long over it.
+    if conf() == before {
+        asked?;
+        return Err("nobody who was asked has a newer corosync.conf for this host".to_owned());
+    }
+    host.services.start(Unit::Corosync).await
+}
+
+/// Runs the boot check again. Its unit stays active after the boot, so it has to be stopped first.
+pub(super) async fn run_boot_check(host: &Host) -> Result<(), String> {
+    host.services.stop(Unit::Gate).await?;
+    host.services.start(Unit::Gate).await
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use pvecm_core::ids::Digest;
+    use pvecm_crds::host::PveHostStatus;
+    use pvecm_crds::{PveHost, PveHostSpec};
+    use serde_json::json;
+
+    use super::*;
+    use crate::agent::links::tests::{TEXT, member};
+    use crate::api::Wanted;
+    use crate::fake::FakeHost;
+
+    const NEWER: &str = "totem {\n  config_version: 9\n}\n";
+
+    /// Whether corosync of a host runs in the end that ended so, and how often the gate asked.
+    fn ends(idle: Option<Idle>, paused: Option<bool>, found: Option<&str>) -> (bool, u32) {
+        let (fake, mut agent): (FakeHost, Agent) = member(TEXT);
+        agent.wanted_host = None;
+        if let Some(paused) = paused {
+            let spec = PveHostSpec { paused, ..PveHostSpec::default() };
+            let mut host = PveHost::new("n1", spec);
+            host.status = Some(PveHostStatus::default());
+            agent.wanted(Wanted::Host(Box::new(host)));
+        }
+        {
+            let mut world = fake.world();
+            (world.corosync_runs, world.idle) = (false, idle);
+            world.gate_finds = found.map(|text| text.as_bytes().to_vec());
+            world.gate_is_late = found.is_some();
+        }
+        agent.look().unwrap();
+        agent.catch_up();
+        while agent.behind.goes_on() {
+            std::thread::sleep(Duration::from_millis(1));
+        }
+        let world = fake.world();
+        (world.corosync_runs, world.gate_asked)
+    }
+
+    #[test]
+    fn who_is_outrun_starts_with_what_the_gate_finds_and_with_nothing_else() {
+        let outrun = || Some(Idle::Outrun { theirs: 9, mine: 1 });
+        assert_eq!(ends(outrun(), Some(false), Some(NEWER)), (true, 1));
+        assert_eq!(ends(outrun(), None, Some(NEWER)), (true, 1), "the API server is not heard");
+        assert_eq!(ends(outrun(), Some(false), None), (false, 1));
+        assert_eq!(ends(outrun(), Some(true), Some(NEWER)), (false, 0));
+        assert_eq!(ends(None, Some(false), Some(NEWER)), (false, 0), "a person has stopped it");
+    }
+
+    #[test]
+    fn a_stage_that_the_others_are_past_does_not_keep_a_host_from_following_them() {
+        for (theirs, asked) in [(3, 0), (9, 1)] {
+            let (fake, mut agent) = member(TEXT);
+            let text = |version| json!({"version": version, "digest": Digest::of(b""), "text": ""});
+            let pending = serde_json::from_value(json!({
+                "attempt": {"change": 1, "stage": 1, "attempt": 1}, "hadAuthkey": true,
+                "recordedAt": agent.host.clock.now(),
+                "stage": {"summary": "", "risk": "Live", "course": "Write", "group": {"1": "n1"}, "joining": {},
+                    "config": text(2), "back": text(3), "actions": {}, "probes": [], "confirmTimeoutSecs": 30},
+            }));
+            agent.book.change(|ledger| ledger.pending = pending.unwrap()).unwrap();
+            fake.world().corosync_runs = false;
+            fake.world().idle = Some(Idle::Outrun { theirs, mine: 2 });
+            agent.look().unwrap();
+            agent.step().unwrap();
+            assert!(fake.comes(|_| !agent.behind.goes_on()));
+            assert_eq!(fake.world().gate_asked, asked, "they run version {theirs}");
+        }
+    }
+}

@@ -1,0 +1,225 @@
+//! The part of the loop that restores the expected votes after a change that lowered them and went no further.
+//!
+//! The stage that lowers them is confirmed as soon as there is quorum, and only the next stage takes the dead nodes
+//! off the nodelist. As long as they are on it, two of them that are switched on together are quorate as well. A
+//! reload makes corosync count by the nodelist again (facts/corosync.md 9.2), and so does the stage that follows.
+
+use std::time::Duration;
+
+use futures::FutureExt;
+use pvecm_core::ids::ChangeNumber;
+use tokio::time::Instant;
+
+use super::{Agent, Work};
+use crate::conf_file::ConfFile;
+use crate::observe::Observation;
+use crate::ports::{DiskFile, Host};
+use crate::stage::recover::{count_by_the_list, has_two_node};
+
+/// So long the next stage is waited for: the operator needs a second or two.
+const GRACE_MS: u64 = 60_000;
+/// How often a reload is asked for that does not show.
+const ASK_AGAIN: Duration = Duration::from_secs(5);
+
+impl Agent {
+    /// Votes that are expected no more for a change are expected again, also when nobody drives it any more.
+    pub(super) fn keep_expected(&mut self) -> anyhow::Result<()> {
+        let Some(note) = self.book.ledger().lowered.clone() else { return Ok(()) };
+        match is_lowered(&self.seen) {
+            None => return Ok(()),
+            Some(false) => {
+                self.asked_to_expect = None;
+                return Ok(self.book.change(|ledger| ledger.lowered = None)?);
+            }
+            Some(true) => {}
+        }
+        let now = self.host.clock.now();
+        let is_late =
+            now.boot_id != note.since.boot_id || now.millis >= note.since.millis + GRACE_MS;
+        let is_due = note.overdue || is_late || self.has_ended(note.change);
+        let paused = self.is_paused_for(Work::Other);
+        if is_due && !paused {
+            self.expect_again(note.change);
+        }
+        Ok(())
+    }
+
+    fn expect_again(&mut self, change: ChangeNumber) {
+        if self.asked_to_expect.is_some_and(|asked| asked.elapsed() < ASK_AGAIN) {
+            return;
+        }
+        let has_failed = self.asked_to_expect.replace(Instant::now()).is_some();
+        if has_failed || self.seen.disk_conf.as_ref().and_then(ConfFile::config).is_none() {
+            self.replace_refused_file();
+        }
+        if self.seen.corosync.as_ref().is_some_and(has_two_node) {
+            let count = |host: Host| async move { count_by_the_list(&host).await }.boxed();
+            return self.recount.again(&self.host, "corosync", count);
+        }
+        let asked = self.host.corosync.reload();
+        tracing::warn!(change = change.0, ?asked, "the expected votes are put back by a reload");
+    }
+
+    /// Replaces a corosync.conf that corosync refuses with the one in /etc/pve. Only a successful reload restores the
+    /// expected votes, and until then the dead nodes could form a second quorate partition.
+    fn replace_refused_file(&self) {
+        let Some(cluster) = &self.seen.pmxcfs_conf else { return };
+        let disk = self.seen.disk_conf.as_ref();
+        if disk == Some(cluster) || cluster.version() < self.seen.running_version() {
+            return;
+        }
+        let written = self.host.disk.replace(DiskFile::Conf, cluster);
+        tracing::warn!(
+            ?written,
+            replaced = %String::from_utf8_lossy(self.seen.disk_conf.as_deref().unwrap_or_default()),
+            "replacing /etc/corosync/corosync.conf with the file in /etc/pve to restore the expected votes"
+        );
+    }
+}
+
+/// Whether corosync expects fewer votes than its list has, or one of two with `two_node` has quorum alone that was given to
+/// it. `None`: it does not say.
+fn is_lowered(seen: &Observation) -> Option<bool> {
+    let corosync = seen.corosync.as_ref()?;
+    let ids = corosync.values.keys().filter_map(|key| key.strip_suffix(".nodeid"));
+    let nodes = ids.filter(|node| node.starts_with("nodelist.node."));
+    let votes = nodes.map(|node| match corosync.values.get(&format!("{node}.quorum_votes")) {
+        Some(votes) => votes.parse().unwrap_or(0),
+        None => 1,
+    });
+    let listed: u32 = votes.sum();
+    let votes = corosync.votes?;
+    let is_given = has_two_node(corosync) && corosync.quorate && votes.total < listed;
+    Some(votes.expected < listed || is_given)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use pvecm_core::change::StageResult;
+
+    use super::*;
+    use crate::agent::links::tests::TEXT;
+    use crate::fake::{FakeHost, MemoryStore};
+    use crate::ledger::{Book, Lowered};
+    use crate::observe::Identity;
+    use crate::ports::{BootTime, Clock as _, Votes};
+    use crate::encryption::SealingKey;
+
+    const LIST: &str = "totem {\n  config_version: 7\n}\n";
+
+    /// The survivor of three, that has quorum since the stage which lowered the expected votes ended so.
+    fn lowered(result: StageResult) -> (FakeHost, Agent) {
+        let fake = FakeHost::member(LIST);
+        fake.world().votes = Some(Votes { expected: 1, total: 1, needed: 1 });
+        fake.world().listed_votes = 3;
+        fake.world().cmap =
+            (0..3).map(|n| (format!("nodelist.node.{n}.nodeid"), n.to_string())).collect();
+        let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+        book.change(|ledger| {
+            let since = fake.now();
+            ledger.lowered = Some(Lowered { change: ChangeNumber(3), since, overdue: false });
+            ledger.note_end(result, fake.now());
+        })
+        .unwrap();
+        let key = SealingKey::open(&MemoryStore::default()).unwrap();
+        let own = (Identity::default(), key);
+        (fake.clone(), Agent::new(fake.host(), "n1".parse().unwrap(), own, book))
+    }
+
+    fn pass(agent: &mut Agent) {
+        agent.seen = Observation::take(&agent.host);
+        agent.step().unwrap();
+    }
+
+    /// The dead are on the list: two of them that are switched on together would be quorate as well.
+    #[test]
+    fn after_a_stage_that_was_not_begun_or_undone_the_votes_are_expected_again_at_once() {
+        for result in [StageResult::Refused, StageResult::RolledBack, StageResult::Failed] {
+            let (fake, mut agent) = lowered(result);
+            pass(&mut agent);
+            assert_eq!(fake.world().reloads, 1);
+            assert_eq!(fake.world().votes.unwrap().expected, 3);
+            pass(&mut agent);
+            assert_eq!(agent.book.ledger().lowered, None);
+        }
+    }
+
+    #[test]
+    fn the_next_stage_is_waited_for_a_minute_and_not_over_a_reboot() {
+        let (fake, mut agent) = lowered(StageResult::Confirmed);
+        fake.world().millis = 59_000;
+        pass(&mut agent);
+        assert_eq!(fake.world().reloads, 0);
+        fake.world().millis = 60_000;
+        pass(&mut agent);
+        assert_eq!(fake.world().reloads, 1);
+        let (fake, mut agent) = lowered(StageResult::Confirmed);
+        let since = BootTime { boot_id: "before".to_owned(), millis: 0 };
+        let note = Lowered { change: ChangeNumber(3), since, overdue: false };
+        agent.book.change(|ledger| ledger.lowered = Some(note)).unwrap();
+        pass(&mut agent);
+        assert_eq!(fake.world().reloads, 1);
+    }
+
+    /// corosync gives quorum to one of two for good, whatever it expects after the next reload.
+    #[test]
+    fn with_two_node_corosync_starts_anew_to_wait_for_the_other_node_again() {
+        for expected in [1, 2] {
+            let (fake, mut agent) = lowered(StageResult::Failed);
+            let two = (0..2).map(|n| (format!("nodelist.node.{n}.nodeid"), n.to_string()));
+            let two_node = ("quorum.two_node".to_owned(), "1".to_owned());
+            fake.world().cmap = two.chain([two_node]).collect();
+            fake.world().listed_votes = 2;
+            fake.world().votes = Some(Votes { expected, total: 1, needed: 1 });
+            pass(&mut agent);
+            assert!(fake.comes(|world| world.started == Some(2)));
+            assert_eq!(fake.world().reloads, 0);
+            assert_eq!(fake.world().votes.unwrap().needed, 2);
+            pass(&mut agent);
+            assert_eq!(agent.book.ledger().lowered, None);
+        }
+    }
+
+    #[test]
+    fn with_the_dead_off_the_list_nothing_is_put_back() {
+        let (fake, mut agent) = lowered(StageResult::Confirmed);
+        fake.world().cmap.retain(|key, _| key.contains("node.0"));
+        pass(&mut agent);
+        assert_eq!((fake.world().reloads, agent.book.ledger().lowered.clone()), (0, None));
+    }
+
+    /// What a person typed is that person's.
+    #[test]
+    fn votes_that_somebody_else_lowered_stay_as_they_are() {
+        let (fake, mut agent) = lowered(StageResult::Failed);
+        agent.book.change(|ledger| ledger.lowered = None).unwrap();
+        pass(&mut agent);
+        assert_eq!(fake.world().reloads, 0);
+    }
+
+    #[test]
+    fn a_damaged_file_on_the_disk_is_replaced_before_the_reload() {
+        let (fake, mut agent) = lowered(StageResult::Failed);
+        fake.world().disk.insert(DiskFile::Conf, LIST.as_bytes()[..12].to_vec());
+        pass(&mut agent);
+        assert_eq!(fake.world().disk[&DiskFile::Conf], LIST.as_bytes());
+        assert_eq!(fake.world().running.as_deref(), Some(LIST));
+        assert_eq!(fake.world().votes.unwrap().expected, 3);
+    }
+
+    /// A reload refuses some valid files, for example one with another address on an existing link.
+    #[tokio::test(start_paused = true)]
+    async fn a_valid_edit_on_the_disk_is_replaced_only_after_a_reload_has_failed() {
+        let (fake, mut agent) = lowered(StageResult::Failed);
+        fake.world().disk.insert(DiskFile::Conf, TEXT.into());
+        fake.world().refuses_reload = true;
+        pass(&mut agent);
+        assert_eq!(fake.world().disk[&DiskFile::Conf], TEXT.as_bytes());
+        tokio::time::advance(ASK_AGAIN).await;
+        pass(&mut agent);
+        assert_eq!(fake.world().disk[&DiskFile::Conf], LIST.as_bytes());
+        assert_eq!(fake.world().reloads, 2);
+    }
+}

@@ -1,0 +1,205 @@
+//! Gives the cluster this node's SSH keys and gets its certificate, once it is a member. corosync needs neither, so the
+//! node stays a member if this fails. The agent retries, and reports the error in a condition meanwhile.
+
+use std::time::Duration;
+
+use futures::FutureExt;
+use pvecm_crds::condition::{kind, reason};
+use pvecm_crds::limited;
+use tokio::sync::oneshot;
+use tokio::sync::oneshot::error::TryRecvError;
+use tokio::time::Instant;
+
+use super::{Agent, Work};
+use crate::observe::Fact;
+use crate::ports::{Arrival, Trust};
+
+/// The cluster is not Ready meanwhile, so the first retry comes soon. Each attempt may create a certificate, so the
+/// pause doubles.
+const FIRST_PAUSE: Duration = Duration::from_secs(10);
+const LONGEST_PAUSE: Duration = Duration::from_hours(4);
+
+/// The attempts since the agent started.
+#[derive(Debug, Default)]
+pub(super) enum Sharing {
+    /// No attempt has been made.
+    #[default]
+    NotStarted,
+    /// An attempt is running. The pause applies if it fails.
+    Running { result: oneshot::Receiver<Result<(), String>>, pause: Duration },
+    /// The last attempt failed at this time.
+    Failed { at: Instant, pause: Duration },
+}
+
+impl Sharing {
+    pub(super) const fn is_running(&self) -> bool {
+        matches!(self, Self::Running { .. })
+    }
+}
+
+impl Agent {
+    /// Starts an attempt if one is due, or records the result of the running one.
+    pub(super) fn share_keys(&mut self) -> anyhow::Result<()> {
+        let Some(arrival) = self.book.ledger().unshared else {
+            self.sharing = Sharing::NotStarted;
+            return Ok(());
+        };
+        // Without quorum nothing is written, and a host on its own has nobody to tell.
+        let member = self.seen.pmxcfs_conf.is_some() && self.seen.writable && self.seen.quorate();
+        let may_start = member && !self.is_paused_for(Work::Other);
+        match self.sharing {
+            Sharing::Running { .. } => return self.finish_sharing(),
+            Sharing::NotStarted if may_start => self.start_sharing(Some(arrival), FIRST_PAUSE),
+            // An administrator has run `pvecm updatecerts`, which reloads no daemon.
+            Sharing::Failed { pause, .. } if may_start && self.host.trust.is_shared() => {
+                self.start_sharing(None, pause);
+            }
+            Sharing::Failed { at, pause } if may_start && at.elapsed() >= pause => {
+                self.start_sharing(Some(arrival), LONGEST_PAUSE.min(pause * 2));
+            }
+            Sharing::NotStarted | Sharing::Failed { .. } => {}
+        }
+        Ok(())
+    }
+
+    /// Runs in a job, because certificates take seconds. Without an arrival, only the daemons are reloaded.
+    fn start_sharing(&mut self, arrival: Option<Arrival>, pause: Duration) {
+        let (sender, result) = oneshot::channel();
+        self.sharing = Sharing::Running { result, pause };
+        let trust = self.host.trust.clone();
+        let job = async move { _ = sender.send(share(&*trust, arrival).await) };
+        self.host.workers.spawn(job.boxed());
+    }
+
+    fn finish_sharing(&mut self) -> anyhow::Result<()> {
+        let Sharing::Running { result, pause } = &mut self.sharing else { return Ok(()) };
+        let error = match result.try_recv() {
+            Ok(result) => result.err(),
+            Err(TryRecvError::Empty) => return Ok(()),
+            Err(TryRecvError::Closed) => Some("the job ended without a result".to_owned()),
+        };
+        self.sharing = match error {
+            Some(_) => Sharing::Failed { at: Instant::now(), pause: *pause },
+            None => Sharing::NotStarted,
+        };
+        self.book.change(|ledger| {
+            ledger.unshared = ledger.unshared.filter(|_| error.is_some());
+            ledger.sharing_error = error;
+        })?;
+        Ok(())
+    }
+
+    /// The condition `KeysShared`, which exists only while it is false.
+    pub(super) fn unshared(&self) -> Option<Fact> {
+        let ledger = self.book.ledger();
+        let (reason, message) = match ledger.unshared.map(|_| ledger.sharing_error.as_deref())? {
+            Some(error) => (reason::KEY_SHARING_FAILED, sharing_failure(error)),
+            None => (reason::KEYS_NOT_SHARED, NOT_YET.to_owned()),
+        };
+        Some((kind::KEYS_SHARED, false, reason, limited(&message)))
+    }
+}
+
+const NOT_YET: &str = "the node's certificate and SSH keys are not set up yet";
+
+/// The message of the condition and of `doctor`.
+pub(crate) fn sharing_failure(error: &str) -> String {
+    format!(
+        "failed to set up the node's certificate and SSH keys ({error}); fix the cause, then run \
+         `pvecm updatecerts --force` on the node"
+    )
+}
+
+async fn share(trust: &dyn Trust, arrival: Option<Arrival>) -> Result<(), String> {
+    if let Some(arrival) = arrival {
+        trust.share(arrival).await.inspect_err(|error| {
+            tracing::warn!(error, "the cluster does not get the keys of this node");
+        })?;
+    }
+    reload_daemons(trust);
+    Ok(())
+}
+
+/// systemctl does not wait for the reload. It fails if a unit is masked or missing, which no retry would change.
+fn reload_daemons(trust: &dyn Trust) {
+    let reload_error = trust.reload_daemons().err();
+    tracing::info!(reload_error, "the cluster has the keys of this node");
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::fake::{FakeHost, MemoryStore};
+    use crate::ledger::Book;
+    use crate::observe::{Identity, Observation};
+    use crate::encryption::SealingKey;
+
+    const TEXT: &str = "totem {\n  config_version: 1\n}\n";
+
+    fn joined(fake: &FakeHost) -> Agent {
+        let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+        book.change(|ledger| ledger.unshared = Some(Arrival::Joined)).unwrap();
+        let key = SealingKey::open(&MemoryStore::default()).unwrap();
+        Agent::new(fake.host(), "n1".parse().unwrap(), (Identity::default(), key), book)
+    }
+
+    /// Runs the loop's step until no attempt is running. Returns what the ledger has then.
+    fn look(agent: &mut Agent) -> Option<Arrival> {
+        agent.seen = Observation::take(&agent.host);
+        let deadline = std::time::Instant::now() + Duration::from_secs(10);
+        agent.share_keys().unwrap();
+        while agent.sharing.is_running() {
+            assert!(std::time::Instant::now() < deadline, "the attempt does not end");
+            std::thread::yield_now();
+            agent.share_keys().unwrap();
+        }
+        agent.book.ledger().unshared
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_new_member_hands_its_keys_over_and_goes_on_until_they_are_seen() {
+        let fake = FakeHost::member(TEXT);
+        fake.world().keeps_keys_back = true;
+        let mut agent = joined(&fake);
+        assert_eq!(agent.unshared().unwrap().2, reason::KEYS_NOT_SHARED);
+        for (seconds, attempts) in [(0, 1), (9, 1), (1, 2), (19, 2), (1, 3)] {
+            tokio::time::advance(Duration::from_secs(seconds)).await;
+            assert_eq!(look(&mut agent), Some(Arrival::Joined));
+            assert_eq!(fake.world().shared, vec![Arrival::Joined; attempts]);
+        }
+        assert_eq!(fake.world().daemon_reloads, 0);
+
+        let fake = FakeHost::member(TEXT);
+        assert_eq!(look(&mut joined(&fake)), None);
+        assert_eq!(fake.world().daemon_reloads, 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_tools_error_is_reported_and_a_manual_fix_is_followed_by_a_reload() {
+        let fake = FakeHost::member(TEXT);
+        fake.world().keeps_keys_back = true;
+        let mut agent = joined(&fake);
+        look(&mut agent);
+        let (_, is_true, reason, message) = agent.unshared().unwrap();
+        assert_eq!((is_true, reason), (false, reason::KEY_SHARING_FAILED));
+        assert!(message.contains("CA expires in less than 2 weeks"), "{message}");
+        fake.world().keeps_keys_back = false;
+        assert_eq!(look(&mut agent), None);
+        assert_eq!((agent.unshared(), &agent.book.ledger().sharing_error), (None, &None));
+        assert_eq!(fake.world().daemon_reloads, 1);
+        assert_eq!(fake.world().shared.len(), 1, "the administrator's certificate stays");
+    }
+
+    #[test]
+    fn without_quorum_and_outside_of_a_cluster_nothing_is_handed_over() {
+        let fake = FakeHost::member(TEXT);
+        fake.world().corosync_runs = false;
+        for fake in [fake, FakeHost::fresh()] {
+            let mut agent = joined(&fake);
+            assert_eq!(look(&mut agent), Some(Arrival::Joined));
+            assert!(matches!(agent.sharing, Sharing::NotStarted));
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! The changes that follow the next one, as `plan` shows them.
+
+use pvecm_core::approval::Interruption;
+use pvecm_core::change::{Risk, Stage};
+use pvecm_core::desired::DesiredCluster;
+use pvecm_core::observed::ObservedCluster;
+use pvecm_core::plan::{Forecast, forecast};
+use serde::Serialize;
+
+use super::plan_output::{Found, Shown, shown_stages};
+
+/// Everything that remains to be done after the next change.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Outlook {
+    /// The highest risk of all changes, including the next one.
+    pub highest_risk: Risk,
+    /// The first change with that risk; the next change is number 1.
+    pub riskiest_change: usize,
+    /// The hosts that this change interrupts.
+    pub interruption: Interruption,
+    /// The changes after the next one, in order.
+    pub later_changes: Vec<LaterChange>,
+    /// Why no further change can be planned yet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub blocked_by: Option<String>,
+}
+
+/// A change that has no `PveChange` yet.
+#[derive(Debug, Serialize)]
+pub struct LaterChange {
+    /// What it does.
+    pub summary: String,
+    /// Its risk and stages.
+    #[serde(flatten)]
+    pub plan: Shown,
+}
+
+impl Outlook {
+    /// The changes after these stages; `None` if the stages reach the spec.
+    pub fn after(
+        stages: &[Stage],
+        desired: &DesiredCluster,
+        observed: &ObservedCluster,
+    ) -> Option<Self> {
+        let Forecast { changes, blocked } = forecast(desired, observed, stages);
+        if changes.is_empty() && blocked.is_none() {
+            return None;
+        }
+        let later = changes.iter().map(|change| change.stages.as_slice());
+        let all: Vec<&[Stage]> = [stages].into_iter().chain(later).collect();
+        let highest_risk = all.iter().map(|stages| Stage::worst(stages)).max()?;
+        let riskiest = all.iter().position(|stages| Stage::worst(stages) == highest_risk)?;
+        let later_changes = changes.iter().zip(&all).map(|(change, before)| {
+            let found = Found {
+                change: None,
+                approved: false,
+                held: None,
+                parent: change.parent,
+                parent_text: before.last().map(|stage| stage.config.text.as_str()),
+                stages: &change.stages,
+            };
+            let plan = Shown::of(&found, &desired.rollout, observed);
+            LaterChange { summary: change.summary.clone(), plan }
+        });
+        Some(Self {
+            highest_risk,
+            riskiest_change: riskiest + 1,
+            interruption: Interruption::of(all[riskiest]),
+            later_changes: later_changes.collect(),
+            blocked_by: blocked.map(|report| report.sentence),
+        })
+    }
+
+    /// The first line of `plan`.
+    pub fn head(&self) -> String {
+        let Self { highest_risk, riskiest_change, interruption, .. } = self;
+        let count = match (self.later_changes.len() + 1, &self.blocked_by) {
+            (count, None) => format!("{count} changes"),
+            (1, Some(_)) => "1 change, and more that cannot be planned yet".to_owned(),
+            (count, Some(_)) => format!("{count} changes, and more that cannot be planned yet"),
+        };
+        match highest_risk {
+            Risk::Live => format!("{count}; highest risk Live"),
+            risk => format!(
+                "{count}; highest risk {risk:?} in change {riskiest_change}: {interruption}"
+            ),
+        }
+    }
+
+    /// Whether a later change is already listed under this description.
+    pub fn lists(&self, description: &str) -> bool {
+        self.later_changes.iter().any(|change| change.summary.contains(description))
+    }
+
+    /// The later changes as text. Their stages are only listed with the diffs.
+    pub fn text(&self, diffs: bool) -> String {
+        let mut out = String::new();
+        for (number, LaterChange { summary, plan }) in (2..).zip(&self.later_changes) {
+            let starts = match &plan.waits {
+                Some(why) => format!("waits for approval: {why}"),
+                None => "begins by itself".to_owned(),
+            };
+            let Shown { risk, interruption, .. } = plan;
+            out.push_str(&format!(
+                "\nChange {number}: {summary}\nrisk {risk:?}, {starts}; {interruption}\n"
+            ));
+            if diffs {
+                out.push_str(&shown_stages(plan, diffs));
+            }
+        }
+        if let Some(why) = &self.blocked_by {
+            out.push_str(&format!("\nThe next change cannot be planned yet: {why}\n"));
+        }
+        out + "\n"
+    }
+}

@@ -1,0 +1,82 @@
+//! The operator's part of a change's trace: the change as a whole, and each of its stages.
+
+use std::collections::HashMap;
+use std::time::SystemTime;
+
+use jiff::Timestamp;
+use kube::ResourceExt;
+use parking_lot::Mutex;
+use pvecm_telemetry::traces::{self, Place, Span};
+
+use super::dispatch::Sent;
+use super::advance::{Ending, OpenChange};
+use super::observe::Observation;
+use crate::object_key::ClusterKey;
+
+/// Since when this process has seen the stage that a change is in. For traces alone: nothing is decided by it.
+#[derive(Debug, Default)]
+pub struct Stages(Mutex<HashMap<ClusterKey, Seen>>);
+
+#[derive(Debug, Clone)]
+struct Seen {
+    change: String,
+    stage: u32,
+    since: Timestamp,
+}
+
+impl Stages {
+    /// Tells of what has ended with this pass, if anybody wants traces.
+    pub(super) fn passed(&self, seen: &Observation, sent: &Sent, now: Timestamp) {
+        let Some((change, object)) = seen.open.as_ref().filter(|_| traces::are_wanted()) else {
+            return;
+        };
+        let uid = object.uid().unwrap_or_default();
+        let mut known = self.0.lock();
+        // One that another process released is as old as this one's first look at it.
+        let first = Seen { change: uid.clone(), stage: change.released, since: now };
+        let was = known.get(&seen.key).filter(|was| was.change == uid).cloned().unwrap_or(first);
+        let (stage, outcome) = match sent {
+            Sent::Released(_, stage) => (*stage, None),
+            Sent::Finished(_, ending, why) => (was.stage, Some((*ending, why.as_str()))),
+            _ => (was.stage, None),
+        };
+        let error = outcome.and_then(|(ending, why)| ended_badly(ending).then(|| why.to_owned()));
+        let span = |place, name: &str, since: Timestamp| Span {
+            change: &uid,
+            place,
+            name: name.to_owned().into(),
+            time: (since.into(), SystemTime::from(now)),
+            fields: fields(seen, change),
+            error: error.clone(),
+        };
+        let is_over = stage != was.stage || outcome.is_some();
+        if let Some(summary) = summary(change, was.stage).filter(|_| is_over) {
+            let mut ended = span(Place::Stage(was.stage), summary, was.since);
+            ended.fields.push(("stage", i64::from(was.stage).into()));
+            traces::tell(ended);
+        }
+        if outcome.is_some() {
+            let created = object.metadata.creation_timestamp.as_ref().map_or(now, |time| time.0);
+            traces::tell(span(Place::Change, &object.spec.plan.summary, created));
+            known.remove(&seen.key);
+        } else {
+            let since = if is_over { now } else { was.since };
+            known.insert(seen.key.clone(), Seen { change: uid.clone(), stage, since });
+        }
+    }
+}
+
+const fn ended_badly(ending: Ending) -> bool {
+    matches!(ending, Ending::RolledBack | Ending::Failed)
+}
+
+/// `None`: nothing was released yet.
+fn summary(change: &OpenChange, stage: u32) -> Option<&str> {
+    let index = usize::try_from(stage).ok()?.checked_sub(1)?;
+    change.stages.get(index).map(|stage| stage.summary.as_str())
+}
+
+fn fields(seen: &Observation, change: &OpenChange) -> Vec<(&'static str, traces::Value)> {
+    let number = i64::try_from(change.number.0).unwrap_or(i64::MAX);
+    vec![("cluster", seen.key.to_string().into()), ("change", number.into())]
+}

@@ -1,0 +1,144 @@
+//! Which clusters a witness votes for. A cluster has an entry at a witness while the witness is to vote for it, or may
+//! still be voting. Pure.
+//!
+//! `QNetd` tells clusters apart by the name in corosync.conf, so a name belongs to one cluster, the first that has it.
+//! An entry is removed only when nothing of the cluster can be talking to that witness any more. It stays when the
+//! `PveCluster` is deleted but the cluster itself lives on: the daemons go on voting, and their certificates are still
+//! for this name. The next `PveCluster` of that name in the namespace takes the entry over if it is the same cluster,
+//! adopted again. As long as nodes other than its own are connected to the witness under the name, the entry is theirs.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use kube::ResourceExt as _;
+use pvecm_core::change::Tombstone;
+use pvecm_core::conf::{Config, Document, Overview};
+use pvecm_core::qdevice::LaidView;
+use pvecm_core::ids::{ClusterName, HostName};
+use pvecm_core::observed::{Claim, HostView, ObservedCluster};
+use pvecm_crds::PveCluster;
+use pvecm_crds::host::ServedCluster;
+
+use super::dissolution;
+use super::observe::Observation;
+use super::witnesses::Witness;
+
+/// What is to stand at a witness under the cluster's name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Due {
+    /// Where.
+    pub witness: HostName,
+    /// What; `None`: nothing.
+    pub entry: Option<ServedCluster>,
+}
+
+/// What differs, at one witness at a time.
+pub fn due(seen: &Observation) -> Option<Due> {
+    let cluster = seen.cluster.as_deref()?;
+    let named = cluster.spec.witness().filter(|_| !dissolution::ends(seen));
+    let own_name: ClusterName = cluster.effective_name().parse().ok()?;
+    let mut readable =
+        seen.witnesses.iter().filter(|(_, witness)| witness.view.unreadable.is_none());
+    readable.find_map(|(name, witness)| {
+        let Witness { view, entry, .. } = witness;
+        let is_taken = view.holder(&own_name).is_some();
+        let is_named = named == Some(name.as_str()) && view.is_witness && !is_taken;
+        let is_own = entry.as_ref().is_some_and(|entry| cluster.uid().as_ref() == Some(&entry.uid));
+        let wanted = match entry {
+            _ if is_named => Some(written(cluster, seen, witness)),
+            Some(entry) if !is_own && is_taken => Some(entry.clone()),
+            Some(entry) if is_used(seen, witness) => {
+                Some(if is_own { written(cluster, seen, witness) } else { entry.clone() })
+            }
+            Some(_) | None => None,
+        };
+        (wanted != *entry).then(|| Due { witness: name.clone(), entry: wanted })
+    })
+}
+
+/// The entry, with the requests of the cluster's own hosts that are made for this very witness: none is signed for
+/// a host that obeys another cluster, and no request goes to a witness that it was not made for.
+fn written(cluster: &PveCluster, seen: &Observation, witness: &Witness) -> ServedCluster {
+    let authority = witness.view.authority.as_ref().map(|authority| authority.fingerprint);
+    let hosts = seen.view.hosts.values().filter(|host| host.claim == Claim::Ours);
+    let open = hosts.filter_map(|host| match host.device.laid.as_ref()? {
+        LaidView { certificate, request: Some(request) }
+            if Some(certificate.authority) == authority =>
+        {
+            Some(request.clone())
+        }
+        LaidView { .. } => None,
+    });
+    let requests: BTreeSet<String> = open.collect();
+    ServedCluster {
+        cluster_name: cluster.effective_name(),
+        name: cluster.name_any(),
+        uid: cluster.uid().unwrap_or_default(),
+        requests: requests.into_iter().collect(),
+        refused: refused(seen, witness),
+    }
+}
+
+/// The certificates that the witness has to refuse: those of nodes that were removed as dead. If such a node of a
+/// two-node cluster is switched on with its old file, it has quorum with the vote of the witness, beside the other
+/// node that goes on alone. The same is true of a dead node that still waits to be removed: the others have left the
+/// witness by then, and nobody there would keep it out. An entry in this list stays: a node that joins again has
+/// another certificate.
+fn refused(seen: &Observation, witness: &Witness) -> Vec<String> {
+    let authority = witness.view.authority.as_ref().map(|authority| authority.fingerprint);
+    let known = witness.entry.iter().flat_map(|entry| entry.refused.iter().cloned());
+    let Some(config) = in_force(&seen.view) else { return known.collect() };
+    let is_gone = |host: &&HostView| {
+        let is_it = |gone: &Tombstone| {
+            gone.keeps_key.is_some()
+                && gone.name.as_str() == host.hostname
+                && gone.machine_id == host.machine_id
+        };
+        let is_listed = config.nodes.iter().any(|node| node.name.as_str() == host.hostname);
+        let waits = config.quorum.device.is_none() && !host.connected;
+        if is_listed {
+            waits && host.declared_dead().is_some()
+        } else {
+            seen.view.tombstones().any(is_it)
+        }
+    };
+    let of_it = |host: &HostView| {
+        let certificate = host.device.certificate.as_ref()?;
+        host.device.issued.clone().filter(|_| Some(certificate.authority) == authority)
+    };
+    // `pvecm qdevice setup` gives all nodes one and the same: refused to the dead it would be refused to everybody.
+    let living = seen.view.hosts.values().filter(|host| !is_gone(host));
+    let in_use: BTreeSet<&String> = living.filter_map(|host| host.device.issued.as_ref()).collect();
+    let gone = seen.view.hosts.values().filter(is_gone).filter_map(of_it);
+    let gone = gone.filter(|certificate| !in_use.contains(certificate));
+    let all: BTreeSet<String> = known.chain(gone).collect();
+    all.into_iter().take(64).collect()
+}
+
+/// The file of those who have quorum; `None`: nobody has any, or has told of it.
+fn in_force(view: &ObservedCluster) -> Option<Config> {
+    let mut quorate = view.current().filter(|(_, host)| host.quorate);
+    let text = quorate.find_map(|(_, host)| host.pmxcfs_file.as_ref()?.text.as_ref())?;
+    Config::read(&Document::parse(text.as_bytes())).ok()
+}
+
+/// Whether anything of the cluster may be talking to a witness, or come to do so.
+fn is_used(seen: &Observation, witness: &Witness) -> bool {
+    let hosts = seen.view.hosts.values().filter(|host| host.claim == Claim::Ours);
+    let mut alive = hosts.filter(|host| host.declared_dead().is_none());
+    seen.open.is_some() || alive.any(|host| may_use(host, &witness.view.addresses))
+}
+
+/// A file that is not known may say anything, and so may a name in the place of an address.
+fn may_use(host: &HostView, witness: &[IpAddr]) -> bool {
+    let mut files = host.pmxcfs_file.iter().chain(&host.disk_file);
+    host.unreadable.is_some()
+        || files.any(|file| {
+            let Some(text) = &file.text else { return true };
+            let device = Overview::of(&Document::parse(text.as_bytes())).quorum.device;
+            let device = device.iter().find(|row| row.key == "quorum.device.net.host");
+            let address = device.map(|row| row.value.parse::<IpAddr>());
+            address
+                .is_some_and(|address| address.map_or(true, |address| witness.contains(&address)))
+        })
+}

@@ -1,0 +1,129 @@
+//! Objects as the watches read them: without what no pass looks at.
+//!
+//! `metadata.managedFields` is up to half of what the API server sends, and as a tree of maps it takes far more room than the
+//! rest. So it is passed over in the text, and never built.
+
+use std::time::Duration;
+
+use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
+use kube::api::ObjectMeta;
+use pvecm_crds::change::{PveChangeSpec, PveChangeStatus};
+use pvecm_crds::cluster::{PveClusterSpec, PveClusterStatus};
+use pvecm_crds::host::{PveHostSpec, PveHostStatus};
+use pvecm_crds::{PveChange, PveCluster, PveHost};
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::{Deserialize, Deserializer};
+
+use crate::client::Kind;
+
+/// A kind that is watched.
+pub trait Watched: Kind + Send + Sync + 'static {
+    /// Its `spec`.
+    type Spec: DeserializeOwned;
+    /// Its `status`.
+    type Status: DeserializeOwned;
+
+    /// So long its events may be left to gather.
+    const GATHERED: Duration = Duration::ZERO;
+
+    /// An object with what is kept of these parts.
+    fn of(metadata: ObjectMeta, spec: Self::Spec, status: Option<Self::Status>) -> Self;
+}
+
+impl Watched for PveCluster {
+    type Spec = PveClusterSpec;
+    type Status = PveClusterStatus;
+
+    fn of(metadata: ObjectMeta, spec: Self::Spec, status: Option<Self::Status>) -> Self {
+        Self { metadata, spec, status }
+    }
+}
+
+impl Watched for PveHost {
+    type Spec = PveHostSpec;
+    type Status = PveHostStatus;
+
+    /// What was measured on request is for people, and may be most of an object.
+    fn of(metadata: ObjectMeta, spec: Self::Spec, status: Option<Self::Status>) -> Self {
+        let status = status.map(|status| PveHostStatus { measured: None, ..status });
+        Self { metadata, spec, status }
+    }
+}
+
+impl Watched for PveChange {
+    type Spec = PveChangeSpec;
+    type Status = PveChangeStatus;
+
+    fn of(metadata: ObjectMeta, spec: Self::Spec, status: Option<Self::Status>) -> Self {
+        Self { metadata, spec, status }
+    }
+}
+
+impl Watched for Lease {
+    type Spec = Option<LeaseSpec>;
+    type Status = IgnoredAny;
+
+    /// A fleet sends hundreds a second, and waking up for one costs more than reading it.
+    const GATHERED: Duration = Duration::from_millis(200);
+
+    fn of(metadata: ObjectMeta, spec: Self::Spec, _: Option<IgnoredAny>) -> Self {
+        Self { metadata, spec }
+    }
+}
+
+/// An object that is read so.
+#[derive(Debug, Clone)]
+pub struct Lean<K>(pub K);
+
+#[derive(Deserialize)]
+struct Parts<Spec, Status> {
+    metadata: Metadata,
+    spec: Spec,
+    status: Option<Status>,
+}
+
+#[derive(Deserialize)]
+struct Metadata {
+    #[serde(default, rename = "managedFields")]
+    _managed_fields: IgnoredAny,
+    #[serde(flatten)]
+    kept: ObjectMeta,
+}
+
+impl<'de, K: Watched> Deserialize<'de> for Lean<K> {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let Parts { metadata, spec, status } = Parts::deserialize(from)?;
+        Ok(Self(K::of(metadata.kept, spec, status)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn of_an_object_all_is_read_but_who_wrote_it() {
+        let text = json!({
+            "apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
+            "metadata": {
+                "name": "prod", "namespace": "pve", "uid": "u-1", "resourceVersion": "7", "generation": 2,
+                "deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": ["pvecm.io/dissolve"],
+                "managedFields": [{"manager": "flux", "fieldsV1": {"f:spec": {}}}],
+                "labels": {"site": "north"}, "ofALaterKubernetes": true,
+            },
+            "spec": {"nodes": [{"name": "n1"}]}, "status": {"configVersion": 3},
+        })
+        .to_string();
+        let mut whole: PveCluster = serde_json::from_str(&text).unwrap();
+        assert!(whole.metadata.managed_fields.take().is_some());
+        assert_eq!(serde_json::from_str::<Lean<PveCluster>>(&text).unwrap().0, whole);
+    }
+
+    #[test]
+    fn a_lease_needs_no_spec() {
+        let Lean::<Lease>(lease) = serde_json::from_str(r#"{"metadata": {"name": "n1"}}"#).unwrap();
+        assert_eq!((lease.metadata.name.as_deref(), lease.spec), (Some("n1"), None));
+    }
+}
