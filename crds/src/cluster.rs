@@ -6,17 +6,18 @@
 )]
 
 mod logging;
+mod migration;
 mod quorum;
 mod rollout;
 mod rules;
 mod status;
 mod totem;
-mod migration;
 
 use kube::{CustomResource, KubeSchema, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
 pub use logging::{DebugMessages, Logging, SyslogPriority};
+pub use migration::{Transfer, TransferType, UnencryptedTraffic};
 pub use quorum::{Device, DeviceAlgorithm, DeviceType, Quorum};
 pub use rollout::{Approval, DeletionPolicy, Drift, HighAvailability, MaxRisk, Removal, Rollout};
 pub use status::{
@@ -26,7 +27,6 @@ pub use status::{
 pub use totem::{
     Cipher, Compression, CompressionModel, Crypto, Hash, IpVersion, LinkMode, Totem, Transport,
 };
-pub use migration::{Transfer, TransferType, UnencryptedTraffic};
 
 use crate::reference::HostRef;
 

@@ -2,26 +2,26 @@
 
 mod adopted;
 mod desired;
-mod qdevice;
 mod host;
-mod temporary_votes;
 mod limits;
+mod migration;
 mod observed;
 mod plan;
-mod migration;
+mod qdevice;
+mod temporary_votes;
 mod unreadable;
 
 use pvecm_core::ids::IdError;
 
 pub use adopted::{LeftOut, adopted};
 pub use desired::{InvalidSpec, desired, dissolves};
-pub use qdevice::{Holder, witness_view};
 pub use host::host_view;
 pub use limits::{limits_to_core, stated_limits};
 pub use observed::{
     HostNotUnderstood, left, met, observed, observed_with_unreadable, texts, was_in_force,
 };
 pub use plan::{plan_from_core, plan_stages, stage_from_core, stage_to_core};
+pub use qdevice::{Holder, witness_view};
 pub use unreadable::{host_view_or_unreadable, witness_view_or_unreadable};
 
 /// Why an object that the API server accepted could not be read or written.

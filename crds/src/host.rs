@@ -5,8 +5,8 @@
     reason = "each printer column is an attribute with the same keys"
 )]
 
-mod qdevice;
 mod link;
+mod qdevice;
 mod removal;
 mod status;
 
@@ -15,10 +15,10 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
 };
-pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use removal::{NodeRootKey, NodeSetting, SettingKind};
 pub use status::{
     AppliedStage, DisarmObstacle, FileView, Files, HaState, HostAddress, HostAuthkey, HostCluster,

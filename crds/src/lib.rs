@@ -8,6 +8,7 @@ pub mod bootstrap;
 pub mod cases;
 pub mod change;
 pub mod cluster;
+mod compat;
 pub mod condition;
 pub mod convert;
 pub mod host;
@@ -18,6 +19,8 @@ pub mod yaml;
 
 pub use change::{PveChange, PveChangeSpec, PveChangeStatus};
 pub use cluster::{PveCluster, PveClusterSpec, PveClusterStatus};
+#[allow(deprecated)]
+pub use compat::revision;
 pub use host::{PveHost, PveHostSpec, PveHostStatus};
 
 /// The API group of all three kinds.

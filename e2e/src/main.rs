@@ -1,7 +1,7 @@
 //! `pvecm-lab`: the verbs behind `cargo xtask lab`.
 
-mod demo;
 mod cli;
+mod demo;
 
 use clap::Parser;
 

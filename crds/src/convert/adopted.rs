@@ -40,7 +40,8 @@ pub fn adopted(
     name: &str,
     wanted: &DesiredCluster,
 ) -> Result<(PveCluster, Vec<LeftOut>), ConvertError> {
-    let transfer = |traffic| wanted.datacenter.get(&traffic).copied().map(super::migration::adopted);
+    let transfer =
+        |traffic| wanted.datacenter.get(&traffic).copied().map(super::migration::adopted);
     let spec = PveClusterSpec {
         cluster_name: Some(wanted.name.to_string()).filter(|real| real != name),
         nodes: wanted.nodes.iter().map(node).collect(),

@@ -1,9 +1,9 @@
 //! A `PveCluster`'s spec as the planner sees it. Checks what the API server cannot.
 
-mod qdevice;
 mod logging;
-mod totem;
 mod migration;
+mod qdevice;
+mod totem;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -15,8 +15,8 @@ use pvecm_core::desired::{
     Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, MaxRisk, Removal,
     Rollout,
 };
-use pvecm_core::link_quality::Limits;
 use pvecm_core::ids::{IdError, LinkNumber, NodeId};
+use pvecm_core::link_quality::Limits;
 
 use crate::cluster::{self, DeletionPolicy, Link, LinkAddress, LinkLimits, Node, PveCluster};
 

@@ -8,16 +8,16 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use pvecm_core::change::ConfText;
 use pvecm_core::drift::HostDrift;
-use pvecm_core::join_requirements::{Fitness, StrayName};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, LinkNumber, NodeId};
 use pvecm_core::inventory::InventoryState;
+use pvecm_core::join_requirements::{Fitness, StrayName};
 use pvecm_core::node_settings::NodeSetting;
 use pvecm_core::observed::{Absence, AppliedStage, Claim, FileView, HostView, KeyView};
 use pvecm_core::references::Reference;
 
-use super::qdevice::device_view;
-use super::plan::tombstone_to_core;
 use super::migration::view_to_core;
+use super::plan::tombstone_to_core;
+use super::qdevice::device_view;
 use super::{ConvertError, id, id_number, number};
 use crate::condition::{kind, reason};
 use crate::host::{

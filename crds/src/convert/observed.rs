@@ -8,7 +8,7 @@ use pvecm_core::change::ConfText;
 use pvecm_core::datacenter::Lines;
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, HostName};
 use pvecm_core::inventory::InventoryState;
-use pvecm_core::observed::{HostView, Met, ObservedCluster};
+use pvecm_core::observed::{HostView, LastSynced, ObservedCluster};
 use pvecm_core::quorum::Votes;
 
 use super::temporary_votes::lent;
@@ -96,9 +96,9 @@ pub fn observed_with_unreadable<'a>(
 
 /// When a cluster was last as its spec wants it.
 #[must_use]
-pub fn met(cluster: &PveCluster) -> Option<Met> {
+pub fn met(cluster: &PveCluster) -> Option<LastSynced> {
     let SpecMet { generation, config_digest } = cluster.status.as_ref()?.met.as_ref()?;
-    Some(Met { generation: *generation, digest: config_digest.parse().ok()? })
+    Some(LastSynced { generation: *generation, digest: config_digest.parse().ok()? })
 }
 
 /// A dead node's last report is outdated, and a node whose pmxcfs is down cannot read its inventory. The quorate

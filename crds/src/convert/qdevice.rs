@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use jiff::Timestamp;
-use pvecm_core::qdevice::{Authority, CertificateView, DeviceView, LaidView, WitnessView};
 use pvecm_core::ids::ClusterName;
+use pvecm_core::qdevice::{
+    Authority, CertificateView, DeviceView, StagedCertificateView, WitnessView,
+};
 
 use super::host::absence;
 use super::{ConvertError, id, number};
@@ -19,7 +21,7 @@ pub(super) fn device_view(device: Option<HostDevice>) -> Result<DeviceView, Conv
         device.unwrap_or_default();
     let certificate = certificate.map(certificate_view).transpose()?;
     let laid = laid.map(certificate_view).transpose()?;
-    let laid = laid.map(|certificate| LaidView { certificate, request });
+    let laid = laid.map(|certificate| StagedCertificateView { certificate, request });
     Ok(DeviceView { enabled, alive, casts, unreachable, certificate, issued, laid })
 }
 

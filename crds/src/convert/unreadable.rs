@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use jiff::Timestamp;
-use pvecm_core::qdevice::WitnessView;
 use pvecm_core::observed::HostView;
+use pvecm_core::qdevice::WitnessView;
 
 use super::{Holder, host_view, witness_view};
 use crate::host::{PveHost, PveHostSpec, PveHostStatus, ServedCluster};

@@ -5,8 +5,8 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::qdevice::{HostDevice, HostWitness, ServedCluster};
 use super::link::{HostLinkFault, HostMeasured};
+use super::qdevice::{HostDevice, HostWitness, ServedCluster};
 use super::removal::{NodeRootKey, NodeSetting};
 use crate::change::{ConfigText, StageLimits, StageResult, Tombstone};
 use crate::cluster::TransferType;

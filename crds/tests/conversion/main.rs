@@ -1,8 +1,8 @@
 //! The way between the wire form and the checked types.
 
 mod datacenter;
-mod qdevice;
 mod inventory;
+mod qdevice;
 mod temporary_votes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,8 +14,8 @@ use pvecm_core::conf::{
     Transport,
 };
 use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer, TransferType};
-use pvecm_core::link_quality::Limits;
 use pvecm_core::ids::{ConfigVersion, Digest, HostName, LinkNumber, NodeId};
+use pvecm_core::link_quality::Limits;
 use pvecm_core::observed::Claim;
 use pvecm_core::references::{Reference, ReferenceKind};
 use pvecm_crds::convert::{

@@ -1,7 +1,8 @@
 //! The `QDevice`: what is wanted of it, and what hosts and a witness say.
 
 use pvecm_core::qdevice::{
-    AlgorithmWish, CertificateView, DeviceView, DeviceWish, LaidView, Voter, WitnessView,
+    AlgorithmWish, CertificateView, DeviceView, DeviceWish, StagedCertificateView, Voter,
+    WitnessView,
 };
 use pvecm_crds::convert::{ConvertError, Holder, witness_view};
 use pvecm_crds::host::ServedCluster;
@@ -91,7 +92,10 @@ fn what_a_host_says_of_its_device_is_read() {
         unreachable: false,
         certificate: Some(is("old", 1)),
         issued: Some("itself".to_owned()),
-        laid: Some(LaidView { certificate: is("new", 2), request: Some("please".to_owned()) }),
+        laid: Some(StagedCertificateView {
+            certificate: is("new", 2),
+            request: Some("please".to_owned()),
+        }),
     };
     assert_eq!(read.expect("a view"), wanted);
     let alive = view(json!({ "alive": true })).expect("a view");

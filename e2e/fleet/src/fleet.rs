@@ -8,7 +8,7 @@ use pvecm_e2e::{Lab, Level, Options, wait_until};
 use tokio::sync::watch;
 
 use crate::objects::{Fleet, with_client};
-use crate::release_operator::Shipped;
+use crate::release_operator::ReleaseOperator;
 use crate::{Args, idle_load, row};
 
 /// For whatever takes as long as there are clusters.
@@ -28,7 +28,7 @@ pub fn measure(args: &Args) -> Result<()> {
     let changes =
         format!("{} changes each, {} B of status per host", args.changes, fleet.status_size());
     row(&size, "", &format!("{changes}; written in {:.0} s", began.elapsed().as_secs_f64()));
-    let bench = Bench { lab: &lab, operator: Shipped::new(&lab)?, args };
+    let bench = Bench { lab: &lab, operator: ReleaseOperator::new(&lab)?, args };
     let (end, ended) = watch::channel(false);
     thread::scope(|scope| {
         let beating = scope.spawn(|| with_client(&lab, |client| fleet.beat(client, ended)));
@@ -41,7 +41,7 @@ pub fn measure(args: &Args) -> Result<()> {
 
 struct Bench<'lab> {
     lab: &'lab Lab,
-    operator: Shipped<'lab>,
+    operator: ReleaseOperator<'lab>,
     args: &'lab Args,
 }
 

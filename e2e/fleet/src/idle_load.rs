@@ -17,7 +17,7 @@ const SILENCE: Duration = Duration::from_secs(10);
 
 /// What a process did at rest.
 #[derive(Debug, Clone, Copy)]
-pub struct Rest {
+pub struct IdleLoad {
     /// Of a core, in percent.
     pub cpu: f64,
     /// Whether it started any process.
@@ -64,12 +64,16 @@ pub fn wait(lab: &Lab, deadline: Duration) -> Result<()> {
 }
 
 /// Watches processes at rest; also what was written to the API server.
-pub fn watch(lab: &Lab, processes: &[&Process], duration: Duration) -> Result<(Vec<Rest>, Writes)> {
+pub fn watch(
+    lab: &Lab,
+    processes: &[&Process],
+    duration: Duration,
+) -> Result<(Vec<IdleLoad>, Writes)> {
     let work = || processes.iter().map(|process| process.work()).collect::<Result<Vec<Work>>>();
     let (before, began) = (work()?, Instant::now());
     let written = writes(lab, duration)?;
     let (after, passed) = (work()?, began.elapsed().as_secs_f64());
-    let rest = |(before, after): (Work, Work)| Rest {
+    let rest = |(before, after): (Work, Work)| IdleLoad {
         cpu: (after.cpu_secs - before.cpu_secs) / passed * 100.0,
         started: after.child_faults > before.child_faults,
         written: after.written - before.written,

@@ -6,11 +6,11 @@
 //! fails for no figure.
 
 mod fleet;
-mod objects;
-mod single_cluster;
-mod process;
 mod idle_load;
+mod objects;
+mod process;
 mod release_operator;
+mod single_cluster;
 
 use anyhow::{Result, ensure};
 use clap::Parser;

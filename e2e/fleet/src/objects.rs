@@ -18,7 +18,7 @@ use kube::core::Request;
 use kube::{Api, Client, Config, Resource, ResourceExt as _};
 use pvecm_crds::{PveChange, PveCluster, PveHost};
 use pvecm_e2e::Lab;
-use pvecm_sim::steady_cluster::{Settled, settled};
+use pvecm_sim::steady_cluster::{SteadyCluster, settled};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::sync::watch;
@@ -38,7 +38,7 @@ const OPERATOR: &str = "pvecm-operator";
 /// A fleet of equal clusters.
 #[derive(Debug)]
 pub struct Fleet {
-    one: Settled,
+    one: SteadyCluster,
     clusters: u16,
     heartbeat_secs: u32,
 }
@@ -89,7 +89,7 @@ impl Fleet {
     }
 
     async fn write_cluster(&self, client: &Client, namespace: &str) -> Result<()> {
-        let Settled { cluster, hosts, changes } = &self.one;
+        let SteadyCluster { cluster, hosts, changes } = &self.one;
         let all = Api::<Namespace>::all(client.clone());
         apply(&all, json!({"metadata": {"name": namespace}}), "user").await?;
         let wanted = json!({"metadata": named(cluster), "spec": cluster["spec"]});

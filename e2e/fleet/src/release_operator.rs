@@ -15,12 +15,12 @@ const FIRST: &str = "operator";
 
 /// That operator in a lab.
 #[derive(Debug)]
-pub struct Shipped<'lab> {
+pub struct ReleaseOperator<'lab> {
     lab: &'lab Lab,
     rendered: Vec<Value>,
 }
 
-impl<'lab> Shipped<'lab> {
+impl<'lab> ReleaseOperator<'lab> {
     /// A handle; starts nothing.
     pub fn new(lab: &'lab Lab) -> Result<Self> {
         Ok(Self { lab, rendered: chart::read(&chart::rendered()?)? })

@@ -8,7 +8,7 @@ use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_e2e::{Host, Lab, Options, wait_until};
 
 use crate::process::Process;
-use crate::release_operator::Shipped;
+use crate::release_operator::ReleaseOperator;
 use crate::{Args, idle_load, row};
 
 const SAMPLE: &str = "manifests/samples/three-nodes.yaml";
@@ -16,7 +16,7 @@ const SAMPLE: &str = "manifests/samples/three-nodes.yaml";
 /// Measures the agent, and the operator that has nothing else.
 pub fn measure(args: &Args) -> Result<()> {
     let lab = Lab::up(Options::scenario("bench-one"), &mut |_| ())?;
-    let operator = Shipped::new(&lab)?;
+    let operator = ReleaseOperator::new(&lab)?;
     operator.stop()?;
     operator.start(0)?;
     wait_until(Duration::from_secs(60), "the operator", || operator.ask(0, "/ready"))?;
@@ -36,7 +36,8 @@ pub fn measure(args: &Args) -> Result<()> {
     idle_load::wait(&lab, Duration::from_secs(120))?;
     let agent = agent(lab.host("n1")?)?;
     let operator = operator.process()?;
-    let (seen, writes) = idle_load::watch(&lab, &[&agent, &operator], Duration::from_secs(args.rest))?;
+    let (seen, writes) =
+        idle_load::watch(&lab, &[&agent, &operator], Duration::from_secs(args.rest))?;
     let [agent_rest, operator_rest] = seen[..] else { return Ok(()) };
     let memory = |(now, most): (f64, f64)| format!("{now:.1} MiB (at most {most:.1})");
     row("operator, 1 cluster: resident", "15 MiB", &memory(operator.memory()?));

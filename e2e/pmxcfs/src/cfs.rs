@@ -54,7 +54,7 @@ pub enum Kind {
 
 /// The attributes of a path.
 #[derive(Clone, Copy, Debug)]
-pub struct Look {
+pub struct Attributes {
     pub kind: Kind,
     /// Bytes.
     pub size: u64,
@@ -130,17 +130,17 @@ impl Cfs {
     }
 
     /// Attributes of a path.
-    pub fn look(&self, path: &str) -> Result<Look, Errno> {
+    pub fn look(&self, path: &str) -> Result<Attributes, Errno> {
         let state = self.state();
         let writable = state.writable();
         if let Some(target) = link(&self.setup.host, path) {
             let mode = tree::mode(path, true, writable);
-            return Ok(Look { kind: Kind::Link, size: target.len() as u64, mtime: 0, mode });
+            return Ok(Attributes { kind: Kind::Link, size: target.len() as u64, mtime: 0, mode });
         }
         if status::NAMES.contains(&path) {
             let size = self.made_up(&state, path).len() as u64;
             let mode = if path == ".debug" { 0o640 } else { 0o440 };
-            return Ok(Look { kind: Kind::File, size, mtime: state.tree.mtime, mode });
+            return Ok(Attributes { kind: Kind::File, size, mtime: state.tree.mtime, mode });
         }
         let node = state.tree.get(path).ok_or(Errno::ENOENT)?;
         let (kind, size) = match &node.data {
@@ -148,7 +148,7 @@ impl Cfs {
             None => (Kind::Dir, 0),
         };
         let mode = tree::mode(path, kind == Kind::Dir, writable);
-        Ok(Look { kind, size, mtime: node.mtime, mode })
+        Ok(Attributes { kind, size, mtime: node.mtime, mode })
     }
 
     /// The content of a file from `offset`, at most `size` bytes.

@@ -17,7 +17,7 @@ use nix::errno::Errno;
 use nix::unistd::Group;
 use parking_lot::Mutex;
 
-use crate::cfs::{self, Cfs, Kind, Look};
+use crate::cfs::{self, Attributes, Cfs, Kind};
 use crate::inodes::Inodes;
 use crate::tree::{self, Op};
 
@@ -84,7 +84,7 @@ impl Adapter {
         Ok(self.attr_of(number, &look))
     }
 
-    fn attr_of(&self, number: u64, look: &Look) -> FileAttr {
+    fn attr_of(&self, number: u64, look: &Attributes) -> FileAttr {
         let time = UNIX_EPOCH + Duration::from_secs(look.mtime);
         FileAttr {
             ino: INodeNo(number),

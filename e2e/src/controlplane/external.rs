@@ -25,14 +25,14 @@ const DEFINITIONS: [&str; 3] =
 
 /// An API server outside the lab, as its kubeconfig has it.
 #[derive(Debug)]
-pub(super) struct Foreign {
+pub(super) struct ExternalApiServer {
     /// The kubeconfig's current context, whole, with certificates and keys in it.
     config: Value,
     host: String,
     address: SocketAddr,
 }
 
-impl Foreign {
+impl ExternalApiServer {
     /// Reads a kubeconfig and looks the server up, in the network of the caller.
     pub fn read(kubeconfig: &Path) -> Result<Self> {
         let mut view = Command::new(tools::path(Tool::Kubectl)?);
@@ -148,7 +148,7 @@ mod tests {
     fn inside_the_lab_the_server_is_the_relay_and_its_name_the_old_one() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("kubeconfig");
-        let foreign = Foreign {
+        let foreign = ExternalApiServer {
             config: json!({
                 "clusters": [{"name": "c", "cluster": {"server": "https://127.0.0.1:6443"}}],
                 "contexts": [{"name": "c", "context": {"cluster": "c", "user": "u"}}],

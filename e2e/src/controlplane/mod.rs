@@ -20,7 +20,7 @@ use crate::network::CONTROL_ADDRESS;
 use crate::state::StateDir;
 use crate::supervisor::{Process, Supervisor};
 use crate::wait::wait_until;
-use external::{Foreign, LAB_LABEL};
+use external::{ExternalApiServer, LAB_LABEL};
 use tools::Tool;
 
 /// Namespace of the clusters and hosts, and the default of `lab kubectl`.
@@ -98,7 +98,7 @@ impl<'lab> ControlPlane<'lab> {
     /// Starts the API server (again), or the way to it, and waits until it is ready.
     pub fn start_api_server(&self) -> Result<()> {
         let started = match self.foreign {
-            Some(kubeconfig) => self.launch_relay(&Foreign::read(kubeconfig)?),
+            Some(kubeconfig) => self.launch_relay(&ExternalApiServer::read(kubeconfig)?),
             None => self.launch(self.api_process(), Tool::ApiServer, self.api_server_arguments()),
         };
         started?;
@@ -262,7 +262,7 @@ impl<'lab> ControlPlane<'lab> {
         self.start_process(name, std::iter::once(program).chain(arguments).collect(), false)
     }
 
-    fn launch_relay(&self, foreign: &Foreign) -> Result<()> {
+    fn launch_relay(&self, foreign: &ExternalApiServer) -> Result<()> {
         foreign.write_kubeconfig(&self.kubeconfig())?;
         self.start_process(self.api_process(), foreign.relay()?, true)
     }

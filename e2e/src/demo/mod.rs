@@ -11,7 +11,7 @@ use pvecm_e2e::operator::repository;
 use pvecm_e2e::state::StateDir;
 use pvecm_e2e::{Lab, Level, Lifetime, Options};
 
-use narration::{Scene, Story};
+use narration::{Narrator, Snapshot};
 
 /// The demo's lab, unless it is told another name.
 pub const NAME: &str = "demo";
@@ -25,7 +25,7 @@ const LIVE_WIDTH: usize = 79;
 
 /// Shows it, and leaves the lab up.
 pub fn run(name: &str) -> Result<()> {
-    let mut teller = Teller::new();
+    let mut teller = Printer::new();
     if StateDir::of(name)?.path().exists() {
         teller.line("taking the last demo's lab down")?;
         Lab::down(name)?;
@@ -53,12 +53,12 @@ pub fn run(name: &str) -> Result<()> {
 }
 
 /// Tells what happens until the cluster is ready.
-fn follow(lab: &Lab, teller: &mut Teller) -> Result<()> {
-    let mut story = Story::default();
+fn follow(lab: &Lab, teller: &mut Printer) -> Result<()> {
+    let mut story = Narrator::default();
     let end = Instant::now() + READY_WITHIN;
     loop {
         let list = kubectl(lab, &["get", "pveclusters,pvechanges,pvehosts", "-o", "json"])?;
-        let scene = Scene::parse(&list)?;
+        let scene = Snapshot::parse(&list)?;
         for line in story.news(&scene) {
             teller.line(&line)?;
         }
@@ -93,12 +93,12 @@ fn what_next(name: &str) -> String {
 }
 
 /// Prints lines with the time since the beginning, and on a terminal a live line below them.
-struct Teller {
+struct Printer {
     began: Instant,
     terminal: bool,
 }
 
-impl Teller {
+impl Printer {
     fn new() -> Self {
         Self { began: Instant::now(), terminal: stdout().is_terminal() }
     }

@@ -12,13 +12,13 @@ use serde_json::Value;
 
 /// Everything that the API server has of one cluster, at one moment.
 #[derive(Debug, Default)]
-pub struct Scene {
+pub struct Snapshot {
     cluster: Option<PveCluster>,
     changes: Vec<PveChange>,
     hosts: Vec<PveHost>,
 }
 
-impl Scene {
+impl Snapshot {
     /// Reads a `List` of mixed kinds as kubectl prints it.
     pub fn parse(list: &str) -> Result<Self> {
         let mut list: Value = serde_json::from_str(list).context("kubectl did not print JSON")?;
@@ -102,13 +102,13 @@ impl Scene {
 
 /// Remembers the last scene, so that nothing is told again while it stays true.
 #[derive(Debug, Default)]
-pub struct Story {
+pub struct Narrator {
     told: BTreeSet<(String, String)>,
 }
 
-impl Story {
+impl Narrator {
     /// The lines that this scene adds, in the order of cause and effect.
-    pub fn news(&mut self, scene: &Scene) -> Vec<String> {
+    pub fn news(&mut self, scene: &Snapshot) -> Vec<String> {
         let sentences = scene.sentences();
         let new = sentences.iter().filter(|sentence| !self.told.contains(sentence));
         let lines = new.map(|(who, what)| format!("{who:<9} {what}")).collect();
@@ -222,13 +222,13 @@ mod tests {
         })
     }
 
-    fn scene(items: &[Value]) -> Scene {
-        Scene::parse(&json!({"kind": "List", "items": items}).to_string()).unwrap()
+    fn scene(items: &[Value]) -> Snapshot {
+        Snapshot::parse(&json!({"kind": "List", "items": items}).to_string()).unwrap()
     }
 
     #[test]
     fn only_what_is_new_is_told() {
-        let mut story = Story::default();
+        let mut story = Narrator::default();
         let first = story.news(&scene(&[cluster(2), host(1)]));
         let want = [
             "plan      On n1: form the cluster; then n2 joins, n3 joins",

@@ -15,12 +15,12 @@ use serde_json::{Value, json};
 
 use crate::approval::{inside, plugin, wait_for_question};
 use crate::recovery::silent;
+use crate::rollback::wait_written;
 use crate::rolling_restart::one_at_a_time;
 use crate::support::{
     CLUSTER, HOSTS, changes, comes_to, get, kubectl, lab, now_ms, two_links, wait_ready,
     wait_stalled, with_links,
 };
-use crate::rollback::wait_written;
 
 const SOON: Duration = Duration::from_secs(60);
 

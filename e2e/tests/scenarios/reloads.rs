@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use pvecm_e2e::network::Network;
 use pvecm_e2e::{Host, Lab, Level, Options, wait_until};
-use pvecm_sim::reload::{Outcome, Standing, reload};
+use pvecm_sim::reload::{HostState, Outcome, reload};
 
 use crate::support::cmap_table;
 
@@ -187,7 +187,7 @@ impl Real<'_> {
             host.write_file("/etc/corosync/authkey", &[7; 128], 0o400)?;
             host.run(&["systemctl", "start", "--no-block", "corosync"])?;
         }
-        let all = |seen: &Standing| seen.members.len() == 2;
+        let all = |seen: &HostState| seen.members.len() == 2;
         wait_until(SOON, "both hosts in one ring", || {
             let seen = self.standings().map_err(|error| format!("{error:#}"))?;
             if seen.iter().flatten().filter(|seen| all(seen)).count() == 2 {
@@ -209,12 +209,12 @@ impl Real<'_> {
         Ok(self.lab.host("n1")?.exec(&["corosync-cfgtool", "-R"])?.success())
     }
 
-    fn standings(&self) -> Result<Vec<Option<Standing>>> {
+    fn standings(&self) -> Result<Vec<Option<HostState>>> {
         self.lab.hosts().iter().map(standing).collect()
     }
 
     /// Waits until the daemons stand as simulated ones do.
-    fn settles(&self, simulated: &[Option<Standing>]) -> Result<()> {
+    fn settles(&self, simulated: &[Option<HostState>]) -> Result<()> {
         wait_until(SOON, "the daemons to stand as simulated", || {
             let real = self.standings().map_err(|error| format!("{error:#}"))?;
             let differ = real.iter().zip(simulated).map(|(real, wanted)| match (real, wanted) {
@@ -241,7 +241,7 @@ impl Real<'_> {
 
 /// What is not the same, key by key: of the parts of cmap that the file makes everything, of what the daemon
 /// works with the values that agents read.
-fn difference(real: &Standing, simulated: &Standing) -> Vec<String> {
+fn difference(real: &HostState, simulated: &HostState) -> Vec<String> {
     let keys = real.values.keys().filter(|key| is_of_file(key)).chain(simulated.values.keys());
     let keys: BTreeSet<_> = keys.collect();
     let pairs = keys.into_iter().map(|key| (key, real.values.get(key), simulated.values.get(key)));
@@ -249,7 +249,7 @@ fn difference(real: &Standing, simulated: &Standing) -> Vec<String> {
     let mut differ: Vec<_> = differ
         .map(|(key, real, simulated)| format!("{key} is {real:?}, simulated {simulated:?}"))
         .collect();
-    let beside = |standing: &Standing| Standing { values: BTreeMap::new(), ..standing.clone() };
+    let beside = |standing: &HostState| HostState { values: BTreeMap::new(), ..standing.clone() };
     let (real, simulated) = (beside(real), beside(simulated));
     if real != simulated {
         differ.push(format!("{real:?}, simulated {simulated:?}"));
@@ -263,7 +263,7 @@ fn is_of_file(key: &str) -> bool {
     key != "nodelist.local_node_pos" && parts.iter().any(|part| key.starts_with(part))
 }
 
-fn standing(host: &Host<'_>) -> Result<Option<Standing>> {
+fn standing(host: &Host<'_>) -> Result<Option<HostState>> {
     let map = host.exec(&["corosync-cmapctl"])?;
     let stats = host.exec(&["corosync-cmapctl", "-m", "stats"])?;
     let votes = host.exec(&["corosync-quorumtool", "-s"])?;
@@ -286,7 +286,7 @@ fn standing(host: &Host<'_>) -> Result<Option<Standing>> {
         let (address, port) = line.split_whitespace().nth(3)?.rsplit_once(':')?;
         address.starts_with("10.5").then(|| port.to_owned())
     });
-    Ok(Some(Standing {
+    Ok(Some(HostState {
         members: values.iter().filter_map(member).collect(),
         quorate: votes.stdout.contains("Quorate:          Yes"),
         connected: cmap_table(&stats.stdout).iter().filter_map(up).collect(),

@@ -12,11 +12,11 @@ use pvecm_e2e::previous_release::Previous;
 use serde_json::Value;
 
 use crate::previous_release::install;
+use crate::rollback::{wait_undone, wait_written};
 use crate::support::{
     apply, apply_sample, assert_undisturbed, changes, file_in_force, formed, now_ms, two_links,
     wait_ready,
 };
-use crate::rollback::{wait_undone, wait_written};
 
 const SOON: Duration = Duration::from_secs(90);
 

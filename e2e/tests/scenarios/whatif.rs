@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use pvecm_core::conf::Document;
-use pvecm_core::whatif::{Electorate, Event, Outcome};
+use pvecm_core::whatif::{Event, Outcome, VoteModel};
 use pvecm_e2e::wait::wait_until;
 use pvecm_e2e::{Lab, Level, Options};
 
@@ -77,7 +77,7 @@ fn agree(name: &str, cases: &[&Case]) -> Result<()> {
 /// One case: a fresh cluster, the event, and what each node says once it has settled.
 fn held_against(lab: &Lab, case: &Case) -> Result<String> {
     let text = case.conf();
-    let electorate = Electorate::of(&Document::parse(text.as_bytes()))?;
+    let electorate = VoteModel::of(&Document::parse(text.as_bytes()))?;
     let event = Event::read(&electorate, &case.asked()).context("the case makes no sense")?;
     let outcome = Outcome::of(&electorate, &event)?;
     let cluster = Cluster::start(lab, case, &text, &electorate)?;

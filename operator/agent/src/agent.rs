@@ -1,33 +1,33 @@
 //! The loop: recover, observe, publish, and work on the released stage. Events drive it; the timer only
 //! stands in for what sends none (FUSE, links).
 
-mod rearm_ha;
-mod start_stage;
-mod outdated_config;
-mod cluster_log;
-mod restart_qdevice;
-mod relayed_outcome;
-mod finish_stage;
-mod metrics;
-mod exit_reason;
-mod packages;
 mod authkey_cleanup;
+mod backoff;
+mod cluster_log;
+mod exit_reason;
+mod finish_stage;
 mod late_peers;
 mod links;
-mod restore_expected_votes;
 mod measure;
-mod node_addresses;
-mod release_lock;
-mod status_throttle;
-mod pause;
-mod rejoin;
-mod ssh_keys;
+mod metrics;
 mod missed_reload;
+mod node_addresses;
+mod outdated_config;
+mod packages;
+mod pause;
+mod rearm_ha;
+mod rejoin;
+mod relayed_outcome;
+mod release_lock;
+mod restart_qdevice;
+mod restore_expected_votes;
+pub(crate) mod spans;
+mod ssh_keys;
+mod start_stage;
+mod status;
+mod status_throttle;
 #[cfg(test)]
 mod tests;
-mod status;
-pub(crate) mod spans;
-mod backoff;
 mod witness;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,30 +43,30 @@ use pvecm_crds::{PveChange, PveHost, PveHostSpec};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
-use crate::api::Wanted;
-use crate::drift_debounce::Drifting;
-use crate::ledger::{Book, Started};
+use crate::api::ApiUpdate;
+use crate::drift_debounce::DriftDebouncer;
+use crate::encryption::SealingKey;
+use crate::ledger::{LedgerFile, Started};
 use crate::observe::{Conditions, Identity, Observation, drift, started_with};
 use crate::ports::{CorosyncEvent, DiskFile, Host, Unit};
 use crate::rearm_ha::GRACE;
-use crate::encryption::SealingKey;
-use crate::stage::action::Sealed;
+use crate::stage::action::EncryptedSecrets;
 use crate::stage::run::{GroupRun, JobEvent};
 use crate::stage::select::{Choice, select};
-use crate::stage::{Undone, authkey};
-use crate::watchdog::Beat;
-use restart_qdevice::DeviceWatch;
-pub use relayed_outcome::LET_GO;
-use metrics::FiguresWork;
-use exit_reason::IdleWatch;
+use crate::stage::{ActionError, authkey};
+use crate::watchdog::LoopHeartbeat;
+use backoff::RetryBackoff;
+use exit_reason::ExitReasonWatch;
 use links::LinkWork;
 use measure::MeasureWork;
-use status_throttle::Pace;
+use metrics::MetricsExporter;
 use pause::Work;
 use rejoin::Rejoin;
-use ssh_keys::Sharing;
+pub use relayed_outcome::LET_GO;
+use restart_qdevice::DeviceWatch;
+use ssh_keys::SshKeySetup;
 pub(crate) use ssh_keys::sharing_failure;
-use backoff::Tries;
+use status_throttle::StatusThrottle;
 use witness::WitnessWork;
 
 /// How often the timer looks while a stage runs, and at rest.
@@ -87,11 +87,11 @@ pub struct Inputs {
     /// From corosync.
     pub corosync: mpsc::UnboundedReceiver<CorosyncEvent>,
     /// From the API server.
-    pub wanted: mpsc::UnboundedReceiver<Wanted>,
+    pub wanted: mpsc::UnboundedReceiver<ApiUpdate>,
     /// When the token ends.
     pub token_expiry: watch::Receiver<Option<jiff::Timestamp>>,
     /// Where the loop says that it turns.
-    pub(crate) beat: Beat,
+    pub(crate) beat: LoopHeartbeat,
 }
 
 impl Inputs {
@@ -99,14 +99,14 @@ impl Inputs {
     #[must_use]
     pub fn new(
         corosync: mpsc::UnboundedReceiver<CorosyncEvent>,
-        wanted: mpsc::UnboundedReceiver<Wanted>,
+        wanted: mpsc::UnboundedReceiver<ApiUpdate>,
         token_expiry: watch::Receiver<Option<jiff::Timestamp>>,
     ) -> Self {
-        Self { corosync, wanted, token_expiry, beat: Beat::default() }
+        Self { corosync, wanted, token_expiry, beat: LoopHeartbeat::default() }
     }
 }
 
-type LocalAnswer = (Attempt, Result<Sealed, Undone>);
+type LocalAnswer = (Attempt, Result<EncryptedSecrets, ActionError>);
 
 /// The agent of one host.
 pub struct Agent {
@@ -114,13 +114,13 @@ pub struct Agent {
     name: HostName,
     identity: Identity,
     key: Arc<SealingKey>,
-    book: Book,
+    ledger_file: LedgerFile,
     started: Instant,
-    wanted_host: Option<Box<PveHost>>,
+    pve_host: Option<Box<PveHost>>,
     changes: BTreeMap<String, Arc<PveChange>>,
     changes_known: bool,
     conditions: Conditions,
-    seen: Observation,
+    observed: Observation,
     agents: BTreeSet<NodeId>,
     group_run: Option<GroupRun>,
     local_runs: bool,
@@ -128,31 +128,31 @@ pub struct Agent {
     refusal: Option<String>,
     stamp: Option<String>,
     stale_since: Option<Instant>,
-    reloads: Tries,
-    idle: IdleWatch,
+    reloads: RetryBackoff,
+    idle: ExitReasonWatch,
     /// Something came that a stage may be found in.
     news: bool,
     /// Since when nobody has looked whether the API server holds what was told.
     unheld: Option<Instant>,
-    pace: Pace,
-    drift: Drifting,
+    pace: StatusThrottle,
+    drift: DriftDebouncer,
     arm_after: Duration,
     asked_to_arm: Option<Instant>,
-    sharing: Sharing,
+    sharing: SshKeySetup,
     /// When corosync was last asked to expect all votes again.
     asked_to_expect: Option<Instant>,
     /// Restarts of corosync for the same purpose: with `two_node` a reload is not enough.
-    recount: Tries,
-    behind: Tries,
+    recount: RetryBackoff,
+    behind: RetryBackoff,
     rejoin: Rejoin,
-    unlocking: Tries,
+    unlocking: RetryBackoff,
     device: DeviceWatch,
     witness: WitnessWork,
     /// `None` while corosync does not run.
     links: Option<LinkWork>,
     measuring: MeasureWork,
     /// `None`: nobody wants them.
-    figures: Option<FiguresWork>,
+    figures: Option<MetricsExporter>,
     jobs: mpsc::UnboundedSender<JobEvent>,
     job_answers: mpsc::UnboundedReceiver<JobEvent>,
     locals: mpsc::UnboundedSender<LocalAnswer>,
@@ -168,7 +168,12 @@ impl std::fmt::Debug for Agent {
 impl Agent {
     /// An agent that has not looked at anything yet.
     #[must_use]
-    pub fn new(host: Host, name: HostName, own: (Identity, SealingKey), book: Book) -> Self {
+    pub fn new(
+        host: Host,
+        name: HostName,
+        own: (Identity, SealingKey),
+        ledger_file: LedgerFile,
+    ) -> Self {
         let (jobs, job_answers) = mpsc::unbounded_channel();
         let (locals, local_answers) = mpsc::unbounded_channel();
         Self {
@@ -176,13 +181,13 @@ impl Agent {
             name,
             identity: own.0,
             key: Arc::new(own.1),
-            book,
+            ledger_file,
             started: Instant::now(),
-            wanted_host: None,
+            pve_host: None,
             changes: BTreeMap::new(),
             changes_known: false,
             conditions: Conditions::default(),
-            seen: Observation::default(),
+            observed: Observation::default(),
             agents: BTreeSet::new(),
             group_run: None,
             local_runs: false,
@@ -190,20 +195,20 @@ impl Agent {
             refusal: None,
             stamp: None,
             stale_since: None,
-            reloads: Tries::default(),
-            idle: IdleWatch::default(),
+            reloads: RetryBackoff::default(),
+            idle: ExitReasonWatch::default(),
             news: true,
             unheld: None,
-            pace: Pace::default(),
-            drift: Drifting::default(),
+            pace: StatusThrottle::default(),
+            drift: DriftDebouncer::default(),
             arm_after: GRACE,
             asked_to_arm: None,
-            sharing: Sharing::default(),
+            sharing: SshKeySetup::default(),
             asked_to_expect: None,
-            recount: Tries::default(),
-            behind: Tries::default(),
+            recount: RetryBackoff::default(),
+            behind: RetryBackoff::default(),
             rejoin: Rejoin::default(),
-            unlocking: Tries::default(),
+            unlocking: RetryBackoff::default(),
             device: DeviceWatch::default(),
             witness: WitnessWork::default(),
             links: None,
@@ -235,7 +240,7 @@ impl Agent {
             inputs.beat.beat();
             self.step().context("the ledger cannot be kept")?;
             self.publish(out, *inputs.token_expiry.borrow());
-            self.keep_figures();
+            self.export_metrics();
             let pause = if self.busy() || self.sharing.is_running() { BUSY } else { REST };
             let in_stage = self.group_runs();
             // In a fixed order, so that a simulation repeats. What comes first cannot keep the rest
@@ -262,7 +267,7 @@ impl Agent {
                     self.wanted(wanted);
                     false
                 }
-                () = links::changed(&self.host, &self.seen), if in_stage => true,
+                () = links::changed(&self.host, &self.observed), if in_stage => true,
             };
             if look {
                 self.look()?;
@@ -279,35 +284,36 @@ impl Agent {
     }
 
     fn look(&mut self) -> anyhow::Result<()> {
-        let seen = Observation::take(&self.host).after(&self.seen);
+        let seen = Observation::take(&self.host).after(&self.observed);
         // While a stage runs the places differ because it makes them differ.
-        if self.busy() || self.book.ledger().pending.is_some() {
+        if self.busy() || self.ledger_file.ledger().pending.is_some() {
             self.drift.pause();
-        } else if self.drift.is_due(!seen.has_places_of(&self.seen)) {
+        } else if self.drift.is_due(!seen.has_places_of(&self.observed)) {
             self.drift.look(drift(&seen));
         }
-        let before = std::mem::replace(&mut self.seen, seen);
-        self.seen.idle = self.why_idle(before);
+        let before = std::mem::replace(&mut self.observed, seen);
+        self.observed.idle = self.exit_reason(before);
         self.note_start()
     }
 
     /// Remembers what a daemon was started with: nothing tells later.
     fn note_start(&mut self) -> anyhow::Result<()> {
-        let Some(ticks) = self.seen.corosync.as_ref().and_then(|corosync| corosync.started) else {
+        let Some(ticks) = self.observed.corosync.as_ref().and_then(|corosync| corosync.started)
+        else {
             return Ok(());
         };
         let boot_id = self.host.clock.now().boot_id;
-        let known = self.book.ledger().started.as_ref();
+        let known = self.ledger_file.ledger().started.as_ref();
         if let Some(known) = known.filter(|s| s.boot_id == boot_id && s.ticks == ticks) {
-            self.seen.started.clone_from(&known.values);
+            self.observed.started.clone_from(&known.values);
             return Ok(());
         }
-        let values = started_with(&self.seen);
-        self.seen.started.clone_from(&values);
+        let values = started_with(&self.observed);
+        self.observed.started.clone_from(&values);
         // Nothing yet: the daemon is still starting, or its file is not understood.
         if !values.is_empty() {
             let started = Started { boot_id, ticks, values };
-            self.book.change(|ledger| ledger.started = Some(started))?;
+            self.ledger_file.change(|ledger| ledger.started = Some(started))?;
         }
         Ok(())
     }
@@ -315,7 +321,7 @@ impl Agent {
     /// Whether a full look is due.
     fn timer(&mut self) -> anyhow::Result<bool> {
         if let Some(run) = &mut self.group_run {
-            run.on(Event::Tick, &mut self.book)?;
+            run.on(Event::Tick, &mut self.ledger_file)?;
         }
         Ok(self.busy() || self.moved() || self.drift.is_due(false) || self.stale_since.is_some())
     }
@@ -323,7 +329,7 @@ impl Agent {
     /// Whether anything differs that nothing tells of: FUSE, the disk, the network cards and the state of
     /// links have no events.
     fn moved(&mut self) -> bool {
-        let (host, seen) = (&self.host, &self.seen);
+        let (host, seen) = (&self.host, &self.observed);
         let stamp = host.cluster_files.stamp();
         let stamped = stamp != self.stamp;
         self.stamp = stamp;
@@ -394,17 +400,17 @@ impl Agent {
         Ok(())
     }
 
-    fn wanted(&mut self, wanted: Wanted) {
+    fn wanted(&mut self, wanted: ApiUpdate) {
         match wanted {
-            Wanted::Host(host) => {
+            ApiUpdate::Host(host) => {
                 // Mostly it is this agent's own word that comes back.
-                self.news |= self.wanted_host.as_deref().map(orders) != Some(orders(&host));
+                self.news |= self.pve_host.as_deref().map(orders) != Some(orders(&host));
                 self.unheld = Some(Instant::now());
                 let known = host.status.as_ref().map(|status| status.conditions.as_slice());
                 self.conditions.seed(known.unwrap_or_default());
-                self.wanted_host = Some(host);
+                self.pve_host = Some(host);
             }
-            Wanted::Changes(changes) => {
+            ApiUpdate::Changes(changes) => {
                 self.news = true;
                 self.log_finished(&changes);
                 self.changes = changes;
@@ -415,42 +421,42 @@ impl Agent {
 
     fn event(&mut self, attempt: Attempt, event: Event) -> anyhow::Result<()> {
         match &mut self.group_run {
-            Some(run) if run.attempt() == attempt => Ok(run.on(event, &mut self.book)?),
+            Some(run) if run.attempt() == attempt => Ok(run.on(event, &mut self.ledger_file)?),
             Some(_) | None => Ok(()),
         }
     }
 
     fn feed(&mut self) -> anyhow::Result<()> {
         if let Some(run) = &mut self.group_run {
-            run.look(&self.seen, &self.agents, &mut self.book)?;
+            run.look(&self.observed, &self.agents, &mut self.ledger_file)?;
         }
         Ok(())
     }
 
     fn step(&mut self) -> anyhow::Result<()> {
         self.remember_pause()?;
-        self.keep_installed();
+        self.refresh_packages();
         self.feed()?;
         self.pass_on()?;
         self.finish_group()?;
         self.reload_if_stale();
         self.catch_up();
         self.rejoin_if_outdated();
-        if self.busy() || self.book.ledger().pending.is_some() {
+        if self.busy() || self.ledger_file.ledger().pending.is_some() {
             return Ok(());
         }
-        self.give_lock_back();
+        self.release_leaked_lock();
         self.forget_keys()?;
         self.forget_received()?;
-        self.keep_armed()?;
+        self.rearm_ha_if_due()?;
         self.drop_lrm_statuses();
         self.share_keys()?;
         self.store_node_addresses()?;
-        self.keep_expected()?;
-        self.keep_device();
-        self.keep_witness()?;
-        self.keep_links();
-        self.keep_measured();
+        self.restore_expected_votes()?;
+        self.supervise_qdevice();
+        self.supervise_qnetd()?;
+        self.monitor_links();
+        self.measure_if_requested();
         self.begin_released()
     }
 
@@ -460,11 +466,11 @@ impl Agent {
             self.refusal = None;
             return Ok(());
         }
-        let Some(host) = &self.wanted_host else { return Ok(()) };
+        let Some(host) = &self.pve_host else { return Ok(()) };
         if !std::mem::take(&mut self.news) {
             return Ok(());
         }
-        match select(&self.name, host, &self.changes, self.book.ledger()) {
+        match select(&self.name, host, &self.changes, self.ledger_file.ledger()) {
             Choice::Nothing => self.refusal = None,
             Choice::Refuse(why) => self.refusal = Some(why),
             Choice::Work(released) => {

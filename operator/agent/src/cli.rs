@@ -12,16 +12,16 @@ use pvecm_crds::host::PveHostStatus;
 use pvecm_telemetry::{Format, traces};
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::agent::{Agent, Inputs};
-use crate::api::Outlets;
-use crate::enrol::Enrol;
 use crate::adapters::{FileStore, PublicFile, remove_unfinished, watch as watch_corosync};
-use crate::ledger::Book;
+use crate::agent::{Agent, Inputs};
+use crate::api::AgentChannels;
+use crate::encryption::SealingKey;
+use crate::enrol::Enrol;
+use crate::ledger::LedgerFile;
 use crate::observe::{Identity, Installed, Observation, status};
 use crate::ports::Host;
-use crate::encryption::SealingKey;
-use crate::watchdog::{Beat, watch_over};
-use crate::{STATE_FOLDER, api, doctor, boot_check, systemd};
+use crate::watchdog::{LoopHeartbeat, supervise};
+use crate::{STATE_FOLDER, api, boot_check, doctor, systemd};
 
 /// The agent of one Proxmox VE host.
 #[derive(Debug, Parser)]
@@ -151,22 +151,22 @@ async fn serve(run: Run) -> anyhow::Result<()> {
     clear_folders(run.metrics_file.as_deref().and_then(Path::parent));
     let host = Host::real()?;
     let key = SealingKey::open(&state("sealing.key"))?;
-    let book = Book::open(Arc::new(state("ledger.json")))?;
+    let ledger_file = LedgerFile::open(Arc::new(state("ledger.json")))?;
 
     let (corosync_in, corosync) = mpsc::unbounded_channel();
     let (wanted_in, wanted) = mpsc::unbounded_channel();
     let (status_in, status) = watch::channel(None);
     watch_corosync(corosync_in);
     let (expiry_in, token_expiry) = watch::channel(None);
-    let outlets = Outlets { wanted: wanted_in, status, token_expiry: Arc::new(expiry_in) };
+    let outlets = AgentChannels { wanted: wanted_in, status, token_expiry: Arc::new(expiry_in) };
     let identity = identity(&host, key.public());
-    let mut agent = Agent::new(host, bootstrap.host.clone(), (identity, key), book)
+    let mut agent = Agent::new(host, bootstrap.host.clone(), (identity, key), ledger_file)
         .arming_after(Duration::from_secs(bootstrap.arm_after_seconds.into()));
     if let Some(file) = run.metrics_file.clone() {
         agent = agent.showing(Arc::new(PublicFile(file)));
     }
-    let beat = Beat::default();
-    tokio::spawn(watch_over(beat.clone(), status_in.clone()));
+    let beat = LoopHeartbeat::default();
+    tokio::spawn(supervise(beat.clone(), status_in.clone()));
     let (end_in, end) = oneshot::channel();
     let inputs = Inputs { corosync, wanted, token_expiry, beat };
     std::thread::Builder::new().name("host".to_owned()).spawn(move || {

@@ -14,7 +14,7 @@ const BETWEEN_STAGES: Duration = Duration::from_millis(500);
 
 /// The differences, over time.
 #[derive(Debug, Default)]
-pub struct Drifting {
+pub struct DriftDebouncer {
     since: Option<Instant>,
     shown: Vec<HostDrift>,
     /// The last look found nothing.
@@ -23,7 +23,7 @@ pub struct Drifting {
     paused: Option<Instant>,
 }
 
-impl Drifting {
+impl DriftDebouncer {
     /// Takes in what a look found.
     pub fn look(&mut self, found: Vec<HostDrift>) {
         if found.is_empty() {
@@ -71,7 +71,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn what_passes_is_not_told_and_what_stays_is() {
-        let mut drifting = Drifting::default();
+        let mut drifting = DriftDebouncer::default();
         drifting.look(token("8000"));
         tokio::time::advance(Duration::from_secs(4)).await;
         drifting.look(token("8000"));
@@ -94,7 +94,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn what_a_stage_makes_differ_is_not_counted_from_before_it() {
-        let mut drifting = Drifting::default();
+        let mut drifting = DriftDebouncer::default();
         drifting.look(token("8000"));
         tokio::time::advance(Duration::from_secs(4)).await;
         drifting.look(Vec::new());

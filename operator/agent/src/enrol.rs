@@ -13,8 +13,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 
-use crate::api::{self, Reached, Unreached};
 use crate::adapters::{hostname, replace_file, run_within};
+use crate::api::{self, ConnectivityError, ConnectivityInfo};
 
 /// Far more than a bootstrap file has; what is piped in by mistake may have no end.
 const LONGEST: u64 = 256 * 1024;
@@ -40,7 +40,7 @@ impl Enrol {
             "only root may read the token of this host: run it as root"
         );
         let bootstrap = read(&text(&self.file)?, &hostname(), self.other_name)?;
-        let Reached { host: _, lacks } = reach(&bootstrap).await.map_err(unchanged)?;
+        let ConnectivityInfo { host: _, lacks } = reach(&bootstrap).await.map_err(unchanged)?;
         if !lacks.is_empty() {
             bail!(unchanged(format!(
                 "the host's account may not {}: type `kubectl pvecm host enrol {}` again, which makes its Role anew",
@@ -56,14 +56,14 @@ impl Enrol {
 }
 
 /// An API server needs a moment until it knows of an account that was just made, and of its rights.
-async fn reach(bootstrap: &Bootstrap) -> Result<Reached, Unreached> {
+async fn reach(bootstrap: &Bootstrap) -> Result<ConnectivityInfo, ConnectivityError> {
     let end = Instant::now() + KNOWN_WITHIN;
     loop {
         let reached = api::reach(bootstrap).await;
         let may_come = match &reached {
             Ok(reached) => !reached.lacks.is_empty(),
-            Err(Unreached::Token { end, .. }) => end.is_none(),
-            Err(unreached) => matches!(unreached, Unreached::Forbidden { .. }),
+            Err(ConnectivityError::Token { end, .. }) => end.is_none(),
+            Err(unreached) => matches!(unreached, ConnectivityError::Forbidden { .. }),
         };
         if !may_come || Instant::now() >= end {
             return reached;

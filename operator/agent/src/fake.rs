@@ -1,8 +1,8 @@
 //! A host in memory, for tests: corosync, pmxcfs, systemd and the disk as far as stages see them.
 
 mod corosync;
-mod qdevice;
 mod pmxcfs;
+mod qdevice;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -12,19 +12,19 @@ use std::time::{Duration, Instant, SystemTime};
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
-use pvecm_core::change::Tombstone;
-use pvecm_core::link_quality::{Measured, Pings};
 use pvecm_core::boot_check::Idle;
+use pvecm_core::change::Tombstone;
 use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::{Digest, LinkNumber, NodeId, NodeName};
+use pvecm_core::link_quality::{Measured, Pings};
 use pvecm_core::node_settings::SettingKind;
 use pvecm_core::protocol::Attempt;
 use pvecm_core::references::ReferenceKind;
 use pvecm_core::root_keys::RootKey;
 
 use crate::ports::{
-    Arrival, BootTime, CardAddress, Clock, Disk, DiskFile, Host, LedgerStore, LogEntry, Machine,
-    Network, Services, Survey, Trust, Unit, Votes, Way, Workers,
+    Arrival, BootTime, Clock, Disk, DiskFile, Host, InterfaceAddress, LedgerStore, LogEntry,
+    Network, NetworkPath, PathSurvey, Services, SshTrust, SystemInfo, Unit, Votes, Workers,
 };
 
 pub use qdevice::{Device, certificate};
@@ -128,7 +128,7 @@ pub struct World {
     /// What became of root's keys on a host that leaves.
     pub root_keys: Vec<&'static str>,
     pub keeps_keys_back: bool,
-    pub cards: Vec<CardAddress>,
+    pub cards: Vec<InterfaceAddress>,
     /// The address that each node has for its own name, and what names resolve to here.
     pub node_addresses: BTreeMap<String, IpAddr>,
     pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
@@ -284,7 +284,7 @@ impl Services for FakeHost {
             Unit::Corosync => {
                 if !world.corosync_runs {
                     world.started = Some(world.started.unwrap_or(0) + 1);
-                    world.count_anew();
+                    world.recount_votes();
                 }
                 world.corosync_runs = !world.corosync_ends;
                 world.running = disk.and_then(|bytes| String::from_utf8(bytes).ok());
@@ -353,15 +353,15 @@ impl Services for FakeHost {
         self.world().local_runs = false;
         ready(Ok(())).boxed()
     }
-    fn why_idle(&self) -> Option<Idle> {
+    fn exit_reason(&self) -> Option<Idle> {
         let mut world = self.world();
         world.asked_why_idle += 1;
         world.idle.clone()
     }
 }
 
-impl Machine for FakeHost {
-    fn addresses(&self) -> Vec<CardAddress> {
+impl SystemInfo for FakeHost {
+    fn addresses(&self) -> Vec<InterfaceAddress> {
         self.world().cards.clone()
     }
     fn hostname(&self) -> String {
@@ -398,16 +398,16 @@ impl Machine for FakeHost {
 }
 
 impl Network for FakeHost {
-    fn survey(&self, ways: &[Way<'_>], own: &[Way<'_>]) -> Survey {
+    fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey {
         let mut world = self.world();
         world.asked.extend(ways.iter().map(|way| (way.card.to_owned(), way.address)));
-        let measured = |way: &Way<'_>| {
+        let measured = |way: &NetworkPath<'_>| {
             let answers = if world.silent.contains(&way.address) { 0 } else { 100 };
             let round_trips_us = vec![100; answers];
             let usual = Measured { sent: 100, round_trips_us, large: None };
             world.measured.get(&way.address).cloned().unwrap_or(usual)
         };
-        Survey {
+        PathSurvey {
             ways: ways.iter().map(|way| Ok(measured(way))).collect(),
             claimed: own
                 .iter()
@@ -436,7 +436,7 @@ impl Clock for FakeHost {
     }
 }
 
-impl Trust for FakeHost {
+impl SshTrust for FakeHost {
     fn is_shared(&self) -> bool {
         let world = self.world();
         !world.shared.is_empty() && !world.keeps_keys_back

@@ -1,7 +1,7 @@
 //! What this host remembers across crashes: the highest change it accepted, the stage it is in, the
 //! last result. A stale leader, a restored control plane or a rewritten change end here.
 //!
-//! Pure but for [`Book`], which keeps the copy on the disk equal to the one in memory.
+//! Pure but for [`LedgerFile`], which keeps the copy on the disk equal to the one in memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use pvecm_core::change::{Action, Course, Parent, Stage, StageResult, Tombstone};
 use pvecm_core::ids::{ChangeNumber, Digest, HostName};
-use pvecm_core::protocol::{Attempt, Key, KeyWord, Keys, Message, Phase, Record};
+use pvecm_core::protocol::{Attempt, AuthkeyState, Key, Keys, Message, Phase, Record};
 use serde::{Deserialize, Serialize};
 
 use crate::claim::ClaimFacts;
@@ -177,7 +177,7 @@ impl Pending {
         let mut hosts = stage.group.iter().chain(&stage.joining);
         let (&from, _) = hosts.find(|(_, host)| *host == me)?;
         let lies = Some(if phase == Phase::Confirmed { Key::New } else { Key::Old });
-        let key = keys.map(|Keys { old, new, .. }| KeyWord { old, new, lies, asks: None });
+        let key = keys.map(|Keys { old, new, .. }| AuthkeyState { old, new, lies, asks: None });
         let answer = Message { key, ..Message::bare(*attempt, from, phase) };
         Some(answer).filter(|answer| answer.phase.is_outcome())
     }
@@ -234,7 +234,7 @@ impl Ledger {
     /// Notes, before the stage begins, that it lays another authkey beside the one in force: whatever ends
     /// the agent in between, the key is removed when the change is over. The same of one that a host takes
     /// which is to join: it is removed where the change did not make a member of it.
-    pub fn note_laying(&mut self, me: &HostName, change: ChangeNumber, stage: &Stage) {
+    pub fn record_staged_key(&mut self, me: &HostName, change: ChangeNumber, stage: &Stage) {
         let lays =
             |action: &Action| matches!(action, Action::MakeAuthkey { .. } | Action::LayAuthkey {});
         let receives = |action: &Action| matches!(action, Action::ReceiveAuthkey { .. });
@@ -333,7 +333,7 @@ impl Ledger {
     /// Keeps this host's answer about the last stage of the group when another one begins, since no run answers
     /// for it any more. A member that was away since then, also through several changes, would otherwise wait for
     /// that outcome and take part in nothing.
-    pub fn put_ended_away(&mut self, me: &HostName, all_know: bool) {
+    pub fn archive_ended(&mut self, me: &HostName, all_know: bool) {
         let Some(ended) = self.ended.take().filter(|_| !all_know) else { return };
         self.answers.extend(ended.answer(me));
         let too_many = self.answers.len().saturating_sub(KEPT_ANSWERS);
@@ -373,18 +373,18 @@ pub enum LedgerError {
 }
 
 /// The ledger and its place on the disk.
-pub struct Book {
+pub struct LedgerFile {
     store: Arc<dyn LedgerStore>,
     ledger: Ledger,
 }
 
-impl std::fmt::Debug for Book {
+impl std::fmt::Debug for LedgerFile {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.ledger.fmt(f)
     }
 }
 
-impl Book {
+impl LedgerFile {
     /// Reads the ledger; none yet is an empty one.
     pub fn open(store: Arc<dyn LedgerStore>) -> Result<Self, LedgerError> {
         let bytes = store.load().map_err(LedgerError::Disk)?;
@@ -417,17 +417,18 @@ impl Book {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::MemoryStore;
     use crate::adapters::FileStore;
+    use crate::fake::MemoryStore;
 
-    fn book_at(number: u64) -> Book {
-        let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();
-        book.change(|ledger| {
-            ledger.highest = ChangeNumber(number);
-            ledger.digest = Some(Digest::of(b"plan"));
-        })
-        .unwrap();
-        book
+    fn book_at(number: u64) -> LedgerFile {
+        let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
+        ledger_file
+            .change(|ledger| {
+                ledger.highest = ChangeNumber(number);
+                ledger.digest = Some(Digest::of(b"plan"));
+            })
+            .unwrap();
+        ledger_file
     }
 
     /// A stage that has just begun.
@@ -449,9 +450,10 @@ mod tests {
 
     #[test]
     fn a_change_is_judged_by_its_number_and_digest() {
-        let book = book_at(5);
-        let admit =
-            |number, plan: &[u8]| book.ledger().admit(ChangeNumber(number), Digest::of(plan));
+        let ledger_file = book_at(5);
+        let admit = |number, plan: &[u8]| {
+            ledger_file.ledger().admit(ChangeNumber(number), Digest::of(plan))
+        };
         assert_eq!(admit(6, b"other"), Admission::New);
         assert_eq!(admit(5, b"plan"), Admission::Known);
         assert_eq!(admit(5, b"other"), Admission::Rewritten);
@@ -461,19 +463,20 @@ mod tests {
     /// Its first join was undone, and it was installed anew before the second.
     #[test]
     fn the_sealing_key_with_which_a_joiner_came_in_the_end_is_the_one_that_counts() {
-        let mut book = book_at(5);
+        let mut ledger_file = book_at(5);
         let mut seals = |recipient: &str, result| {
             let stage = serde_json::from_value(serde_json::json!({
                 "summary": "", "risk": "Live", "course": "Local", "group": {}, "confirmTimeoutSecs": 30,
                 "config": {"version": 1, "digest": Digest::of(b""), "text": ""},
                 "actions": {"n1": [{"sealAuthkey": {"to": "n4", "recipient": recipient}}]},
             }));
-            book.change(|ledger| {
-                ledger.pending = Some(pending(stage.unwrap()));
-                ledger.note_keys(&"n1".parse().unwrap(), result);
-            })
-            .unwrap();
-            book.ledger().pinned[&"n4".parse().unwrap()].clone()
+            ledger_file
+                .change(|ledger| {
+                    ledger.pending = Some(pending(stage.unwrap()));
+                    ledger.note_keys(&"n1".parse().unwrap(), result);
+                })
+                .unwrap();
+            ledger_file.ledger().pinned[&"n4".parse().unwrap()].clone()
         };
         assert_eq!(seals("age1old", StageResult::Confirmed), "age1old");
         assert_eq!(seals("age1other", StageResult::Refused), "age1old");
@@ -485,12 +488,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("ledger.json");
         let store = Arc::new(FileStore(path.clone()));
-        let mut book = Book::open(store.clone()).unwrap();
-        book.change(|ledger| ledger.highest = ChangeNumber(3)).unwrap();
-        assert_eq!(Book::open(store.clone()).unwrap().ledger().highest, ChangeNumber(3));
+        let mut ledger_file = LedgerFile::open(store.clone()).unwrap();
+        ledger_file.change(|ledger| ledger.highest = ChangeNumber(3)).unwrap();
+        assert_eq!(LedgerFile::open(store.clone()).unwrap().ledger().highest, ChangeNumber(3));
         let whole = std::fs::read(&path).unwrap();
         std::fs::write(&path, &whole[..whole.len() / 2]).unwrap();
-        assert!(matches!(Book::open(store), Err(LedgerError::Damaged(_))));
+        assert!(matches!(LedgerFile::open(store), Err(LedgerError::Damaged(_))));
     }
 
     #[test]

@@ -5,30 +5,30 @@
 //! (what it remembers), [`boot_check`] (what comes before corosync at boot). The decisions about a stage are made in
 //! `pvecm_core::protocol`.
 
+pub mod adapters;
 pub mod agent;
 pub mod api;
+pub mod boot_check;
 mod certificate;
 pub mod claim;
 pub mod cli;
 mod conf_file;
 pub mod doctor;
 mod drift_debounce;
+pub mod encryption;
 mod enrol;
 #[cfg(test)]
 mod fake;
-pub mod boot_check;
-pub mod adapters;
 pub mod inventory;
 pub mod ledger;
-mod offline_nodes;
 pub mod observe;
+mod offline_nodes;
+mod paths;
 pub mod ports;
 pub mod rearm_ha;
-pub mod encryption;
 pub mod stage;
 mod systemd;
 mod watchdog;
-mod paths;
 
 /// Where the agent keeps what must survive it.
 pub const STATE_FOLDER: &str = "/var/lib/pvecm-agent";

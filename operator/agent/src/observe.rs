@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use pvecm_core::boot_check::Idle;
 use pvecm_core::conf::{TRANSPORT, values_at_start};
 use pvecm_core::datacenter::DatacenterView;
 use pvecm_core::drift::{HostDrift, Places, of_host};
-use pvecm_core::join_requirements::{StrayName, stray_names};
-use pvecm_core::boot_check::Idle;
 use pvecm_core::ha::{Ha, knows_disarm};
 use pvecm_core::ids::{ConfigVersion, Digest, Fingerprint};
+use pvecm_core::join_requirements::{StrayName, stray_names};
 use pvecm_core::plan::Blocker;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::host::{
@@ -25,7 +25,8 @@ use crate::conf_file::ConfFile;
 use crate::inventory::Inventory;
 use crate::offline_nodes::{missing, told};
 use crate::ports::{
-    CardAddress, CorosyncView, DiskFile, Host, LyingCertificates, Machine, Unit, runs_on,
+    CorosyncView, DiskFile, Host, InstalledCertificates, InterfaceAddress, SystemInfo, Unit,
+    runs_on,
 };
 use crate::stage::authkey::fingerprint;
 
@@ -56,7 +57,7 @@ pub struct Observation {
     /// The same for each member that is offline, as far as it is known.
     pub missing: BTreeMap<String, Inventory>,
     /// Addresses on the network cards.
-    pub addresses: Vec<CardAddress>,
+    pub addresses: Vec<InterfaceAddress>,
     /// The host name up to the first dot.
     pub hostname: String,
     /// The other nodes, and the address that each has for its own name.
@@ -70,7 +71,7 @@ pub struct Observation {
     /// Why corosync does not run, where that was told.
     pub idle: Option<Idle>,
     /// The certificates of its QDevice.
-    pub certificates: LyingCertificates,
+    pub certificates: InstalledCertificates,
     /// corosync-qdevice is started with the machine.
     pub device_enabled: bool,
     /// What the running daemon was started with, as the ledger remembers it; see [`started_with`].
@@ -188,7 +189,7 @@ pub struct Installed {
 impl Installed {
     /// What is installed now. The time comes first: what changes meanwhile is read again.
     #[must_use]
-    pub fn read(machine: &dyn Machine) -> Self {
+    pub fn read(machine: &dyn SystemInfo) -> Self {
         Self {
             changed: machine.packages_changed(),
             corosync: machine.package_version("corosync"),
@@ -310,7 +311,7 @@ pub fn number(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }
 
-fn address(card: &CardAddress) -> HostAddress {
+fn address(card: &InterfaceAddress) -> HostAddress {
     HostAddress { interface: card.interface.clone(), cidr: card.cidr.clone() }
 }
 
@@ -359,7 +360,7 @@ pub fn link_faults(corosync: &CorosyncView) -> Vec<HostLinkFault> {
 }
 
 /// The condition of the links that are not as they should be.
-fn links_fact(faults: &[HostLinkFault]) -> Fact {
+fn links_fact(faults: &[HostLinkFault]) -> ConditionUpdate {
     let broken = faults.iter().filter(|fault| fault.class == LinkClass::Broken).count();
     let (reason, message) = match faults.first() {
         None => (reason::AS_WANTED, String::new()),
@@ -395,11 +396,15 @@ pub fn drift_status(drift: &[HostDrift]) -> Vec<HostDriftStatus> {
 }
 
 /// The facts behind the conditions: type, status, reason, message.
-pub type Fact = (&'static str, bool, &'static str, String);
+pub type ConditionUpdate = (&'static str, bool, &'static str, String);
 
 /// The facts that follow from a look, and from what has differed for a while.
 #[must_use]
-pub fn facts(seen: &Observation, drift: &[HostDrift], faults: &[HostLinkFault]) -> Vec<Fact> {
+pub fn facts(
+    seen: &Observation,
+    drift: &[HostDrift],
+    faults: &[HostLinkFault],
+) -> Vec<ConditionUpdate> {
     let runs = seen.corosync.is_some();
     let quorate = seen.quorate();
     let ready = seen.mounted && seen.writable && (quorate || !runs);
@@ -434,7 +439,7 @@ pub fn facts(seen: &Observation, drift: &[HostDrift], faults: &[HostLinkFault]) 
 }
 
 /// What is missing is missing because corosync does not run, and why that is so was told.
-fn explain_idle(facts: &mut [Fact], idle: &Idle) {
+fn explain_idle(facts: &mut [ConditionUpdate], idle: &Idle) {
     let why = match idle {
         Idle::Held(_) => reason::HELD,
         Idle::Outrun { .. } => reason::OUTRUN,
@@ -464,7 +469,7 @@ impl Conditions {
     /// The conditions of these facts.
     pub fn update(
         &mut self,
-        facts: Vec<Fact>,
+        facts: Vec<ConditionUpdate>,
         generation: Option<i64>,
         now: &Time,
     ) -> Vec<Condition> {

@@ -5,14 +5,14 @@ use std::net::{IpAddr, ToSocketAddrs as _};
 
 use ipnet::IpNet;
 use pvecm_core::conf::{Config, Node};
-use pvecm_core::link_quality::{Measured, Passage};
 use pvecm_core::ids::{LinkNumber, NodeId};
+use pvecm_core::link_quality::{Measured, Passage};
 
-use crate::ports::{CardAddress, Host, Way};
+use crate::ports::{Host, InterfaceAddress, NetworkPath};
 
 /// An address of another node that is to be reached, and the own one that it is reached from.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ask {
+pub struct PathRequest {
     /// The link.
     pub link: LinkNumber,
     /// This host's address, or a name of it.
@@ -25,9 +25,9 @@ pub struct Ask {
     pub address: String,
 }
 
-impl Ask {
+impl PathRequest {
     /// The card by which the link talks, and where to.
-    pub fn way<'a>(&self, cards: &'a [CardAddress]) -> Result<Way<'a>, String> {
+    pub fn way<'a>(&self, cards: &'a [InterfaceAddress]) -> Result<NetworkPath<'a>, String> {
         let Self { link, own, name, address, .. } = self;
         let Some((from, card)) = resolved(own).zip(self.card(cards)) else {
             return Err(format!(
@@ -39,17 +39,17 @@ impl Ask {
                 "{address}, the address of {name} on link {link}, is not known here"
             ));
         };
-        Ok(Way { card: &card.interface, from, address: peer })
+        Ok(NetworkPath { card: &card.interface, from, address: peer })
     }
 
-    fn card<'a>(&self, cards: &'a [CardAddress]) -> Option<&'a CardAddress> {
+    fn card<'a>(&self, cards: &'a [InterfaceAddress]) -> Option<&'a InterfaceAddress> {
         let own = resolved(&self.own)?;
         cards.iter().find(|card| network(card).is_some_and(|network| network.addr() == own))
     }
 
     /// What a firewall has to let through.
     #[must_use]
-    pub fn passage(&self, config: &Config, cards: &[CardAddress]) -> Passage {
+    pub fn passage(&self, config: &Config, cards: &[InterfaceAddress]) -> Passage {
         let Self { link, own, address, .. } = self;
         Passage {
             port: config.port(*link),
@@ -62,7 +62,7 @@ impl Ask {
 
 /// What is new in a text, as far as this node would talk by it; without an old text all that it has.
 #[must_use]
-pub fn asks(new: &Config, old: Option<&Config>, me: NodeId) -> Vec<Ask> {
+pub fn asks(new: &Config, old: Option<&Config>, me: NodeId) -> Vec<PathRequest> {
     let Some(own) = new.node(me) else { return Vec::new() };
     let before = |id: NodeId| old.and_then(|old| old.node(id));
     // A link that is renumbered goes the way that it went.
@@ -79,7 +79,7 @@ pub fn asks(new: &Config, old: Option<&Config>, me: NodeId) -> Vec<Ask> {
             let Some(address) = node.addresses.get(link) else { continue };
             if !known(node.id, own, address) {
                 let (own, name, address) = (own.clone(), node.name.to_string(), address.clone());
-                asks.push(Ask { link: *link, own, node: node.id, name, address });
+                asks.push(PathRequest { link: *link, own, node: node.id, name, address });
             }
         }
     }
@@ -89,17 +89,17 @@ pub fn asks(new: &Config, old: Option<&Config>, me: NodeId) -> Vec<Ask> {
 /// The own addresses that a node did not have, each with the first that asks from it.
 #[must_use]
 pub fn own_new<'a>(
-    asks: &'a [Ask],
-    cards: &'a [CardAddress],
+    asks: &'a [PathRequest],
+    cards: &'a [InterfaceAddress],
     had: Option<&Node>,
-) -> Vec<(&'a Ask, Way<'a>)> {
+) -> Vec<(&'a PathRequest, NetworkPath<'a>)> {
     let mut seen = BTreeSet::new();
     let mut new = Vec::new();
     for ask in asks {
         let is_known = had.is_some_and(|had| had.addresses.values().any(|own| *own == ask.own));
         let found = resolved(&ask.own).zip(ask.card(cards));
         if let Some((address, card)) = found.filter(|(own, _)| !is_known && seen.insert(*own)) {
-            new.push((ask, Way { card: &card.interface, from: address, address }));
+            new.push((ask, NetworkPath { card: &card.interface, from: address, address }));
         }
     }
     new
@@ -107,15 +107,19 @@ pub fn own_new<'a>(
 
 /// Measures ways in use. What cannot be measured says why.
 #[must_use]
-pub fn measured(host: &Host, asks: &[Ask], cards: &[CardAddress]) -> Vec<Result<Measured, String>> {
+pub fn measured(
+    host: &Host,
+    asks: &[PathRequest],
+    cards: &[InterfaceAddress],
+) -> Vec<Result<Measured, String>> {
     let ways: Vec<_> = asks.iter().map(|ask| ask.way(cards)).collect();
-    let known: Vec<Way<'_>> = ways.iter().flatten().copied().collect();
+    let known: Vec<NetworkPath<'_>> = ways.iter().flatten().copied().collect();
     let mut found = host.network.survey(&known, &[]).ways.into_iter();
     let nobody = || Err("nobody has asked".to_owned());
     ways.into_iter().map(|way| way.and_then(|_| found.next().unwrap_or_else(nobody))).collect()
 }
 
-fn network(card: &CardAddress) -> Option<IpNet> {
+fn network(card: &InterfaceAddress) -> Option<IpNet> {
     card.cidr.parse().ok()
 }
 

@@ -5,8 +5,8 @@
 //! inside it, on the thread of the job that waits for them ([`Workers`]); a simulation has other
 //! things happen meanwhile.
 
-mod qdevice;
 mod host;
+mod qdevice;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -15,22 +15,23 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use futures::future::BoxFuture;
+use pvecm_core::boot_check::Idle;
 use pvecm_core::change::Tombstone;
 use pvecm_core::conf::{TRANSPORT, Transport};
-use pvecm_core::link_quality::{Measured, Pings};
-use pvecm_core::boot_check::Idle;
 use pvecm_core::ha::HaFiles;
 use pvecm_core::ids::{ConfigVersion, Digest, LinkNumber, NodeId, NodeName};
+use pvecm_core::link_quality::{Measured, Pings};
 use pvecm_core::node_settings::SettingKind;
 use pvecm_core::protocol::Attempt;
 use pvecm_core::references::ReferenceKind;
 use pvecm_core::root_keys::RootKey;
 use serde::{Deserialize, Serialize};
 
-pub use qdevice::{
-    Certificates, DeviceState, Issuer, KeptCertificate, LyingCertificates, RequestFor, Voters,
-};
 pub use host::Host;
+pub use qdevice::{
+    Certificates, DeviceState, InstalledCertificates, QnetdClients, QnetdServer, RequestFor,
+    StoredCertificate,
+};
 
 /// Why corosync did not do what was asked.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -187,7 +188,7 @@ pub trait ClusterFiles: Send + Sync {
     fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()>;
     /// Moves all that is of other nodes there as well: their folders with the guests in them, the keys of these
     /// and of whoever has a folder, and what high availability was to do for the cluster.
-    fn put_others_away(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()>;
+    fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()>;
 }
 
 /// An entry of Proxmox VE's cluster log.
@@ -296,19 +297,19 @@ pub trait Services: Send + Sync {
     /// Ends what [`Services::start_local_pmxcfs`] began.
     fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>>;
     /// Why corosync does not run although its file is there, as far as anything on this host tells.
-    fn why_idle(&self) -> Option<Idle>;
+    fn exit_reason(&self) -> Option<Idle>;
 }
 
 /// An address on a network card.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct CardAddress {
+pub struct InterfaceAddress {
     /// The card.
     pub interface: String,
     /// The address with its prefix length.
     pub cidr: String,
 }
 
-impl CardAddress {
+impl InterfaceAddress {
     /// The address without its prefix length.
     #[must_use]
     pub fn ip(&self) -> Option<IpAddr> {
@@ -317,9 +318,9 @@ impl CardAddress {
 }
 
 /// What the machine says of itself.
-pub trait Machine: Send + Sync {
+pub trait SystemInfo: Send + Sync {
     /// Addresses, without loopback and link-local ones, sorted.
-    fn addresses(&self) -> Vec<CardAddress>;
+    fn addresses(&self) -> Vec<InterfaceAddress>;
     /// The host name up to the first dot.
     fn hostname(&self) -> String;
     /// What that name and those of others resolve to on this machine; one that is missing is not known yet.
@@ -344,7 +345,7 @@ pub trait Machine: Send + Sync {
 
 /// An address, and from where on this host it is reached, or the own one itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Way<'a> {
+pub struct NetworkPath<'a> {
     /// The network card that has the own address.
     pub card: &'a str,
     /// The own address.
@@ -355,7 +356,7 @@ pub struct Way<'a> {
 
 /// What is found of the ways to other hosts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Survey {
+pub struct PathSurvey {
     /// What comes back of each way; an error is why nothing can be sent, in words.
     pub ways: Vec<Result<Measured, String>>,
     /// Of each own address, the hardware address of another machine that has it too; an error is why nobody can
@@ -367,7 +368,7 @@ pub struct Survey {
 pub trait Network: Send + Sync {
     /// Measures ways to others, and asks who else has these own addresses. All side by side: it takes a second, and
     /// four at most.
-    fn survey(&self, ways: &[Way<'_>], own: &[Way<'_>]) -> Survey;
+    fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey;
     /// Whether somebody takes a TCP connection there within three seconds; an error is why not, in words.
     fn answers(&self, at: SocketAddr) -> BoxFuture<'_, Result<(), String>>;
 }
@@ -383,7 +384,7 @@ pub enum Arrival {
 }
 
 /// The trust between root on the nodes of a cluster, and the certificates that go with it.
-pub trait Trust: Send + Sync {
+pub trait SshTrust: Send + Sync {
     /// Whether the cluster's files have this node's keys and certificate, and root here takes those of the cluster.
     fn is_shared(&self) -> bool;
     /// Brings that about; it may take a minute. An error is one sentence.
@@ -425,7 +426,7 @@ pub trait Workers: Send + Sync {
 }
 
 /// Where figures are put that others read. One that is lost is no loss: the next one comes.
-pub trait Board: Send + Sync {
+pub trait MetricsSink: Send + Sync {
     /// Puts this text in the place of the last one, as a whole.
     fn show(&self, text: &str) -> io::Result<()>;
 }

@@ -22,18 +22,18 @@ const HANGS: Duration = Duration::from_secs(10);
 
 /// When the loop turned last.
 #[derive(Debug, Clone)]
-pub struct Beat {
+pub struct LoopHeartbeat {
     since: Instant,
     millis: Arc<AtomicU64>,
 }
 
-impl Default for Beat {
+impl Default for LoopHeartbeat {
     fn default() -> Self {
         Self { since: Instant::now(), millis: Arc::default() }
     }
 }
 
-impl Beat {
+impl LoopHeartbeat {
     /// The loop turned.
     pub fn beat(&self) {
         let now = u64::try_from(self.since.elapsed().as_millis()).unwrap_or(u64::MAX);
@@ -47,7 +47,7 @@ impl Beat {
 }
 
 /// Never returns.
-pub async fn watch_over(beat: Beat, status: watch::Sender<Option<PveHostStatus>>) {
+pub async fn supervise(beat: LoopHeartbeat, status: watch::Sender<Option<PveHostStatus>>) {
     let mut hangs = false;
     loop {
         systemd::notify("WATCHDOG=1");
@@ -84,9 +84,11 @@ mod tests {
         let conditions = Conditions::default().update(facts, None, &now);
         let known = PveHostStatus { conditions, ..PveHostStatus::default() };
         let (status, mut published) = watch::channel(Some(known));
-        let beat =
-            Beat { since: Instant::now().checked_sub(2 * HANGS).unwrap(), millis: Arc::default() };
-        tokio::spawn(watch_over(beat, status));
+        let beat = LoopHeartbeat {
+            since: Instant::now().checked_sub(2 * HANGS).unwrap(),
+            millis: Arc::default(),
+        };
+        tokio::spawn(supervise(beat, status));
         published.changed().await.unwrap();
         let published = published.borrow().clone().unwrap();
         assert_eq!(published.conditions[0].status, "False");

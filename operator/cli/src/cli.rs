@@ -10,7 +10,7 @@ use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 use pvecm_crds::host::AbsenceKind;
 
-use crate::cluster::Verb;
+use crate::cluster::ClusterCommand;
 use crate::completion;
 use crate::conf::Conf;
 use crate::exit::{Verdict, code};
@@ -61,7 +61,7 @@ enum Command {
     #[command(subcommand)]
     Conf(Conf),
     #[command(flatten)]
-    Cluster(Verb),
+    Cluster(ClusterCommand),
     /// Print the program through which a shell completes `kubectl pvecm`.
     ///
     /// kubectl (1.26 and later, with its own completion set up) looks for it on the PATH.

@@ -83,8 +83,8 @@ mod tests {
     use clap::CommandFactory as _;
 
     use super::*;
-    use crate::docs_test::{call, parse};
     use crate::cli::Args;
+    use crate::docs_test::{call, parse};
 
     /// The examples in the help of every command that does something, by its name.
     fn shown(command: &Command) -> Vec<(String, Vec<String>)> {

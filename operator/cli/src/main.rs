@@ -1,17 +1,17 @@
 //! `kubectl-pvecm`: what people type. Every write is made as field manager `pvecm`.
 
-#[cfg(test)]
-mod docs_test;
 mod cli;
 mod cluster;
 mod completion;
 mod conf;
+mod diff;
+#[cfg(test)]
+mod docs_test;
 mod exit;
+mod field_owner;
 mod help;
 mod host;
 mod output;
-mod field_owner;
-mod diff;
 
 use std::process::ExitCode;
 

@@ -31,7 +31,7 @@ const METADATA_ONLY: &str = "application/json;as=PartialObjectMetadata;g=meta.k8
 
 /// Why a call did not succeed.
 #[derive(Debug, thiserror::Error)]
-pub enum AccessError {
+pub enum ApiError {
     /// No answer.
     #[error("the API server did not answer within {} s", PATIENCE.as_secs())]
     Timeout,
@@ -43,7 +43,7 @@ pub enum AccessError {
     NotLeading,
 }
 
-impl From<kube::Error> for AccessError {
+impl From<kube::Error> for ApiError {
     fn from(error: kube::Error) -> Self {
         Self::Refused(Box::new(error))
     }
@@ -102,22 +102,22 @@ struct Version {
 
 /// The way to the API server.
 #[derive(Clone)]
-pub struct Access {
+pub struct ApiClient {
     client: Client,
     leadership: Leadership,
 }
 
-impl Debug for Access {
+impl Debug for ApiClient {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Access").field("leads", &self.leads()).finish_non_exhaustive()
     }
 }
 
-async fn within<T>(call: impl Future<Output = kube::Result<T>>) -> Result<T, AccessError> {
-    Ok(timeout(PATIENCE, call).await.map_err(|_| AccessError::Timeout)??)
+async fn within<T>(call: impl Future<Output = kube::Result<T>>) -> Result<T, ApiError> {
+    Ok(timeout(PATIENCE, call).await.map_err(|_| ApiError::Timeout)??)
 }
 
-impl Access {
+impl ApiClient {
     /// Calls by this client, writes by this leadership.
     #[must_use]
     pub const fn new(client: Client, leadership: Leadership) -> Self {
@@ -130,8 +130,8 @@ impl Access {
         self.leadership.holds()
     }
 
-    fn to_write(&self) -> Result<(), AccessError> {
-        if self.leads() { Ok(()) } else { Err(AccessError::NotLeading) }
+    fn to_write(&self) -> Result<(), ApiError> {
+        if self.leads() { Ok(()) } else { Err(ApiError::NotLeading) }
     }
 
     fn api<K: Kind>(&self, namespace: &str) -> Api<K> {
@@ -139,27 +139,23 @@ impl Access {
     }
 
     /// Reads one object from the server.
-    pub async fn get<K: Kind>(
-        &self,
-        namespace: &str,
-        name: &str,
-    ) -> Result<Option<K>, AccessError> {
+    pub async fn get<K: Kind>(&self, namespace: &str, name: &str) -> Result<Option<K>, ApiError> {
         within(self.api(namespace).get_opt(name)).await
     }
 
     /// Reads the objects under a label from the server.
-    pub async fn list<K: Kind>(&self, namespace: &str, label: &str) -> Result<Vec<K>, AccessError> {
+    pub async fn list<K: Kind>(&self, namespace: &str, label: &str) -> Result<Vec<K>, ApiError> {
         let labelled = ListParams::default().labels(label);
         Ok(within(self.api(namespace).list(&labelled)).await?.items)
     }
 
     /// Creates an object; false: one of this name is there already.
-    pub async fn create<K: Kind>(&self, namespace: &str, object: &K) -> Result<bool, AccessError> {
+    pub async fn create<K: Kind>(&self, namespace: &str, object: &K) -> Result<bool, ApiError> {
         self.to_write()?;
         let under = PostParams { field_manager: Some(MANAGER.to_owned()), ..PostParams::default() };
         match within(self.api(namespace).create(&under, object)).await {
             Ok(_) => Ok(true),
-            Err(AccessError::Refused(error)) if matches!(&*error, kube::Error::Api(status) if status.is_already_exists()) => {
+            Err(ApiError::Refused(error)) if matches!(&*error, kube::Error::Api(status) if status.is_already_exists()) => {
                 Ok(false)
             }
             Err(error) => Err(error),
@@ -171,7 +167,7 @@ impl Access {
         &self,
         target: Target<'_>,
         status: &impl Serialize,
-    ) -> Result<(), AccessError> {
+    ) -> Result<(), ApiError> {
         self.to_write()?;
         let mut object = document::<K>(target);
         object["status"] = json!(status);
@@ -184,7 +180,7 @@ impl Access {
         &self,
         target: Target<'_>,
         finalizers: &[&str],
-    ) -> Result<Option<String>, AccessError> {
+    ) -> Result<Option<String>, ApiError> {
         self.to_write()?;
         let mut object = document::<K>(target);
         object["metadata"]["finalizers"] = json!(finalizers);
@@ -198,7 +194,7 @@ impl Access {
         target: Target<'_>,
         part: Part,
         object: Value,
-    ) -> Result<Written, AccessError> {
+    ) -> Result<Written, ApiError> {
         let Target { namespace, name, version: _, manager } = target;
         let (under, object) = (PatchParams::apply(manager).force(), Patch::Apply(object));
         let requests = Request::new(K::url_path(&(), Some(namespace)));
@@ -212,7 +208,7 @@ impl Access {
     }
 
     /// Deletes an object if it is still this one.
-    pub async fn delete<K: Kind>(&self, object: &K) -> Result<(), AccessError> {
+    pub async fn delete<K: Kind>(&self, object: &K) -> Result<(), ApiError> {
         self.to_write()?;
         let meta = object.meta();
         let namespace = meta.namespace.as_deref().unwrap_or_default();
@@ -221,7 +217,7 @@ impl Access {
         let under = DeleteParams::default().preconditions(same);
         match within(self.api::<K>(namespace).delete(name, &under)).await {
             Ok(_) => Ok(()),
-            Err(AccessError::Refused(error)) if matches!(&*error, kube::Error::Api(status) if status.is_not_found()) => {
+            Err(ApiError::Refused(error)) if matches!(&*error, kube::Error::Api(status) if status.is_not_found()) => {
                 Ok(())
             }
             Err(error) => Err(error),

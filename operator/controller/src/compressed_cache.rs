@@ -34,7 +34,7 @@ pub enum Mark {
 }
 
 /// A kind of which objects are kept.
-pub trait Kept: Kind + 'static {
+pub trait Cacheable: Kind + 'static {
     /// By what it is found.
     fn marks(&self) -> BTreeSet<Mark>;
     /// Whether it says something new, to somebody who knows it as it was before.
@@ -56,15 +56,15 @@ struct Slot {
 
 /// A namespace.
 #[derive(Debug, Default)]
-struct Room {
+struct NamespaceCache {
     slots: BTreeMap<Box<str>, Slot>,
     /// Each mark with the names of those that have it.
     marks: BTreeSet<(Mark, Box<str>)>,
 }
 
 #[derive(Debug)]
-struct Rooms<K> {
-    by_namespace: HashMap<Box<str>, Room>,
+struct Namespaces<K> {
+    by_namespace: HashMap<Box<str>, NamespaceCache>,
     /// Those that were looked at last.
     open: LruCache<Place, Arc<K>>,
     /// Counts the lists.
@@ -73,16 +73,20 @@ struct Rooms<K> {
 
 /// All objects that one watch brought.
 #[derive(Debug)]
-pub struct Shelf<K>(Mutex<Rooms<K>>);
+pub struct CompressedCache<K>(Mutex<Namespaces<K>>);
 
-impl<K> Default for Shelf<K> {
+impl<K> Default for CompressedCache<K> {
     fn default() -> Self {
-        Self(Mutex::new(Rooms { by_namespace: HashMap::new(), open: LruCache::new(OPEN), list: 0 }))
+        Self(Mutex::new(Namespaces {
+            by_namespace: HashMap::new(),
+            open: LruCache::new(OPEN),
+            list: 0,
+        }))
     }
 }
 
-impl<K: Kept> Shelf<K> {
-    fn rooms(&self) -> MutexGuard<'_, Rooms<K>> {
+impl<K: Cacheable> CompressedCache<K> {
+    fn rooms(&self) -> MutexGuard<'_, Namespaces<K>> {
         self.0.lock()
     }
 
@@ -117,7 +121,7 @@ impl<K: Kept> Shelf<K> {
         self.everywhere(|room| room.marks.iter().filter_map(owner).collect())
     }
 
-    fn everywhere(&self, names: impl Fn(&Room) -> Vec<String>) -> Vec<(String, String)> {
+    fn everywhere(&self, names: impl Fn(&NamespaceCache) -> Vec<String>) -> Vec<(String, String)> {
         let rooms = self.rooms();
         let mut all = Vec::new();
         for (namespace, room) in &rooms.by_namespace {
@@ -173,7 +177,7 @@ impl<K: Kept> Shelf<K> {
     }
 }
 
-impl<K: Kept> Rooms<K> {
+impl<K: Cacheable> Namespaces<K> {
     fn get(&mut self, place: &Place) -> Option<Arc<K>> {
         if let Some(object) = self.open.get(place) {
             return Some(object.clone());
@@ -215,13 +219,13 @@ fn place(object: &impl Kind) -> Place {
 }
 
 /// With LZ4: a start packs and unpacks the whole fleet, and nobody is served until then.
-fn pack<K: Kept>(object: &K) -> Box<[u8]> {
+fn pack<K: Cacheable>(object: &K) -> Box<[u8]> {
     let json = serde_json::to_vec(object).expect("what was read as JSON can be written so");
     // A copy of the right size: a buffer that is shrunk leaves a hole behind each object.
     lz4_flex::block::compress_prepend_size(&json).as_slice().into()
 }
 
-fn unpack<K: Kept>(packed: &[u8]) -> K {
+fn unpack<K: Cacheable>(packed: &[u8]) -> K {
     let json = lz4_flex::block::decompress_size_prepended(packed).expect("it was packed here");
     // As text, like what the API server sends: the program then has one parser of each type.
     let json = String::from_utf8(json).expect("JSON is UTF-8");
@@ -261,7 +265,7 @@ mod tests {
 
     #[test]
     fn an_object_comes_out_as_it_went_in_and_is_found_by_what_it_says_now() {
-        let shelf = Shelf::default();
+        let shelf = CompressedCache::default();
         let (free, claimed) = (host("n1", "1", None), host("n1", "2", Some("prod")));
         assert_eq!(shelf.put(free).len(), 1);
         assert_eq!(shelf.marked("pve", &of("prod")), [""; 0]);
@@ -279,7 +283,7 @@ mod tests {
 
     #[test]
     fn a_status_is_news_as_often_as_it_changes() {
-        let shelf = Shelf::default();
+        let shelf = CompressedCache::default();
         assert_eq!(shelf.put(cluster("1", 1, &json!({}))).len(), 1);
         let reported = cluster("2", 1, &json!({"configVersion": 7}));
         assert_eq!(shelf.put(reported.clone()).len(), 1);
@@ -290,7 +294,7 @@ mod tests {
 
     #[test]
     fn a_list_that_comes_anew_tells_what_moved_and_what_is_gone_and_nothing_else() {
-        let shelf = Shelf::default();
+        let shelf = CompressedCache::default();
         for name in ["n1", "n2", "n3"] {
             shelf.put(host(name, "1", None));
         }
@@ -305,7 +309,7 @@ mod tests {
 
     #[test]
     fn of_a_fleet_only_those_that_were_looked_at_last_are_not_packed() {
-        let shelf = Shelf::default();
+        let shelf = CompressedCache::default();
         let all: Vec<_> =
             (0..3 * OPEN.get()).map(|n| host(&format!("n{n:03}"), "1", Some("prod"))).collect();
         all.iter().cloned().for_each(|host| _ = shelf.put(host));

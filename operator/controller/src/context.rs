@@ -11,20 +11,20 @@ use kube::runtime::events::{Event, Recorder, Reporter};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
-use crate::client::{Access, PATIENCE};
 use crate::backoff::Backoff;
+use crate::client::{ApiClient, PATIENCE};
 use crate::heartbeat::Heartbeats;
-use crate::object_key::{ClusterKey, HostKey};
 use crate::leader::Leadership;
 use crate::metrics::Metrics;
+use crate::object_key::{ClusterKey, HostKey};
 use crate::queue::Triggers;
-use crate::reconcile::{Foretold, Question, Stages};
+use crate::reconcile::{Prediction, Question, Stages};
 use crate::stores::Stores;
 
 /// What every pass is handed. Nothing in here is a decision that outlives its pass.
 pub struct Context {
     /// Calls to the API server.
-    pub access: Access,
+    pub access: ApiClient,
     /// What the watches brought.
     pub stores: Arc<Stores>,
     /// Which agents are heard.
@@ -68,7 +68,7 @@ impl Context {
         (beats, clusters): (Arc<Heartbeats>, Triggers<ClusterKey>),
     ) -> Arc<Self> {
         Arc::new(Self {
-            access: Access::new(client.clone(), leadership),
+            access: ApiClient::new(client.clone(), leadership),
             stores,
             beats,
             clusters,
@@ -122,7 +122,7 @@ impl Outcomes {
 
 /// What a file foretold the last time, per cluster: the same question is not gone through again.
 #[derive(Debug, Default)]
-pub struct Margins(Mutex<HashMap<ClusterKey, (Question, Foretold)>>);
+pub struct Margins(Mutex<HashMap<ClusterKey, (Question, Prediction)>>);
 
 impl Margins {
     /// The answer, asked for only when it is another question than the last one.
@@ -130,8 +130,8 @@ impl Margins {
         &self,
         key: &ClusterKey,
         question: Question,
-        ask: impl FnOnce(&Question) -> Foretold,
-    ) -> Foretold {
+        ask: impl FnOnce(&Question) -> Prediction,
+    ) -> Prediction {
         let known = self.0.lock().get(key).cloned();
         if let Some((_, answer)) = known.filter(|(asked, _)| *asked == question) {
             return answer;

@@ -21,7 +21,7 @@ const USUAL_DURATION: Duration = Duration::from_secs(90);
 
 /// Whether an agent is heard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Heard {
+pub enum Liveness {
     /// Its heartbeat moved within the last duration.
     Fresh,
     /// It did not.
@@ -41,20 +41,20 @@ struct Beat {
 }
 
 impl Beat {
-    fn heard(&self, now: Instant) -> Heard {
+    fn heard(&self, now: Instant) -> Liveness {
         if now.duration_since(self.since) > self.duration {
-            Heard::Silent
+            Liveness::Silent
         } else if self.moved {
-            Heard::Fresh
+            Liveness::Fresh
         } else {
-            Heard::Unknown
+            Liveness::Unknown
         }
     }
 
     /// The time on the host's clock. The last heartbeat of an unreachable host is not used: it may have been delayed,
     /// and no later one corrects it.
     fn clock(&self, now: Instant) -> Option<Timestamp> {
-        let is_current = self.prompt && self.heard(now) == Heard::Fresh;
+        let is_current = self.prompt && self.heard(now) == Liveness::Fresh;
         self.renewed.checked_add(now.duration_since(self.since)).ok().filter(|_| is_current)
     }
 }
@@ -63,12 +63,12 @@ impl Beat {
 struct Host {
     beat: Option<Beat>,
     /// What was last told of it.
-    told: Option<Heard>,
+    told: Option<Liveness>,
 }
 
 impl Host {
-    fn heard(&self, now: Instant) -> Heard {
-        self.beat.map_or(Heard::Silent, |beat| beat.heard(now))
+    fn heard(&self, now: Instant) -> Liveness {
+        self.beat.map_or(Liveness::Silent, |beat| beat.heard(now))
     }
 
     fn has_flipped(&self, now: Instant) -> bool {
@@ -108,8 +108,8 @@ impl Heartbeats {
     }
 
     /// Whether a host is heard now. A host without a Lease is silent.
-    pub fn heard(&self, key: &HostKey) -> Heard {
-        self.0.lock().get(key).map_or(Heard::Silent, |host| host.heard(Instant::now()))
+    pub fn heard(&self, key: &HostKey) -> Liveness {
+        self.0.lock().get(key).map_or(Liveness::Silent, |host| host.heard(Instant::now()))
     }
 
     /// The current time on a host's own clock, if its heartbeats show it.
@@ -144,7 +144,7 @@ impl Heartbeats {
     }
 
     /// The same as [`Heartbeats::has_flipped`], and from now on it is told.
-    pub fn tell_flip(&self, key: &HostKey) -> bool {
+    pub fn report_flip(&self, key: &HostKey) -> bool {
         let mut hosts = self.0.lock();
         let host = hosts.entry(key.clone()).or_default();
         let heard = host.heard(Instant::now());
@@ -174,20 +174,20 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_host_is_heard_only_after_its_lease_was_seen_to_change() {
         let beats = Heartbeats::default();
-        assert_eq!(beats.heard(&n1()), Heard::Silent);
+        assert_eq!(beats.heard(&n1()), Liveness::Silent);
         beats.saw(&n1(), &lease(1), true);
-        assert_eq!(beats.heard(&n1()), Heard::Unknown);
+        assert_eq!(beats.heard(&n1()), Liveness::Unknown);
         beats.saw(&n1(), &lease(3), false);
-        assert_eq!(beats.heard(&n1()), Heard::Fresh);
+        assert_eq!(beats.heard(&n1()), Liveness::Fresh);
         tokio::time::advance(Duration::from_secs(7)).await;
-        assert_eq!(beats.heard(&n1()), Heard::Silent);
+        assert_eq!(beats.heard(&n1()), Liveness::Silent);
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_lease_that_enrolment_made_is_no_heartbeat() {
         let beats = Heartbeats::default();
         beats.saw(&n1(), &Lease::default(), false);
-        assert_eq!(beats.heard(&n1()), Heard::Silent);
+        assert_eq!(beats.heard(&n1()), Liveness::Silent);
     }
 
     #[tokio::test(start_paused = true)]
@@ -197,7 +197,7 @@ mod tests {
         tokio::time::advance(Duration::from_secs(4)).await;
         beats.saw(&n1(), &lease(1), true);
         tokio::time::advance(Duration::from_secs(4)).await;
-        assert_eq!(beats.heard(&n1()), Heard::Silent);
+        assert_eq!(beats.heard(&n1()), Liveness::Silent);
     }
 
     #[tokio::test(start_paused = true)]
@@ -231,12 +231,12 @@ mod tests {
         let beats = Heartbeats::default();
         beats.saw(&n1(), &lease(1), false);
         assert_eq!(beats.flips(), [n1()]);
-        assert!(beats.tell_flip(&n1()));
-        assert!(!beats.has_flipped(&n1()) && !beats.tell_flip(&n1()));
+        assert!(beats.report_flip(&n1()));
+        assert!(!beats.has_flipped(&n1()) && !beats.report_flip(&n1()));
         beats.saw(&n1(), &lease(3), false);
         assert!(beats.flips().is_empty());
         tokio::time::advance(Duration::from_secs(7)).await;
         assert_eq!(beats.flips(), [n1()]);
-        assert!(beats.tell_flip(&n1()));
+        assert!(beats.report_flip(&n1()));
     }
 }

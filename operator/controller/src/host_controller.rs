@@ -13,11 +13,11 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveCluster, PveHost};
 use serde_json::json;
 
-use crate::client::{AccessError, CONNECTED_MANAGER, MANAGER, Target};
+use crate::client::{ApiError, CONNECTED_MANAGER, MANAGER, Target};
 use crate::context::Context;
-use crate::heartbeat::Heard;
+use crate::heartbeat::Liveness;
 use crate::object_key::{ClusterKey, HostKey};
-use crate::stores::News;
+use crate::stores::Notifiers;
 
 /// How soon a claim whose cluster is gone is looked at again while a change still runs.
 const CLAIM_AGAIN: Duration = Duration::from_secs(5);
@@ -27,7 +27,7 @@ const NOTICED: Duration = Duration::from_secs(1);
 
 /// Has hosts looked at that were heard and are no longer. One look at all of them costs less than a timer for each,
 /// which every heartbeat would move.
-pub async fn notice_silence(News { beats, hosts, .. }: News) {
+pub async fn mark_unreachable(Notifiers { beats, hosts, .. }: Notifiers) {
     loop {
         tokio::time::sleep(NOTICED).await;
         beats.flips().into_iter().for_each(|key| hosts.now(key));
@@ -36,7 +36,7 @@ pub async fn notice_silence(News { beats, hosts, .. }: News) {
 
 /// One pass over a host; when to come back.
 pub async fn pass(key: HostKey, context: Arc<Context>) -> Option<Duration> {
-    let has_flipped = context.beats.tell_flip(&key);
+    let has_flipped = context.beats.report_flip(&key);
     // Whoever begins to lead looks at every cluster anyway.
     if !context.access.leads() {
         return None;
@@ -50,7 +50,7 @@ pub async fn pass(key: HostKey, context: Arc<Context>) -> Option<Duration> {
             context.host_backoff.reset(&key);
             again
         }
-        Err(AccessError::NotLeading) => None,
+        Err(ApiError::NotLeading) => None,
         Err(error) => {
             let (_, wait) = context.host_backoff.failed(key.clone());
             tracing::warn!(host = %key, error = crate::chain(&error), "host not written");
@@ -63,7 +63,7 @@ async fn write(
     key: &HostKey,
     host: &PveHost,
     context: &Context,
-) -> Result<Option<Duration>, AccessError> {
+) -> Result<Option<Duration>, ApiError> {
     let old = host.status.iter().flat_map(|status| &status.conditions);
     let old = old.into_iter().find(|condition| condition.type_ == kind::CONNECTED);
     if let Some(condition) = connected(context.beats.heard(key), old, (context.time)()) {
@@ -80,15 +80,15 @@ async fn write(
 }
 
 /// The condition to write, if it is another one than before.
-fn connected(heard: Heard, old: Option<&Condition>, now: Timestamp) -> Option<Condition> {
+fn connected(heard: Liveness, old: Option<&Condition>, now: Timestamp) -> Option<Condition> {
     let (status, reason, message) = match heard {
-        Heard::Fresh => ("True", reason::HEARTBEAT_FRESH, "the agent's heartbeat is fresh"),
-        Heard::Silent if old.is_none() => {
+        Liveness::Fresh => ("True", reason::HEARTBEAT_FRESH, "the agent's heartbeat is fresh"),
+        Liveness::Silent if old.is_none() => {
             ("False", reason::NEVER_SEEN, "no heartbeat of the agent was ever seen")
         }
-        Heard::Silent => ("False", reason::HEARTBEAT_STALE, "the agent's heartbeat is old"),
+        Liveness::Silent => ("False", reason::HEARTBEAT_STALE, "the agent's heartbeat is old"),
         // A fresh operator does not know yet; what its predecessor wrote stands until it does.
-        Heard::Unknown => return None,
+        Liveness::Unknown => return None,
     };
     if old.is_some_and(|old| old.status == status) {
         return None;
@@ -108,7 +108,7 @@ async fn release_claim(
     key: &HostKey,
     host: &PveHost,
     context: &Context,
-) -> Result<Option<Duration>, AccessError> {
+) -> Result<Option<Duration>, ApiError> {
     let Some(claim) = host.status.as_ref().and_then(|status| status.cluster.as_ref()) else {
         return Ok(None);
     };
@@ -146,24 +146,24 @@ mod tests {
 
     #[test]
     fn the_condition_is_written_on_a_flip_only() {
-        let fresh = connected(Heard::Fresh, None, Timestamp::UNIX_EPOCH).unwrap();
+        let fresh = connected(Liveness::Fresh, None, Timestamp::UNIX_EPOCH).unwrap();
         assert_eq!(fresh.status, "True");
-        assert_eq!(connected(Heard::Fresh, Some(&fresh), Timestamp::UNIX_EPOCH), None);
-        let stale = connected(Heard::Silent, Some(&fresh), Timestamp::UNIX_EPOCH).unwrap();
+        assert_eq!(connected(Liveness::Fresh, Some(&fresh), Timestamp::UNIX_EPOCH), None);
+        let stale = connected(Liveness::Silent, Some(&fresh), Timestamp::UNIX_EPOCH).unwrap();
         assert_eq!((stale.status.as_str(), stale.reason.as_str()), ("False", "HeartbeatStale"));
-        assert_eq!(connected(Heard::Silent, Some(&stale), Timestamp::UNIX_EPOCH), None);
+        assert_eq!(connected(Liveness::Silent, Some(&stale), Timestamp::UNIX_EPOCH), None);
     }
 
     #[test]
     fn an_operator_that_has_just_started_takes_nothing_back() {
-        let fresh = connected(Heard::Fresh, None, Timestamp::UNIX_EPOCH).unwrap();
-        assert_eq!(connected(Heard::Unknown, Some(&fresh), Timestamp::UNIX_EPOCH), None);
+        let fresh = connected(Liveness::Fresh, None, Timestamp::UNIX_EPOCH).unwrap();
+        assert_eq!(connected(Liveness::Unknown, Some(&fresh), Timestamp::UNIX_EPOCH), None);
     }
 
     #[test]
     fn a_host_that_was_never_heard_says_so() {
         assert_eq!(
-            connected(Heard::Silent, None, Timestamp::UNIX_EPOCH).unwrap().reason,
+            connected(Liveness::Silent, None, Timestamp::UNIX_EPOCH).unwrap().reason,
             "NeverSeen"
         );
     }

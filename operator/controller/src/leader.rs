@@ -36,14 +36,14 @@ pub struct LeaseTimes {
 
 /// What a process has of the lease.
 #[derive(Debug, Clone, Copy, Default)]
-struct Hold {
+struct LeaseState {
     /// It may write until then.
     until: Option<Instant>,
     /// Counts how often it began to hold, also after a hold that ran out by itself.
     term: u64,
 }
 
-impl Hold {
+impl LeaseState {
     fn holds(&self) -> bool {
         self.until.is_some_and(|until| Instant::now() < until)
     }
@@ -52,13 +52,13 @@ impl Hold {
 /// Whether this process may write, asked before every write.
 #[derive(Debug, Clone)]
 pub struct Leadership {
-    held: watch::Receiver<Hold>,
+    held: watch::Receiver<LeaseState>,
     /// The last term that [`Leadership::gained`] told of.
     told: u64,
 }
 
 impl Leadership {
-    const fn new(held: watch::Receiver<Hold>) -> Self {
+    const fn new(held: watch::Receiver<LeaseState>) -> Self {
         Self { held, told: 0 }
     }
 
@@ -82,20 +82,20 @@ impl Leadership {
     #[must_use]
     pub fn always() -> Self {
         let until = Some(Instant::now() + Duration::from_hours(24));
-        Self::new(watch::channel(Hold { until, term: 1 }).1)
+        Self::new(watch::channel(LeaseState { until, term: 1 }).1)
     }
 
     /// A claim that somebody else holds.
     #[cfg(test)]
     #[must_use]
     pub fn never() -> Self {
-        Self::new(watch::channel(Hold::default()).1)
+        Self::new(watch::channel(LeaseState::default()).1)
     }
 }
 
 /// The holder's record as seen last, and when it was first seen so.
 #[derive(Debug, Clone)]
-struct Seen {
+struct ObservedLease {
     spec: LeaseSpec,
     version: Option<String>,
     at: Instant,
@@ -117,8 +117,8 @@ pub struct Claim {
     api: Api<Lease>,
     identity: String,
     times: LeaseTimes,
-    seen: Option<Seen>,
-    held: watch::Sender<Hold>,
+    seen: Option<ObservedLease>,
+    held: watch::Sender<LeaseState>,
     revision: Revision,
     restores: watch::Sender<u64>,
 }
@@ -132,7 +132,7 @@ impl Claim {
         identity: String,
         times: LeaseTimes,
     ) -> (Self, Leadership) {
-        let (held, leadership) = watch::channel(Hold::default());
+        let (held, leadership) = watch::channel(LeaseState::default());
         let api = Api::namespaced(client, namespace);
         let (revision, restores) = (Revision::default(), watch::Sender::new(0));
         let claim = Self { api, identity, times, seen: None, held, revision, restores };
@@ -245,7 +245,7 @@ impl Claim {
         let (spec, version) = (spec.unwrap_or_default(), metadata.resource_version);
         match &mut self.seen {
             Some(seen) if seen.spec == spec => seen.version = version,
-            _ => self.seen = Some(Seen { spec, version, at: now }),
+            _ => self.seen = Some(ObservedLease { spec, version, at: now }),
         }
     }
 
@@ -272,8 +272,8 @@ impl Claim {
 
 /// How long somebody who does not lead waits before looking again. Twice as often as a leader renews, since what is
 /// seen late counts as written late; and in the moment in which the lease runs out.
-fn pause(seen: Option<&Seen>, retry_period: Duration, now: Instant) -> Duration {
-    let end = seen.map(|Seen { spec, version: _, at }| *at + duration(spec) + INSTANT);
+fn pause(seen: Option<&ObservedLease>, retry_period: Duration, now: Instant) -> Duration {
+    let end = seen.map(|ObservedLease { spec, version: _, at }| *at + duration(spec) + INSTANT);
     let left = end.map(|end| end.duration_since(now)).filter(|left| !left.is_zero());
     (retry_period / 2).min(left.unwrap_or(Duration::MAX))
 }
@@ -284,8 +284,8 @@ fn duration(spec: &LeaseSpec) -> Duration {
 }
 
 /// What a process does with a record: renew its own, take over a free or silent one, else wait.
-fn decide(seen: Option<&Seen>, identity: &str, now: Instant) -> Move {
-    let Some(Seen { spec, version: _, at }) = seen else { return Move::Create };
+fn decide(seen: Option<&ObservedLease>, identity: &str, now: Instant) -> Move {
+    let Some(ObservedLease { spec, version: _, at }) = seen else { return Move::Create };
     let holder = spec.holder_identity.as_deref().unwrap_or_default();
     if holder == identity {
         Move::Renew
@@ -318,13 +318,13 @@ fn record(step: Move, old: Option<&LeaseSpec>, identity: &str, duration: Duratio
 mod tests {
     use super::*;
 
-    fn seen(holder: &str, at: Instant) -> Seen {
+    fn seen(holder: &str, at: Instant) -> ObservedLease {
         let spec = LeaseSpec {
             holder_identity: Some(holder.to_owned()),
             lease_duration_seconds: Some(15),
             ..LeaseSpec::default()
         };
-        Seen { spec, version: None, at }
+        ObservedLease { spec, version: None, at }
     }
 
     #[tokio::test(start_paused = true)]
@@ -359,7 +359,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_claim_ends_by_itself_at_its_deadline() {
         let until = Some(Instant::now() + Duration::from_secs(10));
-        let (sender, receiver) = watch::channel(Hold { until, term: 1 });
+        let (sender, receiver) = watch::channel(LeaseState { until, term: 1 });
         let leadership = Leadership::new(receiver);
         assert!(leadership.holds());
         tokio::time::advance(Duration::from_secs(11)).await;

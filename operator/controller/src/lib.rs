@@ -5,20 +5,20 @@
 //! a cluster), [`run`] (how the parts are put together). A library beside the program, so that the
 //! simulation can put the same parts together in its own way.
 
-pub mod client;
 pub mod backoff;
+pub mod client;
+mod compressed_cache;
 pub mod context;
 pub mod flags;
 pub mod heartbeat;
 pub mod host_controller;
 mod http;
-pub mod object_key;
 pub mod leader;
 pub mod metrics;
+pub mod object_key;
 pub mod queue;
 pub mod reconcile;
 pub mod run;
-mod compressed_cache;
 pub mod stores;
 
 /// An error with all its causes, for one log line.

@@ -17,7 +17,7 @@ use crate::reconcile::{Ending, Unshared};
 
 /// How a pass over a cluster ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]
-pub enum Pass {
+pub enum ReconcileResult {
     /// Nothing was to be done.
     Idle,
     /// One effect was carried out.
@@ -32,14 +32,14 @@ pub enum Pass {
     Panic,
 }
 
-impl Pass {
+impl ReconcileResult {
     const ALL: [Self; 6] =
         [Self::Idle, Self::Acted, Self::Waiting, Self::Stalled, Self::Error, Self::Panic];
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct PassLabels {
-    outcome: Pass,
+struct ReconcileLabels {
+    outcome: ReconcileResult,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -101,7 +101,7 @@ struct VotesLabels {
 
 /// What is told of one cluster.
 #[derive(Debug)]
-struct Figures {
+struct ClusterMetrics {
     /// Type of a condition; 1: True, 0: False, -1: Unknown.
     conditions: Vec<(String, i64)>,
     votes: Vec<(Votes, i64)>,
@@ -117,9 +117,9 @@ struct Figures {
 /// Everything that is counted.
 #[derive(Debug)]
 pub struct Metrics {
-    passes: Family<PassLabels, Counter>,
+    passes: Family<ReconcileLabels, Counter>,
     changes: Family<ChangeLabels, Counter>,
-    clusters: Mutex<BTreeMap<ClusterKey, Figures>>,
+    clusters: Mutex<BTreeMap<ClusterKey, ClusterMetrics>>,
     unseen: Mutex<BTreeSet<ClusterKey>>,
 }
 
@@ -127,8 +127,8 @@ impl Default for Metrics {
     /// All counters are there from the start: Prometheus sees no increase in one that comes with its first count.
     fn default() -> Self {
         let (passes, changes) = (Family::default(), Family::default());
-        for outcome in Pass::ALL {
-            drop(passes.get_or_create(&PassLabels { outcome }));
+        for outcome in ReconcileResult::ALL {
+            drop(passes.get_or_create(&ReconcileLabels { outcome }));
         }
         for outcome in Ending::ALL {
             drop(changes.get_or_create(&ChangeLabels { outcome }));
@@ -139,8 +139,8 @@ impl Default for Metrics {
 
 impl Metrics {
     /// Counts a pass.
-    pub fn passed(&self, outcome: Pass) {
-        self.passes.get_or_create(&PassLabels { outcome }).inc();
+    pub fn passed(&self, outcome: ReconcileResult) {
+        self.passes.get_or_create(&ReconcileLabels { outcome }).inc();
     }
 
     /// This process begins to lead, and finds these clusters.
@@ -161,7 +161,7 @@ impl Metrics {
     /// Takes in what is so of a cluster.
     pub fn cluster(&self, key: &ClusterKey, status: &PveClusterStatus, unshared: &[Unshared]) {
         let mut clusters = self.clusters.lock();
-        clusters.insert(key.clone(), Figures::of(status, unshared));
+        clusters.insert(key.clone(), ClusterMetrics::of(status, unshared));
     }
 
     /// Forgets a cluster that is gone.
@@ -196,7 +196,7 @@ fn count(number: usize) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
 }
 
-impl Figures {
+impl ClusterMetrics {
     fn of(status: &PveClusterStatus, unshared: &[Unshared]) -> Self {
         let condition = |status: &str| match status {
             "True" => 1,
@@ -245,7 +245,7 @@ struct Gauges {
 }
 
 impl Gauges {
-    fn of(clusters: &BTreeMap<ClusterKey, Figures>) -> Self {
+    fn of(clusters: &BTreeMap<ClusterKey, ClusterMetrics>) -> Self {
         let gauges = Self::default();
         for (ClusterKey { namespace, name }, figures) in clusters {
             let of = ClusterLabels { namespace: namespace.clone(), name: name.clone() };
@@ -310,7 +310,7 @@ mod tests {
     fn told() -> Metrics {
         let metrics = Metrics::default();
         metrics.took_over(["prod", "test"].map(|name| ClusterKey::new("pve", name)).into());
-        metrics.passed(Pass::Idle);
+        metrics.passed(ReconcileResult::Idle);
         metrics.seen(&ClusterKey::new("pve", "prod"));
         metrics.ended(Ending::Succeeded);
         let condition = |kind: &str, status: &str| {

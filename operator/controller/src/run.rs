@@ -18,7 +18,7 @@ use crate::flags::Flags;
 use crate::heartbeat::Heartbeats;
 use crate::leader::{Claim, Leadership};
 use crate::queue::Queue;
-use crate::stores::{News, Source, watch_all};
+use crate::stores::{Notifiers, Source, watch_all};
 use crate::{host_controller, http, reconcile};
 
 /// Clusters that are worked on at once. A pass is mostly waiting for the API server, with a connection for each host.
@@ -42,7 +42,7 @@ pub async fn run(flags: Flags) -> anyhow::Result<()> {
     let (cluster_queue, clusters) = Queue::new();
     let (host_queue, host_triggers) = Queue::new();
     let beats = Arc::new(Heartbeats::default());
-    let news = News { clusters: clusters.clone(), hosts: host_triggers, beats: beats.clone() };
+    let news = Notifiers { clusters: clusters.clone(), hosts: host_triggers, beats: beats.clone() };
     let (warm, is_warm) = watch::channel(false);
     let source = Source { client: client.clone(), restores: claim.restores() };
     let (stores, _watches) = watch_all(&source, &flags.namespaces, &news, warm);
@@ -55,7 +55,7 @@ pub async fn run(flags: Flags) -> anyhow::Result<()> {
     );
     let told_of = (context.metrics.clone(), leadership.clone());
     let serving = tokio::spawn(http::serve(listener, told_of, is_warm.clone(), told(stop.clone())));
-    tokio::spawn(host_controller::notice_silence(news.clone()));
+    tokio::spawn(host_controller::mark_unreachable(news.clone()));
     tokio::spawn(start_over(leadership, news, context.clone()));
     let of_hosts = context.clone();
     tokio::join!(
@@ -96,7 +96,7 @@ async fn keep_once_warm(
 }
 
 /// Looks at everything once whenever this process becomes the one that writes.
-pub async fn start_over(mut leadership: Leadership, news: News, context: Arc<Context>) {
+pub async fn start_over(mut leadership: Leadership, news: Notifiers, context: Arc<Context>) {
     while leadership.gained().await.is_some() {
         let (clusters, hosts) = context.stores.everything();
         context.metrics.took_over(clusters.clone());

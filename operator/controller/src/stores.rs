@@ -17,26 +17,34 @@ use kube::ResourceExt;
 use kube::runtime::watcher::Event;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost};
 
+use crate::compressed_cache::{Cacheable, CompressedCache, Mark};
 use crate::heartbeat::Heartbeats;
 use crate::object_key::{ClusterKey, HostKey};
 use crate::queue::Triggers;
-use crate::compressed_cache::{Kept, Mark, Shelf};
 
 pub use watches::{Source, watch_all};
 
 /// The objects served, one shelf of each kind per namespace, or one for all of them.
 #[derive(Debug, Default)]
 pub struct Stores {
-    clusters: Vec<Arc<Shelf<PveCluster>>>,
-    hosts: Vec<Arc<Shelf<PveHost>>>,
-    changes: Vec<Arc<Shelf<PveChange>>>,
+    clusters: Vec<Arc<CompressedCache<PveCluster>>>,
+    hosts: Vec<Arc<CompressedCache<PveHost>>>,
+    changes: Vec<Arc<CompressedCache<PveChange>>>,
 }
 
-fn find<K: Kept>(shelves: &[Arc<Shelf<K>>], namespace: &str, name: &str) -> Option<Arc<K>> {
+fn find<K: Cacheable>(
+    shelves: &[Arc<CompressedCache<K>>],
+    namespace: &str,
+    name: &str,
+) -> Option<Arc<K>> {
     shelves.iter().find_map(|shelf| shelf.get(namespace, name))
 }
 
-fn marked<K: Kept>(shelves: &[Arc<Shelf<K>>], namespace: &str, mark: &Mark) -> Vec<String> {
+fn marked<K: Cacheable>(
+    shelves: &[Arc<CompressedCache<K>>],
+    namespace: &str,
+    mark: &Mark,
+) -> Vec<String> {
     shelves.iter().flat_map(|shelf| shelf.marked(namespace, mark)).collect()
 }
 
@@ -45,8 +53,8 @@ impl Stores {
     #[cfg(test)]
     #[must_use]
     pub fn of(clusters: Vec<PveCluster>, hosts: Vec<PveHost>, changes: Vec<PveChange>) -> Self {
-        fn filled<K: Kept>(objects: Vec<K>) -> Vec<Arc<Shelf<K>>> {
-            let shelf = Arc::new(Shelf::default());
+        fn filled<K: Cacheable>(objects: Vec<K>) -> Vec<Arc<CompressedCache<K>>> {
+            let shelf = Arc::new(CompressedCache::default());
             let mut follower = Follower::new(shelf.clone(), |_| ());
             for object in objects {
                 follower.take(Event::Apply(object));
@@ -131,7 +139,7 @@ impl Stores {
     }
 }
 
-impl Kept for PveCluster {
+impl Cacheable for PveCluster {
     fn marks(&self) -> BTreeSet<Mark> {
         let wanted = self.spec.nodes.iter().map(|node| Mark::Wants(node.host()));
         let asked = self.spec.witness().map(|witness| Mark::Asks(witness.to_owned()));
@@ -149,7 +157,7 @@ impl Kept for PveCluster {
     }
 }
 
-impl Kept for PveHost {
+impl Cacheable for PveHost {
     fn marks(&self) -> BTreeSet<Mark> {
         let status = || self.status.iter();
         let claim = status().filter_map(|status| status.cluster.as_ref());
@@ -163,7 +171,7 @@ impl Kept for PveHost {
     }
 }
 
-impl Kept for PveChange {
+impl Cacheable for PveChange {
     fn marks(&self) -> BTreeSet<Mark> {
         cluster_of(self).map(|cluster| Mark::Of(cluster.name)).into_iter().collect()
     }
@@ -189,7 +197,7 @@ fn host_key(object: &impl ResourceExt) -> HostKey {
 
 /// Where news go.
 #[derive(Debug, Clone)]
-pub struct News {
+pub struct Notifiers {
     /// Passes over clusters.
     pub clusters: Triggers<ClusterKey>,
     /// Passes over hosts.
@@ -213,7 +221,7 @@ pub struct Intake {
 
 /// Empty stores, and where each of so many scopes fills its own.
 #[must_use]
-pub fn intakes(scopes: usize, news: &News) -> (Arc<Stores>, Vec<Intake>) {
+pub fn intakes(scopes: usize, news: &Notifiers) -> (Arc<Stores>, Vec<Intake>) {
     let mut stores = Stores::default();
     let mut writers = Vec::new();
     for _ in 0..scopes {
@@ -254,26 +262,26 @@ pub fn intakes(scopes: usize, news: &News) -> (Arc<Stores>, Vec<Intake>) {
     (stores, intakes)
 }
 
-fn new_shelf<K: Kept>(shelves: &mut Vec<Arc<Shelf<K>>>) -> Arc<Shelf<K>> {
-    let shelf = Arc::new(Shelf::default());
+fn new_shelf<K: Cacheable>(shelves: &mut Vec<Arc<CompressedCache<K>>>) -> Arc<CompressedCache<K>> {
+    let shelf = Arc::new(CompressedCache::default());
     shelves.push(shelf.clone());
     shelf
 }
 
 /// Keeps a shelf filled and says which objects moved.
-pub struct Follower<K: Kept> {
-    shelf: Arc<Shelf<K>>,
+pub struct Follower<K: Cacheable> {
+    shelf: Arc<CompressedCache<K>>,
     touched: Box<dyn Fn(&K) + Send>,
 }
 
-impl<K: Kept> std::fmt::Debug for Follower<K> {
+impl<K: Cacheable> std::fmt::Debug for Follower<K> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Follower({})", K::kind(&()))
     }
 }
 
-impl<K: Kept> Follower<K> {
-    fn new(shelf: Arc<Shelf<K>>, touched: impl Fn(&K) + Send + 'static) -> Self {
+impl<K: Cacheable> Follower<K> {
+    fn new(shelf: Arc<CompressedCache<K>>, touched: impl Fn(&K) + Send + 'static) -> Self {
         Self { shelf, touched: Box::new(touched) }
     }
 
@@ -295,12 +303,12 @@ impl<K: Kept> Follower<K> {
 
 /// Hears the agents' heartbeats. A Lease has the name of its host.
 #[derive(Debug)]
-pub struct Listener(News);
+pub struct Listener(Notifiers);
 
 impl Listener {
     /// Takes in what the watch of the Leases brings.
     pub fn take(&mut self, event: &Event<Lease>) {
-        let Self(News { beats, hosts, .. }) = self;
+        let Self(Notifiers { beats, hosts, .. }) = self;
         let key = match event {
             Event::Apply(lease) | Event::InitApply(lease) => {
                 let key = host_key(lease);

@@ -12,7 +12,7 @@ use std::time::Instant;
 
 use pvecm_core::conf::edit::{add_link, bump};
 use pvecm_core::conf::{
-    Document, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, create,
+    Document, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form,
 };
 use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
 

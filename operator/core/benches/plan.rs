@@ -11,21 +11,21 @@ use std::time::Instant;
 
 use pvecm_core::change::ConfText;
 use pvecm_core::conf::{
-    Config, Document, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, create,
+    Config, Document, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form,
     values_at_start,
 };
 use pvecm_core::desired::{
     Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, MaxRisk, Removal,
     Rollout,
 };
-use pvecm_core::qdevice::DeviceView;
-use pvecm_core::join_requirements::Fitness;
 use pvecm_core::guard::guard;
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};
 use pvecm_core::inventory::InventoryState;
+use pvecm_core::join_requirements::Fitness;
 use pvecm_core::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
 use pvecm_core::plan::plan;
+use pvecm_core::qdevice::DeviceView;
 
 const NODES: [u32; 5] = [3, 8, 16, 32, 64];
 

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::conf::Config;
 use crate::datacenter::DatacenterWrite;
+use crate::ids::{ClusterName, ConfigVersion, Digest, HostName, LinkNumber, NodeId, NodeName};
 use crate::join_requirements::Release;
 use crate::link_quality::Limits;
-use crate::ids::{ClusterName, ConfigVersion, Digest, HostName, LinkNumber, NodeId, NodeName};
 use crate::references::Reference;
 
 /// A text of corosync.conf with the number and the digest under which everybody knows it.

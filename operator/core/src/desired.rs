@@ -8,9 +8,9 @@ use ipnet::IpNet;
 
 use crate::conf::{LinkOptions, LoggingOptions, TotemOptions};
 use crate::datacenter::{Traffic, TransferWish};
-use crate::qdevice::DeviceWish;
-use crate::link_quality::Limits;
 use crate::ids::{ClusterName, HostName, LinkNumber, NodeId, NodeName};
+use crate::link_quality::Limits;
+use crate::qdevice::DeviceWish;
 
 /// The checked form of a `PveCluster`'s spec.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -16,31 +16,34 @@
 
 pub mod adopt;
 pub mod approval;
+pub mod boot_check;
 pub mod change;
 mod compat;
 pub mod conf;
 pub mod datacenter;
 pub mod desired;
-pub mod qdevice;
 pub mod drift;
 pub mod explain;
-pub mod join_requirements;
 pub mod freshness;
-pub mod boot_check;
 pub mod guard;
 pub mod guest_access;
 pub mod ha;
 pub mod ids;
 pub mod inventory;
-pub mod removed_nodes;
+pub mod join_requirements;
 pub mod link_quality;
 pub mod node_settings;
 pub mod observed;
 pub mod plan;
 pub mod protocol;
+pub mod qdevice;
 pub mod quorum;
 pub mod references;
+pub mod removed_nodes;
 pub mod root_keys;
 pub mod separation;
 mod text;
 pub mod whatif;
+
+#[allow(deprecated)]
+pub use compat::{device, fitness, gate, leaving};

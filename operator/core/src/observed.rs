@@ -7,15 +7,19 @@ use ipnet::IpNet;
 
 use crate::change::{ConfText, StageResult, Tombstone};
 use crate::datacenter::{DatacenterView, Lines};
-use crate::qdevice::{DeviceView, SecretView, WitnessView};
 use crate::drift::HostDrift;
-use crate::join_requirements::Fitness;
 use crate::ha::HaState;
 use crate::ids::{ChangeNumber, ConfigVersion, Digest, Fingerprint, HostName, LinkNumber, NodeId};
 use crate::inventory::InventoryState;
+use crate::join_requirements::Fitness;
 use crate::node_settings::NodeSetting;
+use crate::qdevice::{DeviceView, SecretView, WitnessView};
 use crate::quorum::Votes;
 use crate::references::Reference;
+
+#[allow(deprecated)]
+#[doc(hidden)]
+pub use crate::compat::Met;
 
 /// Everything known about one cluster at one moment.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -34,7 +38,7 @@ pub struct ObservedCluster {
     pub left: Option<ConfText>,
     /// The last spec and file that matched each other. What differs since then without a change was edited by
     /// somebody; this also works on a cluster that was never changed, or of which no change is kept.
-    pub met: Option<Met>,
+    pub met: Option<LastSynced>,
     /// Votes that changes of this cluster lent and did not take back, since they stopped half-way.
     pub lent: Votes,
     /// The host that the spec names as witness, where it exists.
@@ -48,7 +52,7 @@ pub struct ObservedCluster {
 
 /// A spec and a corosync.conf that go together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Met {
+pub struct LastSynced {
     /// The spec's.
     pub generation: i64,
     /// The file's.

@@ -14,12 +14,12 @@ pub enum DeviceWish {
     /// None at all.
     Absent,
     /// This one.
-    Present(WantedDevice),
+    Present(DesiredDevice),
 }
 
 /// A device that is wanted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct WantedDevice {
+pub struct DesiredDevice {
     /// Whose vote it is.
     pub voter: Voter,
     /// How it votes.
@@ -75,7 +75,7 @@ pub struct DeviceView {
     /// That one itself, in PEM.
     pub issued: Option<String>,
     /// One that lies beside it.
-    pub laid: Option<LaidView>,
+    pub laid: Option<StagedCertificateView>,
 }
 
 impl DeviceView {
@@ -97,7 +97,7 @@ pub struct CertificateView {
 
 /// A certificate that is not in use yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LaidView {
+pub struct StagedCertificateView {
     /// What it is, or is to be.
     pub certificate: CertificateView,
     /// The request, in PEM, as long as nobody has signed it.

@@ -10,7 +10,7 @@ use std::path::Path;
 
 use pvecm_core::conf::{ConvertError, Document, Overview, convert};
 
-use sandbox::Desk;
+use sandbox::Sandbox;
 
 /// Every file of the corpus, by name.
 fn corpus() -> Vec<(String, Vec<u8>)> {
@@ -44,12 +44,12 @@ fn on_loopback(bytes: &[u8]) -> Document {
 
 #[test]
 fn corosync_takes_every_file_of_the_corpus_that_can_become_a_knet_file() {
-    let Some(desk) = Desk::new("converted") else { return };
+    let Some(sandbox) = Sandbox::new("converted") else { return };
     let mut taken = Vec::new();
     for (name, bytes) in corpus() {
         match convert(&on_loopback(&bytes)) {
             Ok(converted) => {
-                desk.accepts(&converted.document);
+                sandbox.accepts(&converted.document);
                 taken.push(name);
             }
             Err(ConvertError::NoNodelist) => assert!(name.starts_with("corosync2-"), "{name}"),

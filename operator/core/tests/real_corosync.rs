@@ -13,11 +13,11 @@ use pvecm_core::conf::edit::{
 };
 use pvecm_core::conf::{
     Cipher, Compression, Debugging, Document, Formation, Hash, IpVersion, LinkMode, LinkOptions,
-    LoggingOptions, NodeEntry, Priority, SectionPath, Switch, TotemOptions, Transport, create,
+    LoggingOptions, NodeEntry, Priority, SectionPath, Switch, TotemOptions, Transport, form,
 };
 use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
 
-use sandbox::Desk;
+use sandbox::Sandbox;
 
 fn link(number: u32) -> LinkNumber {
     LinkNumber::try_from(number).unwrap()
@@ -51,9 +51,9 @@ fn cluster() -> Document {
 
 #[test]
 fn corosync_takes_what_is_formed_and_what_every_edit_makes_of_it() {
-    let Some(desk) = Desk::new("formed") else { return };
+    let Some(sandbox) = Sandbox::new("formed") else { return };
     let document = cluster();
-    desk.accepts(&document);
+    sandbox.accepts(&document);
 
     let addresses = (1..=3).map(|id| (node_id(id), format!("127.0.1.{id}"))).collect();
     let options = LinkOptions {
@@ -65,19 +65,19 @@ fn corosync_takes_what_is_formed_and_what_every_edit_makes_of_it() {
         port: Some(5500),
     };
     let document = add_link(&document, link(7), &addresses, &options).unwrap();
-    desk.accepts(&document);
+    sandbox.accepts(&document);
     let document = set_priority(&document, link(0), Some(255)).unwrap();
     let document = set_votes(&document, node_id(2), 0).unwrap();
     let document = set_version(&document, ConfigVersion(u64::MAX)).unwrap();
-    desk.accepts(&document);
+    sandbox.accepts(&document);
     let mut fourth = node(4);
     fourth.addresses.insert(link(7), "127.0.1.4".to_owned());
     let document = add_node(&document, &fourth).unwrap();
-    desk.accepts(&document);
+    sandbox.accepts(&document);
     let document = remove_node(&document, node_id(2)).unwrap();
-    desk.accepts(&document);
+    sandbox.accepts(&document);
     let document = remove_link(&document, link(7)).unwrap();
-    desk.accepts(&document);
+    sandbox.accepts(&document);
     let totem = TotemOptions {
         token_millis: Some(126),
         token_coefficient_millis: Some(0),
@@ -93,33 +93,33 @@ fn corosync_takes_what_is_formed_and_what_every_edit_makes_of_it() {
         transport: Some(Transport::Knet),
     };
     let whole = set_totem(&document, &totem).unwrap();
-    desk.accepts(&whole);
+    sandbox.accepts(&whole);
     let none = TotemOptions { compression: Some(Compression::None), ..totem };
-    desk.accepts(&set_totem(&whole, &none).unwrap());
+    sandbox.accepts(&set_totem(&whole, &none).unwrap());
     for transport in [Transport::Udpu, Transport::Udp] {
         let there = set_transport(&whole, transport).unwrap();
-        desk.accepts(&there);
-        desk.accepts(&set_transport(&there, Transport::Knet).unwrap());
+        sandbox.accepts(&there);
+        sandbox.accepts(&set_transport(&there, Transport::Knet).unwrap());
     }
     let logging = LoggingOptions {
         debug: Some(Debugging::Trace),
         syslog_priority: Some(Priority::Err),
         to_syslog: Some(Switch::No),
     };
-    desk.accepts(&set_logging(&whole, &logging).unwrap());
+    sandbox.accepts(&set_logging(&whole, &logging).unwrap());
     let others = [3, 4].map(|id| (node_id(id), format!("127.0.0.{}", 255 - id)));
     let own = [(node_id(1), "127.0.0.1".to_owned())];
     let addresses = own.into_iter().chain(others).collect();
     let moved = set_addresses(&document, link(0), &addresses).unwrap();
-    desk.accepts(&hold_token(&moved, 9000).unwrap());
+    sandbox.accepts(&hold_token(&moved, 9000).unwrap());
     let device = [("model", "net"), ("votes", "1")];
     let quorum = SectionPath::top("quorum");
-    desk.accepts(&append_section(&document, &quorum, "device", &device).unwrap());
+    sandbox.accepts(&append_section(&document, &quorum, "device", &device).unwrap());
 }
 
 #[test]
 fn corosync_stops_at_the_same_line_as_the_document_says() {
-    let Some(desk) = Desk::new("refused") else { return };
+    let Some(sandbox) = Sandbox::new("refused") else { return };
     let long = |count: usize, end: &str| format!("#{}{end}", "x".repeat(count)).into_bytes();
     let cases: [(Vec<u8>, &str); 14] = [
         (b"abc {x\n}\n".to_vec(), "Extra characters after opening bracket"),
@@ -139,7 +139,7 @@ fn corosync_stops_at_the_same_line_as_the_document_says() {
     ];
     for (bytes, message) in cases {
         let text = String::from_utf8_lossy(&bytes).into_owned();
-        let (code, messages) = desk.verdict(&bytes);
+        let (code, messages) = sandbox.verdict(&bytes);
         assert_eq!(code, Some(8), "{text:?}: {messages}");
         let document = Document::parse(&bytes);
         let line = document.problems()[0].line;

@@ -10,15 +10,15 @@ use std::fmt::Write as _;
 use pvecm_core::conf::Document;
 use pvecm_core::conf::keys::{Key, Kind, Number, Section, Width, sections};
 
-use sandbox::Desk;
+use sandbox::Sandbox;
 
 /// The file around one key: one node on the loopback address, found by it.
-fn file(desk: &Desk, section: &Section, key: &Key, value: &str) -> String {
+fn file(sandbox: &Sandbox, section: &Section, key: &Key, value: &str) -> String {
     let line = format!("{}: {value}", key.name.replace("ringX", "ring1"));
     let mut text = format!(
         "totem {{\n version: 2\n cluster_name: x\n keyfile: {}\n transport: {}\n}}\nlogging {{\n to_stderr: yes\n to_syslog: no\n}}\n\
          nodelist {{\n node {{\n  name: one\n  nodeid: 1\n  ring0_addr: 127.0.0.1\n",
-        desk.key_file(),
+        sandbox.key_file(),
         // A time to live other than 1 is only for udp.
         if key.name == "ttl" { "udp" } else { "knet" },
     );
@@ -67,7 +67,7 @@ fn numbers(key: &Key, number: &Number) -> (Vec<i128>, Vec<i128>) {
 
 #[test]
 fn corosync_takes_every_number_within_the_bounds_and_none_beyond() {
-    let Some(desk) = Desk::new("key-numbers") else { return };
+    let Some(sandbox) = Sandbox::new("key-numbers") else { return };
     let mut tried = 0;
     for (section, key) in sections().flat_map(|s| s.keys.iter().map(move |key| (s, key))) {
         let Kind::Number(number) = &key.kind else { continue };
@@ -75,8 +75,9 @@ fn corosync_takes_every_number_within_the_bounds_and_none_beyond() {
             continue;
         }
         let (taken, refused) = numbers(key, number);
-        let verdict =
-            |value: i128| desk.verdict(file(&desk, section, key, &value.to_string()).as_bytes());
+        let verdict = |value: i128| {
+            sandbox.verdict(file(&sandbox, section, key, &value.to_string()).as_bytes())
+        };
         for value in taken {
             let (code, messages) = verdict(value);
             assert_eq!(code, Some(0), "{}.{}: {value}: {messages}", section.path, key.name);
@@ -92,9 +93,9 @@ fn corosync_takes_every_number_within_the_bounds_and_none_beyond() {
 
 #[test]
 fn corosync_takes_every_word_and_another_only_where_the_inventory_says_so() {
-    let Some(desk) = Desk::new("key-words") else { return };
+    let Some(sandbox) = Sandbox::new("key-words") else { return };
     for (section, key) in sections().flat_map(|s| s.keys.iter().map(move |key| (s, key))) {
-        let verdict = |word: &str| desk.verdict(file(&desk, section, key, word).as_bytes());
+        let verdict = |word: &str| sandbox.verdict(file(&sandbox, section, key, word).as_bytes());
         for word in key.kind.words().unwrap_or_default() {
             // 127.0.0.1 is no address of IPv6.
             if *word == "ipv6" {
@@ -118,8 +119,8 @@ fn corosync_takes_every_word_and_another_only_where_the_inventory_says_so() {
 
 #[test]
 fn the_file_around_a_key_is_one_that_corosync_takes() {
-    let Some(desk) = Desk::new("key-file") else { return };
+    let Some(sandbox) = Sandbox::new("key-file") else { return };
     let totem = sections().next().unwrap();
-    let document = Document::parse(file(&desk, totem, &totem.keys[0], "2").as_bytes());
-    desk.accepts(&document);
+    let document = Document::parse(file(&sandbox, totem, &totem.keys[0], "2").as_bytes());
+    sandbox.accepts(&document);
 }

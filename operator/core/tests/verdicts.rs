@@ -6,21 +6,21 @@
 
 #![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
 
-mod sandbox;
 #[path = "verdicts/files.rs"]
 mod files;
 #[path = "verdicts/messages.rs"]
 mod messages;
+mod sandbox;
 
 use std::collections::BTreeMap;
 
 use pvecm_core::conf::Document;
 use pvecm_core::conf::lint::{Effect, Finding, Reader, lint};
 
-use sandbox::Desk;
 use messages::{MESSAGES, Message, SOUND};
+use sandbox::Sandbox;
 
-use files::{Chance, Lent, bytes, mutate, sound};
+use files::{Rng, SandboxPaths, bytes, mutate, sound};
 
 /// A reason why the two may differ.
 struct Reason {
@@ -121,8 +121,8 @@ struct Figures {
 }
 
 impl Figures {
-    fn take(&mut self, desk: &Desk, name: &str, file: &[u8]) {
-        let (code, messages) = desk.verdict(file);
+    fn take(&mut self, sandbox: &Sandbox, name: &str, file: &[u8]) {
+        let (code, messages) = sandbox.verdict(file);
         let findings = lint(&Document::parse(file), &[Reader::Corosync3]);
         let is_accepted = code == Some(0);
         self.crashed += usize::from(code.is_none());
@@ -137,7 +137,7 @@ impl Figures {
         }
         // The file itself may have sent the message elsewhere.
         let loud = b"\nlogging {\nto_stderr: yes\nlogfile_priority: info\n}\n";
-        let (_, loud) = desk.verdict(&[file, loud].concat());
+        let (_, loud) = sandbox.verdict(&[file, loud].concat());
         let all = format!("{messages}{loud}");
         both.messages = &all;
         if let Some(reason) = REASONS.iter().find(|reason| (reason.explains)(&both)) {
@@ -155,18 +155,18 @@ impl Figures {
 
 #[test]
 fn the_reader_of_corosync_3_and_corosync_agree_on_made_and_mangled_files() {
-    let Some(desk) = Desk::new("verdicts") else { return };
+    let Some(sandbox) = Sandbox::new("verdicts") else { return };
     let count = std::env::var("PVECM_VERDICTS").map_or(400, |count| count.parse().unwrap());
-    let lent = Lent { key_file: desk.key_file() };
+    let lent = SandboxPaths { key_file: sandbox.key_file() };
     let mut figures = Figures::default();
     for seed in 0..count {
-        let mut chance = Chance::new(seed);
+        let mut chance = Rng::new(seed);
         let mut lines = sound(&mut chance, &lent);
         for _ in 0..chance.below(5) {
             mutate(&mut chance, &mut lines);
         }
         let file = bytes(&mut chance, &lines);
-        figures.take(&desk, &format!("seed {seed}"), &file);
+        figures.take(&sandbox, &format!("seed {seed}"), &file);
     }
     let Figures { accepted, refused, crashed, explained, unexplained } = figures;
     println!(
@@ -225,11 +225,11 @@ fn once_different(key_file: &str) -> Vec<(&'static str, String)> {
 
 #[test]
 fn the_two_agree_on_files_at_which_they_once_differed() {
-    let Some(desk) = Desk::new("different") else { return };
+    let Some(sandbox) = Sandbox::new("different") else { return };
     let mut figures = Figures::default();
-    let files = once_different(&desk.key_file());
+    let files = once_different(&sandbox.key_file());
     for (name, file) in &files {
-        figures.take(&desk, name, file.as_bytes());
+        figures.take(&sandbox, name, file.as_bytes());
     }
     assert!(figures.unexplained.is_empty(), "{}", figures.unexplained.join("\n=====\n"));
     assert_eq!(figures.accepted + figures.refused, files.len(), "{:?}", figures.explained);
@@ -237,21 +237,21 @@ fn the_two_agree_on_files_at_which_they_once_differed() {
 
 #[test]
 fn every_message_of_corosync_about_a_refused_file_has_a_finding() {
-    let Some(desk) = Desk::new("messages") else { return };
-    desk.accepts(&Document::parse(SOUND.as_bytes()));
-    let wrong: Vec<_> = MESSAGES.iter().filter_map(|message| differs(&desk, message)).collect();
+    let Some(sandbox) = Sandbox::new("messages") else { return };
+    sandbox.accepts(&Document::parse(SOUND.as_bytes()));
+    let wrong: Vec<_> = MESSAGES.iter().filter_map(|message| differs(&sandbox, message)).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n=====\n"));
 }
 
 /// What corosync or the reader says otherwise than the table.
-fn differs(desk: &Desk, (old, new, message, code): &Message) -> Option<String> {
+fn differs(sandbox: &Sandbox, (old, new, message, code): &Message) -> Option<String> {
     assert!(SOUND.contains(old), "{old:?}");
     let file = match *old {
         "" => format!("{SOUND}{new}"),
         old => SOUND.replacen(old, new, 1),
     };
-    let file = file.replace("KEY", &desk.key_file());
-    let (exit, messages) = desk.verdict(file.as_bytes());
+    let file = file.replace("KEY", &sandbox.key_file());
+    let (exit, messages) = sandbox.verdict(file.as_bytes());
     let findings = lint(&Document::parse(file.as_bytes()), &[Reader::Corosync3]);
     let is_it = |found: &Finding| found.code.name == *code && found.effect == Effect::Refuses;
     let fits = exit != Some(0) && messages.contains(message) && findings.iter().any(is_it);

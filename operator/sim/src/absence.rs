@@ -10,15 +10,15 @@ use pvecm_agent::ports::DiskFile;
 use serde_json::{Value, json};
 
 use crate::api::{Kind, Write};
-use crate::rng::Dice;
 use crate::features::Feature;
+use crate::rng::Rng;
 use crate::separation;
-use crate::spec_edits::Wish;
+use crate::spec_edits::DesiredSpec;
 use crate::world::{Host, Shared, World};
 
 /// What a seed tells besides its wishes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
-pub enum Tale {
+pub enum Scenario {
     /// Nobody is absent.
     #[default]
     None,
@@ -36,14 +36,14 @@ pub enum Tale {
 
 /// What a person says of a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Stated {
+pub struct Declaration {
     /// It does not come back; else it does.
     pub dead: bool,
     /// When the permission to act on it ends.
     pub until: Option<u64>,
 }
 
-impl Stated {
+impl Declaration {
     /// Whether it says at a moment that the machine is dead.
     #[must_use]
     pub fn is_dead_at(self, now: u64) -> bool {
@@ -51,10 +51,10 @@ impl Stated {
     }
 }
 
-impl Tale {
+impl Scenario {
     /// One seed in five has one.
-    pub fn drawn(dice: &mut Dice) -> Self {
-        match dice.below(24) {
+    pub fn drawn(rng: &mut Rng) -> Self {
+        match rng.below(24) {
             0 => Self::Dead,
             1 => Self::Away,
             2 => Self::Recovery,
@@ -83,22 +83,22 @@ impl Tale {
 }
 
 /// Tells it to its end: every machine has its power again, or is dead for good.
-pub async fn tell(shared: Shared, tale: Tale) {
-    if tale == Tale::Dissolution {
+pub async fn tell(shared: Shared, scenario: Scenario) {
+    if scenario == Scenario::Dissolution {
         return separation::dissolve(shared).await;
     }
-    let dead = tale != Tale::Away;
-    let absent = shared.with(|world| world.chosen(tale));
+    let dead = scenario != Scenario::Away;
+    let absent = shared.with(|world| world.chosen(scenario));
     if absent.is_empty() {
         return;
     }
     // Somebody states it of a machine that runs: nothing may come of it as long as it does.
-    let too_early = shared.with(|world| world.dice.chance(300));
+    let too_early = shared.with(|world| world.rng.chance(300));
     if too_early {
         state(&shared, &absent, Some(dead));
         // Its agent may be silent meanwhile: the others hear its corosync.
         shared.with(|world| {
-            let cut = world.dice.chance(700);
+            let cut = world.rng.chance(700);
             world.cut_api(&absent, cut);
         });
         wait(&shared, (1_000, 60_000)).await;
@@ -109,13 +109,13 @@ pub async fn tell(shared: Shared, tale: Tale) {
         wait(&shared, (0, 30_000)).await;
         state(&shared, &absent, Some(dead));
     }
-    go_on(&shared, (tale, &absent)).await;
-    come_back(&shared, (tale, &absent)).await;
+    go_on(&shared, (scenario, &absent)).await;
+    come_back(&shared, (scenario, &absent)).await;
 }
 
 /// At once, or in the middle of what the user wants first.
 async fn die(shared: &Shared, absent: &[usize]) {
-    if shared.with(|world| world.dice.chance(500)) {
+    if shared.with(|world| world.rng.chance(500)) {
         wait(shared, (500, 12_000)).await;
     }
     for at in absent {
@@ -132,26 +132,26 @@ fn state(shared: &Shared, absent: &[usize], dead: Option<bool>) {
 
 /// Somebody takes his time.
 pub async fn wait(shared: &Shared, (from, to): (u64, u64)) {
-    let millis = shared.with(|world| world.dice.between(from, to));
+    let millis = shared.with(|world| world.rng.between(from, to));
     tokio::time::sleep(Duration::from_millis(millis)).await;
 }
 
 /// The others go on without them, mostly for long enough that something comes of it. A person approves a recovery.
-async fn go_on(shared: &Shared, (tale, absent): (Tale, &[usize])) {
+async fn go_on(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
     const LOOKS_EACH_MS: u64 = 3_000;
     let most = shared.with(|world| {
-        let in_the_middle = world.dice.chance(250);
-        if in_the_middle { world.dice.between(2_000, 40_000) } else { 100_000 }
+        let in_the_middle = world.rng.chance(250);
+        if in_the_middle { world.rng.between(2_000, 40_000) } else { 100_000 }
     });
     for _ in 0..most / LOOKS_EACH_MS {
         let (is_over, changes_mind) = shared.with(|world| {
-            let may = tale == Tale::Recovery && world.dice.chance(600);
+            let may = scenario == Scenario::Recovery && world.rng.chance(600);
             let approved = may && world.approve("Recovery");
-            let is_over = match tale {
-                Tale::Away => world.dice.chance(80),
-                _dead => world.are_gone(absent) && world.dice.chance(300),
+            let is_over = match scenario {
+                Scenario::Away => world.rng.chance(80),
+                _dead => world.are_gone(absent) && world.rng.chance(300),
             };
-            (is_over, approved && world.dice.chance(200))
+            (is_over, approved && world.rng.chance(200))
         });
         if changes_mind {
             // Between its stages perhaps: what was lowered for it is put back.
@@ -167,13 +167,13 @@ async fn go_on(shared: &Shared, (tale, absent): (Tale, &[usize])) {
 
 /// They are switched on, together or one by one, before or after the statement is taken back. Some of the dead
 /// never are, whatever the others were at when they died.
-async fn come_back(shared: &Shared, (tale, absent): (Tale, &[usize])) {
+async fn come_back(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
     let (first, for_good) = shared.with(|world| {
         let are_dead = absent.iter().all(|at| world.is_dead_for_good(*at));
-        let (first, may_stay_off) = (world.dice.chance(200), tale != Tale::Away && are_dead);
+        let (first, may_stay_off) = (world.rng.chance(200), scenario != Scenario::Away && are_dead);
         // With HA, the removal needs minutes for the recovery of the guests.
         let is_slow = world.features.has(Feature::Ha) && world.feature_dice.chance(500);
-        (first, may_stay_off && (world.dice.chance(250) || is_slow))
+        (first, may_stay_off && (world.rng.chance(250) || is_slow))
     });
     // The last survivor may have left the cluster just before the others died. Without them, no spec can be reached.
     let has_cluster_files = |host: &Host| !host.off && host.disk.contains_key(&DiskFile::Conf);
@@ -187,7 +187,7 @@ async fn come_back(shared: &Shared, (tale, absent): (Tale, &[usize])) {
     reachable(shared, absent).await;
     let again = shared.with(|world| {
         let known = world.are_gone(absent) && absent.iter().all(|at| world.can_ask_peers(*at));
-        let again = known && world.dice.chance(300);
+        let again = known && world.rng.chance(300);
         world.cut_api(absent, again);
         again
     });
@@ -201,7 +201,7 @@ async fn come_back(shared: &Shared, (tale, absent): (Tale, &[usize])) {
     wait(shared, (6_000, 40_000)).await;
     shared.with(|world| {
         // Too late: they are seen by now.
-        if tale == Tale::Recovery && world.rates.hosts == 0 {
+        if scenario == Scenario::Recovery && world.rates.hosts == 0 {
             world.approve("Recovery");
         }
     });
@@ -260,7 +260,7 @@ async fn reachable(shared: &Shared, absent: &[usize]) {
 
 impl World {
     /// Who is dead for good is no longer wanted: as long as the spec names it, all is not as wanted.
-    pub fn strike_the_dead(&mut self, wish: &mut Wish) {
+    pub fn remove_dead_from_spec(&mut self, wish: &mut DesiredSpec) {
         let before = wish.nodes.len();
         wish.nodes.retain(|at, _| !self.hosts[*at].off);
         if wish.nodes.len() < before {
@@ -271,7 +271,7 @@ impl World {
 
     /// A spec that names nobody who runs the cluster is refused for good: whoever reads that names one again. It takes a
     /// recovery, after which only those are named who were given up.
-    pub fn name_a_member(&self, wish: &mut Wish) {
+    pub fn name_a_member(&self, wish: &mut DesiredSpec) {
         let runs = |at: &usize| self.hosts[*at].daemon.is_some();
         // One that had stopped to leave may be the only one that is left.
         let is_on = |at: &usize| !self.hosts[*at].off;
@@ -282,17 +282,17 @@ impl World {
     }
 
     /// Members that are to be off: one, or so many that the others have no quorum.
-    fn chosen(&mut self, tale: Tale) -> Vec<usize> {
+    fn chosen(&mut self, scenario: Scenario) -> Vec<usize> {
         let members = self.hosts.iter().enumerate().filter(|(_, host)| host.daemon.is_some());
         let mut members: Vec<usize> = members.map(|(at, _)| at).collect();
-        let count = match tale {
-            Tale::None | Tale::Separation | Tale::Dissolution => 0,
-            Tale::Dead | Tale::Away => usize::from(members.len() > 2),
-            Tale::Recovery => members.len().div_ceil(2).min(members.len().saturating_sub(1)),
+        let count = match scenario {
+            Scenario::None | Scenario::Separation | Scenario::Dissolution => 0,
+            Scenario::Dead | Scenario::Away => usize::from(members.len() > 2),
+            Scenario::Recovery => members.len().div_ceil(2).min(members.len().saturating_sub(1)),
         };
         let mut chosen: Vec<usize> = (0..count)
             .map(|_| {
-                let place = self.dice.index(members.len());
+                let place = self.rng.index(members.len());
                 members.remove(place)
             })
             .collect();
@@ -308,11 +308,11 @@ impl World {
             self.outside("a person takes back", at);
         }
         self.note("a person states", at, || format!("dead: {dead:?}"));
-        let until = self.dice.chance(300).then(|| now + self.dice.between(15_000, 60_000));
+        let until = self.rng.chance(300).then(|| now + self.rng.between(15_000, 60_000));
         if let Some(before) = self.hosts[at].stated.filter(|before| before.dead) {
             self.hosts[at].dead_until = before.until.unwrap_or(now).min(now);
         }
-        self.hosts[at].stated = dead.map(|dead| Stated { dead, until });
+        self.hosts[at].stated = dead.map(|dead| Declaration { dead, until });
         let (name, body) = (self.hosts[at].name.clone(), self.host_object(at));
         let key = (Kind::Host, name.as_str());
         let stated = self.api.apply(Write { key, manager: "user", status: false, body });
@@ -405,10 +405,10 @@ mod tests {
                 world.set_up(3, if n3_has_left { 2 } else { 3 });
                 for at in [0, 1] {
                     world.power_off(at);
-                    world.hosts[at].stated = Some(Stated { dead: true, until: None });
+                    world.hosts[at].stated = Some(Declaration { dead: true, until: None });
                 }
             });
-            come_back(&shared, (Tale::Recovery, &[0, 1])).await;
+            come_back(&shared, (Scenario::Recovery, &[0, 1])).await;
             shared.with(|world| world.hosts[0].off)
         })
     }

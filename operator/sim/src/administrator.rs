@@ -6,16 +6,16 @@ use std::collections::BTreeSet;
 use pvecm_agent::ledger::Ledger;
 use pvecm_core::conf::{Document, edit};
 
-use crate::absence::Tale;
+use crate::absence::Scenario;
 use crate::api::Kind;
 use crate::features::Feature;
+use crate::spec_edits::DesiredSpec;
 use crate::spec_options::{DeviceMode, DeviceSpec};
-use crate::spec_edits::Wish;
 use crate::world::{HaCommand, Host, Mode, World};
 
 impl World {
     /// Starts HA and creates the first guests.
-    pub fn set_up_features(&mut self, wish: &mut Wish) {
+    pub fn set_up_features(&mut self, wish: &mut DesiredSpec) {
         if self.features.has(Feature::Ha) {
             wish.options.disarm = self.feature_dice.chance(600);
             self.start_ha();
@@ -32,25 +32,25 @@ impl World {
     }
 
     /// Adds the QDevice to the spec, or changes it.
-    pub fn edit_device(&mut self, wish: &mut Wish) {
+    pub fn edit_device(&mut self, wish: &mut DesiredSpec) {
         let Some(witness) = self.witness() else { return };
         // With `lms`, some dead nodes cannot be removed at all (ADR 0015).
-        let may_use_lms = !matches!(self.tale, Tale::Dead | Tale::Recovery);
-        let dice = &mut self.feature_dice;
-        let mode = match dice.below(10) {
+        let may_use_lms = !matches!(self.scenario, Scenario::Dead | Scenario::Recovery);
+        let rng = &mut self.feature_dice;
+        let mode = match rng.below(10) {
             0 if wish.options.device.is_some() => DeviceMode::Off,
             1..5 if may_use_lms => DeviceMode::Lms,
             _ => DeviceMode::Auto,
         };
         let generation = wish.options.device.map_or(0, |device| device.generation);
-        let generation = generation + u32::from(dice.chance(300));
+        let generation = generation + u32::from(rng.chance(300));
         wish.options.device = Some(DeviceSpec { witness, mode, generation });
         self.note("the user edits the QDevice", 0, || format!("{:?}", wish.options));
         self.want(wish);
     }
 
     /// Lets the story's features act, alongside one step of the story.
-    pub fn feature_step(&mut self, wish: &mut Wish) {
+    pub fn feature_step(&mut self, wish: &mut DesiredSpec) {
         let features = self.features;
         let at = self.feature_dice.index(wish.hosts);
         let mut happens = |feature: Feature, chance: u64| {
@@ -128,7 +128,7 @@ impl World {
         !self.is_at_work() && !self.hosts.iter().any(has_stage)
     }
 
-    fn toggle_typo(&mut self, wish: &mut Wish, at: usize) {
+    fn toggle_typo(&mut self, wish: &mut DesiredSpec, at: usize) {
         if wish.options.typo.take().is_none() {
             if !wish.nodes.contains_key(&at) || !self.hosts[at].quorate() {
                 return;
@@ -140,7 +140,7 @@ impl World {
     }
 
     /// `pvecm delnode` for the last node of a healthy cluster, which then leaves the spec too.
-    fn delnode(&mut self, wish: &mut Wish) {
+    fn delnode(&mut self, wish: &mut DesiredSpec) {
         let Some(&at) = wish.nodes.keys().next_back() else { return };
         let members: BTreeSet<usize> = wish.nodes.keys().copied().collect();
         let is_healthy = |at: &usize| {
@@ -183,7 +183,7 @@ impl World {
     }
 
     /// Takes the manual steps that the documentation asks for. `round` counts the calls.
-    pub fn unblock(&mut self, wish: &mut Wish, round: u32) {
+    pub fn unblock(&mut self, wish: &mut DesiredSpec, round: u32) {
         // The first round leaves the operator time to do harm.
         if round == 0 {
             if let Some(at) = self.deleted_node {
@@ -211,7 +211,7 @@ impl World {
         }
     }
 
-    fn waits_for_idle_ha(&self, wish: &Wish) -> bool {
+    fn waits_for_idle_ha(&self, wish: &DesiredSpec) -> bool {
         let said = self.said();
         !wish.options.disarm && said.contains("set `rollout.highAvailability: Disarm`")
     }

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use pvecm_agent::agent::{Agent, Inputs};
-use pvecm_agent::api::Wanted;
-use pvecm_agent::ledger::Book;
+use pvecm_agent::api::ApiUpdate;
+use pvecm_agent::encryption::SealingKey;
+use pvecm_agent::ledger::LedgerFile;
 use pvecm_agent::observe::Identity;
 use pvecm_agent::ports::LedgerStore;
-use pvecm_agent::encryption::SealingKey;
 use pvecm_crds::PveChange;
 use pvecm_crds::host::PveHostStatus;
 use serde_json::json;
@@ -88,12 +88,12 @@ async fn run(
     inputs: Inputs,
     status: watch::Sender<Option<PveHostStatus>>,
 ) -> anyhow::Result<()> {
-    let book = Book::open(Arc::new(port.clone()))?;
+    let ledger_file = LedgerFile::open(Arc::new(port.clone()))?;
     let key = SealingKey::open(&KeyFile(key))?;
     let host = port.host();
     let boot_id = host.clock.now().boot_id;
     let identity = Identity { boot_id, sealing_key: key.public(), ..Identity::default() };
-    Agent::new(host, name.parse()?, (identity, key), book).work(inputs, &status).await
+    Agent::new(host, name.parse()?, (identity, key), ledger_file).work(inputs, &status).await
 }
 
 /// An agent ends by being killed, or it is a defect of ours.
@@ -126,9 +126,9 @@ async fn supervise(
 
 /// How a request of an agent fares: so long under way, and whether it arrives.
 pub(crate) fn way(world: &mut World, at: usize) -> (u64, bool) {
-    let slow = world.dice.chance(world.rates.api_slow);
-    let wait = if slow { world.dice.below(9_000) } else { world.dice.between(2, 40) };
-    let fails = world.rates.api > 0 && world.dice.chance(world.rates.api);
+    let slow = world.rng.chance(world.rates.api_slow);
+    let wait = if slow { world.rng.below(9_000) } else { world.rng.between(2, 40) };
+    let fails = world.rates.api > 0 && world.rng.chance(world.rates.api);
     (wait, !fails && !world.hosts[at].api_cut)
 }
 
@@ -174,7 +174,7 @@ async fn send(
 async fn listen(
     shared: Shared,
     name: String,
-    (at, wanted): (usize, mpsc::UnboundedSender<Wanted>),
+    (at, wanted): (usize, mpsc::UnboundedSender<ApiUpdate>),
 ) {
     let news = shared.with(|world| world.api.news(Watch::Host(name.clone())));
     let (mut host_known, mut changes_known): (_, Option<Changes>) = (None, None);
@@ -187,11 +187,11 @@ async fn listen(
         }
         let (host, changes) = shared.with(|world| (world.api.host(&name), world.api.changes()));
         if let Some(host) = host.filter(|host| !host_known.iter().any(|h| Arc::ptr_eq(h, host))) {
-            let _ = wanted.send(Wanted::Host(Box::new((*host).clone())));
+            let _ = wanted.send(ApiUpdate::Host(Box::new((*host).clone())));
             host_known = Some(host);
         }
         if !changes_known.as_ref().is_some_and(|known| are_same(known, &changes)) {
-            let _ = wanted.send(Wanted::Changes(changes.clone()));
+            let _ = wanted.send(ApiUpdate::Changes(changes.clone()));
             changes_known = Some(changes);
         }
         news.notified().await;

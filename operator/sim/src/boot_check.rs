@@ -8,8 +8,8 @@ use futures::Stream;
 use pvecm_agent::api::left_for;
 use pvecm_agent::boot_check::{self, NoAnswer, Sources};
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::conf::Node;
 use pvecm_core::boot_check::{Peer, Said, Weight};
+use pvecm_core::conf::Node;
 
 use crate::agent::way;
 use crate::ports::Port;
@@ -110,7 +110,7 @@ impl Sources for Remote {
     async fn peer(&self, peer: &Peer, address: &str) -> Result<Said, NoAnswer> {
         let wait = self.shared.with(|world| {
             let reached = world.is_reached(self.at, address);
-            if reached { world.dice.between(5, 400) } else { UNREACHED_MS }
+            if reached { world.rng.between(5, 400) } else { UNREACHED_MS }
         });
         tokio::time::sleep(Duration::from_millis(wait)).await;
         self.shared.with(|world| {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use pvecm_agent::agent::LET_GO;
 use pvecm_core::ids::Digest;
 
-use crate::removed_nodes::Graves;
+use crate::removed_nodes::Tombstones;
 use crate::status_check::StatusCheck;
 use crate::world::Parsed;
 
@@ -21,7 +21,7 @@ pub struct Checks {
     /// When requests that take seconds ended: what they brought is late for a while yet.
     pub slow_until: Option<u64>,
     /// Who was taken off the list.
-    pub graves: Graves,
+    pub graves: Tombstones,
     /// What a person has approved, as number and plan: an API server that is restored forgets it.
     pub approved: BTreeSet<(i64, String)>,
     /// No text may be written: the cluster is adopted, or at rest.

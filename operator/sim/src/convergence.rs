@@ -7,12 +7,12 @@ use pvecm_agent::ports::DiskFile;
 use crate::api::{Kind, NAMESPACE};
 use crate::features::Feature;
 use crate::setup::CLUSTER;
-use crate::spec_edits::Wish;
+use crate::spec_edits::DesiredSpec;
 use crate::world::{Host, World};
 
 impl World {
     /// Whether every wanted host runs what is wanted, and the operator says so.
-    pub fn stands(&mut self, wish: &Wish) -> Result<(), String> {
+    pub fn stands(&mut self, wish: &DesiredSpec) -> Result<(), String> {
         self.all_run()?;
         for at in wish.nodes.keys() {
             let db = self.hosts[*at].db.conf.clone();
@@ -73,7 +73,7 @@ impl World {
     }
 
     /// The same key on every disk and in every daemon, nothing beside it, and the generation that is wanted.
-    fn keys_stand(&self, wish: &Wish) -> Result<(), String> {
+    fn keys_stand(&self, wish: &DesiredSpec) -> Result<(), String> {
         let mut keys = BTreeSet::new();
         for host in wish.nodes.keys().map(|at| &self.hosts[*at]) {
             keys.insert(host.disk.get(&DiskFile::Authkey));

@@ -1,6 +1,6 @@
 //! What goes wrong, how often, and one fault at a time.
 
-use crate::rng::Dice;
+use crate::rng::Rng;
 use crate::world::{Mode, World};
 
 /// Chances in a thousand.
@@ -54,8 +54,8 @@ impl Rates {
     ];
 
     /// A third of all seeds has no faults, half has one kind, the rest has all.
-    pub fn drawn(dice: &mut Dice) -> Self {
-        let place = dice.below(12);
+    pub fn drawn(rng: &mut Rng) -> Self {
+        let place = rng.below(12);
         let kind = if place < 3 { 0 } else { usize::try_from(place - 2).unwrap_or(0) };
         Self::KINDS.get(kind).map_or(Self::ALL, |(_, rates)| *rates)
     }
@@ -71,9 +71,9 @@ impl Rates {
 impl World {
     /// One thing goes wrong.
     pub fn fault(&mut self) {
-        let at = self.dice.index(self.hosts.len());
-        let other = self.dice.index(self.hosts.len());
-        match self.dice.below(15) {
+        let at = self.rng.index(self.hosts.len());
+        let other = self.rng.index(self.hosts.len());
+        match self.rng.below(15) {
             0 => self.cut_link(at, other),
             1 => self.isolate(at),
             2 | 3 => {
@@ -106,7 +106,7 @@ impl World {
 
     /// One thing goes wrong on a host that joins just now: nothing else is so often in between.
     pub fn fault_of_joiner(&mut self, at: usize) {
-        match self.dice.below(4) {
+        match self.rng.below(4) {
             0 => self.isolate(at),
             1 => self.power_cut(at),
             2 => self.crash_corosync(at),
@@ -137,7 +137,7 @@ impl World {
             return;
         }
         let networks: Vec<u8> = self.hosts[a].cards.keys().copied().collect();
-        if let Some(network) = self.dice.pick(&networks).copied() {
+        if let Some(network) = self.rng.pick(&networks).copied() {
             self.network.set(network, (a, b), false);
             self.outside("link cut", a);
             self.settle();
@@ -146,8 +146,8 @@ impl World {
 
     fn isolate(&mut self, at: usize) {
         let networks: Vec<u8> = self.hosts[at].cards.keys().copied().collect();
-        let only_one = self.dice.chance(600);
-        let chosen = self.dice.index(networks.len());
+        let only_one = self.rng.chance(600);
+        let chosen = self.rng.index(networks.len());
         for (index, network) in networks.into_iter().enumerate() {
             for other in 0..self.hosts.len() {
                 if other != at && (!only_one || index == chosen) {
@@ -194,7 +194,7 @@ impl World {
     /// The end of everything that goes wrong.
     pub fn heal(&mut self) {
         // Who was cut off until now finds other agents than it left.
-        if self.rates.hosts > 0 && self.dice.chance(300) {
+        if self.rates.hosts > 0 && self.rng.chance(300) {
             self.upgrade_agents();
         }
         // No backup is worse: it asks the hosts for a stage of their past. By chance it would be used once in thousands of seeds.

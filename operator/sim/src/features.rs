@@ -4,8 +4,8 @@
 
 use std::fmt;
 
-use crate::absence::Tale;
-use crate::rng::Dice;
+use crate::absence::Scenario;
+use crate::rng::Rng;
 use crate::world::World;
 
 /// One optional part of a story.
@@ -68,18 +68,18 @@ impl Features {
     }
 
     /// More than half of the seeds have no feature.
-    fn drawn(dice: &mut Dice) -> Self {
-        if dice.chance(450) {
+    fn drawn(rng: &mut Rng) -> Self {
+        if rng.chance(450) {
             return Self::NONE;
         }
-        let drawn = ALL.iter().filter(|(_, _, chance)| dice.chance(*chance));
+        let drawn = ALL.iter().filter(|(_, _, chance)| rng.chance(*chance));
         drawn.fold(Self::NONE, |set, (feature, ..)| set.with(*feature))
     }
 
     /// Adds the implied features and drops those that do not fit the tale.
-    fn fitted(mut self, tale: Tale) -> Self {
+    fn fitted(mut self, scenario: Scenario) -> Self {
         // After `pvecm delnode`, a running LRM fences its host and a QDevice has the wrong votes.
-        if tale != Tale::None || self.has(Feature::Ha) || self.has(Feature::Qdevice) {
+        if scenario != Scenario::None || self.has(Feature::Ha) || self.has(Feature::Qdevice) {
             self = self.without(Feature::Delnode);
         }
         if self.has(Feature::Delnode) {
@@ -89,10 +89,10 @@ impl Features {
             self = self.with(Feature::Guests);
         }
         // These tales create and check their own guests.
-        if tale.separates() {
+        if scenario.separates() {
             self = self.without(Feature::Ha).without(Feature::Guests);
         }
-        if tale == Tale::Dissolution { self.without(Feature::Typos) } else { self }
+        if scenario == Scenario::Dissolution { self.without(Feature::Typos) } else { self }
     }
 }
 
@@ -110,10 +110,15 @@ impl World {
         let drawn = Features::drawn(&mut self.feature_dice);
         let features = given.unwrap_or(drawn);
         let fails_over = features.has(Feature::Ha) || features.has(Feature::Qdevice);
-        if fails_over && !keep_tale && self.tale == Tale::None && self.feature_dice.chance(200) {
-            self.tale = if self.feature_dice.chance(700) { Tale::Dead } else { Tale::Recovery };
+        if fails_over
+            && !keep_tale
+            && self.scenario == Scenario::None
+            && self.feature_dice.chance(200)
+        {
+            self.scenario =
+                if self.feature_dice.chance(700) { Scenario::Dead } else { Scenario::Recovery };
         }
-        self.features = features.fitted(self.tale);
+        self.features = features.fitted(self.scenario);
     }
 
     /// The number of nodes. Stories with HA or a QDevice run for longer, so they have few nodes.

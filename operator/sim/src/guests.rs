@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::features::Feature;
-use crate::spec_edits::Wish;
+use crate::spec_edits::DesiredSpec;
 use crate::world::{Mode, World};
 
 /// The guests that exist, whatever the databases say.
@@ -50,7 +50,7 @@ impl World {
     }
 
     /// The administrator clears the guests from the hosts that must join or leave.
-    pub fn evacuate_guests(&mut self, wish: &Wish) {
+    pub fn evacuate_guests(&mut self, wish: &DesiredSpec) {
         let stays = |at: &usize| wish.nodes.contains_key(at) && !self.hosts[*at].is_declared_dead();
         let staying: BTreeSet<usize> = (0..self.hosts.len()).filter(stays).collect();
         let is_target = |at: &usize| self.hosts[*at].quorate() && self.can_commit(*at);

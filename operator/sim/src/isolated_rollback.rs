@@ -11,7 +11,7 @@ const ALONE_MS: u64 = 10_000 + 10_000;
 
 impl World {
     /// Looks at the hosts that have been without quorum for long.
-    pub fn watch_alone(&mut self) {
+    pub fn watch_isolated_rollback(&mut self) {
         let now = self.now();
         for at in 0..self.hosts.len() {
             let host = &mut self.hosts[at];

@@ -11,10 +11,10 @@ use std::time::Instant;
 use clap::Parser;
 // Takes the place of `malloc`: a seed is millions of small allocations, all by one thread.
 use mimalloc as _;
-use pvecm_sim::absence::Tale;
-use pvecm_sim::protocol_sim::simulate;
+use pvecm_sim::absence::Scenario;
 use pvecm_sim::faults::Rates;
 use pvecm_sim::features::Features;
+use pvecm_sim::protocol_sim::simulate;
 use pvecm_sim::run::{Options, Report, run};
 
 /// The simulation: production operator and agents on simulated hosts.
@@ -37,7 +37,7 @@ struct Args {
     faults: Option<Rates>,
     /// What is told besides; else the seed decides.
     #[arg(long, value_enum)]
-    tale: Option<Tale>,
+    tale: Option<Scenario>,
     /// Optional parts: none, or some of ha,qdevice,guests,restarts,typos,delnode; else the seed decides.
     #[arg(long, value_parser = Features::named)]
     features: Option<Features>,
@@ -90,7 +90,7 @@ fn options(args: &Args, words: bool) -> Options {
     Options {
         hosts: args.hosts,
         rates: args.faults,
-        tale: args.tale,
+        scenario: args.tale,
         features: args.features,
         words,
     }

@@ -10,8 +10,8 @@ use crate::world::{Mode, Shared, World};
 /// One edit somewhere.
 pub async fn edit(shared: Shared) {
     let (at, kind) = shared.with(|world| {
-        let at = world.dice.index(world.hosts.len());
-        (at, world.dice.below(5))
+        let at = world.rng.index(world.hosts.len());
+        (at, world.rng.below(5))
     });
     match kind {
         0..3 => under_lock(shared, at).await,

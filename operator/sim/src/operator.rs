@@ -13,11 +13,11 @@ use kube::runtime::watcher::Event;
 use pvecm_operator::client::MANAGER;
 use pvecm_operator::context::Context;
 use pvecm_operator::heartbeat::Heartbeats;
-use pvecm_operator::object_key::ClusterKey;
 use pvecm_operator::leader::{Claim, LEASE, LeaseTimes};
+use pvecm_operator::object_key::ClusterKey;
 use pvecm_operator::queue::{Queue, REST};
 use pvecm_operator::run::start_over;
-use pvecm_operator::stores::{Intake, News, intakes};
+use pvecm_operator::stores::{Intake, Notifiers, intakes};
 use pvecm_operator::{host_controller, reconcile};
 use serde::Deserialize;
 use tokio::task::AbortHandle;
@@ -60,7 +60,7 @@ impl crate::api::Caller for Caller {
         let Self { shared, index, life } = self;
         let dead = shared.with(|world| {
             let chance = world.rates.operator_crash;
-            if world.operates(*index, *life) && chance > 0 && world.dice.chance(chance) {
+            if world.operates(*index, *life) && chance > 0 && world.rng.chance(chance) {
                 world.kill_operator(*index);
             }
             !world.operates(*index, *life)
@@ -94,7 +94,7 @@ fn start(shared: &Shared, index: usize) {
     let (cluster_queue, clusters) = Queue::new();
     let (host_queue, host_triggers) = Queue::new();
     let beats = Arc::new(Heartbeats::default());
-    let news = News { clusters: clusters.clone(), hosts: host_triggers, beats: beats.clone() };
+    let news = Notifiers { clusters: clusters.clone(), hosts: host_triggers, beats: beats.clone() };
     let (stores, intakes) = intakes(1, &news);
     let reporter = Reporter { controller: MANAGER.to_owned(), instance: Some(identity) };
     let world = shared.clone();
@@ -108,10 +108,13 @@ fn start(shared: &Shared, index: usize) {
     let tasks = [
         spawn(of("lease"), async move { claim.keep(std::future::pending()).await }),
         spawn(of("watches"), feed(shared.clone(), intakes)),
-        spawn(of("silence"), host_controller::notice_silence(news.clone())),
+        spawn(of("silence"), host_controller::mark_unreachable(news.clone())),
         spawn(of("start over"), start_over(leadership, news, context)),
         spawn(of("clusters"), passes),
-        spawn(of("hosts"), serve(own(), host_queue, move |key| host_controller::pass(key, of_hosts.clone()))),
+        spawn(
+            of("hosts"),
+            serve(own(), host_queue, move |key| host_controller::pass(key, of_hosts.clone())),
+        ),
     ];
     shared.with(|world| {
         if let Some(process) = &mut world.operators[index] {
@@ -186,9 +189,9 @@ async fn feed(shared: Shared, mut intakes: Vec<Intake>) {
     let Some(intake) = intakes.first_mut() else { return };
     loop {
         let (wait, relist) = shared.with(|world| {
-            let slow = world.dice.chance(world.rates.api_slow);
-            let wait = if slow { world.dice.below(15_000) } else { world.dice.between(1, 30) };
-            (wait, known == 0 || (world.rates.api > 0 && world.dice.chance(5)))
+            let slow = world.rng.chance(world.rates.api_slow);
+            let wait = if slow { world.rng.below(15_000) } else { world.rng.between(1, 30) };
+            (wait, known == 0 || (world.rates.api > 0 && world.rng.chance(5)))
         });
         tokio::time::sleep(Duration::from_millis(wait)).await;
         let (version, changed) =

@@ -15,7 +15,7 @@ const SETTLES: Duration = Duration::from_secs(20);
 
 /// How a host stands.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Standing {
+pub struct HostState {
     /// What cmap shows.
     pub values: BTreeMap<String, String>,
     /// The hosts of its ring, by their place in the list of hosts.
@@ -34,9 +34,9 @@ pub struct Outcome {
     /// What the host that asked for the reload was told.
     pub answer: Result<(), String>,
     /// The hosts before it.
-    pub before: Vec<Option<Standing>>,
+    pub before: Vec<Option<HostState>>,
     /// The hosts when everything has settled.
-    pub after: Vec<Option<Standing>>,
+    pub after: Vec<Option<HostState>>,
 }
 
 /// Hosts with these cards, by network, run the first text together; then each has the second one on its
@@ -78,17 +78,17 @@ fn begin(world: &mut World, cards: &[BTreeMap<u8, String>], text: &str) {
     }
 }
 
-fn standings(world: &World) -> Vec<Option<Standing>> {
+fn standings(world: &World) -> Vec<Option<HostState>> {
     (0..world.hosts.len()).map(|at| standing(world, at)).collect()
 }
 
-fn standing(world: &World, at: usize) -> Option<Standing> {
+fn standing(world: &World, at: usize) -> Option<HostState> {
     let daemon = world.hosts[at].daemon.as_ref()?;
     let others = || (0..world.hosts.len()).filter(|other| *other != at);
     let runs = |other: &usize| world.hosts[*other].daemon.is_some();
     let up = |link: u8, other| world.link(at, other, link).is_some_and(|link| link.up);
     let connected = |link: &&u8| others().filter(runs).all(|other| up(**link, other));
-    Some(Standing {
+    Some(HostState {
         values: daemon.cmap.values().clone(),
         members: daemon.members.clone(),
         quorate: daemon.quorate,

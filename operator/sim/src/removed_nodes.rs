@@ -8,11 +8,11 @@ use pvecm_core::ids::{Digest, NodeId};
 use crate::world::{Host, Link, World};
 
 /// Nodes that were taken off the list, by the place of their machine and their number, and since when.
-pub type Graves = BTreeMap<(usize, NodeId), u64>;
+pub type Tombstones = BTreeMap<(usize, NodeId), u64>;
 
 /// A node that a stage takes off the list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Buried {
+pub struct RemovedNode {
     /// The place of its machine.
     pub at: usize,
     /// Its number.
@@ -41,7 +41,7 @@ impl World {
     }
 
     /// Looks once a second at who has quorum.
-    pub fn watch_gone(&mut self) {
+    pub fn watch_removed_nodes(&mut self) {
         let mut parts: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
         for (at, host) in self.hosts.iter().enumerate() {
             if let Some(daemon) = host.daemon.as_ref().filter(|daemon| daemon.quorate) {
@@ -98,7 +98,7 @@ impl World {
 
     /// A text of ours is about to lie in /etc/pve, or on a disk where that takes none: whom it takes off the list, and whom it
     /// has there again.
-    pub(crate) fn watch_graves(&mut self, bytes: &[u8]) {
+    pub(crate) fn watch_tombstones(&mut self, bytes: &[u8]) {
         let (gone, now) = (self.stages.buried(Digest::of(bytes)), self.now());
         self.checks.removed_as_dead.extend(gone.iter().filter(|g| g.dead).map(|gone| gone.at));
         self.checks.graves.extend(gone.iter().map(|gone| ((gone.at, gone.id), now)));
@@ -153,14 +153,14 @@ impl World {
     }
 
     /// A change was made that takes the dead off the list: somebody has to have said so.
-    pub(crate) fn watch_dead_planned(&mut self, gone: &[Buried]) {
+    pub(crate) fn watch_dead_planned(&mut self, gone: &[RemovedNode]) {
         const LATE_MS: u64 = 3_000;
         let now = self.now();
         // Read a moment ago, and perhaps long under way.
         if self.rates.api > 0 || self.rates.api_slow > 0 {
             return;
         }
-        let said = |gone: &Buried| {
+        let said = |gone: &RemovedNode| {
             let Host { stated, dead_until, .. } = &self.hosts[gone.at];
             let ended = stated.and_then(|stated| stated.until).unwrap_or(0).max(*dead_until);
             stated.is_some_and(|stated| stated.is_dead_at(now)) || now < ended + LATE_MS
@@ -172,11 +172,11 @@ impl World {
     }
 
     /// A stage is released that takes the dead off the list: none of them may be heard.
-    pub(crate) fn watch_dead_released(&mut self, gone: &[Buried]) {
+    pub(crate) fn watch_dead_released(&mut self, gone: &[RemovedNode]) {
         const FRESH_MS: u64 = 8_000;
         let now = self.now();
         let is_late = self.rates.api > 0 || self.rates.api_slow > 0;
-        let heard = |gone: &&Buried| {
+        let heard = |gone: &&RemovedNode| {
             let host = &self.hosts[gone.at];
             gone.dead && now < host.heard_at + FRESH_MS && now > host.heard_since + KNOWN_MS
         };

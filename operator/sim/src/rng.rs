@@ -3,9 +3,9 @@
 /// A small generator of our own (splitmix64): its sequence must never change with a dependency, or
 /// the number of a failing seed would mean nothing next year.
 #[derive(Debug, Clone)]
-pub struct Dice(u64);
+pub struct Rng(u64);
 
-impl Dice {
+impl Rng {
     /// The dice of a seed.
     #[must_use]
     pub fn new(seed: u64) -> Self {

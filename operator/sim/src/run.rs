@@ -4,19 +4,19 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use pvecm_agent::ports::LedgerStore;
 use pvecm_agent::encryption::SealingKey;
+use pvecm_agent::ports::LedgerStore;
 use pvecm_core::ha::MAX_CONFIRM_TIMEOUT_SECS;
 use tokio::task::JoinHandle;
 
-use crate::absence::{self, Tale};
+use crate::absence::{self, Scenario};
 use crate::faults::Rates;
 use crate::features::Features;
 use crate::setup::hosts;
+use crate::spec_edits::{DesiredSpec, JOIN};
 use crate::trace::Trace;
-use crate::spec_edits::{JOIN, Wish};
 use crate::world::{Shared, World, runtime};
-use crate::{agent, boot_check, operator, manual_edits};
+use crate::{agent, boot_check, manual_edits, operator};
 
 /// What is asked of a run.
 #[derive(Debug, Clone, Copy, Default)]
@@ -26,7 +26,7 @@ pub struct Options {
     /// What goes wrong; `None`: the seed decides.
     pub rates: Option<Rates>,
     /// What is told besides; `None`: the seed decides.
-    pub tale: Option<Tale>,
+    pub scenario: Option<Scenario>,
     /// The optional parts; `None`: the seed decides.
     pub features: Option<Features>,
     /// Keep every step in words.
@@ -107,15 +107,15 @@ async fn tell(seed: u64, options: Options) -> Report {
         pause(&shared, shared.with(|world| world.feature_dice.below(20_000))).await;
     }
     shared.with(|world| world.rates = rates);
-    let tale = tokio::spawn(absence::tell(shared.clone(), shared.with(|world| world.tale)));
+    let scenario = tokio::spawn(absence::tell(shared.clone(), shared.with(|world| world.scenario)));
     act(&shared, &mut wish).await;
-    while !tale.is_finished() && shared.with(|world| world.checks.broken.is_none()) {
+    while !scenario.is_finished() && shared.with(|world| world.checks.broken.is_none()) {
         pause(&shared, 1_000).await;
     }
-    tale.abort();
+    scenario.abort();
     shared.with(|world| {
         world.heal();
-        world.strike_the_dead(&mut wish);
+        world.remove_dead_from_spec(&mut wish);
     });
     settle(&shared, &mut wish).await;
     tasks.iter().for_each(JoinHandle::abort);
@@ -131,28 +131,28 @@ pub(crate) fn keep_all_running(shared: &Shared) -> [JoinHandle<()>; 3] {
     ]
 }
 
-fn begin(world: &mut World, options: Options) -> (Wish, Rates) {
+fn begin(world: &mut World, options: Options) -> (DesiredSpec, Rates) {
     let drawn = hosts(world);
-    let told = Tale::drawn(&mut world.dice);
-    world.tale = options.tale.unwrap_or(told);
-    world.choose_features(options.features, options.tale.is_some());
-    let count = options.hosts.unwrap_or_else(|| world.node_count(world.tale.hosts(drawn)));
-    let drawn = Rates::drawn(&mut world.dice);
+    let told = Scenario::drawn(&mut world.rng);
+    world.scenario = options.scenario.unwrap_or(told);
+    world.choose_features(options.features, options.scenario.is_some());
+    let count = options.hosts.unwrap_or_else(|| world.node_count(world.scenario.hosts(drawn)));
+    let drawn = Rates::drawn(&mut world.rng);
     let rates = options.rates.unwrap_or(drawn);
-    let fresh = world.dice.chance(150);
-    let absent = matches!(world.tale, Tale::Dead | Tale::Away | Tale::Recovery);
+    let fresh = world.rng.chance(150);
+    let absent = matches!(world.scenario, Scenario::Dead | Scenario::Away | Scenario::Recovery);
     let formed = match (absent, fresh) {
         (true, _) => count,
         (false, true) => 0,
-        (false, false) => count - world.dice.index(2),
+        (false, false) => count - world.rng.index(2),
     };
-    world.shares = world.tale.separates() && world.dice.chance(300);
+    world.shares = world.scenario.separates() && world.rng.chance(300);
     let operators = if rates.rivals > 0 { 2 } else { 1 };
     world.operators = (0..operators).map(|_| None).collect();
     let mut wish = world.set_up(count, formed.min(count));
-    let (tale, features) = (world.tale, world.features);
+    let (scenario, features) = (world.scenario, world.features);
     world.note("begins", 0, || {
-        format!("{count} hosts, {formed} formed, {tale:?}, {features:?}, {rates:?}")
+        format!("{count} hosts, {formed} formed, {scenario:?}, {features:?}, {rates:?}")
     });
     world.set_up_features(&mut wish);
     (wish, rates)
@@ -165,8 +165,8 @@ pub(crate) async fn pause(shared: &Shared, millis: u64) {
         let now = left.min(1_000);
         tokio::time::sleep(Duration::from_millis(now)).await;
         shared.with(|world| {
-            world.watch_alone();
-            world.watch_gone();
+            world.watch_isolated_rollback();
+            world.watch_removed_nodes();
             world.check_guests();
             world.check_status();
         });
@@ -175,19 +175,19 @@ pub(crate) async fn pause(shared: &Shared, millis: u64) {
 }
 
 /// The user wants one thing after the other, and things go wrong.
-async fn act(shared: &Shared, wish: &mut Wish) {
-    let steps = shared.with(|world| world.dice.between(2, 7));
+async fn act(shared: &Shared, wish: &mut DesiredSpec) {
+    let steps = shared.with(|world| world.rng.between(2, 7));
     for _ in 0..steps {
         happen(shared, wish);
         shared.with(|world| world.feature_step(wish));
         let wait = shared.with(|world| {
-            let long = world.rates.hosts > 0 && world.dice.chance(80);
+            let long = world.rates.hosts > 0 && world.rng.chance(80);
             // What follows at once meets what nobody has noticed yet.
-            let soon = world.dice.chance(250);
+            let soon = world.rng.chance(250);
             match (long, soon) {
-                (true, _) => world.dice.between(100_000, 250_000),
-                (false, true) => world.dice.between(20, 1_500),
-                (false, false) => world.dice.between(200, 15_000),
+                (true, _) => world.rng.between(100_000, 250_000),
+                (false, true) => world.rng.between(20, 1_500),
+                (false, false) => world.rng.between(200, 15_000),
             }
         });
         pause(shared, wait.max(shared.with(World::long_outage))).await;
@@ -198,14 +198,14 @@ async fn act(shared: &Shared, wish: &mut Wish) {
 }
 
 /// One fault, one person's edit or one wish.
-fn happen(shared: &Shared, wish: &mut Wish) {
+fn happen(shared: &Shared, wish: &mut DesiredSpec) {
     let (fault, person) = shared.with(|world| {
-        if world.rates.hosts > 0 && world.dice.chance(300) {
-            let wait = world.dice.below(10_000);
+        if world.rates.hosts > 0 && world.rng.chance(300) {
+            let wait = world.rng.below(10_000);
             world.later(wait, World::keep_history);
         }
         let chances = (world.rates.hosts, world.rates.person);
-        (world.dice.chance(chances.0), world.dice.chance(chances.1))
+        (world.rng.chance(chances.0), world.rng.chance(chances.1))
     });
     if fault {
         shared.with(World::fault);
@@ -217,7 +217,7 @@ fn happen(shared: &Shared, wish: &mut Wish) {
 }
 
 /// The user does what the cluster's condition asks for, where that is to name a node.
-fn lists_who_is_missed(world: &mut World, wish: &mut Wish) {
+fn lists_who_is_missed(world: &mut World, wish: &mut DesiredSpec) {
     match world.stalled().as_deref() {
         Some("NobodyStays") => world.name_a_member(wish),
         // To an API server from before its join, a node has joined by hand.
@@ -231,10 +231,10 @@ fn lists_who_is_missed(world: &mut World, wish: &mut Wish) {
     world.want(wish);
 }
 
-fn wants(world: &mut World, wish: &mut Wish) {
-    let separates = world.tale == Tale::Separation;
-    let turns = separates && world.dice.chance(500);
-    let kind = if turns { wish.turn(&mut world.dice) } else { wish.walk(&mut world.dice) };
+fn wants(world: &mut World, wish: &mut DesiredSpec) {
+    let separates = world.scenario == Scenario::Separation;
+    let turns = separates && world.rng.chance(500);
+    let kind = if turns { wish.turn(&mut world.rng) } else { wish.walk(&mut world.rng) };
     if wish.options.device.is_some() {
         // With a QDevice the spec gives every node one vote.
         wish.nodes.values_mut().for_each(|votes| *votes = None);
@@ -246,8 +246,8 @@ fn wants(world: &mut World, wish: &mut Wish) {
     }
     world.want(wish);
     let joiner = wish.nodes.len() - 1;
-    if kind == JOIN && world.rates.hosts > 0 && world.dice.chance(400) {
-        let wait = world.dice.between(500, 8_000);
+    if kind == JOIN && world.rates.hosts > 0 && world.rng.chance(400) {
+        let wait = world.rng.between(500, 8_000);
         world.later(wait, move |world| {
             // Not after the end of all faults.
             if world.rates.hosts > 0 {
@@ -259,7 +259,7 @@ fn wants(world: &mut World, wish: &mut Wish) {
 
 /// After the faults everything comes to what is wanted, and then nobody writes anything. A person gives
 /// what was undone too often another try.
-async fn settle(shared: &Shared, wish: &mut Wish) {
+async fn settle(shared: &Shared, wish: &mut DesiredSpec) {
     const BOUND_MS: u64 = 900_000;
     let begun = shared.with(|world| world.now());
     let (mut stalled, mut round) = (0, 0);
@@ -286,18 +286,18 @@ async fn settle(shared: &Shared, wish: &mut Wish) {
                 world.repair();
                 lists_who_is_missed(world, wish);
                 world.unblock(wish, round / 6);
-                if world.tale == Tale::Separation {
+                if world.scenario == Scenario::Separation {
                     world.move_guests(wish);
                 }
             });
         }
         shared.with(|world| {
             world.approve_waiting_change();
-            if world.tale.separates() {
+            if world.scenario.separates() {
                 world.agree_to_part();
             }
             // A single death takes quorum as well, where another node has just left.
-            if matches!(world.tale, Tale::Recovery | Tale::Dead) {
+            if matches!(world.scenario, Scenario::Recovery | Scenario::Dead) {
                 world.approve("Recovery");
             }
         });

@@ -9,7 +9,7 @@ use pvecm_agent::ports::DiskFile;
 use crate::absence::wait;
 use crate::api::{Kind, Write};
 use crate::setup::CLUSTER;
-use crate::spec_edits::Wish;
+use crate::spec_edits::DesiredSpec;
 use crate::world::{Host, Shared, World};
 
 /// A storage that all hosts reach.
@@ -27,11 +27,11 @@ pub async fn dissolve(shared: Shared) {
         tokio::time::sleep(Duration::from_millis(LOOKS_EACH_MS)).await;
     }
     shared.with(World::delete_cluster);
-    let looks = shared.with(|world| world.dice.below(60));
+    let looks = shared.with(|world| world.rng.below(60));
     for _ in 0..looks {
         tokio::time::sleep(Duration::from_millis(LOOKS_EACH_MS)).await;
         shared.with(|world| {
-            if world.dice.chance(500) {
+            if world.rng.chance(500) {
                 world.agree_to_part();
             }
         });
@@ -71,7 +71,7 @@ impl World {
     /// A person says which storage may be shared, and approves that a host goes on alone.
     pub fn agree_to_part(&mut self) {
         for at in 0..self.hosts.len() {
-            if self.shares && !self.hosts[at].may_share && self.dice.chance(500) {
+            if self.shares && !self.hosts[at].may_share && self.rng.chance(500) {
                 self.hosts[at].may_share = true;
                 let (name, body) = (self.hosts[at].name.clone(), self.host_object(at));
                 let key = (Kind::Host, name.as_str());
@@ -82,7 +82,7 @@ impl World {
     }
 
     /// Before a host goes on alone it has a guest, and one that is to join has none any more.
-    pub fn move_guests(&mut self, wish: &Wish) {
+    pub fn move_guests(&mut self, wish: &DesiredSpec) {
         for at in 0..self.hosts.len() {
             let host = &self.hosts[at];
             let has = host.db.guests.values().any(|of| *of == at);
@@ -116,7 +116,7 @@ impl World {
     /// A host takes the others out of its own database. Nobody expects it by then, or each side goes on with the
     /// guests of the other; and what both go on using a person has named, but for the last one, which nobody is
     /// left to share with.
-    pub(crate) fn watch_parting(&mut self, at: usize) {
+    pub(crate) fn watch_separation(&mut self, at: usize) {
         let (name, may_share) = (self.hosts[at].name.clone(), self.hosts[at].may_share);
         let expects = |host: &Host| {
             let config = host.daemon.as_ref().filter(|d| d.quorate).and_then(|d| d.config());

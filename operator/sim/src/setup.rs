@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use pvecm_agent::ports::DiskFile;
-use pvecm_core::conf::{Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, create};
+use pvecm_core::conf::{Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form};
 use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
 use serde_json::{Value, json};
 
-use crate::absence::{Stated, Tale};
+use crate::absence::{Declaration, Scenario};
 use crate::api::{Kind, Write};
 use crate::features::Feature;
 use crate::separation::STORAGE;
+use crate::spec_edits::{DesiredSpec, LinkSpec};
 use crate::spec_options::SpecOptions;
-use crate::spec_edits::{WantedLink, Wish};
 use crate::world::{Host, Mode, Qnetd, World};
 
 /// The cluster's name.
@@ -21,35 +21,35 @@ pub const CLUSTER: &str = "prod";
 
 /// How many hosts a seed has: 3 to 16, half of them 5 or fewer.
 pub fn hosts(world: &mut World) -> usize {
-    let few = world.dice.chance(550);
+    let few = world.rng.chance(550);
     let range = if few { 3..6 } else { 6..17 };
-    let most = if few || world.dice.chance(250) { range.end } else { 9 };
-    usize::try_from(world.dice.between(range.start, most)).unwrap_or(3)
+    let most = if few || world.rng.chance(250) { range.end } else { 9 };
+    usize::try_from(world.rng.between(range.start, most)).unwrap_or(3)
 }
 
 impl World {
     /// Makes hosts and the user's first wish. With `formed` hosts in a running cluster; 0: none runs.
-    pub fn set_up(&mut self, hosts: usize, formed: usize) -> Wish {
+    pub fn set_up(&mut self, hosts: usize, formed: usize) -> DesiredSpec {
         let networks = 4;
         self.hosts = (0..hosts).map(|at| Host::new(at, networks)).collect();
         if self.features.has(Feature::Qdevice) {
             self.hosts.push(Host { qnetd: Some(Qnetd::default()), ..Host::new(hosts, networks) });
         }
         let members = formed.max(1);
-        let mut wish = Wish {
+        let mut wish = DesiredSpec {
             nodes: (0..members).map(|at| (at, None)).collect(),
-            links: BTreeMap::from([(0, WantedLink { network: 0, priority: None, port: None })]),
+            links: BTreeMap::from([(0, LinkSpec { network: 0, priority: None, port: None })]),
             hosts,
             networks,
             token: None,
             crypto: None,
             key: 0,
             confirm_timeout_secs: 30,
-            dissolves: self.tale == Tale::Dissolution,
+            dissolves: self.scenario == Scenario::Dissolution,
             options: SpecOptions::default(),
         };
-        if self.dice.chance(500) {
-            wish.links.insert(1, WantedLink { network: 1, priority: Some(5), port: None });
+        if self.rng.chance(500) {
+            wish.links.insert(1, LinkSpec { network: 1, priority: Some(5), port: None });
         }
         if formed > 0 {
             self.install(&wish);
@@ -70,13 +70,13 @@ impl World {
         let mut spec = json!({});
         if qnetd.is_some() {
             spec["role"] = json!("Witness");
-        } else if self.tale == Tale::Separation {
+        } else if self.scenario == Scenario::Separation {
             spec["afterRemoval"] = json!("LiveAlone");
         }
         if *may_share {
             spec["sharedStorages"] = json!([STORAGE]);
         }
-        if let Some(Stated { dead, until }) = stated {
+        if let Some(Declaration { dead, until }) = stated {
             let kind = if *dead { "Dead" } else { "Away" };
             spec["absence"] = json!({"kind": kind, "because": "seen by itself"});
             let time = |millis: u64| Timestamp::from_millisecond(i64::try_from(millis).ok()?).ok();
@@ -89,7 +89,7 @@ impl World {
     }
 
     /// Writes the user's spec.
-    pub fn want(&mut self, wish: &Wish) {
+    pub fn want(&mut self, wish: &DesiredSpec) {
         let body = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
             "metadata": {"name": CLUSTER}, "spec": wish.spec()});
         let key = (Kind::Cluster, CLUSTER);
@@ -101,7 +101,7 @@ impl World {
     }
 
     /// A cluster that somebody made by hand: files, daemons, one ring.
-    fn install(&mut self, wish: &Wish) {
+    fn install(&mut self, wish: &DesiredSpec) {
         let Some(text) = text(wish) else {
             return self.broken("the first text cannot be formed".to_owned());
         };
@@ -120,10 +120,10 @@ impl World {
     }
 }
 
-fn text(wish: &Wish) -> Option<Vec<u8>> {
+fn text(wish: &DesiredSpec) -> Option<Vec<u8>> {
     let link = |number: &u8| LinkNumber::try_from(u32::from(*number)).ok();
     let node = |at: usize| {
-        let address = |(number, wanted): (&u8, &WantedLink)| {
+        let address = |(number, wanted): (&u8, &LinkSpec)| {
             Some((link(number)?, format!("10.0.{}.{}", wanted.network, at + 1)))
         };
         Some(NodeEntry {
@@ -133,7 +133,7 @@ fn text(wish: &Wish) -> Option<Vec<u8>> {
             addresses: wish.links.iter().map(address).collect::<Option<_>>()?,
         })
     };
-    let options = |(number, wanted): (&u8, &WantedLink)| {
+    let options = |(number, wanted): (&u8, &LinkSpec)| {
         let options = LinkOptions { priority: wanted.priority, ..LinkOptions::default() };
         Some((link(number)?, options))
     };

@@ -7,12 +7,12 @@ use pvecm_core::conf::{Config, token_growth_millis};
 use pvecm_core::ids::LinkNumber;
 use serde_json::{Value, json};
 
-use crate::rng::Dice;
+use crate::rng::Rng;
 use crate::spec_options::SpecOptions;
 
 /// One wanted link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct WantedLink {
+pub struct LinkSpec {
     /// Its network: 10.0.N.0/24.
     pub network: u8,
     /// Its priority.
@@ -23,11 +23,11 @@ pub struct WantedLink {
 
 /// The spec of the one cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wish {
+pub struct DesiredSpec {
     /// Hosts by place, and their votes where they are managed.
     pub nodes: BTreeMap<usize, Option<u32>>,
     /// Links by number.
-    pub links: BTreeMap<u8, WantedLink>,
+    pub links: BTreeMap<u8, LinkSpec>,
     /// Hosts that there are.
     pub hosts: usize,
     /// Networks that there are.
@@ -47,7 +47,7 @@ pub struct Wish {
 }
 
 /// One kind of edit; false: it does not fit.
-pub type Edit = fn(&mut Wish, &mut Dice) -> bool;
+pub type Edit = fn(&mut DesiredSpec, &mut Rng) -> bool;
 
 /// The kind of edit after which a host joins.
 pub const JOIN: &str = "let a host join";
@@ -78,14 +78,14 @@ pub const CRYPTO: [[&str; 4]; 3] = [
     ["AES192", "SHA384", "aes192", "sha384"],
 ];
 
-impl Wish {
+impl DesiredSpec {
     /// One edit that fits; its kind.
-    pub fn walk(&mut self, dice: &mut Dice) -> &'static str {
+    pub fn walk(&mut self, rng: &mut Rng) -> &'static str {
         loop {
-            let mut at = dice.below(KINDS.iter().map(|(_, weight, _)| weight).sum());
+            let mut at = rng.below(KINDS.iter().map(|(_, weight, _)| weight).sum());
             for (name, weight, edit) in KINDS {
                 if at < weight {
-                    if edit(self, dice) {
+                    if edit(self, rng) {
                         return name;
                     }
                     break;
@@ -96,12 +96,12 @@ impl Wish {
     }
 
     /// A host leaves, or one joins.
-    pub fn turn(&mut self, dice: &mut Dice) -> &'static str {
-        let leaves = self.nodes.len() == self.hosts || dice.chance(500);
-        if leaves && leave(self, dice) || !leaves && join(self, dice) {
+    pub fn turn(&mut self, rng: &mut Rng) -> &'static str {
+        let leaves = self.nodes.len() == self.hosts || rng.chance(500);
+        if leaves && leave(self, rng) || !leaves && join(self, rng) {
             return if leaves { LEAVE } else { JOIN };
         }
-        self.walk(dice)
+        self.walk(rng)
     }
 
     /// The spec as a person writes it.
@@ -221,60 +221,60 @@ impl Wish {
     }
 }
 
-fn add_link(wish: &mut Wish, dice: &mut Dice) -> bool {
+fn add_link(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
     let used = |network: &u8| wish.links.values().any(|link| link.network == *network);
     let free: Vec<u8> = (0..wish.networks).filter(|network| !used(network)).collect();
     let numbers: Vec<u8> = (0..8).filter(|number| !wish.links.contains_key(number)).collect();
-    let (Some(network), Some(number)) = (dice.pick(&free), dice.pick(&numbers)) else {
+    let (Some(network), Some(number)) = (rng.pick(&free), rng.pick(&numbers)) else {
         return false;
     };
-    let priority = dice.chance(400).then(|| 1 + u8::try_from(dice.below(9)).unwrap_or(0));
-    wish.links.insert(*number, WantedLink { network: *network, priority, port: None });
+    let priority = rng.chance(400).then(|| 1 + u8::try_from(rng.below(9)).unwrap_or(0));
+    wish.links.insert(*number, LinkSpec { network: *network, priority, port: None });
     true
 }
 
-fn remove_link(wish: &mut Wish, dice: &mut Dice) -> bool {
+fn remove_link(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
     let numbers: Vec<u8> = wish.links.keys().copied().collect();
     if numbers.len() < 2 {
         return false;
     }
-    dice.pick(&numbers).is_some_and(|number| wish.links.remove(number).is_some())
+    rng.pick(&numbers).is_some_and(|number| wish.links.remove(number).is_some())
 }
 
-fn change_priority(wish: &mut Wish, dice: &mut Dice) -> bool {
+fn change_priority(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
     let numbers: Vec<u8> = wish.links.keys().copied().collect();
-    let link = dice.pick(&numbers).and_then(|number| wish.links.get_mut(number));
-    let priority = Some(1 + u8::try_from(dice.below(30)).unwrap_or(0));
+    let link = rng.pick(&numbers).and_then(|number| wish.links.get_mut(number));
+    let priority = Some(1 + u8::try_from(rng.below(30)).unwrap_or(0));
     link.is_some_and(|link| std::mem::replace(&mut link.priority, priority) != priority)
 }
 
-fn change_votes(wish: &mut Wish, dice: &mut Dice) -> bool {
+fn change_votes(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
     let nodes: Vec<usize> = wish.nodes.keys().copied().collect();
-    let votes = Some(1 + u32::try_from(dice.below(3)).unwrap_or(0));
-    let node = dice.pick(&nodes).and_then(|at| wish.nodes.get_mut(at));
+    let votes = Some(1 + u32::try_from(rng.below(3)).unwrap_or(0));
+    let node = rng.pick(&nodes).and_then(|at| wish.nodes.get_mut(at));
     node.is_some_and(|known| std::mem::replace(known, votes) != votes)
 }
 
-fn join(wish: &mut Wish, _: &mut Dice) -> bool {
+fn join(wish: &mut DesiredSpec, _: &mut Rng) -> bool {
     let at = wish.nodes.len();
     at < wish.hosts && wish.nodes.insert(at, None).is_none()
 }
 
 /// The one that came last: its number is that of its place, and a later host of that place gets another.
-fn leave(wish: &mut Wish, _: &mut Dice) -> bool {
+fn leave(wish: &mut DesiredSpec, _: &mut Rng) -> bool {
     wish.nodes.len() > 1 && wish.nodes.pop_last().is_some()
 }
 
-fn change_timeout(wish: &mut Wish, dice: &mut Dice) -> bool {
-    let secs = 10 + u32::try_from(dice.below(20)).unwrap_or(0);
+fn change_timeout(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
+    let secs = 10 + u32::try_from(rng.below(20)).unwrap_or(0);
     std::mem::replace(&mut wish.confirm_timeout_secs, secs) != secs
 }
 
-fn move_link(wish: &mut Wish, dice: &mut Dice) -> bool {
+fn move_link(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
     let used = |network: &u8| wish.links.values().any(|link| link.network == *network);
     let free: Vec<u8> = (0..wish.networks).filter(|network| !used(network)).collect();
     let numbers: Vec<u8> = wish.links.keys().copied().collect();
-    let (Some(network), Some(number)) = (dice.pick(&free), dice.pick(&numbers)) else {
+    let (Some(network), Some(number)) = (rng.pick(&free), rng.pick(&numbers)) else {
         return false;
     };
     wish.links.get_mut(number).is_some_and(|link| {
@@ -283,24 +283,24 @@ fn move_link(wish: &mut Wish, dice: &mut Dice) -> bool {
     })
 }
 
-fn change_port(wish: &mut Wish, dice: &mut Dice) -> bool {
+fn change_port(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
     let numbers: Vec<u8> = wish.links.keys().copied().collect();
-    let port = Some(5_500 + u16::try_from(dice.below(100)).unwrap_or(0));
-    let link = dice.pick(&numbers).and_then(|number| wish.links.get_mut(number));
+    let port = Some(5_500 + u16::try_from(rng.below(100)).unwrap_or(0));
+    let link = rng.pick(&numbers).and_then(|number| wish.links.get_mut(number));
     link.is_some_and(|link| std::mem::replace(&mut link.port, port) != port)
 }
 
-fn change_token(wish: &mut Wish, dice: &mut Dice) -> bool {
-    let token = Some(1_000 + 100 * u32::try_from(dice.below(40)).unwrap_or(0));
+fn change_token(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
+    let token = Some(1_000 + 100 * u32::try_from(rng.below(40)).unwrap_or(0));
     std::mem::replace(&mut wish.token, token) != token
 }
 
-fn change_crypto(wish: &mut Wish, dice: &mut Dice) -> bool {
-    let crypto = Some(dice.index(CRYPTO.len()));
+fn change_crypto(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
+    let crypto = Some(rng.index(CRYPTO.len()));
     std::mem::replace(&mut wish.crypto, crypto) != crypto
 }
 
-fn exchange_key(wish: &mut Wish, dice: &mut Dice) -> bool {
-    wish.key += 1 + u32::from(dice.chance(200));
+fn exchange_key(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
+    wish.key += 1 + u32::from(rng.chance(200));
     true
 }

@@ -4,9 +4,9 @@ use pvecm_core::conf::Config;
 use serde_json::{Value, json};
 
 use crate::api::Kind;
-use crate::removed_nodes::Buried;
+use crate::removed_nodes::RemovedNode;
 use crate::setup::CLUSTER;
-use crate::spec_edits::Wish;
+use crate::spec_edits::DesiredSpec;
 use crate::world::{World, qnetd_network_address};
 
 /// The spec's `quorum.device.algorithm`, or `type: None`.
@@ -87,7 +87,7 @@ impl SpecOptions {
 
 impl World {
     /// Remembers the generation of a spec that was just written, if it cannot be reached.
-    pub(crate) fn watch_spec(&mut self, wish: &Wish) {
+    pub(crate) fn watch_spec(&mut self, wish: &DesiredSpec) {
         if wish.options.typo.is_some_and(|at| wish.nodes.contains_key(&at)) {
             let cluster = self.api.get(Kind::Cluster, CLUSTER);
             let generation = cluster.and_then(|c| c.value["metadata"]["generation"].as_i64());
@@ -97,7 +97,7 @@ impl World {
 
     /// Invariant: an unreachable spec removes no member. A node that is declared dead is removed
     /// whatever the spec says. `removed` are the nodes that a newly released stage removes.
-    pub(crate) fn check_unreachable_spec(&mut self, plan: &Value, removed: &[Buried]) {
+    pub(crate) fn check_unreachable_spec(&mut self, plan: &Value, removed: &[RemovedNode]) {
         let generation = plan["generation"].as_i64().unwrap_or(0);
         let member = removed.iter().find(|node| !node.dead);
         if let Some(node) = member.filter(|_| self.checks.unreachable_specs.contains(&generation)) {

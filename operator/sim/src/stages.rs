@@ -12,7 +12,7 @@ use serde::Deserialize as _;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::removed_nodes::Buried;
+use crate::removed_nodes::RemovedNode;
 use crate::votes::Votes;
 use crate::world::World;
 
@@ -39,7 +39,7 @@ pub struct KnownStage {
     /// Links that must be connected at the end.
     pub links: Vec<u8>,
     /// Whom its text takes off the list.
-    pub buries: Vec<Buried>,
+    pub buries: Vec<RemovedNode>,
     /// It was released.
     released: bool,
     votes: Votes,
@@ -63,11 +63,11 @@ pub fn digest_of(text: &Value) -> Option<Digest> {
     text["digest"].as_str().and_then(|hex| hex.parse().ok())
 }
 
-fn buried(tombstone: &Value) -> Option<Buried> {
+fn buried(tombstone: &Value) -> Option<RemovedNode> {
     let place: usize = tombstone["name"].as_str()?.strip_prefix('n')?.parse().ok()?;
     let id = u32::try_from(tombstone["nodeId"].as_u64()?).ok()?;
     let dead = !tombstone["keepsKey"].is_null();
-    Some(Buried { at: place.checked_sub(1)?, id: NodeId::try_from(id).ok()?, dead })
+    Some(RemovedNode { at: place.checked_sub(1)?, id: NodeId::try_from(id).ok()?, dead })
 }
 
 impl KnownStage {
@@ -81,7 +81,7 @@ impl KnownStage {
         };
         let actions = stage["actions"].as_array().into_iter().flatten();
         let actions = actions.filter_map(|host| host["actions"].as_array()).flatten();
-        let mut buries: Vec<Buried> =
+        let mut buries: Vec<RemovedNode> =
             actions.filter_map(|action| buried(&action["bury"])).collect();
         buries.dedup();
         let link = |probe: &Value| u8::try_from(probe["linkConnected"]["link"].as_u64()?).ok();
@@ -169,7 +169,7 @@ impl Stages {
 
     /// Whom this text takes off the list.
     #[must_use]
-    pub fn buried(&self, digest: Digest) -> Vec<Buried> {
+    pub fn buried(&self, digest: Digest) -> Vec<RemovedNode> {
         let stages = self.known.values().filter(|stage| stage.digest == Some(digest));
         stages.flat_map(|stage| stage.buries.clone()).collect()
     }
@@ -182,13 +182,13 @@ impl Stages {
 
     /// Whom the stages of a change take off the list.
     #[must_use]
-    pub fn buried_by(&self, change: u64) -> Vec<Buried> {
+    pub fn buried_by(&self, change: u64) -> Vec<RemovedNode> {
         let stages = self.known.range((change, 0)..=(change, u32::MAX));
         stages.flat_map(|(_, stage)| stage.buries.clone()).collect()
     }
 
     /// A stage counts as released; whom it takes off the list, where that is news.
-    pub fn released(&mut self, key: StageKey) -> Vec<Buried> {
+    pub fn released(&mut self, key: StageKey) -> Vec<RemovedNode> {
         let Some(stage) = self.known.get_mut(&key) else { return Vec::new() };
         let is_news = !std::mem::replace(&mut stage.released, true);
         if is_news { stage.buries.clone() } else { Vec::new() }

@@ -8,8 +8,8 @@ use tokio::task::JoinHandle;
 use crate::api::Kind;
 use crate::faults::Rates;
 use crate::run::{keep_all_running, pause};
+use crate::spec_edits::{DesiredSpec, LinkSpec};
 use crate::trace::Trace;
-use crate::spec_edits::{WantedLink, Wish};
 use crate::world::{Shared, World, runtime};
 
 /// Any will do: nothing goes wrong.
@@ -23,7 +23,7 @@ const SILENCE: Duration = Duration::from_secs(30);
 
 /// The objects of one cluster.
 #[derive(Debug, Clone)]
-pub struct Settled {
+pub struct SteadyCluster {
     /// Its `PveCluster`.
     pub cluster: Value,
     /// The `PveHost` of each member.
@@ -33,12 +33,12 @@ pub struct Settled {
 }
 
 /// Lets so many hosts form a cluster with two links and go through so many changes, one after the other.
-pub fn settled(hosts: usize, changes: u8) -> Result<Settled, String> {
+pub fn settled(hosts: usize, changes: u8) -> Result<SteadyCluster, String> {
     let runtime = runtime();
     runtime.block_on(live(hosts, changes))
 }
 
-async fn live(hosts: usize, changes: u8) -> Result<Settled, String> {
+async fn live(hosts: usize, changes: u8) -> Result<SteadyCluster, String> {
     let shared = Shared::new(SEED, Rates::default(), Trace::new(false));
     let mut wish = shared.with(|world| {
         world.operators = vec![None];
@@ -47,13 +47,13 @@ async fn live(hosts: usize, changes: u8) -> Result<Settled, String> {
     let tasks = keep_all_running(&shared);
     wait(&shared, &wish).await?;
     for priority in 1..=changes {
-        let link = WantedLink { network: 1, priority: Some(priority), port: None };
+        let link = LinkSpec { network: 1, priority: Some(priority), port: None };
         wish.links.insert(1, link);
         shared.with(|world| world.want(&wish));
         wait(&shared, &wish).await?;
     }
     tasks.iter().for_each(JoinHandle::abort);
-    Ok(shared.with(|world| Settled {
+    Ok(shared.with(|world| SteadyCluster {
         cluster: objects(world, Kind::Cluster).remove(0),
         hosts: objects(world, Kind::Host),
         changes: objects(world, Kind::Change),
@@ -61,7 +61,7 @@ async fn live(hosts: usize, changes: u8) -> Result<Settled, String> {
 }
 
 /// Until all is as wanted and nobody has anything more to say.
-async fn wait(shared: &Shared, wish: &Wish) -> Result<(), String> {
+async fn wait(shared: &Shared, wish: &DesiredSpec) -> Result<(), String> {
     let end = shared.with(|world| world.now()) + PATIENCE;
     loop {
         let before = shared.with(|world| world.api.writes);
@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn a_settled_cluster_has_what_it_wants_and_the_changes_that_led_there() {
-        let Settled { cluster, hosts, changes } = settled(3, 2).unwrap();
+        let SteadyCluster { cluster, hosts, changes } = settled(3, 2).unwrap();
         assert_eq!(cluster["status"]["nodesReady"], "3/3");
         assert_eq!((hosts.len(), changes.len()), (3, 2));
         for change in &changes {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pvecm_sim::absence::Tale;
+use pvecm_sim::absence::Scenario;
 use pvecm_sim::faults::Rates;
 use pvecm_sim::features::Features;
 use pvecm_sim::run::{Options, run};
@@ -14,7 +14,7 @@ const MAX_SEEDS: u64 = 80;
 fn stories(features: &str, hosts: usize) -> Options {
     Options {
         features: Some(Features::named(features).expect("known features")),
-        tale: Some(Tale::None),
+        scenario: Some(Scenario::None),
         hosts: Some(hosts),
         rates: Some(Rates::default()),
         words: false,
@@ -38,7 +38,7 @@ fn assert_events(options: Options, events: &[&str]) {
 #[test]
 fn ha_is_disarmed_and_armed_and_recovers_the_guests_of_a_dead_node() {
     let events = ["HA disarmed", "HA armed", "active LRM restarted", "HA service recovered"];
-    assert_events(Options { tale: Some(Tale::Dead), ..stories("ha", 4) }, &events);
+    assert_events(Options { scenario: Some(Scenario::Dead), ..stories("ha", 4) }, &events);
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn the_qdevice_votes_and_its_witness_fails() {
 
 #[test]
 fn the_witness_rejects_a_node_that_was_removed_as_dead() {
-    let options = Options { tale: Some(Tale::Recovery), ..stories("qdevice", 2) };
+    let options = Options { scenario: Some(Scenario::Recovery), ..stories("qdevice", 2) };
     assert_events(options, &["QDevice certificate revoked"]);
 }
 

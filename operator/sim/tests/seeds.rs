@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use pvecm_sim::absence::Tale;
+use pvecm_sim::absence::Scenario;
 use pvecm_sim::faults::Rates;
 use pvecm_sim::features::Features;
 use pvecm_sim::run::{Options, Report, run};
@@ -66,22 +66,26 @@ fn no_seed_breaks_a_rule() {
 #[test]
 fn the_dead_are_held_who_was_away_follows_and_quorum_is_recovered() {
     let told = [
-        (Tale::Dead, "gate corosync is held"),
-        (Tale::Away, "gate corosync.conf is refreshed"),
-        (Tale::Recovery, "gate corosync is held"),
-        (Tale::Separation, "goes on alone"),
-        (Tale::Dissolution, "goes on alone"),
+        (Scenario::Dead, "gate corosync is held"),
+        (Scenario::Away, "gate corosync.conf is refreshed"),
+        (Scenario::Recovery, "gate corosync is held"),
+        (Scenario::Separation, "goes on alone"),
+        (Scenario::Dissolution, "goes on alone"),
     ];
-    for (tale, words) in told {
-        let options =
-            Options { rates: Some(Rates::default()), tale: Some(tale), words: true, ..plain() };
+    for (scenario, words) in told {
+        let options = Options {
+            rates: Some(Rates::default()),
+            scenario: Some(scenario),
+            words: true,
+            ..plain()
+        };
         let mut happened = 0;
         for seed in 2_000..2_006 {
             let report = run(seed, options);
-            assert_eq!(report.broken, None, "{tale:?}, seed {seed}");
+            assert_eq!(report.broken, None, "{scenario:?}, seed {seed}");
             happened += usize::from(report.words.iter().any(|line| line.contains(words)));
         }
-        assert!(happened > 0, "{tale:?}: `{words}` in none of the seeds");
+        assert!(happened > 0, "{scenario:?}: `{words}` in none of the seeds");
     }
 }
 

@@ -9,9 +9,9 @@ mod deny;
 mod docs;
 mod fuzz;
 mod image;
+mod mutations;
 mod package;
 mod packages;
-mod mutations;
 mod step;
 mod test;
 

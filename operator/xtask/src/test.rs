@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result};
 use crate::check::{self, Missing};
 use crate::count::Count;
 use crate::step::step;
-use crate::{cargo, deny, fuzz, image, package, packages, mutations};
+use crate::{cargo, deny, fuzz, image, mutations, package, packages};
 
 /// For how long each parser is fuzzed: enough to find again what it found once.
 const FUZZ_SECONDS: u32 = 10;

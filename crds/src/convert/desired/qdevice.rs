@@ -2,8 +2,8 @@
 
 use std::net::{AddrParseError, IpAddr};
 
-use pvecm_core::qdevice::{AlgorithmWish, DeviceWish, Voter, WantedDevice};
 use pvecm_core::ids::IdError;
+use pvecm_core::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, Voter};
 
 use super::{InvalidSpec, optional};
 use crate::cluster::{Device, DeviceAlgorithm, DeviceType};
@@ -13,7 +13,7 @@ pub(super) fn wish(device: &Device) -> Result<DeviceWish, InvalidSpec> {
     let Some(voter) = voter(device)? else { return Ok(DeviceWish::Absent) };
     let generation = device.certificate_generation;
     let generation = optional("spec.quorum.device.certificateGeneration", generation)?;
-    Ok(DeviceWish::Present(WantedDevice {
+    Ok(DeviceWish::Present(DesiredDevice {
         voter,
         algorithm: match device.algorithm {
             None | Some(DeviceAlgorithm::Auto) => AlgorithmWish::Auto,

@@ -5,7 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use pvecm_core::whatif::{Electorate, Event};
+use pvecm_core::whatif::{Event, VoteModel};
 use pvecm_e2e::network::Network;
 use pvecm_e2e::wait::wait_until;
 use pvecm_e2e::{Host, Lab};
@@ -42,7 +42,7 @@ pub fn prepare(lab: &Lab) -> Result<()> {
 
 impl<'lab> Cluster<'lab> {
     /// Ends whatever runs on the lab's hosts, and starts the case's cluster.
-    pub fn start(lab: &'lab Lab, case: &Case, text: &str, electorate: &Electorate) -> Result<Self> {
+    pub fn start(lab: &'lab Lab, case: &Case, text: &str, electorate: &VoteModel) -> Result<Self> {
         let hosts = lab.hosts();
         each(&hosts, |host| if host.is_witness() { serve(host) } else { clear(host) })?;
         let witness = *hosts.iter().find(|host| host.is_witness()).context("no witness")?;

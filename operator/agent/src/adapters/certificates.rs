@@ -22,7 +22,7 @@ use super::disk::{
 use super::nss::{AUTHORITY, Folders, NODE, PASSWORD, certutil, pk12util};
 use super::services::run;
 use crate::certificate::{answers, asks_for, fingerprint, is_for, to_der, to_pem};
-use crate::ports::{Certificates, KeptCertificate, LyingCertificates, RequestFor};
+use crate::ports::{Certificates, InstalledCertificates, RequestFor, StoredCertificate};
 
 const HOME: &str = "/etc/corosync/qdevice/net";
 /// What the daemon starts with, what it is to start with, and what it started with before.
@@ -58,7 +58,7 @@ impl NodeCertificates {
     }
 
     /// A folder without a witness is no use to anybody.
-    fn kept(&self, name: &str) -> Option<KeptCertificate> {
+    fn kept(&self, name: &str) -> Option<StoredCertificate> {
         let folder = self.folder(name);
         let found = self.folders.look(&folder)?;
         let authority = fingerprint(&found.authority?).ok()?;
@@ -66,7 +66,7 @@ impl NodeCertificates {
         let generation = generation.and_then(|text| text.trim().parse().ok()).unwrap_or(0);
         let request = fs::read(folder.join(REQUEST_FILE)).ok();
         let request = request.and_then(|bytes| to_pem::<CertReq>(&bytes).ok());
-        Some(KeptCertificate { authority, generation, issued: found.node, request })
+        Some(StoredCertificate { authority, generation, issued: found.node, request })
     }
 
     fn is_laid(&self, wanted: &RequestFor<'_>) -> bool {
@@ -202,8 +202,8 @@ impl NodeCertificates {
 }
 
 impl Certificates for NodeCertificates {
-    fn lying(&self) -> LyingCertificates {
-        LyingCertificates { in_use: self.kept(IN_USE), laid: self.kept(LAID) }
+    fn lying(&self) -> InstalledCertificates {
+        InstalledCertificates { in_use: self.kept(IN_USE), laid: self.kept(LAID) }
     }
 
     fn request<'a>(

@@ -13,12 +13,12 @@ use std::time::Duration;
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use pvecm_core::conf::Transport;
-use pvecm_core::link_quality::Pings;
 use pvecm_core::ids::{LinkNumber, NodeId};
+use pvecm_core::link_quality::Pings;
 use rust_corosync::{self as cs, DispatchFlags, TrackFlags, cfg, cmap, cpg, quorum, votequorum};
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::recycled_connection::Renewed;
+use super::recycled_connection::RecycledConnection;
 use super::services::run;
 use crate::ports::{
     Corosync, CorosyncError, CorosyncEvent, CorosyncView, DeviceState, Votes, runs_on,
@@ -68,11 +68,11 @@ type Values = Arc<BTreeMap<String, String>>;
 #[derive(Default)]
 struct Reader {
     icmap: Option<cmap::Handle>,
-    stats: Option<Renewed<cmap::Handle, cs::CsError>>,
+    stats: Option<RecycledConnection<cmap::Handle, cs::CsError>>,
     /// Never renewed: by this one a view notices that `icmap` is of a daemon that has ended.
     quorum: Option<quorum::Handle>,
-    cfg: Option<Renewed<cfg::Handle, cs::CsError>>,
-    votes: Option<Renewed<votequorum::Handle, cs::CsError>>,
+    cfg: Option<RecycledConnection<cfg::Handle, cs::CsError>>,
+    votes: Option<RecycledConnection<votequorum::Handle, cs::CsError>>,
 }
 
 /// The running corosync.
@@ -292,10 +292,10 @@ impl Reader {
         *lock(&CMAP) = Some(Arc::new(values));
         Ok(Self {
             icmap: Some(icmap),
-            stats: Some(Renewed::open(|| cmap::initialize(cmap::Map::Stats))?),
+            stats: Some(RecycledConnection::open(|| cmap::initialize(cmap::Map::Stats))?),
             quorum: Some(quorum::initialize(&model, 0)?.0),
-            cfg: Some(Renewed::open(|| cfg::initialize(&NO_CALLBACKS))?),
-            votes: Renewed::open(|| votequorum::initialize(&NO_VOTE_CALLBACKS)).ok(),
+            cfg: Some(RecycledConnection::open(|| cfg::initialize(&NO_CALLBACKS))?),
+            votes: RecycledConnection::open(|| votequorum::initialize(&NO_VOTE_CALLBACKS)).ok(),
         })
     }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use pvecm_core::protocol::Attempt;
 use tempfile::NamedTempFile;
 
-use crate::ports::{Board, Disk, DiskFile, LedgerStore};
+use crate::ports::{Disk, DiskFile, LedgerStore, MetricsSink};
 
 const DATABASE: &str = "/var/lib/pve-cluster/config.db";
 const BACKUPS: &str = "/var/lib/pve-cluster/backup";
@@ -260,7 +260,7 @@ fn move_database(from: &str, to: &str) -> io::Result<()> {
 #[derive(Debug, Clone)]
 pub struct PublicFile(pub PathBuf);
 
-impl Board for PublicFile {
+impl MetricsSink for PublicFile {
     fn show(&self, text: &str) -> io::Result<()> {
         let file = beside(&self.0, text.as_bytes(), 0o644)?;
         file.persist(&self.0).map(drop).map_err(|failed| failed.error)

@@ -6,21 +6,21 @@ mod corosync;
 mod disk;
 mod guest_cleanup;
 mod ha;
-mod qnetd;
 mod lock_directory;
-mod system_info;
-mod node_references;
 mod network;
+mod node_references;
 mod nss;
 mod pmxcfs;
+mod qnetd;
+mod recycled_connection;
 #[cfg(test)]
 mod removal_tests;
-mod recycled_connection;
 mod resolver;
 mod services;
-mod sshd;
-mod tcp_probe;
 mod ssh_keys;
+mod sshd;
+mod system_info;
+mod tcp_probe;
 mod vmlist;
 
 use std::sync::Arc;
@@ -30,13 +30,13 @@ pub use certificates::NodeCertificates;
 pub use corosync::{RealCorosync, watch};
 pub use disk::{FileStore, PublicFile, RealDisk, remove_unfinished, replace_file};
 pub use ha::HaManager;
-pub use qnetd::Qnetd;
-pub use system_info::{RealClock, RealMachine, Threads, hostname};
-pub use network::Cards;
+pub use network::Interfaces;
 pub use pmxcfs::RealPmxcfs;
+pub use qnetd::Qnetd;
 pub use resolver::resolve;
 pub use services::{Systemd, run_within};
 pub use ssh_keys::NodeTrust;
+pub use system_info::{RealClock, RealSystemInfo, Threads, hostname};
 
 impl Host {
     /// This machine.
@@ -52,8 +52,8 @@ impl Host {
             trust: Arc::new(NodeTrust::new(files)),
             certificates: Arc::new(NodeCertificates::default()),
             issuer: Arc::new(Qnetd::default()),
-            machine: Arc::new(RealMachine::default()),
-            network: Arc::new(Cards),
+            machine: Arc::new(RealSystemInfo::default()),
+            network: Arc::new(Interfaces),
             clock: Arc::new(RealClock::new()?),
             workers: Arc::new(Threads),
         })

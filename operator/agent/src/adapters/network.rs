@@ -10,7 +10,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_core::link_quality::{Large, Measured};
 
-use crate::ports::{Network, Survey, Way};
+use crate::ports::{Network, NetworkPath, PathSurvey};
 
 /// Enough that five packets lost of a hundred are seen (two of two hundred or fewer are in one case of 400), within
 /// less than a second: by several `ping`s, since one takes a core for itself when it is to send again within 10 ms.
@@ -30,15 +30,15 @@ const CONNECT_WITHIN: Duration = Duration::from_secs(3);
 
 /// This host's network cards.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Cards;
+pub struct Interfaces;
 
-impl Network for Cards {
-    fn survey(&self, ways: &[Way<'_>], own: &[Way<'_>]) -> Survey {
+impl Network for Interfaces {
+    fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey {
         thread::scope(|scope| {
             let claimed = scope.spawn(|| side_by_side(own, claimed_by_another));
             let ways =
                 ways.chunks(AT_A_TIME).flat_map(|some| side_by_side(some, measure)).collect();
-            Survey { ways, claimed: joined(claimed) }
+            PathSurvey { ways, claimed: joined(claimed) }
         })
     }
 
@@ -63,7 +63,7 @@ fn joined<T>(thread: ScopedJoinHandle<'_, T>) -> T {
     thread.join().unwrap_or_else(|panic| resume_unwind(panic))
 }
 
-fn measure(way: &Way<'_>) -> Result<Measured, String> {
+fn measure(way: &NetworkPath<'_>) -> Result<Measured, String> {
     let each = (REQUESTS / PINGS).to_string();
     let small = side_by_side(&[way; PINGS as usize], |way| ping(way, &["-i", EVERY, "-c", &each]));
     let small = small.into_iter().collect::<Result<Vec<_>, _>>()?.concat();
@@ -75,7 +75,7 @@ fn measure(way: &Way<'_>) -> Result<Measured, String> {
     Ok(Measured { sent: REQUESTS, round_trips_us: small, large: Some(large(way)?) })
 }
 
-fn large(way: &Way<'_>) -> Result<Large, String> {
+fn large(way: &NetworkPath<'_>) -> Result<Large, String> {
     let card = cards()?.into_iter().find(|card| card.name == way.card);
     let card = card.ok_or_else(|| format!("the MTU of {} is not known", way.card))?;
     // A loopback says more than a packet can have.
@@ -95,7 +95,7 @@ fn large(way: &Way<'_>) -> Result<Large, String> {
 }
 
 /// The answers' round trips in microseconds.
-fn ping(way: &Way<'_>, how: &[&str]) -> Result<Vec<u32>, String> {
+fn ping(way: &NetworkPath<'_>, how: &[&str]) -> Result<Vec<u32>, String> {
     // Bound as corosync's sockets are: to the address, not to its card. In a routed mesh the kernel finds another card
     // for each peer.
     let mut ping = Command::new("ping");
@@ -122,7 +122,7 @@ fn round_trips(printed: &str) -> Vec<u32> {
 
 /// The probe for a duplicate address (RFC 5227): whoever answers has it. A machine that has two cards in one
 /// network hears itself. On a card without ARP, a tunnel's say, there is nobody to ask: `arping` ends well then.
-fn claimed_by_another(own: &Way<'_>) -> Result<Option<String>, String> {
+fn claimed_by_another(own: &NetworkPath<'_>) -> Result<Option<String>, String> {
     // The kernel asks for itself before it uses an address of IPv6.
     if own.address.is_ipv6() {
         return Ok(None);
@@ -152,13 +152,13 @@ fn answered(printed: &str) -> impl Iterator<Item = String> {
 
 /// A network card of this host.
 #[derive(Debug, PartialEq, Eq)]
-struct Card {
+struct Interface {
     name: String,
     mtu: u32,
     hardware: String,
 }
 
-fn cards() -> Result<Vec<Card>, String> {
+fn cards() -> Result<Vec<Interface>, String> {
     let mut ip = Command::new("ip");
     ip.args(["-o", "link", "show"]);
     let output = run(ip)?;
@@ -166,14 +166,14 @@ fn cards() -> Result<Vec<Card>, String> {
 }
 
 /// A line of `ip -o link show`.
-fn card(line: &str) -> Option<Card> {
+fn card(line: &str) -> Option<Interface> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let after = |found: &dyn Fn(&str) -> bool| {
         words.iter().position(|word| found(word)).and_then(|at| words.get(at + 1))
     };
     // One end of a cable within the machine names the other behind an @.
     let name = words.get(1)?.trim_end_matches(':').split('@').next()?;
-    Some(Card {
+    Some(Interface {
         name: name.to_owned(),
         mtu: after(&|word| word == "mtu")?.parse().ok()?,
         hardware: after(&|word| word.starts_with("link/"))?.to_lowercase(),
@@ -222,8 +222,11 @@ mod tests {
     fn cards_are_read_as_ip_prints_them() {
         let line = "4: net1@if5: <BROADCAST,UP,LOWER_UP> mtu 1500 qdisc noqueue state UP mode DEFAULT group default qlen \
                     1000\\    link/ether 02:AB:cd:00:00:01 brd ff:ff:ff:ff:ff:ff link-netnsid 0";
-        let net1 =
-            Card { name: "net1".to_owned(), mtu: 1500, hardware: "02:ab:cd:00:00:01".to_owned() };
+        let net1 = Interface {
+            name: "net1".to_owned(),
+            mtu: 1500,
+            hardware: "02:ab:cd:00:00:01".to_owned(),
+        };
         assert_eq!(card(line), Some(net1));
         assert_eq!(card(""), None);
     }
@@ -232,20 +235,20 @@ mod tests {
     #[test]
     fn this_machine_is_reached_without_loss() {
         let local = "127.0.0.1".parse().unwrap();
-        let way = Way { card: "lo", from: local, address: local };
+        let way = NetworkPath { card: "lo", from: local, address: local };
         let measured = measure(&way).unwrap();
         assert_eq!((measured.sent, measured.round_trips_us.len()), (REQUESTS, REQUESTS as usize));
         let whole = measured.large.unwrap();
         assert_eq!(whole.passes, Some(whole.mtu));
         let elsewhere = "192.0.2.1".parse().unwrap();
-        let nowhere = measure(&Way { from: elsewhere, ..way }).unwrap_err();
+        let nowhere = measure(&NetworkPath { from: elsewhere, ..way }).unwrap_err();
         assert!(nowhere.starts_with("no request leaves from 192.0.2.1: "), "{nowhere}");
         assert_eq!(claimed_by_another(&way), Ok(None), "it has no ARP");
-        let unasked = claimed_by_another(&Way { card: "no-card", ..way }).unwrap_err();
+        let unasked = claimed_by_another(&NetworkPath { card: "no-card", ..way }).unwrap_err();
         assert!(unasked.starts_with("no probe leaves by no-card: "), "{unasked}");
-        let unknown = large(&Way { card: "no-card", ..way }).unwrap_err();
+        let unknown = large(&NetworkPath { card: "no-card", ..way }).unwrap_err();
         assert_eq!(unknown, "the MTU of no-card is not known");
         // In a routed mesh the address is on other cards as well, and the peer behind one of those.
-        assert!(!ping(&Way { card: "no-card", ..way }, &["-c", "1"]).unwrap().is_empty());
+        assert!(!ping(&NetworkPath { card: "no-card", ..way }, &["-c", "1"]).unwrap().is_empty());
     }
 }

@@ -87,7 +87,7 @@ pub(super) fn sweep(files: &RealPmxcfs, gone: &Tombstone, keys: &[RootKey]) -> i
     let archive = files.root().join(ARCHIVE).join(format!("{name}-{node_id}"));
     let guests = if *lives_alone { Guests::Go } else { Guests::Stay };
     // It still has the cluster's files: switched on again, it must learn from somebody that it has left.
-    let key = if keeps_key.is_some() { KeyFate::Asks } else { KeyFate::Goes };
+    let key = if keeps_key.is_some() { KeyAction::Asks } else { KeyAction::Goes };
     let revocation = Revocation::of_removed(gone, keys);
     if revocation.is_key_shared() {
         tracing::warn!(
@@ -109,7 +109,7 @@ enum Guests {
 
 /// What becomes of the key of root on a node that is put away.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum KeyFate {
+enum KeyAction {
     /// It opens nothing any more.
     Goes,
     /// It asks the gate's question, and opens nothing else.
@@ -120,7 +120,7 @@ enum KeyFate {
 struct Departure<'a> {
     name: &'a NodeName,
     guests: Guests,
-    key: KeyFate,
+    key: KeyAction,
     revocation: Revocation,
 }
 
@@ -141,18 +141,20 @@ fn put_node_away(files: &RealPmxcfs, archive: &Path, node: &Departure<'_>) -> io
     };
     let is_key = |line: &str| node.revocation.matches(line) || was_restricted(line);
     let becomes = |line: &str| match key {
-        _ if !is_key(line) => Fate::Stays,
-        KeyFate::Asks if line.starts_with(&asks) => Fate::Stays,
+        _ if !is_key(line) => LineAction::Stays,
+        KeyAction::Asks if line.starts_with(&asks) => LineAction::Stays,
         // Options that it has already go on to bind it.
-        KeyFate::Asks if line.starts_with("ssh-") => Fate::Becomes(format!("{asks} {line}")),
-        KeyFate::Asks => Fate::Becomes(format!("{asks},{line}")),
-        KeyFate::Goes => Fate::Goes,
+        KeyAction::Asks if line.starts_with("ssh-") => {
+            LineAction::Becomes(format!("{asks} {line}"))
+        }
+        KeyAction::Asks => LineAction::Becomes(format!("{asks},{line}")),
+        KeyAction::Goes => LineAction::Goes,
     };
     let is_host = |line: &str| {
         let mut names = line.split_whitespace().next().unwrap_or_default().split(',');
         names.any(|named| named == name.as_str())
     };
-    let is_known = |line: &str| if is_host(line) { Fate::Goes } else { Fate::Stays };
+    let is_known = |line: &str| if is_host(line) { LineAction::Goes } else { LineAction::Stays };
     take_lines(files, "authorized_keys", archive, becomes)?;
     take_lines(files, "known_hosts", archive, is_known)?;
     let directory = node_folder(files.root(), name);
@@ -168,7 +170,7 @@ const HA: [&str; 6] =
     ["resources.cfg", "rules.cfg", "groups.cfg", "manager_status", "crm_commands", "fence.cfg"];
 
 /// On a host that goes on alone. Its own folder is never touched.
-pub(super) fn put_others_away(
+pub(super) fn archive_other_nodes(
     files: &RealPmxcfs,
     peers: &BTreeSet<NodeName>,
     keys: &[RootKey],
@@ -187,14 +189,14 @@ pub(super) fn put_others_away(
     all.extend(peers.iter().cloned());
     for name in all.iter().filter(|name| name.as_str() != files.hostname()) {
         let revocation = Revocation::of_peer(name.as_str(), files.hostname(), keys);
-        let node = Departure { name, guests: Guests::Go, key: KeyFate::Goes, revocation };
+        let node = Departure { name, guests: Guests::Go, key: KeyAction::Goes, revocation };
         put_node_away(files, &archive.join(name.as_str()), &node)?;
     }
     Ok(())
 }
 
 /// What becomes of a line of a file that is put away.
-enum Fate {
+enum LineAction {
     Stays,
     Goes,
     /// This stands in its place.
@@ -206,16 +208,16 @@ fn take_lines(
     files: &RealPmxcfs,
     name: &str,
     archive: &Path,
-    fate: impl Fn(&str) -> Fate,
+    fate: impl Fn(&str) -> LineAction,
 ) -> io::Result<()> {
     let path = files.root().join("priv").join(name);
     let Some(bytes) = read_optional(&path)? else { return Ok(()) };
     let (mut gone, mut kept) = (Vec::new(), Vec::new());
     for line in bytes.split_inclusive(|byte| *byte == b'\n') {
         match fate(&String::from_utf8_lossy(line)) {
-            Fate::Stays => kept.extend_from_slice(line),
-            Fate::Goes => gone.extend_from_slice(line),
-            Fate::Becomes(other) => {
+            LineAction::Stays => kept.extend_from_slice(line),
+            LineAction::Goes => gone.extend_from_slice(line),
+            LineAction::Becomes(other) => {
                 gone.extend_from_slice(line);
                 kept.extend_from_slice(other.as_bytes());
             }
@@ -481,7 +483,7 @@ pub(super) mod tests {
             ("storage.cfg", "dir: local"),
         ]);
         let peers = ["n1", "n2", "n3"].map(|name| name.parse().unwrap()).into();
-        real.put_others_away(&peers, &[]).unwrap();
+        real.archive_other_nodes(&peers, &[]).unwrap();
         let after = [
             ("nodes/n1/qemu-server/100.conf", "own"),
             ("priv/authorized_keys", "A root@n1\nE me\n"),
@@ -498,7 +500,7 @@ pub(super) mod tests {
         ]
         .map(|(path, text)| (path.to_owned(), text.to_owned()));
         assert_eq!(all(folder.path()), after);
-        real.put_others_away(&peers, &[]).unwrap();
+        real.archive_other_nodes(&peers, &[]).unwrap();
         assert_eq!(all(folder.path()), after, "a second time there is nothing to do");
     }
 }

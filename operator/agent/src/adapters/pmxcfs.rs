@@ -202,8 +202,8 @@ impl ClusterFiles for RealPmxcfs {
         node_references::sweep(self, gone, keys)
     }
 
-    fn put_others_away(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()> {
-        node_references::put_others_away(self, peers, keys)
+    fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()> {
+        node_references::archive_other_nodes(self, peers, keys)
     }
 }
 

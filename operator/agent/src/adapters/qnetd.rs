@@ -19,7 +19,7 @@ use x509_cert::request::CertReq;
 use super::nss::{Folders, certutil};
 use super::services::{run, run_within};
 use crate::certificate::{answers, asks_for, opens, to_der, to_pem};
-use crate::ports::{Issuer, Voters};
+use crate::ports::{QnetdClients, QnetdServer};
 
 const FOLDER: &str = "/etc/corosync/qnetd/nssdb";
 /// Where the daemon says which process it is.
@@ -41,7 +41,7 @@ const LONGEST: u64 = 1 << 20;
 #[derive(Debug, Default)]
 pub struct Qnetd(Folders);
 
-impl Issuer for Qnetd {
+impl QnetdServer for Qnetd {
     fn authority(&self) -> Option<String> {
         self.0.look(Path::new(FOLDER))?.authority
     }
@@ -53,7 +53,7 @@ impl Issuer for Qnetd {
         name.is_ok_and(|name| name.trim() == DAEMON)
     }
 
-    fn voters(&self) -> Option<Voters> {
+    fn voters(&self) -> Option<QnetdClients> {
         let said = ask(b"list \n").ok()?;
         Some(listed(said.strip_prefix("OK\n")?))
     }
@@ -112,8 +112,8 @@ fn ask(command: &[u8]) -> io::Result<String> {
 }
 
 /// Who is connected, of a list of clusters with their nodes.
-fn listed(said: &str) -> Voters {
-    let mut voters = Voters::new();
+fn listed(said: &str) -> QnetdClients {
+    let mut voters = QnetdClients::new();
     let mut cluster = None;
     for line in said.lines().map(str::trim) {
         if let Some(name) = line.strip_prefix("Cluster \"").and_then(|l| l.strip_suffix("\":")) {

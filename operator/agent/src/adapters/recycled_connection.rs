@@ -10,13 +10,13 @@ use std::cell::{Cell, RefCell};
 const QUESTIONS: u32 = 500;
 
 /// A connection that keeps nothing from one question to the next.
-pub struct Renewed<T, E> {
+pub struct RecycledConnection<T, E> {
     open: fn() -> Result<T, E>,
     connection: RefCell<T>,
     asked: Cell<u32>,
 }
 
-impl<T, E> Renewed<T, E> {
+impl<T, E> RecycledConnection<T, E> {
     /// Connects for the first time.
     pub fn open(open: fn() -> Result<T, E>) -> Result<Self, E> {
         Ok(Self { open, connection: RefCell::new(open()?), asked: Cell::new(0) })
@@ -45,7 +45,7 @@ mod tests {
         static TRIES: AtomicU32 = AtomicU32::new(0);
         let all_but_the_third =
             || Some(TRIES.fetch_add(1, Ordering::Relaxed) + 1).filter(|n| *n != 3).ok_or(());
-        let renewed = Renewed::open(all_but_the_third).unwrap();
+        let renewed = RecycledConnection::open(all_but_the_third).unwrap();
         let mut asked: Vec<u32> = (0..3 * QUESTIONS).map(|_| renewed.ask(|which| *which)).collect();
         asked.dedup();
         assert_eq!(asked, [1, 2, 4]);

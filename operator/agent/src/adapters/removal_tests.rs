@@ -31,7 +31,7 @@ fn both_sides_revoke_root_keys_by_key_and_not_by_comment() {
     cluster.sweep(&tombstone(), &root_keys()).unwrap();
     assert_eq!(read(&cluster, KEYS).unwrap(), WITHOUT_N4);
     let (_root, separated) = files(&[(KEYS, CLONES)]);
-    separated.put_others_away(&[tombstone().name].into(), &root_keys()).unwrap();
+    separated.archive_other_nodes(&[tombstone().name].into(), &root_keys()).unwrap();
     assert_eq!(read(&separated, KEYS).unwrap(), WITHOUT_N4);
 }
 
@@ -63,7 +63,7 @@ fn a_separation_frees_guest_ids_without_their_acls_pools_and_firewall_rules() {
         if archive.ends_with("n4-4") {
             real.sweep(&Tombstone { lives_alone: true, ..tombstone() }, &[]).unwrap();
         } else {
-            real.put_others_away(&[tombstone().name].into(), &[]).unwrap();
+            real.archive_other_nodes(&[tombstone().name].into(), &[]).unwrap();
         }
         assert_eq!(read(&real, "user.cfg").unwrap(), format!("pool:web::100::\n{own_acl}"));
         assert_eq!(read(&real, "firewall/400.fw"), None);

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use pvecm_core::conf::Document;
 use pvecm_core::boot_check::{Idle, outrun};
+use pvecm_core::conf::Document;
 
 use super::disk::RealDisk;
-use crate::boot_check::{Hold, Holding as _};
+use crate::boot_check::{BlockRecord as _, StartBlock};
 use crate::ports::{Disk as _, DiskFile, Services, Unit};
 
 const AT_MOST: Duration = Duration::from_secs(45);
@@ -63,14 +63,14 @@ impl Services for Systemd {
         async move { end_pmxcfs() }.boxed()
     }
 
-    fn why_idle(&self) -> Option<Idle> {
+    fn exit_reason(&self) -> Option<Idle> {
         let disk = RealDisk.read(DiskFile::Conf).ok().flatten()?;
         let version = Document::parse(&disk).version().map(|version| version.0);
         // Of an earlier start with another file nobody has to know.
         let with_this =
             |idle: &Idle| matches!(idle, Idle::Outrun { mine, .. } if Some(*mine) == version);
         let outrun = || outrun(&journal()).filter(with_this);
-        Hold::here().reason(&disk).map(Idle::Held).or_else(outrun)
+        StartBlock::here().reason(&disk).map(Idle::Held).or_else(outrun)
     }
 }
 

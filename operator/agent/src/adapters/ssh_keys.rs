@@ -19,7 +19,7 @@ use super::disk::read_optional;
 use super::node_references::asks_only;
 use super::pmxcfs::RealPmxcfs;
 use super::services::{in_own_unit, run, run_within};
-use crate::ports::{Arrival, Trust};
+use crate::ports::{Arrival, SshTrust};
 
 /// The tool gives up after 80 s by itself (facts/pve.md 1.10).
 const UPDATE: Duration = Duration::from_secs(90);
@@ -157,7 +157,7 @@ impl NodeTrust {
     }
 }
 
-impl Trust for NodeTrust {
+impl SshTrust for NodeTrust {
     fn is_shared(&self) -> bool {
         self.check().unwrap_or(false) && (!self.tool.exists() || self.has_certificate())
     }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use nix::ifaddrs::{InterfaceAddress, getifaddrs};
+use nix::ifaddrs::{self, getifaddrs};
 use nix::net::if_::InterfaceFlags;
 use nix::sys::socket::SockaddrStorage;
 use nix::time::{ClockId, clock_gettime};
@@ -18,7 +18,7 @@ use nix::time::{ClockId, clock_gettime};
 use super::resolver::Resolver;
 use super::sshd::RootLogin;
 use super::tcp_probe::TcpProbe;
-use crate::ports::{BootTime, CardAddress, Clock, Machine, Workers};
+use crate::ports::{BootTime, Clock, InterfaceAddress, SystemInfo, Workers};
 
 const SSH: u16 = 22;
 /// So long a listener counts that was seen. To list sockets the kernel walks a table that grows with the machine's memory:
@@ -29,17 +29,17 @@ const PACKAGES: &str = "/var/lib/dpkg/status";
 
 /// This machine.
 #[derive(Debug, Default)]
-pub struct RealMachine {
+pub struct RealSystemInfo {
     resolver: Resolver,
     ssh_seen: Mutex<Option<Instant>>,
     root_login: RootLogin,
     qnetd: TcpProbe,
 }
 
-impl Machine for RealMachine {
-    fn addresses(&self) -> Vec<CardAddress> {
+impl SystemInfo for RealSystemInfo {
+    fn addresses(&self) -> Vec<InterfaceAddress> {
         let Ok(found) = getifaddrs() else { return Vec::new() };
-        let mut addresses: Vec<_> = found.filter_map(|entry| card_address(&entry)).collect();
+        let mut addresses: Vec<_> = found.filter_map(|entry| interface_address(&entry)).collect();
         addresses.sort();
         addresses.dedup();
         addresses
@@ -71,7 +71,7 @@ impl Machine for RealMachine {
     }
 
     fn root_login_refusal(&self) -> Option<String> {
-        self.root_login.refusal(self.addresses().iter().filter_map(CardAddress::ip).collect())
+        self.root_login.refusal(self.addresses().iter().filter_map(InterfaceAddress::ip).collect())
     }
 
     fn has_carrier(&self, address: IpAddr) -> bool {
@@ -142,7 +142,7 @@ pub fn hostname() -> String {
     full.split('.').next().unwrap_or_default().to_owned()
 }
 
-fn card_address(entry: &InterfaceAddress) -> Option<CardAddress> {
+fn interface_address(entry: &ifaddrs::InterfaceAddress) -> Option<InterfaceAddress> {
     let address = ip(entry.address.as_ref()?)?;
     let useless = match address {
         IpAddr::V4(v4) => v4.is_loopback() || v4.is_link_local(),
@@ -156,7 +156,7 @@ fn card_address(entry: &InterfaceAddress) -> Option<CardAddress> {
         IpAddr::V6(mask) => mask.to_bits().count_ones(),
     };
     let interface = entry.interface_name.clone();
-    Some(CardAddress { interface, cidr: format!("{address}/{prefix}") })
+    Some(InterfaceAddress { interface, cidr: format!("{address}/{prefix}") })
 }
 
 fn ip(address: &SockaddrStorage) -> Option<IpAddr> {
@@ -217,7 +217,7 @@ mod tests {
     #[test]
     fn an_address_has_carrier_only_on_a_running_interface() {
         let has_carrier =
-            |address: &str| RealMachine::default().has_carrier(address.parse().unwrap());
+            |address: &str| RealSystemInfo::default().has_carrier(address.parse().unwrap());
         assert!(has_carrier("127.0.0.1"));
         assert!(!has_carrier("203.0.113.77"));
     }

@@ -14,12 +14,12 @@ impl Agent {
 
     /// A change that has ended exchanges nothing any more, whether it has before or not.
     pub(super) fn forget_keys(&mut self) -> anyhow::Result<()> {
-        let Some(change) = self.book.ledger().laid else { return Ok(()) };
+        let Some(change) = self.ledger_file.ledger().laid else { return Ok(()) };
         if !self.may_clean_up(change) {
             return Ok(());
         }
         match authkey::forget(&self.host) {
-            Ok(()) => self.book.change(|ledger| ledger.laid = None)?,
+            Ok(()) => self.ledger_file.change(|ledger| ledger.laid = None)?,
             Err(error) => tracing::warn!(error, "a key that nobody needs any more stays"),
         }
         Ok(())
@@ -29,7 +29,7 @@ impl Agent {
     /// host was listed. A host with a corosync.conf keeps its key: it is a member, or its files are for
     /// somebody else to judge.
     pub(super) fn forget_received(&mut self) -> anyhow::Result<()> {
-        let Some(change) = self.book.ledger().received else { return Ok(()) };
+        let Some(change) = self.ledger_file.ledger().received else { return Ok(()) };
         if !self.may_clean_up(change) {
             return Ok(());
         }
@@ -40,7 +40,7 @@ impl Agent {
             Err(error) => Err(error),
         };
         match removed {
-            Ok(()) => self.book.change(|ledger| ledger.received = None)?,
+            Ok(()) => self.ledger_file.change(|ledger| ledger.received = None)?,
             Err(error) => tracing::warn!(%error, "the key of a cluster that was not joined stays"),
         }
         Ok(())
@@ -56,13 +56,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::agent::Wanted;
-    use crate::fake::{FakeHost, MemoryStore};
-    use crate::ledger::{Book, Ledger};
-    use crate::observe::Identity;
+    use crate::agent::ApiUpdate;
     use crate::encryption::SealingKey;
+    use crate::fake::{FakeHost, MemoryStore};
+    use crate::ledger::{Ledger, LedgerFile};
+    use crate::observe::Identity;
 
-    fn change(outcome: Option<&str>) -> Wanted {
+    fn change(outcome: Option<&str>) -> ApiUpdate {
         let change: PveChange = serde_json::from_value(json!({
             "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": "prod-7"},
             "spec": {"clusterRef": {"name": "prod", "uid": "1"}, "number": 7,
@@ -70,15 +70,15 @@ mod tests {
             "status": {"releasedStage": 1, "outcome": outcome},
         }))
         .unwrap();
-        Wanted::Changes(BTreeMap::from([("prod-7".to_owned(), Arc::new(change))]))
+        ApiUpdate::Changes(BTreeMap::from([("prod-7".to_owned(), Arc::new(change))]))
     }
 
     /// The agent of a host whose ledger has this in it.
     fn agent(fake: &FakeHost, note: impl FnOnce(&mut Ledger)) -> Agent {
-        let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();
-        book.change(note).unwrap();
+        let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
+        ledger_file.change(note).unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
-        Agent::new(fake.host(), "n1".parse().unwrap(), (Identity::default(), key), book)
+        Agent::new(fake.host(), "n1".parse().unwrap(), (Identity::default(), key), ledger_file)
     }
 
     #[test]
@@ -86,12 +86,12 @@ mod tests {
         let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
         fake.world().disk.insert(DiskFile::NewAuthkey, b"new".to_vec());
         let mut agent = agent(&fake, |ledger| ledger.laid = Some(ChangeNumber(7)));
-        let mut is_left = |wanted: Option<Wanted>| {
+        let mut is_left = |wanted: Option<ApiUpdate>| {
             if let Some(wanted) = wanted {
                 agent.wanted(wanted);
             }
             agent.forget_keys().unwrap();
-            (fake.world().disk.contains_key(&DiskFile::NewAuthkey), agent.book.ledger().laid)
+            (fake.world().disk.contains_key(&DiskFile::NewAuthkey), agent.ledger_file.ledger().laid)
         };
         let kept = (true, Some(ChangeNumber(7)));
         assert_eq!(is_left(None), kept, "nobody has said yet what became of the change");
@@ -109,7 +109,7 @@ mod tests {
             agent.wanted(change(outcome));
             agent.forget_received().unwrap();
             let has_key = fake.world().disk.contains_key(&DiskFile::Authkey);
-            (has_key, agent.book.ledger().received)
+            (has_key, agent.ledger_file.ledger().received)
         };
         let fresh = FakeHost::fresh();
         assert_eq!(left(&fresh, None), (true, Some(ChangeNumber(7))), "it may still be listed");

@@ -15,12 +15,12 @@ const LONGEST: Duration = Duration::from_secs(60);
 
 /// The tries so far.
 #[derive(Debug, Default)]
-pub(super) struct Tries {
+pub(super) struct RetryBackoff {
     last: Option<(Instant, Duration)>,
     goes_on: Arc<AtomicBool>,
 }
 
-impl Tries {
+impl RetryBackoff {
     /// All is well: the next try comes at once.
     pub(super) fn forget(&mut self) {
         self.last = None;

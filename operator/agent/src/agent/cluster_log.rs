@@ -15,7 +15,7 @@ impl Agent {
     /// Logs the changes that have an outcome in `changes` and had none in the list before. The first list after the
     /// agent's start is history, so no line is written twice.
     pub(super) fn log_finished(&self, changes: &BTreeMap<String, Arc<PveChange>>) {
-        let Some(host) = self.wanted_host.as_deref() else { return };
+        let Some(host) = self.pve_host.as_deref() else { return };
         let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
         let Some(cluster) =
             claim.filter(|_| self.changes_known && !self.is_paused_for(Work::Other))
@@ -26,7 +26,7 @@ impl Agent {
             let is_new = match self.changes.get(name) {
                 Some(before) => before.outcome().is_none(),
                 // A restored API server brings old changes back.
-                None => change.spec.number >= number(self.book.ledger().highest.0),
+                None => change.spec.number >= number(self.ledger_file.ledger().highest.0),
             };
             let is_ours = change.spec.cluster_ref.uid == cluster.uid
                 && writer(&change.spec.plan) == Some(self.name.as_str());
@@ -78,10 +78,10 @@ mod tests {
 
     use super::*;
     use crate::agent::links::tests::{TEXT, member};
-    use crate::api::Wanted;
+    use crate::api::ApiUpdate;
 
     /// A list with one change whose only stage has this group.
-    fn changes(group: &[u32], status: &Value) -> Wanted {
+    fn changes(group: &[u32], status: &Value) -> ApiUpdate {
         let members = group.iter().map(|id| json!({"nodeId": id, "host": format!("n{id}")}));
         let stage = json!({"summary": "", "risk": "Live", "course": "Write", "confirmTimeoutSeconds": 5,
             "group": members.collect::<Vec<_>>(), "actions": [{"host": "n1", "actions": [{"reload": {}}]}],
@@ -91,7 +91,7 @@ mod tests {
             "spec": {"clusterRef": {"name": "prod", "uid": "1"}, "number": 7,
                 "plan": {"generation": 1, "summary": "add link 1", "risk": "Live", "stages": [stage]}}});
         let change = Arc::new(serde_json::from_value(change).unwrap());
-        Wanted::Changes([("prod-7".to_owned(), change)].into())
+        ApiUpdate::Changes([("prod-7".to_owned(), change)].into())
     }
 
     /// Runs each job at once, so that a test can assert that nothing was written.
@@ -110,7 +110,7 @@ mod tests {
         agent.changes_known = false;
         let host = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": {"name": "n1"},
             "spec": {}, "status": {"cluster": {"name": "prod", "uid": "1"}}});
-        agent.wanted(Wanted::Host(serde_json::from_value(host).unwrap()));
+        agent.wanted(ApiUpdate::Host(serde_json::from_value(host).unwrap()));
         for status in states {
             agent.wanted(changes(group, status));
         }

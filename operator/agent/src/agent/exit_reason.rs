@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use pvecm_core::change::Course;
 use pvecm_core::boot_check::Idle;
+use pvecm_core::change::Course;
 use tokio::time::Instant;
 
 use super::Agent;
@@ -17,12 +17,12 @@ const AGAIN: Duration = Duration::from_secs(5);
 
 /// How often it was asked since corosync went, and when that was the last time.
 #[derive(Debug, Default)]
-pub(super) struct IdleWatch {
+pub(super) struct ExitReasonWatch {
     looks: u32,
     last: Option<Instant>,
 }
 
-impl IdleWatch {
+impl ExitReasonWatch {
     fn is_time(&self) -> bool {
         self.last.is_none_or(|last| {
             self.looks < LOOKS && last.elapsed() >= AGAIN * 2_u32.pow(self.looks - 1)
@@ -32,23 +32,23 @@ impl IdleWatch {
 
 impl Agent {
     /// Asked when corosync is gone and no stage has stopped it, until there is a reason: it takes a look into the journal.
-    pub(super) fn why_idle(&mut self, before: Observation) -> Option<Idle> {
-        let is_due = self.seen.corosync.is_none() && self.seen.disk_conf.is_some();
-        let pending = self.book.ledger().pending.as_ref();
+    pub(super) fn exit_reason(&mut self, before: Observation) -> Option<Idle> {
+        let is_due = self.observed.corosync.is_none() && self.observed.disk_conf.is_some();
+        let pending = self.ledger_file.ledger().pending.as_ref();
         let may_be_stopped = pending.is_some_and(|pending| pending.stage.course != Course::Write);
         if !is_due || may_be_stopped {
-            self.idle = IdleWatch::default();
+            self.idle = ExitReasonWatch::default();
             return None;
         }
-        if before.disk_conf != self.seen.disk_conf {
-            self.idle = IdleWatch::default();
+        if before.disk_conf != self.observed.disk_conf {
+            self.idle = ExitReasonWatch::default();
         }
         let is_known = before.idle.is_some() && self.idle.last.is_some();
         if is_known || !self.idle.is_time() {
             return before.idle;
         }
-        self.idle = IdleWatch { looks: self.idle.looks + 1, last: Some(Instant::now()) };
-        self.host.services.why_idle()
+        self.idle = ExitReasonWatch { looks: self.idle.looks + 1, last: Some(Instant::now()) };
+        self.host.services.exit_reason()
     }
 }
 
@@ -59,31 +59,31 @@ mod tests {
     use pvecm_crds::condition::{kind, reason};
 
     use super::*;
-    use crate::fake::{FakeHost, MemoryStore};
-    use crate::ledger::Book;
-    use crate::observe::{Identity, facts};
     use crate::encryption::SealingKey;
+    use crate::fake::{FakeHost, MemoryStore};
+    use crate::ledger::LedgerFile;
+    use crate::observe::{Identity, facts};
 
     #[test]
     fn why_corosync_does_not_run_is_asked_once_each_time_that_it_went_and_told_in_the_conditions() {
-        let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+        let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let fake = FakeHost::member("totem {\n  config_version: 6\n}\n");
         let own = (Identity::default(), key);
-        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
+        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
         let outrun = Idle::Outrun { theirs: 8, mine: 6 };
         fake.world().idle = Some(outrun.clone());
         let mut look = |runs: bool| {
             fake.world().corosync_runs = runs;
             agent.look().unwrap();
-            (agent.seen.idle.clone(), fake.world().asked_why_idle)
+            (agent.observed.idle.clone(), fake.world().asked_why_idle)
         };
         assert_eq!(look(true), (None, 0));
         assert_eq!(look(false), (Some(outrun.clone()), 1));
         assert_eq!(look(false), (Some(outrun.clone()), 1), "no process at rest");
         assert_eq!(look(true), (None, 1));
         assert_eq!(look(false), (Some(outrun), 2));
-        let said = facts(&agent.seen, &[], &[]);
+        let said = facts(&agent.observed, &[], &[]);
         let of = |wanted: &str| said.iter().find(|(kind, ..)| *kind == wanted).unwrap();
         for kind in [kind::READY, kind::QUORATE] {
             let (_, holds, reason, message) = of(kind);
@@ -95,11 +95,11 @@ mod tests {
     /// A corosync that starts with an old file at boot ends within a second, and the agent looks once a second.
     #[tokio::test(start_paused = true)]
     async fn a_journal_that_knows_no_reason_yet_is_asked_again_and_not_for_ever() {
-        let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+        let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let fake = FakeHost::member("totem {\n  config_version: 6\n}\n");
         let own = (Identity::default(), key);
-        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
+        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
         fake.world().corosync_runs = false;
         for second in 0..600 {
             agent.look().unwrap();
@@ -111,7 +111,7 @@ mod tests {
         let mut look = |runs: bool| {
             fake.world().corosync_runs = runs;
             agent.look().unwrap();
-            agent.seen.idle.is_some()
+            agent.observed.idle.is_some()
         };
         assert!(!look(false) && !look(true) && look(false));
     }

@@ -1,27 +1,31 @@
 //! How a stage ended, in the ledger.
 
 use pvecm_core::change::StageResult;
-use pvecm_core::protocol::{Attempt, InForce};
+use pvecm_core::protocol::{Attempt, WhichConfig};
 
 use super::Agent;
 use crate::ledger::Last;
-use crate::stage::Undone;
-use crate::stage::action::Sealed;
+use crate::stage::ActionError;
+use crate::stage::action::EncryptedSecrets;
 use crate::stage::probe::which;
 
 impl Agent {
     pub(super) fn local_done(
         &mut self,
         attempt: Attempt,
-        result: Result<Sealed, Undone>,
+        result: Result<EncryptedSecrets, ActionError>,
     ) -> anyhow::Result<()> {
         self.local_runs = false;
         let steps = self.alone();
         let (result, message, sealed) = match result {
             Ok(sealed) => (StageResult::Confirmed, String::new(), sealed),
-            Err(Undone::NotBegun(why)) => (StageResult::Refused, why, Sealed::new()),
-            Err(Undone::PutBack(why)) => (StageResult::RolledBack, why, Sealed::new()),
-            Err(Undone::Stuck(why)) => (StageResult::Failed, why, Sealed::new()),
+            Err(ActionError::NotStarted(why)) => {
+                (StageResult::Refused, why, EncryptedSecrets::new())
+            }
+            Err(ActionError::RolledBack(why)) => {
+                (StageResult::RolledBack, why, EncryptedSecrets::new())
+            }
+            Err(ActionError::Failed(why)) => (StageResult::Failed, why, EncryptedSecrets::new()),
         };
         self.trace(attempt, (result, &message), &steps);
         self.end(attempt, (result, message), sealed)
@@ -31,28 +35,28 @@ impl Agent {
     pub(super) fn finish_group(&mut self) -> anyhow::Result<()> {
         let Some(run) = &self.group_run else { return Ok(()) };
         let (attempt, outcome) = (run.attempt(), run.outcome.clone());
-        let open = self.book.ledger().pending.as_ref().is_some_and(|p| p.attempt == attempt);
+        let open = self.ledger_file.ledger().pending.as_ref().is_some_and(|p| p.attempt == attempt);
         let Some(outcome) = outcome.filter(|_| open) else { return Ok(()) };
         self.trace(attempt, (outcome.0, &outcome.1), run.steps());
-        self.end(attempt, outcome, Sealed::new())
+        self.end(attempt, outcome, EncryptedSecrets::new())
     }
 
     pub(super) fn end(
         &mut self,
         attempt: Attempt,
         (result, message): (StageResult, String),
-        sealed: Sealed,
+        sealed: EncryptedSecrets,
     ) -> anyhow::Result<()> {
         let _log = self.log_of(attempt).entered();
         tracing::info!(?result, why = message, "a stage ended");
-        let Some(digest) = self.book.ledger().digest else { return Ok(()) };
+        let Some(digest) = self.ledger_file.ledger().digest else { return Ok(()) };
         let now = self.host.clock.now();
         let last = Last { change: attempt.change, digest, stage: attempt.stage, result, message };
         let name = self.name.clone();
-        let pending = self.book.ledger().pending.as_ref();
-        let lies = pending.map(|p| which(&p.stage, None, self.seen.pmxcfs_conf.as_deref()));
-        let stays = result == StageResult::Failed && lies == Some(InForce::New);
-        self.book.change(|ledger| {
+        let pending = self.ledger_file.ledger().pending.as_ref();
+        let lies = pending.map(|p| which(&p.stage, None, self.observed.pmxcfs_conf.as_deref()));
+        let stays = result == StageResult::Failed && lies == Some(WhichConfig::New);
+        self.ledger_file.change(|ledger| {
             ledger.note_keys(&name, result);
             ledger.note_arrival(&name, result);
             ledger.note_departures(&name, result, stays);

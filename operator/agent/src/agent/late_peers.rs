@@ -8,19 +8,19 @@ use crate::stage::run::{GroupRun, say};
 
 impl Agent {
     /// Takes up the last stage of the group again, as one that is over.
-    pub(super) fn answer_who_is_late(&mut self) {
-        let ended = self.book.ledger().ended.clone();
+    pub(super) fn answer_late_peers(&mut self) {
+        let ended = self.ledger_file.ledger().ended.clone();
         let _log = ended.as_ref().map(|ended| self.log_of(ended.attempt).entered());
         self.group_run = ended.and_then(|ended| GroupRun::over(ended, &self.name, self.jobs()));
     }
 
     /// Whether a message is about a stage of long ago. Whoever asks how it ended is told.
     pub(super) fn answers(&self, asked: &Message) -> bool {
-        let mut kept = self.book.ledger().answers.iter();
+        let mut kept = self.ledger_file.ledger().answers.iter();
         let known = kept.find(|answer| answer.attempt == asked.attempt).cloned();
         let Some(answer) = known.or_else(|| self.never_begun(asked)) else { return false };
         if !asked.phase.is_outcome() {
-            say(&self.host, &Message { writable: self.seen.writable, ..answer });
+            say(&self.host, &Message { writable: self.observed.writable, ..answer });
         }
         true
     }
@@ -29,7 +29,7 @@ impl Agent {
     /// newer change: the API server was restored from a backup just after the release. Nothing was written, for that takes
     /// everybody; but the few who prepared cannot know it, and would wait for the votes of the others for ever.
     fn never_begun(&self, asked: &Message) -> Option<Message> {
-        let (ledger, attempt) = (self.book.ledger(), asked.attempt);
+        let (ledger, attempt) = (self.ledger_file.ledger(), asked.attempt);
         if !matches!(asked.phase, Phase::GaveUp { .. }) || ledger.may_have_forgotten(attempt) {
             return None;
         }
@@ -57,8 +57,11 @@ mod tests {
     /// What a member answers whose newest change is number 5, and that keeps so many answers about number 4.
     fn answer(asked: Message, kept: usize) -> Option<Phase> {
         let (fake, mut agent) = member(TEXT);
-        agent.book.change(|ledger| ledger.highest = ChangeNumber(5)).unwrap();
-        agent.book.change(|ledger| ledger.answers = vec![said(4, Phase::Confirmed); kept]).unwrap();
+        agent.ledger_file.change(|ledger| ledger.highest = ChangeNumber(5)).unwrap();
+        agent
+            .ledger_file
+            .change(|ledger| ledger.answers = vec![said(4, Phase::Confirmed); kept])
+            .unwrap();
         agent.look().unwrap();
         agent.message(asked).unwrap();
         fake.world().sent.pop().map(|bytes| from_slice::<Message>(&bytes).unwrap().phase)

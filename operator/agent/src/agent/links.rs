@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use pvecm_core::conf::Config;
-use pvecm_core::link_quality::{Limits, LinkClass, LinkWatch};
 use pvecm_core::ids::{LinkNumber, NodeId};
+use pvecm_core::link_quality::{Limits, LinkClass, LinkWatch};
 use pvecm_crds::convert::limits_to_core;
 use pvecm_crds::host::HostLinkFault;
 use pvecm_crds::limited;
@@ -20,8 +20,8 @@ use tokio::time::Instant;
 
 use super::Agent;
 use crate::observe::{Observation, link_faults};
-use crate::ports::{CorosyncView, Host};
 use crate::paths::{asks, measured};
+use crate::ports::{CorosyncView, Host};
 
 /// How often knet's counters are read: several times while a link is judged, which one late answer does not decide then.
 const LOOK: Duration = Duration::from_secs(10);
@@ -64,13 +64,13 @@ pub(super) async fn changed(host: &Host, seen: &Observation) {
 
 impl Agent {
     /// What is told of the links is true.
-    pub(super) fn keep_links(&mut self) {
-        if self.seen.corosync.is_none() {
+    pub(super) fn monitor_links(&mut self) {
+        if self.observed.corosync.is_none() {
             self.links = None;
             return;
         }
         if self.links.is_none() {
-            let Some(host) = &self.wanted_host else { return };
+            let Some(host) = &self.pve_host else { return };
             let told = host.status.iter().flat_map(|status| &status.link_faults);
             let watches = told.filter_map(|fault| Some((at(fault)?, goes_on(fault))));
             self.links = Some(LinkWork { watches: watches.collect(), ..LinkWork::default() });
@@ -85,7 +85,8 @@ impl Agent {
 
     fn watch_links(&mut self) {
         let limits = self.limits();
-        let Some((work, corosync)) = self.links.as_mut().zip(self.seen.corosync.as_ref()) else {
+        let Some((work, corosync)) = self.links.as_mut().zip(self.observed.corosync.as_ref())
+        else {
             return;
         };
         let is_up = |at: &At| corosync.links.get(at) == Some(&true);
@@ -125,7 +126,7 @@ impl Agent {
 
     /// The links that are down for a while, when it is time to ask.
     fn unexplained(&self) -> BTreeSet<At> {
-        let has_links = self.seen.corosync.as_ref().is_some_and(CorosyncView::has_links);
+        let has_links = self.observed.corosync.as_ref().is_some_and(CorosyncView::has_links);
         let Some(work) = self.links.as_ref().filter(|_| has_links) else { return BTreeSet::new() };
         if work.answer.is_some() || work.asked.is_some_and(|at| at.elapsed() < AGAIN) {
             return BTreeSet::new();
@@ -137,7 +138,8 @@ impl Agent {
     /// Asks at the other end of these links.
     fn ask_about(&mut self, due: &BTreeSet<At>) {
         let Some((config, me)) = self.config().zip(self.me()) else { return };
-        let Some((work, corosync)) = self.links.as_mut().zip(self.seen.corosync.as_ref()) else {
+        let Some((work, corosync)) = self.links.as_mut().zip(self.observed.corosync.as_ref())
+        else {
             return;
         };
         work.asked = Some(Instant::now());
@@ -145,7 +147,7 @@ impl Agent {
         asks.retain(|ask| due.contains(&(ask.node, ask.link)));
         let (tell, answer) = channel();
         work.answer = Some(answer);
-        let (host, cards) = (self.host.clone(), self.seen.addresses.clone());
+        let (host, cards) = (self.host.clone(), self.observed.addresses.clone());
         let members = corosync.members.clone();
         let job = async move {
             let found = measured(&host, &asks, &cards);
@@ -166,7 +168,7 @@ impl Agent {
 
     /// The links that are not as they should be.
     pub(super) fn link_faults(&self) -> Vec<HostLinkFault> {
-        let Some(corosync) = &self.seen.corosync else { return Vec::new() };
+        let Some(corosync) = &self.observed.corosync else { return Vec::new() };
         let Some(work) = &self.links else { return link_faults(corosync) };
         let mut faults = link_faults(corosync);
         for fault in &mut faults {
@@ -188,19 +190,19 @@ impl Agent {
 
     /// What the links may be like, where the cluster's spec says another thing than the usual.
     pub(super) fn limits(&self) -> BTreeMap<LinkNumber, Limits> {
-        let status = self.wanted_host.as_ref().and_then(|host| host.status.as_ref());
+        let status = self.pve_host.as_ref().and_then(|host| host.status.as_ref());
         let claim = status.and_then(|status| status.cluster.as_ref());
         claim.and_then(|claim| limits_to_core(&claim.limits).ok()).unwrap_or_default()
     }
 
     /// What lies on the disk, as far as it is understood.
     pub(super) fn config(&self) -> Option<Config> {
-        self.seen.disk_conf.as_ref()?.config().cloned()
+        self.observed.disk_conf.as_ref()?.config().cloned()
     }
 
     /// This host's number.
     pub(super) fn me(&self) -> Option<NodeId> {
-        self.seen.corosync.as_ref()?.local
+        self.observed.corosync.as_ref()?.local
     }
 }
 
@@ -226,12 +228,12 @@ pub(super) mod tests {
     use pvecm_crds::{PveHost, PveHostSpec};
 
     use super::*;
-    use crate::api::Wanted;
-    use crate::fake::{FakeHost, MemoryStore};
-    use crate::ledger::Book;
-    use crate::observe::Identity;
-    use crate::ports::CardAddress;
+    use crate::api::ApiUpdate;
     use crate::encryption::SealingKey;
+    use crate::fake::{FakeHost, MemoryStore};
+    use crate::ledger::LedgerFile;
+    use crate::observe::Identity;
+    use crate::ports::InterfaceAddress;
 
     pub const TEXT: &str = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: 1\n}\n\
         quorum {\n  provider: corosync_votequorum\n}\nnodelist {\n\
@@ -252,13 +254,13 @@ pub(super) mod tests {
         let fake = FakeHost::member(text);
         for number in [0, 1] {
             let (interface, cidr) = (format!("net{number}"), format!("10.{number}.0.1/24"));
-            fake.world().cards.push(CardAddress { interface, cidr });
+            fake.world().cards.push(InterfaceAddress { interface, cidr });
             fake.world().links.extend([2, 3].map(|id| ((node(id), link(number)), true)));
         }
-        let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+        let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let own = (Identity::default(), key);
-        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
+        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
         told_before(&mut agent, Vec::new());
         (fake, agent)
     }
@@ -266,16 +268,16 @@ pub(super) mod tests {
     fn told_before(agent: &mut Agent, link_faults: Vec<HostLinkFault>) {
         let mut host = PveHost::new("n1", PveHostSpec::default());
         host.status = Some(PveHostStatus { link_faults, ..PveHostStatus::default() });
-        agent.wanted(Wanted::Host(Box::new(host)));
+        agent.wanted(ApiUpdate::Host(Box::new(host)));
     }
 
     async fn look(agent: &mut Agent, later: Duration) -> Vec<HostLinkFault> {
         tokio::time::advance(later).await;
         agent.look().unwrap();
-        agent.keep_links();
+        agent.monitor_links();
         while agent.links.as_ref().is_some_and(|work| work.answer.is_some()) {
             std::thread::sleep(Duration::from_millis(1));
-            agent.keep_links();
+            agent.monitor_links();
         }
         agent.link_faults()
     }

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 use futures::FutureExt;
 use pvecm_core::conf::Config;
-use pvecm_core::link_quality::{Limits, LinkClass, Measured};
 use pvecm_core::ids::LinkNumber;
+use pvecm_core::link_quality::{Limits, LinkClass, Measured};
 use pvecm_crds::host::{DuplicateAddress, HostMeasured, MeasuredWay};
 use pvecm_crds::limited;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::oneshot::{Receiver, channel};
 
 use super::Agent;
-use crate::ports::{CardAddress, CorosyncView, Host};
-use crate::paths::{Ask, asks, measured, own_new};
+use crate::paths::{PathRequest, asks, measured, own_new};
+use crate::ports::{CorosyncView, Host, InterfaceAddress};
 
 /// What was measured, and what is being measured.
 #[derive(Debug, Default)]
@@ -26,16 +26,16 @@ pub(super) struct MeasureWork {
 struct Task {
     request: i64,
     config: Option<Config>,
-    asks: Vec<Ask>,
-    cards: Vec<CardAddress>,
+    asks: Vec<PathRequest>,
+    cards: Vec<InterfaceAddress>,
     corosync: Option<CorosyncView>,
     limits: BTreeMap<LinkNumber, Limits>,
 }
 
 impl Agent {
     /// Measures what is asked for and not told yet.
-    pub(super) fn keep_measured(&mut self) {
-        let Some(host) = &self.wanted_host else { return };
+    pub(super) fn measure_if_requested(&mut self) {
+        let Some(host) = &self.pve_host else { return };
         let request = host.spec.measure;
         let before = host.status.as_ref().and_then(|status| status.measured.as_ref());
         if let Some(answer) = &mut self.measuring.answer {
@@ -55,8 +55,8 @@ impl Agent {
             request,
             config,
             asks: all.unwrap_or_default(),
-            cards: self.seen.addresses.clone(),
-            corosync: self.seen.corosync.clone(),
+            cards: self.observed.addresses.clone(),
+            corosync: self.observed.corosync.clone(),
             limits: self.limits(),
         };
         let (tell, answer) = channel();
@@ -103,7 +103,7 @@ impl Task {
         }
     }
 
-    fn told(&self, ask: &Ask, found: Result<Measured, String>) -> MeasuredWay {
+    fn told(&self, ask: &PathRequest, found: Result<Measured, String>) -> MeasuredWay {
         let limits = self.limits.get(&ask.link).copied().unwrap_or_default();
         let (link, node_id) = (i32::from(ask.link.get()), i64::from(ask.node.get()));
         let at = MeasuredWay { link, node_id, ..MeasuredWay::default() };
@@ -133,7 +133,7 @@ impl Task {
     }
 
     /// Echo requests come back, and corosync is not connected.
-    fn blocked(&self, ask: &Ask, measured: &Measured) -> Option<String> {
+    fn blocked(&self, ask: &PathRequest, measured: &Measured) -> Option<String> {
         let (corosync, config) = self.corosync.as_ref().zip(self.config.as_ref())?;
         let is_down = corosync.links.get(&(ask.node, ask.link)) == Some(&false);
         let is_blocked = is_down && corosync.has_links() && !measured.is_silent();
@@ -153,7 +153,7 @@ mod tests {
 
     use super::*;
     use crate::agent::links::tests::{TEXT, link, member, node};
-    use crate::api::Wanted;
+    use crate::api::ApiUpdate;
     use crate::fake::FakeHost;
 
     /// Asks, and waits for what is found.
@@ -161,12 +161,12 @@ mod tests {
         let spec = PveHostSpec { measure, ..PveHostSpec::default() };
         let mut host = PveHost::new("n1", spec);
         host.status = Some(status);
-        agent.wanted(Wanted::Host(Box::new(host)));
+        agent.wanted(ApiUpdate::Host(Box::new(host)));
         agent.look().unwrap();
-        agent.keep_measured();
+        agent.measure_if_requested();
         while agent.measuring.answer.is_some() {
             std::thread::sleep(Duration::from_millis(1));
-            agent.keep_measured();
+            agent.measure_if_requested();
         }
         agent.measured()
     }
@@ -255,11 +255,12 @@ mod tests {
     #[test]
     fn a_host_without_a_cluster_has_no_ways() {
         let fake = FakeHost::fresh();
-        let book =
-            crate::ledger::Book::open(Arc::new(crate::fake::MemoryStore::default())).unwrap();
-        let key = crate::encryption::SealingKey::open(&crate::fake::MemoryStore::default()).unwrap();
+        let ledger_file =
+            crate::ledger::LedgerFile::open(Arc::new(crate::fake::MemoryStore::default())).unwrap();
+        let key =
+            crate::encryption::SealingKey::open(&crate::fake::MemoryStore::default()).unwrap();
         let own = (crate::observe::Identity::default(), key);
-        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
+        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
         let found = asked(&mut agent, 1, PveHostStatus::default()).unwrap();
         assert_eq!(found, HostMeasured { request: 1, ..HostMeasured::default() });
     }

@@ -13,7 +13,7 @@ use pvecm_crds::change::StageResult;
 use tokio::time::Instant;
 
 use super::Agent;
-use crate::ports::Board;
+use crate::ports::MetricsSink;
 
 /// How often figures are written that always move. What moves only when something happens is written then.
 const EVERY: Duration = Duration::from_secs(30);
@@ -21,8 +21,8 @@ const EVERY: Duration = Duration::from_secs(30);
 type At = (NodeId, LinkNumber);
 
 /// Where figures go, and what was put there last.
-pub(super) struct FiguresWork {
-    board: Arc<dyn Board>,
+pub(super) struct MetricsExporter {
+    board: Arc<dyn MetricsSink>,
     last: Option<(Facts, Instant)>,
     is_refused: bool,
 }
@@ -40,12 +40,12 @@ struct Facts {
 impl Agent {
     /// Has the figures put where others read them.
     #[must_use]
-    pub fn showing(self, board: Arc<dyn Board>) -> Self {
-        Self { figures: Some(FiguresWork { board, last: None, is_refused: false }), ..self }
+    pub fn showing(self, board: Arc<dyn MetricsSink>) -> Self {
+        Self { figures: Some(MetricsExporter { board, last: None, is_refused: false }), ..self }
     }
 
     /// What is shown is true, or half a minute old where it always moves.
-    pub(super) fn keep_figures(&mut self) {
+    pub(super) fn export_metrics(&mut self) {
         let Some(work) = &self.figures else { return };
         let facts = self.facts();
         let is_known = |(last, at): &(Facts, Instant)| *last == facts && at.elapsed() < EVERY;
@@ -64,16 +64,16 @@ impl Agent {
 
     fn facts(&self) -> Facts {
         Facts {
-            quorate: self.seen.quorate(),
-            writable: self.seen.writable,
-            version: self.seen.running_version(),
+            quorate: self.observed.quorate(),
+            writable: self.observed.writable,
+            version: self.observed.running_version(),
             stage: self.applied().map(|applied| applied.result),
-            links: self.seen.corosync.as_ref().map(|c| c.links.clone()).unwrap_or_default(),
+            links: self.observed.corosync.as_ref().map(|c| c.links.clone()).unwrap_or_default(),
         }
     }
 
     fn figures(&self, facts: &Facts) -> String {
-        let mut sheet = Sheet { host: &self.seen.hostname, text: String::new() };
+        let mut sheet = MetricsText { host: &self.observed.hostname, text: String::new() };
         let own = |value: u64| [(String::new(), value)];
         let quorate = "1: this host is in the quorate part of its cluster";
         sheet.put(("quorate", "gauge", quorate), own(facts.quorate.into()));
@@ -91,7 +91,7 @@ impl Agent {
         sheet.text
     }
 
-    fn put_links(&self, sheet: &mut Sheet<'_>, facts: &Facts) {
+    fn put_links(&self, sheet: &mut MetricsText<'_>, facts: &Facts) {
         let nodes = self.config().map(|config| config.nodes).unwrap_or_default();
         let at = |(id, link): &At| {
             let node = nodes.iter().find(|node| node.id == *id);
@@ -130,12 +130,12 @@ fn seconds(micros: u32) -> String {
 }
 
 /// Text in Prometheus' format. Names of nodes and numbers need no escapes.
-struct Sheet<'a> {
+struct MetricsText<'a> {
     host: &'a str,
     text: String,
 }
 
-impl Sheet<'_> {
+impl MetricsText<'_> {
     /// Adds a metric with its series: their further labels, each with a comma before it, and their values.
     fn put(
         &mut self,
@@ -166,7 +166,7 @@ mod tests {
     #[derive(Default)]
     struct Shown(Mutex<Vec<String>>);
 
-    impl Board for Shown {
+    impl MetricsSink for Shown {
         fn show(&self, text: &str) -> io::Result<()> {
             self.0.lock().unwrap().push(text.to_owned());
             Ok(())
@@ -187,7 +187,7 @@ mod tests {
     #[tokio::test]
     async fn the_agent_keeps_its_metrics() {
         let (_fake, mut agent, board) = shown();
-        agent.keep_figures();
+        agent.export_metrics();
         let text = board.0.lock().unwrap().remove(0);
         pvecm_compat::assert_kept("agent-metrics", pvecm_compat::names::metrics(&text));
     }
@@ -197,7 +197,7 @@ mod tests {
         let (fake, mut agent, board) = shown();
         let mut shown = || {
             agent.look().unwrap();
-            agent.keep_figures();
+            agent.export_metrics();
             board.0.lock().unwrap().len()
         };
         assert_eq!(shown(), 1);
@@ -213,7 +213,7 @@ mod tests {
     async fn the_way_to_each_peer_has_its_figures_and_every_metric_is_documented() {
         const PAGE: &str = include_str!("../../../docs/metrics.md");
         let (_fake, mut agent, board) = shown();
-        agent.keep_figures();
+        agent.export_metrics();
         let text = board.0.lock().unwrap().remove(0);
         for line in [
             r#"pvecm_agent_quorate{host="n1"} 1"#,

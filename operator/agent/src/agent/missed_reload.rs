@@ -15,12 +15,12 @@ impl Agent {
     /// up for it (facts/pmxcfs.md 2).
     pub(super) fn reload_if_stale(&mut self) {
         // The daemons would read their keys as well, and while an exchange is undone they may be mixed.
-        let exchange = self.book.ledger().pending.as_ref().is_some_and(|pending| {
+        let exchange = self.ledger_file.ledger().pending.as_ref().is_some_and(|pending| {
             let undoes = |record: &Record| matches!(record.phase, Phase::RollingBack { .. });
             pending.stage.exchanges_authkey() && pending.record.as_ref().is_some_and(undoes)
         });
         let paused = self.is_paused_for(Work::RestoreQuorum) || exchange;
-        if paused || !self.seen.missed_a_reload() {
+        if paused || !self.observed.missed_a_reload() {
             self.stale_since = None;
             self.reloads.forget();
             return;
@@ -46,12 +46,12 @@ mod tests {
     use pvecm_crds::{PveHost, PveHostSpec};
 
     use super::*;
-    use crate::api::Wanted;
+    use crate::api::ApiUpdate;
+    use crate::encryption::SealingKey;
     use crate::fake::{FakeHost, MemoryStore};
-    use crate::ledger::Book;
+    use crate::ledger::LedgerFile;
     use crate::observe::Identity;
     use crate::ports::DiskFile;
-    use crate::encryption::SealingKey;
 
     /// Somebody wrote another address of a link by hand, say, which no daemon takes.
     #[tokio::test(start_paused = true)]
@@ -62,12 +62,12 @@ mod tests {
         fake.world().disk.insert(DiskFile::Conf, newer.clone());
         fake.world().pmxcfs_conf = Some(newer);
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
-        let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+        let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let own = (Identity::default(), key);
-        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
-        agent.wanted(Wanted::Host(Box::new(PveHost::new("n1", PveHostSpec::default()))));
+        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
+        agent.wanted(ApiUpdate::Host(Box::new(PveHost::new("n1", PveHostSpec::default()))));
         agent.look().unwrap();
-        assert!(agent.seen.missed_a_reload());
+        assert!(agent.observed.missed_a_reload());
         for (seconds, reloads) in [(0, 0), (3, 1), (9, 1), (1, 2), (60, 3), (600, 4)] {
             tokio::time::advance(Duration::from_secs(seconds)).await;
             agent.reload_if_stale();

@@ -7,15 +7,15 @@ use crate::conf_file::ConfFile;
 impl Agent {
     /// A node that is off has no address in /etc/pve, and keeps its stored one while it is in the nodelist.
     pub(super) fn store_node_addresses(&mut self) -> anyhow::Result<()> {
-        let (current, stored) = (&self.seen.others, &self.book.ledger().node_addresses);
+        let (current, stored) = (&self.observed.others, &self.ledger_file.ledger().node_addresses);
         if current.iter().all(|(name, address)| stored.get(name) == Some(address)) {
             return Ok(());
         }
-        let Some(config) = self.seen.pmxcfs_conf.as_ref().and_then(ConfFile::config) else {
+        let Some(config) = self.observed.pmxcfs_conf.as_ref().and_then(ConfFile::config) else {
             return Ok(());
         };
         let is_listed = |name: &str| config.nodes.iter().any(|node| node.name.as_str() == name);
-        self.book.change(|ledger| {
+        self.ledger_file.change(|ledger| {
             ledger.node_addresses.extend(current.clone());
             ledger.node_addresses.retain(|name, _| is_listed(name));
         })?;
@@ -35,7 +35,7 @@ mod tests {
             fake.world().node_addresses = online.iter().map(parse).collect();
             agent.look().unwrap();
             agent.step().unwrap();
-            let stored = agent.book.ledger().node_addresses.iter();
+            let stored = agent.ledger_file.ledger().node_addresses.iter();
             stored.map(|(name, ip)| format!("{name} {ip}")).collect::<Vec<_>>()
         };
         let all =

@@ -13,10 +13,10 @@ impl Agent {
     pub(super) fn catch_up(&mut self) {
         let paused = self.is_paused_for(Work::RestoreQuorum);
         // A stage brings its own texts. Where the others are past these, its outcome can be heard only with their file.
-        let pending = self.book.ledger().pending.as_ref();
+        let pending = self.ledger_file.ledger().pending.as_ref();
         let at_hand = pending.and_then(|p| p.stage.back.as_ref()).map_or(0, |back| back.version.0);
         let is_behind =
-            matches!(self.seen.idle, Some(Idle::Outrun { theirs, .. }) if theirs > at_hand);
+            matches!(self.observed.idle, Some(Idle::Outrun { theirs, .. }) if theirs > at_hand);
         if paused || !is_behind {
             self.behind.forget();
             return;
@@ -56,7 +56,7 @@ mod tests {
 
     use super::*;
     use crate::agent::links::tests::{TEXT, member};
-    use crate::api::Wanted;
+    use crate::api::ApiUpdate;
     use crate::fake::FakeHost;
 
     const NEWER: &str = "totem {\n  config_version: 9\n}\n";
@@ -64,12 +64,12 @@ mod tests {
     /// Whether corosync of a host runs in the end that ended so, and how often the gate asked.
     fn ends(idle: Option<Idle>, paused: Option<bool>, found: Option<&str>) -> (bool, u32) {
         let (fake, mut agent): (FakeHost, Agent) = member(TEXT);
-        agent.wanted_host = None;
+        agent.pve_host = None;
         if let Some(paused) = paused {
             let spec = PveHostSpec { paused, ..PveHostSpec::default() };
             let mut host = PveHost::new("n1", spec);
             host.status = Some(PveHostStatus::default());
-            agent.wanted(Wanted::Host(Box::new(host)));
+            agent.wanted(ApiUpdate::Host(Box::new(host)));
         }
         {
             let mut world = fake.world();
@@ -107,7 +107,7 @@ mod tests {
                 "stage": {"summary": "", "risk": "Live", "course": "Write", "group": {"1": "n1"}, "joining": {},
                     "config": text(2), "back": text(3), "actions": {}, "probes": [], "confirmTimeoutSecs": 30},
             }));
-            agent.book.change(|ledger| ledger.pending = pending.unwrap()).unwrap();
+            agent.ledger_file.change(|ledger| ledger.pending = pending.unwrap()).unwrap();
             fake.world().corosync_runs = false;
             fake.world().idle = Some(Idle::Outrun { theirs, mine: 2 });
             agent.look().unwrap();

@@ -25,18 +25,18 @@ pub(super) enum Work {
 impl Agent {
     /// Whether `spec.paused` forbids this work.
     pub(super) fn is_paused_for(&self, work: Work) -> bool {
-        if let Some(host) = &self.wanted_host {
+        if let Some(host) = &self.pve_host {
             return host.spec.paused;
         }
         let is_exempt = work == Work::RestoreQuorum && self.started.elapsed() >= API_WAIT;
-        self.book.ledger().paused && !is_exempt
+        self.ledger_file.ledger().paused && !is_exempt
     }
 
     /// Stores `spec.paused` for the next start of the agent.
     pub(super) fn remember_pause(&mut self) -> anyhow::Result<()> {
-        let paused = self.wanted_host.as_ref().map(|host| host.spec.paused);
-        if let Some(paused) = paused.filter(|paused| *paused != self.book.ledger().paused) {
-            self.book.change(|ledger| ledger.paused = paused)?;
+        let paused = self.pve_host.as_ref().map(|host| host.spec.paused);
+        if let Some(paused) = paused.filter(|paused| *paused != self.ledger_file.ledger().paused) {
+            self.ledger_file.change(|ledger| ledger.paused = paused)?;
         }
         Ok(())
     }
@@ -54,18 +54,18 @@ mod tests {
 
     use super::*;
     use crate::agent::links::tests::TEXT;
-    use crate::api::Wanted;
+    use crate::api::ApiUpdate;
+    use crate::encryption::SealingKey;
     use crate::fake::{FakeHost, MemoryStore};
-    use crate::ledger::{AskedBy, Book};
+    use crate::ledger::{AskedBy, LedgerFile};
     use crate::observe::Identity;
     use crate::ports::DiskFile;
-    use crate::encryption::SealingKey;
 
     /// Starts an agent on the ledger in `store`. It has not seen its PveHost yet.
     fn start(fake: &FakeHost, store: &Arc<MemoryStore>) -> Agent {
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
-        let book = Book::open(store.clone()).unwrap();
-        Agent::new(fake.host(), "n1".parse().unwrap(), (Identity::default(), key), book)
+        let ledger_file = LedgerFile::open(store.clone()).unwrap();
+        Agent::new(fake.host(), "n1".parse().unwrap(), (Identity::default(), key), ledger_file)
     }
 
     fn step(agent: &mut Agent) {
@@ -75,7 +75,7 @@ mod tests {
 
     fn set_paused(agent: &mut Agent, paused: bool) {
         let spec = PveHostSpec { paused, ..PveHostSpec::default() };
-        agent.wanted(Wanted::Host(Box::new(PveHost::new("n1", spec))));
+        agent.wanted(ApiUpdate::Host(Box::new(PveHost::new("n1", spec))));
         step(agent);
     }
 
@@ -85,7 +85,10 @@ mod tests {
         let mut agent = start(fake, store);
         let asked_by = Some(AskedBy { cluster_uid: "ours".to_owned(), generation: 1 });
         let laid = Some(ChangeNumber(7));
-        agent.book.change(|ledger| (ledger.laid, ledger.asked_by) = (laid, asked_by)).unwrap();
+        agent
+            .ledger_file
+            .change(|ledger| (ledger.laid, ledger.asked_by) = (laid, asked_by))
+            .unwrap();
         agent
     }
 
@@ -97,11 +100,11 @@ mod tests {
     async fn a_paused_host_keeps_its_files_also_after_an_agent_restart() {
         let (fake, store) = (FakeHost::member(TEXT), Arc::default());
         let mut agent = with_spare_key(&fake, &store);
-        agent.wanted(Wanted::Changes(BTreeMap::new()));
+        agent.wanted(ApiUpdate::Changes(BTreeMap::new()));
         set_paused(&mut agent, true);
         assert!(has_spare_key(&fake));
         let mut agent = start(&fake, &store);
-        agent.wanted(Wanted::Changes(BTreeMap::new()));
+        agent.wanted(ApiUpdate::Changes(BTreeMap::new()));
         tokio::time::advance(Duration::from_secs(3600)).await;
         step(&mut agent);
         assert!(has_spare_key(&fake));
@@ -146,7 +149,8 @@ mod tests {
                 "spec": {"clusterRef": {"name": "c", "uid": uid}, "number": 7,
                     "plan": {"generation": 1, "summary": "", "risk": "Live", "stages": []}},
             }));
-            agent.wanted(Wanted::Changes([("c-7".to_owned(), Arc::new(change.unwrap()))].into()));
+            agent
+                .wanted(ApiUpdate::Changes([("c-7".to_owned(), Arc::new(change.unwrap()))].into()));
             set_paused(&mut agent, false);
             assert_eq!(has_spare_key(&fake), is_kept, "{uid}");
         }

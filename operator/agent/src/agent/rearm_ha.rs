@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::{Agent, Work};
 use crate::observe::number;
-use crate::rearm_ha::{Duty, Moment, duty};
+use crate::rearm_ha::{RearmAction, RearmContext, duty};
 
 /// The CRM takes a command up within 10 s, and its tool needs a few more (pve.md 7).
 const ASK_TO_ARM: Duration = Duration::from_secs(30);
@@ -19,38 +19,43 @@ const ASK_TO_ARM: Duration = Duration::from_secs(30);
 impl Agent {
     /// High availability that was disarmed for a change is armed again, also when nobody drives the change
     /// any more.
-    pub(super) fn keep_armed(&mut self) -> anyhow::Result<()> {
-        let Some(mut note) = self.book.ledger().disarmed.clone() else { return Ok(()) };
+    pub(super) fn rearm_ha_if_due(&mut self) -> anyhow::Result<()> {
+        let Some(mut note) = self.ledger_file.ledger().disarmed.clone() else { return Ok(()) };
         // A removed host takes part in disarming, and the remaining members arm again.
-        if self.seen.mounted && self.seen.pmxcfs_conf.is_none() && self.seen.disk_conf.is_none() {
-            self.book.change(|ledger| ledger.disarmed = None)?;
+        if self.observed.mounted
+            && self.observed.pmxcfs_conf.is_none()
+            && self.observed.disk_conf.is_none()
+        {
+            self.ledger_file.change(|ledger| ledger.disarmed = None)?;
             return Ok(());
         }
         note.overdue |= self.has_ended(note.change);
-        let corosync = self.seen.corosync.as_ref();
+        let corosync = self.observed.corosync.as_ref();
         let lower = |own: NodeId| self.agents.iter().filter(|agent| **agent < own).count();
         let rank = corosync.and_then(|corosync| corosync.local).map_or(0, lower);
         let paused = self.is_paused_for(Work::Other);
-        let moment = Moment {
+        let moment = RearmContext {
             now: &self.host.clock.now(),
             grace: self.arm_after,
             rank: u32::try_from(rank).unwrap_or(u32::MAX),
-            able: self.seen.quorate() && self.seen.writable && !paused,
+            able: self.observed.quorate() && self.observed.writable && !paused,
         };
-        match duty(&note, &self.seen.ha, moment) {
-            Duty::Nothing => {}
-            Duty::Keep(note) => self.book.change(|ledger| ledger.disarmed = Some(note))?,
-            Duty::Forget => self.book.change(|ledger| ledger.disarmed = None)?,
-            Duty::Arm => self.ask_to_arm(),
+        match duty(&note, &self.observed.ha, moment) {
+            RearmAction::Nothing => {}
+            RearmAction::Keep(note) => {
+                self.ledger_file.change(|ledger| ledger.disarmed = Some(note))?;
+            }
+            RearmAction::Forget => self.ledger_file.change(|ledger| ledger.disarmed = None)?,
+            RearmAction::Arm => self.ask_to_arm(),
         }
         Ok(())
     }
 
     /// Deletes the `lrm_status` of removed nodes once the CRM has forgotten them.
     pub(super) fn drop_lrm_statuses(&self) {
-        let removed = &self.book.ledger().tombstones;
+        let removed = &self.ledger_file.ledger().tombstones;
         let may_write = !self.is_paused_for(Work::Other);
-        if removed.is_empty() || !may_write || !self.seen.quorate() || !self.seen.writable {
+        if removed.is_empty() || !may_write || !self.observed.quorate() || !self.observed.writable {
             return;
         }
         let files = self.host.ha.files();
@@ -65,7 +70,7 @@ impl Agent {
     /// Whether the operator has written an outcome for this cluster's change of this number. Another
     /// cluster in the namespace counts its own changes.
     pub(super) fn has_ended(&self, change: ChangeNumber) -> bool {
-        let status = self.wanted_host.as_ref().and_then(|host| host.status.as_ref());
+        let status = self.pve_host.as_ref().and_then(|host| host.status.as_ref());
         let Some(cluster) = status.and_then(|status| status.cluster.as_ref()) else { return false };
         let same = |object: &&Arc<PveChange>| {
             object.spec.number == number(change.0) && object.spec.cluster_ref.uid == cluster.uid
@@ -94,11 +99,11 @@ impl Agent {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::encryption::SealingKey;
     use crate::fake::{FakeHost, MemoryStore};
-    use crate::ledger::Book;
+    use crate::ledger::LedgerFile;
     use crate::observe::{Identity, Observation};
     use crate::ports::{BootTime, Clock};
-    use crate::encryption::SealingKey;
     use pvecm_core::change::StageResult;
 
     const DISARMED: &str = r#"{"disarm":{"mode":"freeze","state":"disarmed"}}"#;
@@ -109,21 +114,22 @@ mod tests {
         fake.world().ha.manager_status = Some(DISARMED.to_owned());
         fake.world().ha.lrm_status =
             Some(r#"{"state":"wait_for_agent_lock","mode":"disarm"}"#.to_owned());
-        let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+        let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let change = ChangeNumber(3);
-        book.change(|ledger| {
-            ledger.disarm_for(change, fake.now());
-            ledger.note_end(result, fake.now());
-        })
-        .unwrap();
+        ledger_file
+            .change(|ledger| {
+                ledger.disarm_for(change, fake.now());
+                ledger.note_end(result, fake.now());
+            })
+            .unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let own = (Identity::default(), key);
-        let agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
+        let agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
         (fake, agent.arming_after(Duration::from_secs(60)))
     }
 
     fn pass(agent: &mut Agent) {
-        agent.seen = Observation::take(&agent.host);
+        agent.observed = Observation::take(&agent.host);
         agent.step().unwrap();
     }
 
@@ -143,7 +149,7 @@ mod tests {
         pass(&mut agent);
         assert!(asked(&fake));
         pass(&mut agent);
-        assert_eq!(agent.book.ledger().disarmed, None);
+        assert_eq!(agent.ledger_file.ledger().disarmed, None);
     }
 
     #[test]
@@ -158,7 +164,7 @@ mod tests {
             pass(&mut agent);
         }
         assert_eq!(fake.world().ha_commands.len(), 1);
-        assert!(agent.book.ledger().disarmed.is_some(), "not armed yet");
+        assert!(agent.ledger_file.ledger().disarmed.is_some(), "not armed yet");
     }
 
     /// The change 3 of a cluster, ended or not.
@@ -167,7 +173,7 @@ mod tests {
             "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": {"name": "n1"},
             "spec": {}, "status": {"cluster": {"name": "prod", "uid": "own"}},
         }));
-        agent.wanted_host = Some(Box::new(object.unwrap()));
+        agent.pve_host = Some(Box::new(object.unwrap()));
         let change = serde_json::from_value(serde_json::json!({
             "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": uid},
             "spec": {"clusterRef": {"name": "prod", "uid": uid}, "number": 3,
@@ -212,7 +218,7 @@ mod tests {
         fake.world().pmxcfs_conf = None;
         fake.world().disk.clear();
         pass(&mut agent);
-        assert_eq!(agent.book.ledger().disarmed, None);
+        assert_eq!(agent.ledger_file.ledger().disarmed, None);
     }
 
     #[test]
@@ -222,7 +228,7 @@ mod tests {
         let removed: pvecm_core::change::Tombstone = serde_json::from_value(removed).unwrap();
         fake.world().ha.manager_status = Some(r#"{"node_status":{"n3":"gone"}}"#.to_owned());
         crate::stage::ha::keep_lrm_status(&fake.host(), &removed.name);
-        agent.book.change(|ledger| ledger.tombstones.extend([removed])).unwrap();
+        agent.ledger_file.change(|ledger| ledger.tombstones.extend([removed])).unwrap();
         pass(&mut agent);
         assert_eq!(fake.world().kept_lrm_statuses.len(), 1);
         fake.world().ha.manager_status = Some(r#"{"node_status":{}}"#.to_owned());
@@ -233,11 +239,11 @@ mod tests {
     #[test]
     fn the_note_outlives_the_agent() {
         let store = Arc::new(MemoryStore::default());
-        let mut book = Book::open(store.clone()).unwrap();
+        let mut ledger_file = LedgerFile::open(store.clone()).unwrap();
         let now = BootTime { boot_id: "boot".to_owned(), millis: 5 };
-        book.change(|ledger| ledger.disarm_for(ChangeNumber(3), now)).unwrap();
-        let again = Book::open(store).unwrap();
-        assert_eq!(again.ledger().disarmed, book.ledger().disarmed);
+        ledger_file.change(|ledger| ledger.disarm_for(ChangeNumber(3), now)).unwrap();
+        let again = LedgerFile::open(store).unwrap();
+        assert_eq!(again.ledger().disarmed, ledger_file.ledger().disarmed);
         assert!(again.ledger().disarmed.is_some());
     }
 }

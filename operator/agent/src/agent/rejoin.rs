@@ -7,13 +7,13 @@
 use std::time::Duration;
 
 use futures::FutureExt;
-use pvecm_core::change::Course;
 use pvecm_core::boot_check::Said;
+use pvecm_core::change::Course;
 use pvecm_core::ids::ConfigVersion;
 use tokio::time::Instant;
 
+use super::backoff::RetryBackoff;
 use super::outdated_config::run_boot_check;
-use super::backoff::Tries;
 use super::{Agent, Work};
 use crate::api::left_for;
 use crate::ledger::Pending;
@@ -29,15 +29,17 @@ const GRACE: Duration = Duration::from_secs(3);
 #[derive(Debug, Default)]
 pub(super) struct Rejoin {
     without_quorum_since: Option<Instant>,
-    tries: Tries,
+    tries: RetryBackoff,
 }
 
 impl Agent {
     /// Repeats the boot check while corosync lacks quorum, and restarts corosync if the cluster has a newer file.
     pub(super) fn rejoin_if_outdated(&mut self) {
         let paused = self.is_paused_for(Work::RestoreQuorum);
-        let pending = self.book.ledger().pending.as_ref();
-        if paused || !lacks_quorum(&self.seen) || pending.is_some_and(|p| self.controls_corosync(p))
+        let pending = self.ledger_file.ledger().pending.as_ref();
+        if paused
+            || !lacks_quorum(&self.observed)
+            || pending.is_some_and(|p| self.controls_corosync(p))
         {
             self.rejoin.without_quorum_since = None;
             self.rejoin.tries.forget();
@@ -48,7 +50,7 @@ impl Agent {
         }
         let stage_version =
             pending.map(|p| p.stage.back.as_ref().unwrap_or(&p.stage.config).version);
-        let (own, changes) = (self.wanted_host.as_deref(), &self.changes);
+        let (own, changes) = (self.pve_host.as_deref(), &self.changes);
         self.rejoin.tries.again(&self.host, "corosync, which has no quorum", |host| {
             let changes = changes.values().map(AsRef::as_ref).collect();
             let applied = own.map(|own| left_for(own, changes)).unwrap_or_default();
@@ -106,7 +108,7 @@ mod tests {
     use super::*;
     use crate::agent::links::tests::{TEXT, member};
     use crate::agent::tests::pending;
-    use crate::api::Wanted;
+    use crate::api::ApiUpdate;
     use crate::fake::FakeHost;
     use crate::ports::Votes;
 
@@ -140,7 +142,7 @@ mod tests {
         let record = Record { phase, remaining_ms, writer: None, restored: false, stopped: false };
         let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
         let pending = pending(fake, (attempt, stage.unwrap()), record);
-        agent.book.change(|ledger| ledger.pending = Some(pending)).unwrap();
+        agent.ledger_file.change(|ledger| ledger.pending = Some(pending)).unwrap();
     }
 
     /// Runs the loop until the grace period is over. Returns how often the boot check ran, and corosync's file.
@@ -179,7 +181,7 @@ mod tests {
                 "plan": {"generation": 2, "summary": "", "risk": "Live", "stages": [stage]}},
             "status": {"releasedStage": 1, "outcome": "Succeeded"},
         }));
-        agent.wanted(Wanted::Changes([("prod-2".to_owned(), Arc::new(change.unwrap()))].into()));
+        agent.wanted(ApiUpdate::Changes([("prod-2".to_owned(), Arc::new(change.unwrap()))].into()));
         tokio::time::advance(Duration::from_secs(10)).await;
         assert_eq!(after_grace(&fake, &mut agent).await, (2, moved(9)));
     }
@@ -198,7 +200,7 @@ mod tests {
     async fn the_boot_check_is_not_repeated_with_quorum_on_a_paused_host_or_during_a_stage() {
         let cases: [fn(&FakeHost, &mut Agent); 4] = [
             |fake, _| fake.world().votes = None,
-            |_, agent| agent.wanted_host.as_mut().unwrap().spec.paused = true,
+            |_, agent| agent.pve_host.as_mut().unwrap().spec.paused = true,
             |fake, agent| begin_stage(fake, agent, "Write", 20_000),
             |fake, agent| begin_stage(fake, agent, "Outage", 0),
         ];

@@ -19,7 +19,7 @@ pub const LET_GO: &str = "the cluster lists this host no more";
 impl Agent {
     /// Tells the run what the change says of its stage.
     pub(super) fn pass_on(&mut self) -> anyhow::Result<()> {
-        let Some(pending) = self.book.ledger().pending.as_ref() else { return Ok(()) };
+        let Some(pending) = self.ledger_file.ledger().pending.as_ref() else { return Ok(()) };
         let attempt = pending.attempt;
         match self.let_go(pending).or_else(|| self.said_of(pending)) {
             Some(event) => self.event(attempt, event),
@@ -35,14 +35,14 @@ impl Agent {
         let said = self.changes.values().filter(|change| change.spec.number == number);
         let mut said =
             said.filter_map(|change| Some((change, event(change, pending, &self.name)?)));
-        said.find(|(change, _)| self.book.ledger().digest == Some(change.spec.plan.digest()))
+        said.find(|(change, _)| self.ledger_file.ledger().digest == Some(change.spec.plan.digest()))
             .map(|(_, event)| event)
     }
 
     /// Has the pending stage given up if a newer change has this host leave the cluster or go on alone. The others have
     /// then taken it off their list, and nobody will tell it any more how they ended the earlier stage.
     fn let_go(&self, pending: &Pending) -> Option<Event> {
-        let change = newest(self.wanted_host.as_deref()?, &self.changes)?;
+        let change = newest(self.pve_host.as_deref()?, &self.changes)?;
         let released = change.status.as_ref()?.released_stage;
         let stage = change.spec.plan.stages.get(usize::try_from(released).ok()?.checked_sub(1)?)?;
         let mut own = stage.actions.iter().filter(|actions| actions.host == self.name.as_str());
@@ -80,12 +80,12 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::agent::{Wanted, tests};
+    use crate::agent::{ApiUpdate, tests};
+    use crate::encryption::SealingKey;
     use crate::fake::{FakeHost, MemoryStore};
-    use crate::ledger::Book;
+    use crate::ledger::LedgerFile;
     use crate::observe::Identity;
     use crate::ports::Votes;
-    use crate::encryption::SealingKey;
 
     const TEXT: &str = "totem {\n  config_version: 8\n}\n";
     const UNDONE: &str = "n3 left the membership";
@@ -124,24 +124,25 @@ mod tests {
         let fake = FakeHost::member(TEXT);
         let (expected, total, needed) = (3, 1, 2);
         fake.world().votes = Some(Votes { expected, total, needed });
-        let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+        let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let digest = change(&json!([])).spec.plan.digest();
-        book.change(|ledger| {
-            ledger.highest = ChangeNumber(7);
-            ledger.digest = Some(digest);
-            ledger.pending = Some(pending(&fake));
-        })
-        .unwrap();
+        ledger_file
+            .change(|ledger| {
+                ledger.highest = ChangeNumber(7);
+                ledger.digest = Some(digest);
+                ledger.pending = Some(pending(&fake));
+            })
+            .unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let own = (Identity::default(), key);
-        let mut agent = Agent::new(fake.host(), "n3".parse().unwrap(), own, book);
+        let mut agent = Agent::new(fake.host(), "n3".parse().unwrap(), own, ledger_file);
         agent.look().unwrap();
         agent.recover().unwrap();
         fake.world().millis += 11_000;
         agent.timer().unwrap();
-        agent.wanted(Wanted::Changes(BTreeMap::from([("prod-7".to_owned(), Arc::new(told))])));
+        agent.wanted(ApiUpdate::Changes(BTreeMap::from([("prod-7".to_owned(), Arc::new(told))])));
         agent.step().unwrap();
-        let pending = agent.book.ledger().pending.clone();
+        let pending = agent.ledger_file.ledger().pending.clone();
         pending.and_then(|pending| pending.record).unwrap().phase
     }
 
@@ -180,14 +181,14 @@ mod tests {
             });
             next.spec.plan.stages = vec![serde_json::from_value(stage).unwrap()];
             let fake = FakeHost::member(TEXT);
-            let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+            let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
             let own = (Identity::default(), SealingKey::open(&MemoryStore::default()).unwrap());
-            let mut agent = Agent::new(fake.host(), "n3".parse().unwrap(), own, book);
+            let mut agent = Agent::new(fake.host(), "n3".parse().unwrap(), own, ledger_file);
             let mut host = pvecm_crds::PveHost::new("n3", pvecm_crds::PveHostSpec::default());
             let claim = json!({"cluster": {"name": "prod", "uid": "1"}});
             host.status = Some(serde_json::from_value(claim).unwrap());
-            agent.wanted(Wanted::Host(Box::new(host)));
-            agent.wanted(Wanted::Changes([("prod-8".to_owned(), Arc::new(next))].into()));
+            agent.wanted(ApiUpdate::Host(Box::new(host)));
+            agent.wanted(ApiUpdate::Changes([("prod-8".to_owned(), Arc::new(next))].into()));
             agent.let_go(&pending(&fake))
         };
         assert!(matches!(event(8, "leaveCluster"), Some(Event::GivenUp(_))));

@@ -9,8 +9,8 @@ use super::{Agent, Work};
 
 impl Agent {
     /// Only between stages: within one the lock still guards a write that may be under way.
-    pub(super) fn give_lock_back(&mut self) {
-        if !(self.seen.writable && self.host.cluster_files.owes_lock()) {
+    pub(super) fn release_leaked_lock(&mut self) {
+        if !(self.observed.writable && self.host.cluster_files.owes_lock()) {
             return self.unlocking.forget();
         }
         if !self.is_paused_for(Work::Other) && self.unlocking.is_due() {

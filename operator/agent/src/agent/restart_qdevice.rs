@@ -11,9 +11,9 @@ use futures::FutureExt;
 use pvecm_crds::host::{HostCertificate, HostDevice};
 use tokio::time::Instant;
 
-use super::backoff::Tries;
+use super::backoff::RetryBackoff;
 use super::{Agent, Work};
-use crate::ports::{DeviceState, Host, KeptCertificate, Unit};
+use crate::ports::{DeviceState, Host, StoredCertificate, Unit};
 use crate::stage::qdevice::MODEL;
 
 /// So long none has to have made itself known: systemd needs a tenth of a second after a crash.
@@ -30,7 +30,7 @@ const QNETD_PORT: u16 = 5403;
 pub(super) struct DeviceWatch {
     /// Since when it is not heard.
     missing: Option<Instant>,
-    tries: Tries,
+    tries: RetryBackoff,
 }
 
 impl DeviceWatch {
@@ -42,10 +42,10 @@ impl DeviceWatch {
 
 impl Agent {
     /// Starts the daemon anew where corosync expects it and does not hear it.
-    pub(super) fn keep_device(&mut self) {
+    pub(super) fn supervise_qdevice(&mut self) {
         let paused = self.is_paused_for(Work::RestoreQuorum);
         // A recovery has stopped it, and corosync counts none of its votes.
-        let rests = paused || self.book.ledger().lowered.is_some();
+        let rests = paused || self.ledger_file.ledger().lowered.is_some();
         let device = self.wanted_device().filter(|device| !rests && !device.alive);
         let Some(device) = device else { return self.device.forget() };
         let patience = if device.registered { SILENT } else { ABSENT };
@@ -59,13 +59,13 @@ impl Agent {
 
     /// The device as corosync has it, where one is wanted.
     fn wanted_device(&self) -> Option<DeviceState> {
-        let corosync = self.seen.corosync.as_ref().filter(|_| self.seen.device_enabled)?;
+        let corosync = self.observed.corosync.as_ref().filter(|_| self.observed.device_enabled)?;
         corosync.values.contains_key(MODEL).then_some(corosync.device)
     }
 
     /// The address of QNetd in the running configuration, unless it is given as a host name.
     fn qnetd_address(&self) -> Option<SocketAddr> {
-        let values = &self.seen.corosync.as_ref()?.values;
+        let values = &self.observed.corosync.as_ref()?.values;
         let host = values.get("quorum.device.net.host")?.parse().ok()?;
         let port = values.get("quorum.device.net.port");
         Some(SocketAddr::new(host, port.map_or(Some(QNETD_PORT), |port| port.parse().ok())?))
@@ -73,8 +73,8 @@ impl Agent {
 
     /// This host's part of the device, where it has one.
     pub(super) fn device_status(&self) -> Option<HostDevice> {
-        let (seen, corosync) = (&self.seen, self.seen.corosync.as_ref());
-        let certificate = |kept: &KeptCertificate| HostCertificate {
+        let (seen, corosync) = (&self.observed, self.observed.corosync.as_ref());
+        let certificate = |kept: &StoredCertificate| HostCertificate {
             authority: kept.authority.to_string(),
             generation: i32::try_from(kept.generation).unwrap_or(i32::MAX),
         };
@@ -120,11 +120,11 @@ mod tests {
     use pvecm_crds::{PveChange, PveHost, PveHostSpec};
 
     use super::*;
-    use crate::api::Wanted;
-    use crate::fake::{Device, FakeHost, MemoryStore, certificate};
-    use crate::ledger::{Book, Lowered};
-    use crate::observe::{Identity, Observation};
+    use crate::api::ApiUpdate;
     use crate::encryption::SealingKey;
+    use crate::fake::{Device, FakeHost, MemoryStore, certificate};
+    use crate::ledger::{LedgerFile, Lowered};
+    use crate::observe::{Identity, Observation};
 
     const TEXT: &str = "totem {\n  config_version: 1\n}\n";
 
@@ -133,18 +133,18 @@ mod tests {
         let fake = FakeHost::member(TEXT);
         fake.world().device = Device::voting();
         fake.world().cmap.extend([(MODEL.to_owned(), "net".to_owned())]);
-        let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+        let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let own = (Identity::default(), key);
-        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
-        agent.wanted_host = Some(Box::new(PveHost::new("n1", PveHostSpec::default())));
+        let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
+        agent.pve_host = Some(Box::new(PveHost::new("n1", PveHostSpec::default())));
         (fake, agent)
     }
 
     async fn look(agent: &mut Agent, later: Duration) {
         tokio::time::advance(later).await;
-        agent.seen = Observation::take(&agent.host);
-        agent.keep_device();
+        agent.observed = Observation::take(&agent.host);
+        agent.supervise_qdevice();
     }
 
     /// A try is over: it goes on in a thread.
@@ -209,9 +209,9 @@ mod tests {
         fake.world().device.stop(Unit::Qdevice);
         let note =
             Lowered { change: ChangeNumber(1), since: agent.host.clock.now(), overdue: false };
-        agent.book.change(|ledger| ledger.lowered = Some(note)).unwrap();
+        agent.ledger_file.change(|ledger| ledger.lowered = Some(note)).unwrap();
         assert_eq!(looks_until(&fake, &mut agent, 20 * SECOND).await, 0);
-        agent.book.change(|ledger| ledger.lowered = None).unwrap();
+        agent.ledger_file.change(|ledger| ledger.lowered = None).unwrap();
         look(&mut agent, SECOND).await;
         assert_eq!(looks_until(&fake, &mut agent, 3 * SECOND).await, 1);
     }
@@ -223,7 +223,7 @@ mod tests {
             |fake: &FakeHost, _: &mut Agent| fake.world().device.enabled.clear(),
             |fake: &FakeHost, _: &mut Agent| fake.world().cmap.clear(),
             |_: &FakeHost, agent: &mut Agent| {
-                agent.wanted_host.as_mut().unwrap().spec.paused = true;
+                agent.pve_host.as_mut().unwrap().spec.paused = true;
             },
         ] {
             let (fake, mut agent) = member();
@@ -237,10 +237,13 @@ mod tests {
     #[test]
     fn a_host_tells_of_its_part_and_one_without_tells_nothing() {
         let (fake, mut agent) = member();
-        let laid =
-            KeptCertificate { issued: None, request: Some("request".to_owned()), ..certificate(2) };
+        let laid = StoredCertificate {
+            issued: None,
+            request: Some("request".to_owned()),
+            ..certificate(2)
+        };
         fake.world().device.lying.laid = Some(laid);
-        agent.seen = Observation::take(&agent.host);
+        agent.observed = Observation::take(&agent.host);
         let authority = certificate(1).authority.to_string();
         let told = HostDevice {
             enabled: true,
@@ -254,7 +257,7 @@ mod tests {
         };
         assert_eq!(agent.device_status(), Some(told));
         fake.world().device = Device::default();
-        agent.seen = Observation::take(&agent.host);
+        agent.observed = Observation::take(&agent.host);
         assert_eq!(agent.device_status(), None);
     }
 
@@ -262,7 +265,7 @@ mod tests {
     fn an_unreachable_witness_is_reported_while_its_vote_still_counts() {
         let (fake, mut agent) = member();
         fake.world().cmap.extend([("quorum.device.net.host".to_owned(), "192.0.2.9".to_owned())]);
-        agent.seen = Observation::take(&agent.host);
+        agent.observed = Observation::take(&agent.host);
         assert!(!agent.device_status().unwrap().unreachable);
         fake.world().device.is_alone = true;
         let status = agent.device_status().unwrap();
@@ -303,24 +306,24 @@ mod tests {
             ..HostCluster::default()
         };
         let status = PveHostStatus { cluster: Some(cluster), ..PveHostStatus::default() };
-        agent.wanted_host.as_mut().unwrap().status = Some(status);
+        agent.pve_host.as_mut().unwrap().status = Some(status);
     }
 
     /// The witness signs in its own time: a stage that began without would be refused.
     #[test]
     fn a_certificate_is_waited_for_and_comes_with_the_change() {
         let (fake, mut agent) = member();
-        let laid = KeptCertificate { issued: None, ..certificate(2) };
+        let laid = StoredCertificate { issued: None, ..certificate(2) };
         fake.world().device.lying.laid = Some(laid);
         claim(&mut agent);
         agent.look().unwrap();
-        agent.wanted(Wanted::Changes(changes(None)));
+        agent.wanted(ApiUpdate::Changes(changes(None)));
         agent.step().unwrap();
-        assert!(!agent.busy() && agent.book.ledger().pending.is_none());
-        agent.wanted(Wanted::Changes(changes(Some("certificate"))));
+        assert!(!agent.busy() && agent.ledger_file.ledger().pending.is_none());
+        agent.wanted(ApiUpdate::Changes(changes(Some("certificate"))));
         agent.step().unwrap();
         let is_issued = |world: &crate::fake::World| {
-            world.device.lying.laid.as_ref().is_some_and(KeptCertificate::is_issued)
+            world.device.lying.laid.as_ref().is_some_and(StoredCertificate::is_issued)
         };
         assert!(fake.comes(is_issued));
     }
@@ -332,7 +335,7 @@ mod tests {
         fake.world().device.lying.laid = Some(certificate(2));
         claim(&mut agent);
         agent.look().unwrap();
-        agent.wanted(Wanted::Changes(changes(None)));
+        agent.wanted(ApiUpdate::Changes(changes(None)));
         agent.step().unwrap();
         assert!(agent.busy());
     }
@@ -342,7 +345,7 @@ mod tests {
     fn a_device_that_comes_or_goes_is_noticed() {
         let (fake, mut agent) = member();
         agent.look().unwrap();
-        agent.seen.corosync.as_mut().unwrap().links.clear();
+        agent.observed.corosync.as_mut().unwrap().links.clear();
         agent.moved();
         let moved = agent.moved();
         fake.world().device.is_alone = true;

@@ -14,7 +14,7 @@ use super::{Agent, Work};
 use crate::conf_file::ConfFile;
 use crate::observe::Observation;
 use crate::ports::{DiskFile, Host};
-use crate::stage::recover::{count_by_the_list, has_two_node};
+use crate::stage::recover::{expect_nodelist_votes, has_two_node};
 
 /// So long the next stage is waited for: the operator needs a second or two.
 const GRACE_MS: u64 = 60_000;
@@ -23,13 +23,13 @@ const ASK_AGAIN: Duration = Duration::from_secs(5);
 
 impl Agent {
     /// Votes that are expected no more for a change are expected again, also when nobody drives it any more.
-    pub(super) fn keep_expected(&mut self) -> anyhow::Result<()> {
-        let Some(note) = self.book.ledger().lowered.clone() else { return Ok(()) };
-        match is_lowered(&self.seen) {
+    pub(super) fn restore_expected_votes(&mut self) -> anyhow::Result<()> {
+        let Some(note) = self.ledger_file.ledger().lowered.clone() else { return Ok(()) };
+        match is_lowered(&self.observed) {
             None => return Ok(()),
             Some(false) => {
                 self.asked_to_expect = None;
-                return Ok(self.book.change(|ledger| ledger.lowered = None)?);
+                return Ok(self.ledger_file.change(|ledger| ledger.lowered = None)?);
             }
             Some(true) => {}
         }
@@ -49,11 +49,11 @@ impl Agent {
             return;
         }
         let has_failed = self.asked_to_expect.replace(Instant::now()).is_some();
-        if has_failed || self.seen.disk_conf.as_ref().and_then(ConfFile::config).is_none() {
+        if has_failed || self.observed.disk_conf.as_ref().and_then(ConfFile::config).is_none() {
             self.replace_refused_file();
         }
-        if self.seen.corosync.as_ref().is_some_and(has_two_node) {
-            let count = |host: Host| async move { count_by_the_list(&host).await }.boxed();
+        if self.observed.corosync.as_ref().is_some_and(has_two_node) {
+            let count = |host: Host| async move { expect_nodelist_votes(&host).await }.boxed();
             return self.recount.again(&self.host, "corosync", count);
         }
         let asked = self.host.corosync.reload();
@@ -63,15 +63,15 @@ impl Agent {
     /// Replaces a corosync.conf that corosync refuses with the one in /etc/pve. Only a successful reload restores the
     /// expected votes, and until then the dead nodes could form a second quorate partition.
     fn replace_refused_file(&self) {
-        let Some(cluster) = &self.seen.pmxcfs_conf else { return };
-        let disk = self.seen.disk_conf.as_ref();
-        if disk == Some(cluster) || cluster.version() < self.seen.running_version() {
+        let Some(cluster) = &self.observed.pmxcfs_conf else { return };
+        let disk = self.observed.disk_conf.as_ref();
+        if disk == Some(cluster) || cluster.version() < self.observed.running_version() {
             return;
         }
         let written = self.host.disk.replace(DiskFile::Conf, cluster);
         tracing::warn!(
             ?written,
-            replaced = %String::from_utf8_lossy(self.seen.disk_conf.as_deref().unwrap_or_default()),
+            replaced = %String::from_utf8_lossy(self.observed.disk_conf.as_deref().unwrap_or_default()),
             "replacing /etc/corosync/corosync.conf with the file in /etc/pve to restore the expected votes"
         );
     }
@@ -101,11 +101,11 @@ mod tests {
 
     use super::*;
     use crate::agent::links::tests::TEXT;
+    use crate::encryption::SealingKey;
     use crate::fake::{FakeHost, MemoryStore};
-    use crate::ledger::{Book, Lowered};
+    use crate::ledger::{LedgerFile, Lowered};
     use crate::observe::Identity;
     use crate::ports::{BootTime, Clock as _, Votes};
-    use crate::encryption::SealingKey;
 
     const LIST: &str = "totem {\n  config_version: 7\n}\n";
 
@@ -116,20 +116,21 @@ mod tests {
         fake.world().listed_votes = 3;
         fake.world().cmap =
             (0..3).map(|n| (format!("nodelist.node.{n}.nodeid"), n.to_string())).collect();
-        let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();
-        book.change(|ledger| {
-            let since = fake.now();
-            ledger.lowered = Some(Lowered { change: ChangeNumber(3), since, overdue: false });
-            ledger.note_end(result, fake.now());
-        })
-        .unwrap();
+        let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
+        ledger_file
+            .change(|ledger| {
+                let since = fake.now();
+                ledger.lowered = Some(Lowered { change: ChangeNumber(3), since, overdue: false });
+                ledger.note_end(result, fake.now());
+            })
+            .unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let own = (Identity::default(), key);
-        (fake.clone(), Agent::new(fake.host(), "n1".parse().unwrap(), own, book))
+        (fake.clone(), Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file))
     }
 
     fn pass(agent: &mut Agent) {
-        agent.seen = Observation::take(&agent.host);
+        agent.observed = Observation::take(&agent.host);
         agent.step().unwrap();
     }
 
@@ -142,7 +143,7 @@ mod tests {
             assert_eq!(fake.world().reloads, 1);
             assert_eq!(fake.world().votes.unwrap().expected, 3);
             pass(&mut agent);
-            assert_eq!(agent.book.ledger().lowered, None);
+            assert_eq!(agent.ledger_file.ledger().lowered, None);
         }
     }
 
@@ -158,7 +159,7 @@ mod tests {
         let (fake, mut agent) = lowered(StageResult::Confirmed);
         let since = BootTime { boot_id: "before".to_owned(), millis: 0 };
         let note = Lowered { change: ChangeNumber(3), since, overdue: false };
-        agent.book.change(|ledger| ledger.lowered = Some(note)).unwrap();
+        agent.ledger_file.change(|ledger| ledger.lowered = Some(note)).unwrap();
         pass(&mut agent);
         assert_eq!(fake.world().reloads, 1);
     }
@@ -178,7 +179,7 @@ mod tests {
             assert_eq!(fake.world().reloads, 0);
             assert_eq!(fake.world().votes.unwrap().needed, 2);
             pass(&mut agent);
-            assert_eq!(agent.book.ledger().lowered, None);
+            assert_eq!(agent.ledger_file.ledger().lowered, None);
         }
     }
 
@@ -187,14 +188,14 @@ mod tests {
         let (fake, mut agent) = lowered(StageResult::Confirmed);
         fake.world().cmap.retain(|key, _| key.contains("node.0"));
         pass(&mut agent);
-        assert_eq!((fake.world().reloads, agent.book.ledger().lowered.clone()), (0, None));
+        assert_eq!((fake.world().reloads, agent.ledger_file.ledger().lowered.clone()), (0, None));
     }
 
     /// What a person typed is that person's.
     #[test]
     fn votes_that_somebody_else_lowered_stay_as_they_are() {
         let (fake, mut agent) = lowered(StageResult::Failed);
-        agent.book.change(|ledger| ledger.lowered = None).unwrap();
+        agent.ledger_file.change(|ledger| ledger.lowered = None).unwrap();
         pass(&mut agent);
         assert_eq!(fake.world().reloads, 0);
     }

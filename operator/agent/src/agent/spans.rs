@@ -65,7 +65,7 @@ impl Agent {
     /// What a stage was that this host did alone.
     pub(super) fn alone(&self) -> Vec<Step> {
         let (now, time) = (self.host.clock.now(), self.host.clock.time());
-        let begun = self.book.ledger().pending.as_ref().map(|pending| &pending.recorded_at);
+        let begun = self.ledger_file.ledger().pending.as_ref().map(|pending| &pending.recorded_at);
         let begun = begun.filter(|begun| begun.boot_id == now.boot_id);
         let took = begun.map_or(0, |begun| now.millis.saturating_sub(begun.millis));
         let took = SignedDuration::from_millis(number(took));
@@ -73,7 +73,7 @@ impl Agent {
     }
 
     fn uid(&self, change: ChangeNumber) -> Option<&str> {
-        let claim = self.wanted_host.as_ref()?.status.as_ref()?.cluster.as_ref()?;
+        let claim = self.pve_host.as_ref()?.status.as_ref()?.cluster.as_ref()?;
         let mut changes = self.changes.values();
         let found = changes.find(|object| {
             let spec = &object.spec;

@@ -11,8 +11,8 @@ use tokio::sync::oneshot::error::TryRecvError;
 use tokio::time::Instant;
 
 use super::{Agent, Work};
-use crate::observe::Fact;
-use crate::ports::{Arrival, Trust};
+use crate::observe::ConditionUpdate;
+use crate::ports::{Arrival, SshTrust};
 
 /// The cluster is not Ready meanwhile, so the first retry comes soon. Each attempt may create a certificate, so the
 /// pause doubles.
@@ -21,7 +21,7 @@ const LONGEST_PAUSE: Duration = Duration::from_hours(4);
 
 /// The attempts since the agent started.
 #[derive(Debug, Default)]
-pub(super) enum Sharing {
+pub(super) enum SshKeySetup {
     /// No attempt has been made.
     #[default]
     NotStarted,
@@ -31,7 +31,7 @@ pub(super) enum Sharing {
     Failed { at: Instant, pause: Duration },
 }
 
-impl Sharing {
+impl SshKeySetup {
     pub(super) const fn is_running(&self) -> bool {
         matches!(self, Self::Running { .. })
     }
@@ -40,24 +40,26 @@ impl Sharing {
 impl Agent {
     /// Starts an attempt if one is due, or records the result of the running one.
     pub(super) fn share_keys(&mut self) -> anyhow::Result<()> {
-        let Some(arrival) = self.book.ledger().unshared else {
-            self.sharing = Sharing::NotStarted;
+        let Some(arrival) = self.ledger_file.ledger().unshared else {
+            self.sharing = SshKeySetup::NotStarted;
             return Ok(());
         };
         // Without quorum nothing is written, and a host on its own has nobody to tell.
-        let member = self.seen.pmxcfs_conf.is_some() && self.seen.writable && self.seen.quorate();
+        let member = self.observed.pmxcfs_conf.is_some()
+            && self.observed.writable
+            && self.observed.quorate();
         let may_start = member && !self.is_paused_for(Work::Other);
         match self.sharing {
-            Sharing::Running { .. } => return self.finish_sharing(),
-            Sharing::NotStarted if may_start => self.start_sharing(Some(arrival), FIRST_PAUSE),
+            SshKeySetup::Running { .. } => return self.finish_sharing(),
+            SshKeySetup::NotStarted if may_start => self.start_sharing(Some(arrival), FIRST_PAUSE),
             // An administrator has run `pvecm updatecerts`, which reloads no daemon.
-            Sharing::Failed { pause, .. } if may_start && self.host.trust.is_shared() => {
+            SshKeySetup::Failed { pause, .. } if may_start && self.host.trust.is_shared() => {
                 self.start_sharing(None, pause);
             }
-            Sharing::Failed { at, pause } if may_start && at.elapsed() >= pause => {
+            SshKeySetup::Failed { at, pause } if may_start && at.elapsed() >= pause => {
                 self.start_sharing(Some(arrival), LONGEST_PAUSE.min(pause * 2));
             }
-            Sharing::NotStarted | Sharing::Failed { .. } => {}
+            SshKeySetup::NotStarted | SshKeySetup::Failed { .. } => {}
         }
         Ok(())
     }
@@ -65,24 +67,24 @@ impl Agent {
     /// Runs in a job, because certificates take seconds. Without an arrival, only the daemons are reloaded.
     fn start_sharing(&mut self, arrival: Option<Arrival>, pause: Duration) {
         let (sender, result) = oneshot::channel();
-        self.sharing = Sharing::Running { result, pause };
+        self.sharing = SshKeySetup::Running { result, pause };
         let trust = self.host.trust.clone();
         let job = async move { _ = sender.send(share(&*trust, arrival).await) };
         self.host.workers.spawn(job.boxed());
     }
 
     fn finish_sharing(&mut self) -> anyhow::Result<()> {
-        let Sharing::Running { result, pause } = &mut self.sharing else { return Ok(()) };
+        let SshKeySetup::Running { result, pause } = &mut self.sharing else { return Ok(()) };
         let error = match result.try_recv() {
             Ok(result) => result.err(),
             Err(TryRecvError::Empty) => return Ok(()),
             Err(TryRecvError::Closed) => Some("the job ended without a result".to_owned()),
         };
         self.sharing = match error {
-            Some(_) => Sharing::Failed { at: Instant::now(), pause: *pause },
-            None => Sharing::NotStarted,
+            Some(_) => SshKeySetup::Failed { at: Instant::now(), pause: *pause },
+            None => SshKeySetup::NotStarted,
         };
-        self.book.change(|ledger| {
+        self.ledger_file.change(|ledger| {
             ledger.unshared = ledger.unshared.filter(|_| error.is_some());
             ledger.sharing_error = error;
         })?;
@@ -90,8 +92,8 @@ impl Agent {
     }
 
     /// The condition `KeysShared`, which exists only while it is false.
-    pub(super) fn unshared(&self) -> Option<Fact> {
-        let ledger = self.book.ledger();
+    pub(super) fn unshared(&self) -> Option<ConditionUpdate> {
+        let ledger = self.ledger_file.ledger();
         let (reason, message) = match ledger.unshared.map(|_| ledger.sharing_error.as_deref())? {
             Some(error) => (reason::KEY_SHARING_FAILED, sharing_failure(error)),
             None => (reason::KEYS_NOT_SHARED, NOT_YET.to_owned()),
@@ -110,7 +112,7 @@ pub(crate) fn sharing_failure(error: &str) -> String {
     )
 }
 
-async fn share(trust: &dyn Trust, arrival: Option<Arrival>) -> Result<(), String> {
+async fn share(trust: &dyn SshTrust, arrival: Option<Arrival>) -> Result<(), String> {
     if let Some(arrival) = arrival {
         trust.share(arrival).await.inspect_err(|error| {
             tracing::warn!(error, "the cluster does not get the keys of this node");
@@ -121,7 +123,7 @@ async fn share(trust: &dyn Trust, arrival: Option<Arrival>) -> Result<(), String
 }
 
 /// systemctl does not wait for the reload. It fails if a unit is masked or missing, which no retry would change.
-fn reload_daemons(trust: &dyn Trust) {
+fn reload_daemons(trust: &dyn SshTrust) {
     let reload_error = trust.reload_daemons().err();
     tracing::info!(reload_error, "the cluster has the keys of this node");
 }
@@ -131,23 +133,23 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::fake::{FakeHost, MemoryStore};
-    use crate::ledger::Book;
-    use crate::observe::{Identity, Observation};
     use crate::encryption::SealingKey;
+    use crate::fake::{FakeHost, MemoryStore};
+    use crate::ledger::LedgerFile;
+    use crate::observe::{Identity, Observation};
 
     const TEXT: &str = "totem {\n  config_version: 1\n}\n";
 
     fn joined(fake: &FakeHost) -> Agent {
-        let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();
-        book.change(|ledger| ledger.unshared = Some(Arrival::Joined)).unwrap();
+        let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
+        ledger_file.change(|ledger| ledger.unshared = Some(Arrival::Joined)).unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
-        Agent::new(fake.host(), "n1".parse().unwrap(), (Identity::default(), key), book)
+        Agent::new(fake.host(), "n1".parse().unwrap(), (Identity::default(), key), ledger_file)
     }
 
     /// Runs the loop's step until no attempt is running. Returns what the ledger has then.
     fn look(agent: &mut Agent) -> Option<Arrival> {
-        agent.seen = Observation::take(&agent.host);
+        agent.observed = Observation::take(&agent.host);
         let deadline = std::time::Instant::now() + Duration::from_secs(10);
         agent.share_keys().unwrap();
         while agent.sharing.is_running() {
@@ -155,7 +157,7 @@ mod tests {
             std::thread::yield_now();
             agent.share_keys().unwrap();
         }
-        agent.book.ledger().unshared
+        agent.ledger_file.ledger().unshared
     }
 
     #[tokio::test(start_paused = true)]
@@ -187,7 +189,7 @@ mod tests {
         assert!(message.contains("CA expires in less than 2 weeks"), "{message}");
         fake.world().keeps_keys_back = false;
         assert_eq!(look(&mut agent), None);
-        assert_eq!((agent.unshared(), &agent.book.ledger().sharing_error), (None, &None));
+        assert_eq!((agent.unshared(), &agent.ledger_file.ledger().sharing_error), (None, &None));
         assert_eq!(fake.world().daemon_reloads, 1);
         assert_eq!(fake.world().shared.len(), 1, "the administrator's certificate stays");
     }
@@ -199,7 +201,7 @@ mod tests {
         for fake in [fake, FakeHost::fresh()] {
             let mut agent = joined(&fake);
             assert_eq!(look(&mut agent), Some(Arrival::Joined));
-            assert!(matches!(agent.sharing, Sharing::NotStarted));
+            assert!(matches!(agent.sharing, SshKeySetup::NotStarted));
         }
     }
 }

@@ -17,13 +17,13 @@ use crate::stage::select::Released;
 impl Agent {
     /// Goes on with what was under way when the agent or the machine ended.
     pub(super) fn recover(&mut self) -> anyhow::Result<()> {
-        self.answer_who_is_late();
-        let pending = self.book.ledger().pending.clone();
+        self.answer_late_peers();
+        let pending = self.ledger_file.ledger().pending.clone();
         let _log = pending.as_ref().map(|pending| self.log_of(pending.attempt).entered());
         match pending {
             // It comes with the change, and until then nothing was done.
             Some(pending) if receives(&pending.stage, &self.name) => {
-                self.book.change(|ledger| ledger.pending = None)?;
+                self.ledger_file.change(|ledger| ledger.pending = None)?;
             }
             Some(pending) if pending.stage.course == Course::Local => {
                 self.begin_local(pending, (None, None));
@@ -39,7 +39,7 @@ impl Agent {
         let Released { parent: expects, disarmed, sealed, certificate, asked_by, .. } = released;
         let local = stage.course == Course::Local;
         let lacks_secret = sealed.is_none() && stage.receives_secret(&self.name);
-        let has_one = certificate.is_some() || self.seen.certificates.is_taken();
+        let has_one = certificate.is_some() || self.observed.certificates.is_taken();
         let lacks_certificate = !has_one && stage.receives_certificate(&self.name);
         if local && (lacks_secret || lacks_certificate) {
             return Ok(());
@@ -48,25 +48,25 @@ impl Agent {
         let _log = self.log_of(attempt).entered();
         tracing::info!(stage.summary, "a stage begins");
         self.host.disk.keep_older_apart(attempt)?;
-        let text = self.seen.pmxcfs_conf.as_ref();
+        let text = self.observed.pmxcfs_conf.as_ref();
         let text = text.and_then(|bytes| String::from_utf8(bytes.to_vec()).ok());
         let pending = Pending {
             attempt,
             expects,
             parent: text,
-            datacenter: stage.datacenter_write().and_then(|_| self.seen.datacenter.clone()),
-            daemon: self.seen.corosync.as_ref().and_then(|corosync| corosync.started),
-            had_authkey: self.seen.authkey.is_some(),
+            datacenter: stage.datacenter_write().and_then(|_| self.observed.datacenter.clone()),
+            daemon: self.observed.corosync.as_ref().and_then(|corosync| corosync.started),
+            had_authkey: self.observed.authkey.is_some(),
             keys: if stage.exchanges_authkey() { authkey::laid(&self.host) } else { None },
             stage,
-            claim: self.wanted_host.as_deref().map(ClaimFacts::of).unwrap_or_default(),
+            claim: self.pve_host.as_deref().map(ClaimFacts::of).unwrap_or_default(),
             record: None,
             recorded_at: self.host.clock.now(),
         };
-        let new = self.book.ledger().admit(change, digest) == Admission::New;
+        let new = self.ledger_file.ledger().admit(change, digest) == Admission::New;
         let (entry, name) = (pending.clone(), self.name.clone());
         let all_know = self.group_run.as_ref().is_some_and(GroupRun::all_know);
-        self.book.change(|ledger| {
+        self.ledger_file.change(|ledger| {
             if new {
                 ledger.sealed.clear();
             }
@@ -76,10 +76,10 @@ impl Agent {
             if disarmed {
                 ledger.disarm_for(change, entry.recorded_at.clone());
             }
-            ledger.note_laying(&name, change, &entry.stage);
+            ledger.record_staged_key(&name, change, &entry.stage);
             ledger.note_lowering(&name, change, &entry);
             if !local {
-                ledger.put_ended_away(&name, all_know);
+                ledger.archive_ended(&name, all_know);
             }
             ledger.pending = Some(entry);
         })?;
@@ -96,7 +96,7 @@ impl Agent {
 
     fn begin_group(&mut self, pending: Pending) -> anyhow::Result<()> {
         let attempt = pending.attempt;
-        self.group_run = GroupRun::start(pending, &self.name, self.jobs(), &mut self.book)?;
+        self.group_run = GroupRun::start(pending, &self.name, self.jobs(), &mut self.ledger_file)?;
         self.feed()?;
         for (_, message) in std::mem::take(&mut self.early) {
             if message.attempt == attempt {
@@ -113,7 +113,7 @@ impl Agent {
     ) {
         self.local_runs = true;
         let (host, key, answers) = (self.host.clone(), self.key.clone(), self.locals.clone());
-        let pinned = self.book.ledger().pinned.clone();
+        let pinned = self.ledger_file.ledger().pinned.clone();
         let actions = pending.stage.actions.get(&self.name).cloned().unwrap_or_default();
         let carried_out = async move {
             let timeout_ms = u64::from(pending.stage.confirm_timeout_secs) * 1000;

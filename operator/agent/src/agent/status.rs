@@ -19,7 +19,7 @@ use tracing::Span;
 use super::status_throttle::Urgent;
 use super::{Agent, HELD};
 use crate::ledger::AskedBy;
-use crate::observe::{Fact, drift_status, facts, number, status};
+use crate::observe::{ConditionUpdate, drift_status, facts, number, status};
 use crate::stage::run::progress;
 
 impl Agent {
@@ -30,7 +30,7 @@ impl Agent {
         expiry: Option<jiff::Timestamp>,
     ) {
         // Before the own object is known the transition times of its conditions are not either.
-        let Some(host) = &self.wanted_host else { return };
+        let Some(host) = &self.pve_host else { return };
         if !self.pace.is_due(self.group_runs(), self.urgent()) {
             return;
         }
@@ -38,12 +38,12 @@ impl Agent {
         let known = claim.and_then(|cluster| cluster.config_digest.as_deref());
         let generation = host.metadata.generation;
         let now = Time(self.host.clock.time());
-        let mut status = status(&self.seen, &self.identity, known);
+        let mut status = status(&self.observed, &self.identity, known);
         status.link_faults = self.link_faults();
         let mut all = if self.is_witness() {
             self.witness_facts()
         } else {
-            facts(&self.seen, self.drift.shown(), &status.link_faults)
+            facts(&self.observed, self.drift.shown(), &status.link_faults)
         };
         status.measured = self.measured();
         status.device = self.device_status();
@@ -55,12 +55,12 @@ impl Agent {
         status.observed_generation = generation;
         status.conditions = self.conditions.update(all, generation, &now);
         status.applied = applied;
-        status.authkey = self.seen.authkey.map(|fingerprint| HostAuthkey {
+        status.authkey = self.observed.authkey.map(|fingerprint| HostAuthkey {
             fingerprint: fingerprint.to_string(),
-            generation: i32::try_from(self.book.ledger().key_generation).unwrap_or(i32::MAX),
+            generation: i32::try_from(self.ledger_file.ledger().key_generation).unwrap_or(i32::MAX),
         });
         status.ledger = Some(self.remembered());
-        let buried = self.book.ledger().tombstones.iter();
+        let buried = self.ledger_file.ledger().tombstones.iter();
         status.tombstones = buried.take(256).map(Into::into).collect();
         status.sealed = self.sealed();
         status.token_expiry = expiry.map(Time);
@@ -76,12 +76,12 @@ impl Agent {
     }
 
     fn urgent(&self) -> Urgent {
-        let pending = self.book.ledger().pending.as_ref();
+        let pending = self.ledger_file.ledger().pending.as_ref();
         let acting = pending.filter(|p| progress(p.record.as_ref()).0 == StageResult::Acting);
         Urgent {
             acts_in: acting.map(|pending| pending.attempt),
-            quorate: self.seen.quorate(),
-            ring: self.seen.corosync.as_ref().map(|corosync| corosync.ring.clone()),
+            quorate: self.observed.quorate(),
+            ring: self.observed.corosync.as_ref().map(|corosync| corosync.ring.clone()),
         }
     }
 
@@ -91,7 +91,7 @@ impl Agent {
         if self.unheld.is_none_or(|since| since.elapsed() < HELD) {
             return;
         }
-        let held = self.wanted_host.as_ref().and_then(|host| host.status.as_ref());
+        let held = self.pve_host.as_ref().and_then(|host| host.status.as_ref());
         let (told, held) = (own_part(out.borrow().as_ref()), own_part(held));
         let same = told == held || sorted(told) == sorted(held);
         self.unheld = (!same).then(Instant::now);
@@ -101,7 +101,7 @@ impl Agent {
     }
 
     fn remembered(&self) -> LedgerStatus {
-        let ledger = self.book.ledger();
+        let ledger = self.ledger_file.ledger();
         let asked_by = ledger.asked_by.as_ref().map(|AskedBy { cluster_uid, generation }| {
             ObeyedSpec { cluster_uid: cluster_uid.clone(), generation: *generation }
         });
@@ -110,7 +110,7 @@ impl Agent {
 
     /// What each line of the log has of a stage.
     pub(super) fn log_of(&self, attempt: Attempt) -> Span {
-        let host = self.wanted_host.as_ref();
+        let host = self.pve_host.as_ref();
         let claim = host.and_then(|host| host.status.as_ref()?.cluster.as_ref());
         let namespace = host.and_then(|host| host.metadata.namespace.as_ref());
         let cluster = claim.zip(namespace).map(|(claim, at)| format!("{at}/{}", claim.name));
@@ -118,7 +118,7 @@ impl Agent {
     }
 
     pub(super) fn applied(&self) -> Option<AppliedStage> {
-        let ledger = self.book.ledger();
+        let ledger = self.ledger_file.ledger();
         let stage_number = |stage: u32| i32::try_from(stage).unwrap_or(i32::MAX);
         let entry =
             |change: u64, digest: Digest, stage: u32, (result, message): (StageResult, String)| {
@@ -146,7 +146,7 @@ impl Agent {
     /// Whether a change has not ended, as far as this host has heard of it. Each cluster numbers its own changes, so
     /// only the cluster that the ledger names counts.
     pub(super) fn is_open(&self, change: ChangeNumber) -> bool {
-        let asked_by = self.book.ledger().asked_by.as_ref();
+        let asked_by = self.ledger_file.ledger().asked_by.as_ref();
         let open = |c: &Arc<PveChange>| {
             c.spec.number == number(change.0)
                 && asked_by.is_none_or(|asked_by| asked_by.cluster_uid == c.spec.cluster_ref.uid)
@@ -157,7 +157,7 @@ impl Agent {
 
     /// What was sealed in the newest change, until that change has ended.
     fn sealed(&self) -> Vec<SealedSecret> {
-        let ledger = self.book.ledger();
+        let ledger = self.ledger_file.ledger();
         let change = number(ledger.highest.0);
         if !self.is_open(ledger.highest) {
             return Vec::new();
@@ -198,7 +198,7 @@ fn sort(value: &mut Value) {
     }
 }
 
-fn applied_fact(applied: Option<&AppliedStage>, refusal: Option<&str>) -> Fact {
+fn applied_fact(applied: Option<&AppliedStage>, refusal: Option<&str>) -> ConditionUpdate {
     if let Some(refusal) = refusal {
         return (kind::APPLIED, false, "ChangeRefused", refusal.to_owned());
     }
@@ -220,24 +220,24 @@ fn applied_fact(applied: Option<&AppliedStage>, refusal: Option<&str>) -> Fact {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::{FakeHost, MemoryStore};
-    use crate::ledger::Book;
-    use crate::observe::Identity;
     use crate::encryption::SealingKey;
+    use crate::fake::{FakeHost, MemoryStore};
+    use crate::ledger::LedgerFile;
+    use crate::observe::Identity;
     use pvecm_crds::PveHost;
 
     fn agent() -> Agent {
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let own = (Identity::default(), key);
-        let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
-        Agent::new(FakeHost::fresh().host(), "n1".parse().unwrap(), own, book)
+        let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
+        Agent::new(FakeHost::fresh().host(), "n1".parse().unwrap(), own, ledger_file)
     }
 
     /// What the watch shows while the server holds this status.
     fn holds(agent: &mut Agent, status: Option<PveHostStatus>) {
         let mut host = PveHost::new("n1", pvecm_crds::PveHostSpec::default());
         host.status = status;
-        agent.wanted(crate::api::Wanted::Host(Box::new(host)));
+        agent.wanted(crate::api::ApiUpdate::Host(Box::new(host)));
     }
 
     #[tokio::test(start_paused = true)]

@@ -25,12 +25,12 @@ pub(super) struct Urgent {
 
 /// What was told last, and since when the rest waits.
 #[derive(Debug, Default)]
-pub(super) struct Pace {
+pub(super) struct StatusThrottle {
     told: Option<Urgent>,
     waits_since: Option<Instant>,
 }
 
-impl Pace {
+impl StatusThrottle {
     /// Whether the status is to be told now; it counts as told then.
     pub fn is_due(&mut self, in_stage: bool, now: Urgent) -> bool {
         let may_wait = in_stage && self.told.as_ref() == Some(&now);
@@ -54,7 +54,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_stage_that_takes_long_is_told_now_and_then_and_its_end_at_once() {
-        let mut pace = Pace::default();
+        let mut pace = StatusThrottle::default();
         assert!(pace.is_due(true, member()), "an agent that has told nothing sends no heartbeat");
         assert!(!pace.is_due(true, member()));
         tokio::time::advance(LAG).await;
@@ -71,7 +71,7 @@ mod tests {
             Urgent { quorate: false, ..member() },
             Urgent { ring: None, ..member() },
         ] {
-            let mut pace = Pace::default();
+            let mut pace = StatusThrottle::default();
             assert!(pace.is_due(false, member()));
             assert!(pace.is_due(true, news));
         }

@@ -3,7 +3,7 @@
 use super::*;
 use crate::fake::{FakeHost, MemoryStore};
 use crate::ledger::{Ledger, Pending};
-use crate::ports::{CardAddress, DiskFile};
+use crate::ports::{DiskFile, InterfaceAddress};
 use pvecm_core::change::{Stage, StageResult};
 use pvecm_core::ids::{ChangeNumber, Digest};
 use pvecm_core::protocol::{Phase, Record};
@@ -11,10 +11,10 @@ use pvecm_core::protocol::{Phase, Record};
 #[test]
 fn a_message_counts_only_when_it_comes_from_the_host_that_it_names() {
     let node = |id: u32| NodeId::try_from(id).unwrap();
-    let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+    let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
     let key = SealingKey::open(&MemoryStore::default()).unwrap();
     let own = (Identity::default(), key);
-    let mut agent = Agent::new(FakeHost::fresh().host(), "n1".parse().unwrap(), own, book);
+    let mut agent = Agent::new(FakeHost::fresh().host(), "n1".parse().unwrap(), own, ledger_file);
     let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
     let message = Message::bare(attempt, node(2), Phase::Going);
     let bytes = serde_json::to_vec(&message).unwrap();
@@ -52,10 +52,10 @@ fn an_agent_that_was_started_after_the_outcome_tells_it_to_a_host_that_asks() {
     told_late(|_ledger| ());
     told_late(|ledger| {
         let before = ledger.ended.clone();
-        ledger.put_ended_away(&"n1".parse().unwrap(), false);
+        ledger.archive_ended(&"n1".parse().unwrap(), false);
         assert!(ledger.ended.is_none());
         let mut all_know = Ledger { ended: before, ..Ledger::default() };
-        all_know.put_ended_away(&"n1".parse().unwrap(), true);
+        all_know.archive_ended(&"n1".parse().unwrap(), true);
         assert!(all_know.answers.is_empty(), "nobody is left to ask");
     });
 }
@@ -72,7 +72,7 @@ fn told_late(meanwhile: impl FnOnce(&mut Ledger)) {
         "back": null, "actions": {}, "probes": [], "confirmTimeoutSecs": 30,
     }));
     let pending = pending(&fake, (attempt, stage.unwrap()), record);
-    let mut before = Book::open(store.clone()).unwrap();
+    let mut before = LedgerFile::open(store.clone()).unwrap();
     before
         .change(|ledger| {
             ledger.pending = Some(pending);
@@ -82,8 +82,8 @@ fn told_late(meanwhile: impl FnOnce(&mut Ledger)) {
         .unwrap();
 
     let key = SealingKey::open(&MemoryStore::default()).unwrap();
-    let (own, book) = ((Identity::default(), key), Book::open(store).unwrap());
-    let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
+    let (own, ledger_file) = ((Identity::default(), key), LedgerFile::open(store).unwrap());
+    let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
     agent.look().unwrap();
     agent.recover().unwrap();
     assert!(!agent.busy());
@@ -100,10 +100,10 @@ fn told_late(meanwhile: impl FnOnce(&mut Ledger)) {
 
 /// An agent that has seen all there is.
 fn settled(fake: &FakeHost) -> Agent {
-    let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+    let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
     let key = SealingKey::open(&MemoryStore::default()).unwrap();
     let own = (Identity::default(), key);
-    let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
+    let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
     agent.look().unwrap();
     agent.timer().unwrap();
     assert!(!agent.timer().unwrap(), "nothing differs");
@@ -115,7 +115,7 @@ fn an_address_that_comes_to_a_network_card_is_noticed_by_the_timer() {
     let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
     let mut agent = settled(&fake);
     let (interface, cidr) = ("net0".to_owned(), "10.50.0.202/24".to_owned());
-    fake.world().cards.push(CardAddress { interface, cidr });
+    fake.world().cards.push(InterfaceAddress { interface, cidr });
     assert!(agent.timer().unwrap());
 }
 
@@ -135,7 +135,7 @@ fn an_ssh_server_that_ends_is_noticed_by_the_timer_and_told() {
 fn a_refused_root_login_is_noticed_by_the_timer_and_reaches_the_planner() {
     let fake = FakeHost::fresh();
     let mut agent = settled(&fake);
-    agent.wanted(Wanted::Host(Box::new(PveHost::new("n1", PveHostSpec::default()))));
+    agent.wanted(ApiUpdate::Host(Box::new(PveHost::new("n1", PveHostSpec::default()))));
     let refusal = pvecm_core::join_requirements::root_login_refusal("permitrootlogin no\n");
     fake.world().root_login_refusal.clone_from(&refusal);
     assert!(agent.timer().unwrap());
@@ -199,9 +199,9 @@ fn a_stage_that_begins_finds_nothing_under_its_own_name() {
     let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
     fake.world().database_copy = Some((attempt, None));
     let key = SealingKey::open(&MemoryStore::default()).unwrap();
-    let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+    let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
     let own = (Identity::default(), key);
-    let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, book);
+    let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
     let config =
         serde_json::json!({"version": 1, "digest": Digest::of(b"").to_string(), "text": ""});
     let change = serde_json::json!({
@@ -216,12 +216,15 @@ fn a_stage_that_begins_finds_nothing_under_its_own_name() {
         "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": {"name": "n1"}, "spec": {},
         "status": {"cluster": {"name": "prod", "uid": "1"}},
     });
-    agent.wanted(Wanted::Host(serde_json::from_value(host).unwrap()));
+    agent.wanted(ApiUpdate::Host(serde_json::from_value(host).unwrap()));
     let changes = [("prod-1".to_owned(), Arc::new(serde_json::from_value(change).unwrap()))];
-    agent.wanted(Wanted::Changes(changes.into()));
+    agent.wanted(ApiUpdate::Changes(changes.into()));
     agent.look().unwrap();
     agent.step().unwrap();
-    assert_eq!(agent.book.ledger().pending.as_ref().map(|pending| pending.attempt), Some(attempt));
+    assert_eq!(
+        agent.ledger_file.ledger().pending.as_ref().map(|pending| pending.attempt),
+        Some(attempt)
+    );
     assert_eq!(fake.world().database_copy, None);
 }
 
@@ -240,14 +243,14 @@ fn sees_its_join(now_secs: u64, join_deadline: Option<&str>) -> Agent {
     }));
     let fake = FakeHost::fresh();
     fake.world().millis = now_secs * 1000;
-    let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+    let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
     let own = (Identity::default(), SealingKey::open(&MemoryStore::default()).unwrap());
-    let mut agent = Agent::new(fake.host(), "n3".parse().unwrap(), own, book);
+    let mut agent = Agent::new(fake.host(), "n3".parse().unwrap(), own, ledger_file);
     let mut host = PveHost::new("n3", PveHostSpec::default());
     let claim = serde_json::json!({"cluster": {"name": "prod", "uid": "1"}});
     host.status = Some(serde_json::from_value(claim).unwrap());
-    agent.wanted(Wanted::Host(Box::new(host)));
-    agent.wanted(Wanted::Changes([("prod-2".to_owned(), Arc::new(change.unwrap()))].into()));
+    agent.wanted(ApiUpdate::Host(Box::new(host)));
+    agent.wanted(ApiUpdate::Changes([("prod-2".to_owned(), Arc::new(change.unwrap()))].into()));
     agent.look().unwrap();
     agent.step().unwrap();
     agent
@@ -258,10 +261,10 @@ fn sees_its_join(now_secs: u64, join_deadline: Option<&str>) -> Agent {
 fn a_joining_host_does_not_begin_its_stage_after_the_deadline() {
     let deadline = Some("1970-01-01T00:01:00Z");
     let late = sees_its_join(140, deadline);
-    assert_eq!(late.book.ledger().pending, None);
+    assert_eq!(late.ledger_file.ledger().pending, None);
     let refusal = late.refusal.unwrap();
     assert!(refusal.contains("the deadline for its join was 1970-01-01T00:01:00Z"), "{refusal}");
-    assert!(sees_its_join(59, deadline).book.ledger().pending.is_some());
+    assert!(sees_its_join(59, deadline).ledger_file.ledger().pending.is_some());
     let with_older_operator = sees_its_join(140, None);
-    assert!(with_older_operator.book.ledger().pending.is_some());
+    assert!(with_older_operator.ledger_file.ledger().pending.is_some());
 }

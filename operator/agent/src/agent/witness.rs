@@ -13,11 +13,11 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::host::{ConnectedNodes, HostWitness, IssuedCertificate, Role, ServedCluster};
 use tokio::time::Instant;
 
-use super::backoff::Tries;
+use super::backoff::RetryBackoff;
 use super::{Agent, Work};
 use crate::certificate::fingerprint;
-use crate::observe::Fact;
-use crate::ports::{Host, Unit, Voters};
+use crate::observe::ConditionUpdate;
+use crate::ports::{Host, QnetdClients, Unit};
 
 /// When something that could not be signed or refused is tried again.
 const SIGN_AGAIN: Duration = Duration::from_secs(60);
@@ -27,21 +27,21 @@ const VOTERS_AGAIN: Duration = Duration::from_secs(5);
 /// What is remembered of the work of a witness.
 #[derive(Debug, Default)]
 pub(super) struct WitnessWork {
-    tries: Tries,
+    tries: RetryBackoff,
     /// What could not be signed for a cluster, or refused to it, when, and why.
     undone: BTreeMap<(ClusterName, Digest), (Instant, String)>,
     /// Who was connected when it was looked at last, and when that was.
-    voters: Voters,
+    voters: QnetdClients,
     looked: Option<Instant>,
 }
 
 impl Agent {
     pub(super) fn is_witness(&self) -> bool {
-        self.wanted_host.as_ref().is_some_and(|host| host.spec.role == Role::Witness)
+        self.pve_host.as_ref().is_some_and(|host| host.spec.role == Role::Witness)
     }
 
     /// Brings about what is missing of a witness.
-    pub(super) fn keep_witness(&mut self) -> anyhow::Result<()> {
+    pub(super) fn supervise_qnetd(&mut self) -> anyhow::Result<()> {
         if !self.is_witness() {
             return Ok(());
         }
@@ -76,17 +76,17 @@ impl Agent {
         let is_due =
             |digest: &Digest| is_open(digest) || gone.iter().any(|(_, at, _)| at == digest);
         self.witness.undone.retain(|(_, digest), _| is_due(digest));
-        if self.book.ledger().issued.keys().any(|digest| !is_open(digest)) {
-            self.book.change(|ledger| ledger.issued.retain(|digest, _| is_open(digest)))?;
+        if self.ledger_file.ledger().issued.keys().any(|digest| !is_open(digest)) {
+            self.ledger_file.change(|ledger| ledger.issued.retain(|digest, _| is_open(digest)))?;
         }
         for (cluster, digest, request) in asked {
-            let known = self.book.ledger().issued.contains_key(&digest);
+            let known = self.ledger_file.ledger().issued.contains_key(&digest);
             if !known && self.is_its_turn(&cluster, digest) {
                 self.sign(cluster, digest, &request)?;
             }
         }
         for (cluster, digest, certificate) in gone {
-            let known = self.book.ledger().refused.contains(&digest);
+            let known = self.ledger_file.ledger().refused.contains(&digest);
             if !known && self.is_its_turn(&cluster, digest) {
                 self.refuse(cluster, digest, &certificate)?;
             }
@@ -105,7 +105,7 @@ impl Agent {
         match signed {
             Ok(certificate) => {
                 self.witness.undone.remove(&(cluster, digest));
-                self.book.change(|ledger| _ = ledger.issued.insert(digest, certificate))?;
+                self.ledger_file.change(|ledger| _ = ledger.issued.insert(digest, certificate))?;
             }
             Err(why) => {
                 let why = format!("a request of {cluster} is not signed: {why}");
@@ -128,7 +128,7 @@ impl Agent {
         match refused {
             Ok(()) => {
                 self.witness.undone.remove(&(cluster, digest));
-                self.book.change(|ledger| _ = ledger.refused.insert(digest))?;
+                self.ledger_file.change(|ledger| _ = ledger.refused.insert(digest))?;
             }
             Err(why) => {
                 let why = format!("a dead node of {cluster} may still vote: {why}");
@@ -143,7 +143,7 @@ impl Agent {
         &self,
         of: impl Fn(&ServedCluster) -> &Vec<String>,
     ) -> BTreeSet<(ClusterName, Digest, String)> {
-        let status = self.wanted_host.as_ref().and_then(|host| host.status.as_ref());
+        let status = self.pve_host.as_ref().and_then(|host| host.status.as_ref());
         let clusters = status.map(|status| status.clusters.as_slice()).unwrap_or_default();
         let named = clusters.iter().filter_map(|served| {
             let name: ClusterName = served.cluster_name.parse().ok()?;
@@ -161,7 +161,7 @@ impl Agent {
         if !self.is_witness() {
             return None;
         }
-        let issued = self.book.ledger().issued.iter().take(256);
+        let issued = self.ledger_file.ledger().issued.iter().take(256);
         let certificate = |(request, certificate): (&Digest, &String)| IssuedCertificate {
             request: request.to_string(),
             certificate: certificate.clone(),
@@ -178,7 +178,7 @@ impl Agent {
     }
 
     /// It has no cluster of its own: that corosync does not run there is as it should be.
-    pub(super) fn witness_facts(&self) -> Vec<Fact> {
+    pub(super) fn witness_facts(&self) -> Vec<ConditionUpdate> {
         let undone = self.witness.undone.values().map(|(_, why)| why.clone()).next();
         let silent = "corosync-qnetd does not run here: see that its package is installed; the log of \
             pvecm-agent says what it tried";
@@ -211,18 +211,18 @@ mod tests {
     use pvecm_crds::{PveHost, PveHostSpec};
 
     use super::*;
-    use crate::fake::{FakeHost, MemoryStore};
-    use crate::ledger::Book;
-    use crate::observe::Identity;
     use crate::encryption::SealingKey;
+    use crate::fake::{FakeHost, MemoryStore};
+    use crate::ledger::LedgerFile;
+    use crate::observe::Identity;
 
     fn witness(fake: &FakeHost) -> Agent {
-        let book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+        let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let own = (Identity::default(), key);
-        let mut agent = Agent::new(fake.host(), "w1".parse().unwrap(), own, book);
+        let mut agent = Agent::new(fake.host(), "w1".parse().unwrap(), own, ledger_file);
         let spec = PveHostSpec { role: Role::Witness, ..PveHostSpec::default() };
-        agent.wanted_host = Some(Box::new(PveHost::new("w1", spec)));
+        agent.pve_host = Some(Box::new(PveHost::new("w1", spec)));
         agent
     }
 
@@ -249,7 +249,7 @@ mod tests {
         };
         let clusters = clusters.iter().map(served).collect();
         let status = PveHostStatus { clusters, ..PveHostStatus::default() };
-        agent.wanted_host.as_mut().unwrap().status = Some(status);
+        agent.pve_host.as_mut().unwrap().status = Some(status);
     }
 
     fn is_ready(agent: &Agent) -> (bool, String) {
@@ -263,12 +263,12 @@ mod tests {
         let fake = FakeHost::default();
         let mut agent = witness(&fake);
         assert!(!is_ready(&agent).0);
-        agent.keep_witness().unwrap();
+        agent.supervise_qnetd().unwrap();
         assert!(fake.comes(|world| world.device.serves));
         let is_enabled = fake.world().device.enabled.contains(&Unit::Qnetd);
         assert!(is_enabled && fake.world().device.authority.is_some());
         tokio::time::advance(SIGN_AGAIN * 2).await;
-        agent.keep_witness().unwrap();
+        agent.supervise_qnetd().unwrap();
         assert_eq!(fake.world().device.starts, 1);
         assert!(is_ready(&agent).0);
     }
@@ -277,7 +277,7 @@ mod tests {
     async fn what_is_asked_for_is_signed_once_and_forgotten_when_nobody_asks_any_more() {
         let (fake, mut agent) = serving(&["a", "b"]);
         for _ in 0..2 {
-            agent.keep_witness().unwrap();
+            agent.supervise_qnetd().unwrap();
             assert_eq!(fake.world().device.signed, 2);
         }
         let told = agent.witness_status().unwrap();
@@ -285,8 +285,8 @@ mod tests {
         assert_eq!(issued.unwrap().certificate, "a signed for prod");
         assert!(told.serves && told.certificates.len() == 2);
         ask(&mut agent, &["b"]);
-        agent.keep_witness().unwrap();
-        assert_eq!(agent.book.ledger().issued.len(), 1);
+        agent.supervise_qnetd().unwrap();
+        assert_eq!(agent.ledger_file.ledger().issued.len(), 1);
         assert_eq!(fake.world().device.signed, 2);
     }
 
@@ -294,15 +294,15 @@ mod tests {
     async fn what_cannot_be_signed_is_told_and_tried_again_after_a_minute() {
         let (fake, mut agent) = serving(&["a"]);
         fake.world().device.signs_only_for = Some("other".to_owned());
-        agent.keep_witness().unwrap();
-        agent.keep_witness().unwrap();
+        agent.supervise_qnetd().unwrap();
+        agent.supervise_qnetd().unwrap();
         assert_eq!(fake.world().device.signed, 1);
         let (ready, why) = is_ready(&agent);
         assert!(!ready && why.contains("a request of prod is not signed"), "{why}");
         fake.world().device.signs_only_for = None;
         tokio::time::advance(SIGN_AGAIN).await;
-        agent.keep_witness().unwrap();
-        assert!(is_ready(&agent).0 && agent.book.ledger().issued.len() == 1);
+        agent.supervise_qnetd().unwrap();
+        assert!(is_ready(&agent).0 && agent.ledger_file.ledger().issued.len() == 1);
     }
 
     /// Requests are no secrets: a member of `other` can show one of `prod` as its own.
@@ -311,8 +311,8 @@ mod tests {
         let (fake, mut agent) = serving(&[]);
         ask_for(&mut agent, &[("other", &["a"]), ("prod", &["a"])]);
         fake.world().device.signs_only_for = Some("prod".to_owned());
-        agent.keep_witness().unwrap();
-        let issued: Vec<_> = agent.book.ledger().issued.values().collect();
+        agent.supervise_qnetd().unwrap();
+        let issued: Vec<_> = agent.ledger_file.ledger().issued.values().collect();
         assert_eq!(issued, ["a signed for prod"]);
         assert!(is_ready(&agent).1.contains("a request of other is not signed"));
     }
@@ -322,18 +322,18 @@ mod tests {
     async fn a_node_that_was_taken_off_as_dead_is_let_in_no_more_and_stays_so() {
         let (fake, mut agent) = serving(&[]);
         let tell = |agent: &mut Agent, refused: &[&str]| {
-            let status = agent.wanted_host.as_mut().unwrap().status.as_mut().unwrap();
+            let status = agent.pve_host.as_mut().unwrap().status.as_mut().unwrap();
             status.clusters[0].refused = refused.iter().map(ToString::to_string).collect();
         };
         tell(&mut agent, &["old"]);
         fake.world().device.signs_only_for = Some("other".to_owned());
-        agent.keep_witness().unwrap();
+        agent.supervise_qnetd().unwrap();
         assert!(is_ready(&agent).1.contains("a dead node of prod may still vote"));
         fake.world().device.signs_only_for = None;
         tokio::time::advance(SIGN_AGAIN).await;
         for refused in [&["old"][..], &[], &["old"]] {
             tell(&mut agent, refused);
-            agent.keep_witness().unwrap();
+            agent.supervise_qnetd().unwrap();
             assert_eq!(fake.world().device.refused, ["old"]);
         }
         assert!(is_ready(&agent).0);
@@ -346,16 +346,17 @@ mod tests {
             let nodes = agent.witness_status().unwrap().voters;
             nodes.into_iter().map(|c| (c.cluster_name, c.addresses)).collect::<Vec<_>>()
         };
-        let from =
-            |address: &str| Voters::from([("prod".to_owned(), [address.parse().unwrap()].into())]);
+        let from = |address: &str| {
+            QnetdClients::from([("prod".to_owned(), [address.parse().unwrap()].into())])
+        };
         let prod = |address: &str| vec![("prod".to_owned(), vec![address.to_owned()])];
         fake.world().device.voters = Some(from("10.0.0.1"));
-        agent.keep_witness().unwrap();
+        agent.supervise_qnetd().unwrap();
         assert_eq!(told(&agent), prod("10.0.0.1"));
         for (voters, told_then) in [(Some(from("10.0.0.2")), "10.0.0.2"), (None, "10.0.0.2")] {
             fake.world().device.voters = voters;
             tokio::time::advance(VOTERS_AGAIN).await;
-            agent.keep_witness().unwrap();
+            agent.supervise_qnetd().unwrap();
             assert_eq!(told(&agent), prod(told_then));
         }
     }
@@ -369,13 +370,13 @@ mod tests {
         ] {
             let (fake, mut agent) = serving(&["a"]);
             fake.world().device.serves = false;
-            change(&mut agent.wanted_host.as_mut().unwrap().spec);
-            agent.keep_witness().unwrap();
+            change(&mut agent.pve_host.as_mut().unwrap().spec);
+            agent.supervise_qnetd().unwrap();
             let world = fake.world();
             assert_eq!((world.device.signed, world.device.starts), (0, 0));
         }
         let mut member = witness(&FakeHost::default());
-        member.wanted_host.as_mut().unwrap().spec.role = Role::Member;
+        member.pve_host.as_mut().unwrap().spec.role = Role::Member;
         assert_eq!(member.witness_status(), None);
     }
 }

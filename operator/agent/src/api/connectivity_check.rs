@@ -23,7 +23,7 @@ const TAKES_CONNECTION: Duration = Duration::from_secs(5);
 
 /// Why a host does not come to its own object: what, where, why, and what to do.
 #[derive(Debug, thiserror::Error)]
-pub enum Unreached {
+pub enum ConnectivityError {
     /// The bootstrap file makes no client.
     #[error(
         "no connection can be made from the bootstrap file: {0}; enrol the host again with another file"
@@ -107,7 +107,7 @@ fn ended(end: Option<&Timestamp>) -> String {
 
 /// What is there, where one gets to it.
 #[derive(Debug, Clone)]
-pub struct Reached {
+pub struct ConnectivityInfo {
     /// The own object.
     pub host: PveHost,
     /// What the account may not do and needs, in words.
@@ -115,23 +115,23 @@ pub struct Reached {
 }
 
 /// Goes as far as one gets with exactly this token and these certificates.
-pub async fn reach(bootstrap: &Bootstrap) -> Result<Reached, Unreached> {
-    let file = |error: anyhow::Error| Unreached::File(format!("{error:#}"));
+pub async fn reach(bootstrap: &Bootstrap) -> Result<ConnectivityInfo, ConnectivityError> {
+    let file = |error: anyhow::Error| ConnectivityError::File(format!("{error:#}"));
     let server = server(bootstrap).map_err(file)?;
     connect(server.host(), server.port_u16()).await?;
     let client = client_of(bootstrap).map_err(file)?;
     let api: Api<PveHost> = Api::namespaced(client.clone(), &bootstrap.namespace);
     let found = in_time(api.get(bootstrap.host.as_str())).await;
     let host = found.map_err(|error| unreached(bootstrap, &error))?;
-    Ok(Reached { host, lacks: lacks(&client, bootstrap).await })
+    Ok(ConnectivityInfo { host, lacks: lacks(&client, bootstrap).await })
 }
 
-async fn connect(host: Option<&str>, port: Option<u16>) -> Result<(), Unreached> {
+async fn connect(host: Option<&str>, port: Option<u16>) -> Result<(), ConnectivityError> {
     // An IPv6 address stands in brackets in an address of the web.
     let name = host.unwrap_or_default().trim_matches(['[', ']']).to_owned();
     let port = port.unwrap_or(443);
-    let silent = |why: String| Unreached::Silent { at: format!("{name}:{port}"), why };
-    let unresolved = |why: String| Unreached::Name { name: name.clone(), why };
+    let silent = |why: String| ConnectivityError::Silent { at: format!("{name}:{port}"), why };
+    let unresolved = |why: String| ConnectivityError::Name { name: name.clone(), why };
     let resolved = timeout(TAKES_CONNECTION, tokio::net::lookup_host((name.as_str(), port))).await;
     let resolved = resolved.map_err(|late| unresolved(late.to_string()))?;
     let addresses: Vec<_> = resolved.map_err(|error| unresolved(error.to_string()))?.collect();
@@ -141,22 +141,22 @@ async fn connect(host: Option<&str>, port: Option<u16>) -> Result<(), Unreached>
     }
 }
 
-fn unreached(bootstrap: &Bootstrap, error: &anyhow::Error) -> Unreached {
+fn unreached(bootstrap: &Bootstrap, error: &anyhow::Error) -> ConnectivityError {
     let Bootstrap { namespace, host, server, .. } = bootstrap;
     let (own, why) = (format!("{namespace}/{host}"), format!("{error:#}"));
     match error.downcast_ref() {
         Some(kube::Error::Api(said)) if said.code == 401 => {
             let end = token_end(&bootstrap.token).filter(|end| *end < Timestamp::now());
-            Unreached::Token { host: host.to_string(), end }
+            ConnectivityError::Token { host: host.to_string(), end }
         }
         Some(kube::Error::Api(said)) if said.code == 403 => {
-            Unreached::Forbidden { host: own, why: said.message.clone() }
+            ConnectivityError::Forbidden { host: own, why: said.message.clone() }
         }
-        Some(kube::Error::Api(said)) if said.code == 404 => Unreached::NoHost(own),
+        Some(kube::Error::Api(said)) if said.code == 404 => ConnectivityError::NoHost(own),
         _ if why.contains("certificate") => {
-            Unreached::Untrusted { server: server.clone(), host: host.to_string(), why }
+            ConnectivityError::Untrusted { server: server.clone(), host: host.to_string(), why }
         }
-        _ => Unreached::Strange { at: server.clone(), why },
+        _ => ConnectivityError::Strange { at: server.clone(), why },
     }
 }
 

@@ -1,11 +1,11 @@
 //! The API server: what is wanted comes in, what is so goes out. Everything here may fail for hours;
 //! the host is kept safe without it.
 
-mod connect;
-mod older_crd;
 mod change_history;
-mod publish;
+mod connect;
 mod connectivity_check;
+mod older_crd;
+mod publish;
 mod token;
 mod watch;
 
@@ -20,10 +20,10 @@ use pvecm_crds::{PveChange, PveHost};
 use tokio::sync::{mpsc, watch as latest};
 use tokio::task::JoinSet;
 
+pub use change_history::{left_by_changes, left_for};
 use connect::client;
 pub use connect::{read_bootstrap, renewed};
-pub use change_history::{left_by_changes, left_for};
-pub use connectivity_check::{Reached, Unreached, reach, token_end};
+pub use connectivity_check::{ConnectivityError, ConnectivityInfo, reach, token_end};
 
 /// The most that one call may take.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -32,7 +32,7 @@ const FIELD_MANAGER: &str = "pvecm-agent";
 
 /// What the API server holds for this host.
 #[derive(Debug, Clone)]
-pub enum Wanted {
+pub enum ApiUpdate {
     /// The host's own object.
     Host(Box<PveHost>),
     /// All changes of the namespace, by name.
@@ -41,9 +41,9 @@ pub enum Wanted {
 
 /// Where the host's side of the agent is reached.
 #[derive(Debug, Clone)]
-pub struct Outlets {
+pub struct AgentChannels {
     /// What the API server holds goes here.
-    pub wanted: mpsc::UnboundedSender<Wanted>,
+    pub wanted: mpsc::UnboundedSender<ApiUpdate>,
     /// What is to be published.
     pub status: latest::Receiver<Option<PveHostStatus>>,
     /// When the token ends goes here.
@@ -55,7 +55,7 @@ pub struct Outlets {
 pub async fn serve(
     bootstrap: Arc<Bootstrap>,
     path: PathBuf,
-    outlets: Outlets,
+    outlets: AgentChannels,
 ) -> anyhow::Result<()> {
     loop {
         let client = client(&bootstrap, &path)?;
@@ -67,14 +67,14 @@ pub async fn serve(
         tasks.spawn(publish::publish(own(), outlets.status.clone(), held_in));
         tokio::select! {
             () = publish::heartbeat(own(), held) => {}
-            () = token::keep_fresh(&client, &bootstrap, &outlets.token_expiry) => {}
+            () = token::renew_periodically(&client, &bootstrap, &outlets.token_expiry) => {}
         }
         tasks.shutdown().await;
     }
 }
 
 /// A client, and whose.
-type Own = (kube::Client, Arc<Bootstrap>);
+type HostClient = (kube::Client, Arc<Bootstrap>);
 
 /// Waits longer after every failure, up to half a minute.
 #[derive(Debug, Default)]

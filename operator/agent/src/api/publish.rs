@@ -11,12 +11,12 @@ use pvecm_crds::restore_detection::Revision;
 use serde_json::json;
 use tokio::sync::watch;
 
-use super::{Backoff, FIELD_MANAGER, Own, in_time, older_crd};
+use super::{Backoff, FIELD_MANAGER, HostClient, in_time, older_crd};
 
 /// Sends what is told, each time that it is, and always the newest. `held` says whether the API server has
 /// what was told last.
 pub(super) async fn publish(
-    (client, bootstrap): Own,
+    (client, bootstrap): HostClient,
     mut status: watch::Receiver<Option<PveHostStatus>>,
     held: watch::Sender<bool>,
 ) {
@@ -66,7 +66,7 @@ async fn patch_status(
 /// Renews the host's Lease as often as the bootstrap file says, as long as the API server holds what the host
 /// told last: who is heard is believed, and a status from before a power cut says that the host is quorate.
 /// Returns when the API server was restored from a backup: watches hear nothing then.
-pub(super) async fn heartbeat((client, bootstrap): Own, mut held: watch::Receiver<bool>) {
+pub(super) async fn heartbeat((client, bootstrap): HostClient, mut held: watch::Receiver<bool>) {
     let api: Api<Lease> = Api::namespaced(client, &bootstrap.namespace);
     let seconds = bootstrap.heartbeat_seconds.max(1);
     let mut ticks = tokio::time::interval(Duration::from_secs(u64::from(seconds)));

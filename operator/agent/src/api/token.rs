@@ -25,7 +25,7 @@ const LOOK_AT_CERTIFICATES: Duration = Duration::from_secs(3600);
 
 /// Keeps the token fresh and says when it ends. Returns when other certificates came, which only a
 /// new client uses.
-pub(super) async fn keep_fresh(
+pub(super) async fn renew_periodically(
     client: &kube::Client,
     bootstrap: &Bootstrap,
     expiry: &watch::Sender<Option<Timestamp>>,

@@ -13,7 +13,7 @@ use kube::{Api, ResourceExt};
 use pvecm_crds::{PveChange, PveHost};
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::{Own, Wanted};
+use super::{ApiUpdate, HostClient};
 
 /// A silent connection is noticed after so many seconds; the library's own limit is five minutes.
 const WATCH_SECONDS: u32 = 30;
@@ -22,9 +22,9 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 /// kube's own backoff, cut at five seconds. An API server that comes back answers the first watches
 /// with "expired", and a host that listens again half a minute after the others misses the prepare of a stage.
 #[derive(Default)]
-struct Soon(DefaultBackoff);
+struct CappedBackoff(DefaultBackoff);
 
-impl Iterator for Soon {
+impl Iterator for CappedBackoff {
     type Item = Duration;
 
     fn next(&mut self) -> Option<Duration> {
@@ -32,22 +32,25 @@ impl Iterator for Soon {
     }
 }
 
-impl Backoff for Soon {
+impl Backoff for CappedBackoff {
     fn reset(&mut self) {
         self.0.reset();
     }
 }
 
-pub(super) async fn watch_host((client, bootstrap): Own, wanted: UnboundedSender<Wanted>) {
+pub(super) async fn watch_host(
+    (client, bootstrap): HostClient,
+    wanted: UnboundedSender<ApiUpdate>,
+) {
     let api: Api<PveHost> = Api::namespaced(client, &bootstrap.namespace);
     let only_own = format!("metadata.name={}", bootstrap.host);
     let config = watcher::Config::default().timeout(WATCH_SECONDS).fields(&only_own);
-    let events = watcher::watcher(api, config).backoff(Soon::default());
+    let events = watcher::watcher(api, config).backoff(CappedBackoff::default());
     let mut events = std::pin::pin!(events);
     while let Some(event) = events.next().await {
         match event {
             Ok(Event::Apply(host) | Event::InitApply(host)) => {
-                let _ = wanted.send(Wanted::Host(Box::new(host)));
+                let _ = wanted.send(ApiUpdate::Host(Box::new(host)));
             }
             Ok(Event::Init | Event::InitDone | Event::Delete(_)) => {}
             Err(error) => tracing::warn!(%error, "cannot watch the own PveHost"),
@@ -101,15 +104,18 @@ impl Watched {
     }
 }
 
-pub(super) async fn watch_changes((client, bootstrap): Own, wanted: UnboundedSender<Wanted>) {
+pub(super) async fn watch_changes(
+    (client, bootstrap): HostClient,
+    wanted: UnboundedSender<ApiUpdate>,
+) {
     let api: Api<DeserializeGuard<PveChange>> = Api::namespaced(client, &bootstrap.namespace);
     let config = watcher::Config::default().timeout(WATCH_SECONDS);
-    let events = watcher::watcher(api, config).backoff(Soon::default());
+    let events = watcher::watcher(api, config).backoff(CappedBackoff::default());
     let mut events = std::pin::pin!(events);
     let mut watched = Watched::default();
     while let Some(event) = events.next().await {
         match event.map(|event| watched.take(event)) {
-            Ok(Some(changes)) => _ = wanted.send(Wanted::Changes(changes)),
+            Ok(Some(changes)) => _ = wanted.send(ApiUpdate::Changes(changes)),
             Ok(None) => {}
             Err(error) => tracing::warn!(%error, "cannot watch the changes"),
         }

@@ -77,7 +77,7 @@ async fn boot(surroundings: Surroundings, carrier_after: u64) -> (bool, u64) {
         interface.world().lacks_carrier = false;
     });
     let stored = [("n2".to_owned(), "192.0.2.2".parse().unwrap())].into();
-    let (hold, start) = (Hold::at(directory.path()), Instant::now());
+    let (hold, start) = (StartBlock::at(directory.path()), Instant::now());
     let ask = |peers| answers(surroundings, with_management_addresses(peers, &stored));
     pass(&fake.host(), &hold, ask).await.unwrap();
     (hold.reason(&disk).is_some(), start.elapsed().as_secs())

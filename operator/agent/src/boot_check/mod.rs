@@ -4,11 +4,11 @@
 //! A unit of its own ordered before corosync, and nothing depends on it: when it fails, crashes or is
 //! killed, corosync starts with the file that it has.
 
-mod start_block;
 #[cfg(test)]
 mod late_network;
 mod peers;
 mod retry;
+mod start_block;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -21,12 +21,12 @@ use anyhow::Context;
 use futures::{Stream, StreamExt};
 use pvecm_core::boot_check::{Own, Peer, Said, Verdict, Weight};
 
-pub use start_block::{Hold, Holding};
 pub use peers::QUESTION;
 pub use retry::{NoAnswer, Sources, answers};
+pub use start_block::{BlockRecord, StartBlock};
 
 use crate::adapters::FileStore;
-use crate::ledger::Book;
+use crate::ledger::LedgerFile;
 use crate::ports::DiskFile;
 use crate::ports::Host;
 use crate::{STATE_FOLDER, api};
@@ -41,7 +41,7 @@ const CARRIER_POLL: Duration = Duration::from_millis(100);
 pub async fn run(bootstrap: &Path) -> anyhow::Result<()> {
     let stored = stored_addresses();
     let ask = |peers| answers(Remote { bootstrap }, with_management_addresses(peers, &stored));
-    let outcome = pass(&Host::real()?, &Hold::here(), ask).await?;
+    let outcome = pass(&Host::real()?, &StartBlock::here(), ask).await?;
     tracing::info!(outcome, "the gate has ended");
     Ok(())
 }
@@ -69,7 +69,9 @@ impl Sources for Remote<'_> {
 /// The management addresses that the agent has stored. The check also works without a readable ledger.
 fn stored_addresses() -> BTreeMap<String, IpAddr> {
     let file = FileStore(Path::new(STATE_FOLDER).join("ledger.json"));
-    Book::open(Arc::new(file)).map(|book| book.ledger().node_addresses.clone()).unwrap_or_default()
+    LedgerFile::open(Arc::new(file))
+        .map(|ledger_file| ledger_file.ledger().node_addresses.clone())
+        .unwrap_or_default()
 }
 
 /// The management network often works before the rings do, and still works after a link has moved.
@@ -85,7 +87,7 @@ fn with_management_addresses(mut peers: Vec<Peer>, stored: &BTreeMap<String, IpA
 /// Has those asked whom its file names, and says in one sentence what came of it.
 pub async fn pass<S: Stream<Item = Said>>(
     host: &Host,
-    hold: &impl Holding,
+    hold: &impl BlockRecord,
     ask: impl FnOnce(Vec<Peer>) -> S,
 ) -> anyhow::Result<String> {
     let running = host.corosync.view();
@@ -164,7 +166,12 @@ async fn deadline(host: &Host, own: &Own) {
     tracing::info!(has_carrier, "the time for answers is over");
 }
 
-fn act(host: &Host, hold: &impl Holding, disk: &[u8], verdict: Verdict) -> anyhow::Result<String> {
+fn act(
+    host: &Host,
+    hold: &impl BlockRecord,
+    disk: &[u8],
+    verdict: Verdict,
+) -> anyhow::Result<String> {
     match verdict {
         Verdict::Start => {
             hold.lift()?;
@@ -199,10 +206,10 @@ mod tests {
 
     const OLD: &[u8] = b"totem {\n  config_version: 5\n}\n";
 
-    fn on_disk() -> (FakeHost, tempfile::TempDir, Hold) {
+    fn on_disk() -> (FakeHost, tempfile::TempDir, StartBlock) {
         let (fake, folder) = (FakeHost::fresh(), tempfile::tempdir().unwrap());
         fake.world().disk.insert(DiskFile::Conf, OLD.to_vec());
-        let hold = Hold::at(folder.path());
+        let hold = StartBlock::at(folder.path());
         (fake, folder, hold)
     }
 
@@ -266,7 +273,7 @@ mod tests {
             meanwhile(&fake);
             futures::stream::iter([Said { by: "n2".to_owned(), text: pair(9), weight }])
         };
-        pass(&fake.host(), &Hold::at(folder.path()), ask).await.unwrap();
+        pass(&fake.host(), &StartBlock::at(folder.path()), ask).await.unwrap();
         fake.world().disk[&DiskFile::Conf].clone()
     }
 

@@ -6,14 +6,14 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use pvecm_core::conf::Document;
 use pvecm_core::boot_check::Held;
+use pvecm_core::conf::Document;
 
 use crate::STATE_FOLDER;
 use crate::adapters::replace_file;
 
 /// What the gate remembers on its host.
-pub trait Holding: Send + Sync {
+pub trait BlockRecord: Send + Sync {
     /// Why this file is held, if it is.
     fn reason(&self, disk: &[u8]) -> Option<Held>;
     /// Holds corosync as long as it has this file.
@@ -26,12 +26,12 @@ pub trait Holding: Send + Sync {
 
 /// Where the hold and what the gate replaced lie.
 #[derive(Debug, Clone)]
-pub struct Hold {
+pub struct StartBlock {
     folder: PathBuf,
     state: PathBuf,
 }
 
-impl Hold {
+impl StartBlock {
     /// On this machine, where the drop-in looks.
     #[must_use]
     pub fn here() -> Self {
@@ -53,7 +53,7 @@ impl Hold {
     }
 }
 
-impl Holding for Hold {
+impl BlockRecord for StartBlock {
     fn reason(&self, disk: &[u8]) -> Option<Held> {
         let is_held = fs::read(self.file()).is_ok_and(|file| file == disk);
         let because = fs::read(self.because()).ok().filter(|_| is_held)?;

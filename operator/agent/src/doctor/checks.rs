@@ -9,11 +9,11 @@ use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::Role;
 
 use super::facts::PROGRAMS;
-use super::{Facts, Kept, Line};
+use super::{BootstrapFile, Facts, Line};
 use crate::STATE_FOLDER;
 use crate::agent::sharing_failure;
 use crate::conf_file::ConfFile;
-use crate::ports::CardAddress;
+use crate::ports::InterfaceAddress;
 
 /// A token is renewed after a tenth of its life: with so little left, renewals fail.
 const ENDS_SOON: SignedDuration = SignedDuration::from_hours(24);
@@ -47,7 +47,7 @@ fn is_witness(facts: &Facts) -> bool {
 fn bootstrap(facts: &Facts) -> Line {
     let what = "bootstrap";
     match &facts.bootstrap {
-        Kept::Missing => Line::wrong(
+        BootstrapFile::Missing => Line::wrong(
             what,
             format!(
                 "this host is not enrolled: there is no {BOOTSTRAP_PATH}; type `kubectl pvecm host enrol --one-line {}` \
@@ -55,22 +55,23 @@ fn bootstrap(facts: &Facts) -> Line {
                 facts.seen.hostname.to_lowercase()
             ),
         ),
-        Kept::Bad(why) => Line::wrong(what, format!("{why}; enrol this host again")),
-        Kept::Read { mode, .. } if mode & 0o077 != 0 => Line::wrong(
+        BootstrapFile::Bad(why) => Line::wrong(what, format!("{why}; enrol this host again")),
+        BootstrapFile::Read { mode, .. } if mode & 0o077 != 0 => Line::wrong(
             what,
             format!(
                 "others than root may read the token in {BOOTSTRAP_PATH} (mode {mode:o}): `chmod 600 {BOOTSTRAP_PATH}`, \
                  and if somebody has, `kubectl pvecm host enrol --renew`"
             ),
         ),
-        Kept::Read { bootstrap, .. } => {
+        BootstrapFile::Read { bootstrap, .. } => {
             Line::fine(what, format!("PveHost {}/{}", bootstrap.namespace, bootstrap.host))
         }
     }
 }
 
 fn api_server(facts: &Facts) -> Vec<Line> {
-    let (Some(reach), Kept::Read { bootstrap, .. }) = (&facts.reach, &facts.bootstrap) else {
+    let (Some(reach), BootstrapFile::Read { bootstrap, .. }) = (&facts.reach, &facts.bootstrap)
+    else {
         return Vec::new();
     };
     let reached = match reach {
@@ -146,7 +147,7 @@ fn clock(facts: &Facts) -> Line {
 
 fn name(facts: &Facts) -> Line {
     let (what, name) = ("own name", &facts.seen.hostname);
-    let own: Vec<_> = facts.seen.addresses.iter().filter_map(CardAddress::ip).collect();
+    let own: Vec<_> = facts.seen.addresses.iter().filter_map(InterfaceAddress::ip).collect();
     // A witness is no Proxmox VE node, and may be behind NAT.
     let foreign = foreign_address(&facts.name_addresses, &own).filter(|_| !is_witness(facts));
     if let Some(address) = foreign {

@@ -13,9 +13,9 @@ use pvecm_core::boot_check::Idle;
 use pvecm_crds::bootstrap::Bootstrap;
 use tokio::sync::mpsc;
 
-use crate::api::{self, Reached, Unreached};
 use crate::adapters::{resolve, run_within, watch};
-use crate::ledger::{Book, Ledger};
+use crate::api::{self, ConnectivityError, ConnectivityInfo};
+use crate::ledger::{Ledger, LedgerFile};
 use crate::observe::Observation;
 use crate::ports::Host;
 use crate::{STATE_FOLDER, adapters::FileStore};
@@ -37,7 +37,7 @@ pub const PACKAGES: [&str; 4] = ["corosync", "pve-cluster", "corosync-qdevice", 
 
 /// The bootstrap file as it lies there.
 #[derive(Debug)]
-pub enum Kept {
+pub enum BootstrapFile {
     /// There is none.
     Missing,
     /// It cannot be read, or is none.
@@ -53,7 +53,7 @@ pub enum Kept {
 
 /// What the agent remembers, and whether it can.
 #[derive(Debug)]
-pub struct Held {
+pub struct StoredState {
     /// The ledger; an error is why it is not readable.
     pub ledger: Result<Ledger, String>,
     /// The state folder takes files; an error is why not.
@@ -66,9 +66,9 @@ pub struct Facts {
     /// The time of this host.
     pub now: Timestamp,
     /// The bootstrap file.
-    pub bootstrap: Kept,
+    pub bootstrap: BootstrapFile,
     /// How far one gets with it; `None`: there is none to try.
-    pub reach: Option<Result<Reached, Unreached>>,
+    pub reach: Option<Result<ConnectivityInfo, ConnectivityError>>,
     /// When the token ends that the agent uses now.
     pub token_end: Option<Timestamp>,
     /// The kernel's clock is held by a time server; `None`: nobody says.
@@ -86,7 +86,7 @@ pub struct Facts {
     /// corosync-qnetd runs.
     pub serves: bool,
     /// What the agent remembers.
-    pub held: Held,
+    pub held: StoredState,
     /// /etc/machine-id.
     pub machine_id: Option<String>,
 }
@@ -96,8 +96,8 @@ impl Facts {
     pub async fn gather(path: &Path) -> anyhow::Result<Self> {
         let bootstrap = kept(path);
         let renewed = match &bootstrap {
-            Kept::Read { bootstrap, .. } => Some(api::renewed(bootstrap, path)),
-            Kept::Missing | Kept::Bad(_) => None,
+            BootstrapFile::Read { bootstrap, .. } => Some(api::renewed(bootstrap, path)),
+            BootstrapFile::Missing | BootstrapFile::Bad(_) => None,
         };
         let reach = match &renewed {
             Some(bootstrap) => Some(api::reach(bootstrap).await),
@@ -106,7 +106,7 @@ impl Facts {
         let host = Host::real()?;
         let mut seen = observe(&host).await;
         if seen.corosync.is_none() && seen.disk_conf.is_some() {
-            seen.idle = host.services.why_idle();
+            seen.idle = host.services.exit_reason();
         }
         let packages = PACKAGES.into_iter();
         let packages =
@@ -135,15 +135,17 @@ impl Facts {
     }
 }
 
-fn kept(path: &Path) -> Kept {
+fn kept(path: &Path) -> BootstrapFile {
     let mode = match fs::metadata(path) {
         Ok(metadata) => metadata.permissions().mode() & 0o777,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Kept::Missing,
-        Err(error) => return Kept::Bad(error.to_string()),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+            return BootstrapFile::Missing;
+        }
+        Err(error) => return BootstrapFile::Bad(error.to_string()),
     };
     match api::read_bootstrap(path) {
-        Ok(bootstrap) => Kept::Read { bootstrap: Box::new(bootstrap), mode },
-        Err(error) => Kept::Bad(format!("{error:#}")),
+        Ok(bootstrap) => BootstrapFile::Read { bootstrap: Box::new(bootstrap), mode },
+        Err(error) => BootstrapFile::Bad(format!("{error:#}")),
     }
 }
 
@@ -192,11 +194,12 @@ fn units() -> Option<(bool, bool)> {
     ))
 }
 
-fn held(state: &Path) -> Held {
+fn held(state: &Path) -> StoredState {
     let store = FileStore(state.join("ledger.json"));
-    let ledger = Book::open(std::sync::Arc::new(store)).map(|book| book.ledger().clone());
+    let ledger = LedgerFile::open(std::sync::Arc::new(store))
+        .map(|ledger_file| ledger_file.ledger().clone());
     let probe = tempfile::Builder::new().prefix(".doctor-").tempfile_in(state);
-    Held {
+    StoredState {
         ledger: ledger.map_err(|error| format!("{:#}", anyhow::Error::from(error))),
         writable: probe.map(drop).map_err(|error| error.to_string()),
     }

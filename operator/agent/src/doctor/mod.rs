@@ -14,7 +14,7 @@ use std::process::ExitCode;
 
 use anyhow::ensure;
 
-pub use facts::{Facts, Held, Kept};
+pub use facts::{BootstrapFile, Facts, StoredState};
 
 /// How a check ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,19 +2,19 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use pvecm_core::change::{StageResult, Tombstone};
 use pvecm_core::boot_check::{Held as HeldFile, Idle};
+use pvecm_core::change::{StageResult, Tombstone};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, Digest};
 use pvecm_crds::PveHost;
 use serde_json::json;
 
-use super::facts::{Held, Kept};
+use super::facts::{BootstrapFile, StoredState};
 use super::{Facts, Grade, Line, checks};
-use crate::api::{Reached, Unreached};
+use crate::api::{ConnectivityError, ConnectivityInfo};
 use crate::conf_file::ConfFile;
 use crate::ledger::{Last, Ledger};
 use crate::observe::Observation;
-use crate::ports::{Arrival, CardAddress, CorosyncView};
+use crate::ports::{Arrival, CorosyncView, InterfaceAddress};
 
 fn host(extra: &serde_json::Value) -> PveHost {
     let mut host = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
@@ -43,11 +43,11 @@ fn healthy() -> Facts {
     let packages = [("corosync", "3.1.9"), ("pve-cluster", "9.0.6")];
     Facts {
         now: Timestamp::UNIX_EPOCH,
-        bootstrap: Kept::Read {
+        bootstrap: BootstrapFile::Read {
             bootstrap: Box::new(serde_json::from_value(bootstrap).unwrap()),
             mode: 0o600,
         },
-        reach: Some(Ok(Reached { host: host(&json!({})), lacks: Vec::new() })),
+        reach: Some(Ok(ConnectivityInfo { host: host(&json!({})), lacks: Vec::new() })),
         token_end: Timestamp::from_second(90 * 24 * 3600).ok(),
         clock_held: Some(true),
         name_addresses: BTreeSet::from(["10.0.0.1".parse().unwrap()]),
@@ -60,7 +60,7 @@ fn healthy() -> Facts {
             pmxcfs_conf: Some(conf(7)),
             disk_conf: Some(conf(7)),
             hostname: "n1".to_owned(),
-            addresses: vec![CardAddress {
+            addresses: vec![InterfaceAddress {
                 interface: "vmbr0".to_owned(),
                 cidr: "10.0.0.1/24".to_owned(),
             }],
@@ -68,7 +68,7 @@ fn healthy() -> Facts {
         },
         units: Some((true, true)),
         serves: false,
-        held: Held { ledger: Ok(Ledger::default()), writable: Ok(()) },
+        held: StoredState { ledger: Ok(Ledger::default()), writable: Ok(()) },
         machine_id: Some("m-1".to_owned()),
     }
 }
@@ -107,16 +107,16 @@ fn of_a_healthy_member_nothing_is_said_but_that_it_is() {
 #[test]
 fn a_host_without_enrolment_is_told_what_to_type_and_the_rest_is_looked_at_all_the_same() {
     one(Wrong, "bootstrap: this host is not enrolled", |facts| {
-        facts.bootstrap = Kept::Missing;
+        facts.bootstrap = BootstrapFile::Missing;
         (facts.reach, facts.token_end) = (None, None);
     });
-    let typed = said(|facts| facts.bootstrap = Kept::Missing);
+    let typed = said(|facts| facts.bootstrap = BootstrapFile::Missing);
     assert!(typed[0].1.contains("`kubectl pvecm host enrol --one-line n1`"), "{typed:?}");
     one(Wrong, "bootstrap: it is not understood; enrol this host again", |facts| {
-        facts.bootstrap = Kept::Bad("it is not understood".to_owned());
+        facts.bootstrap = BootstrapFile::Bad("it is not understood".to_owned());
     });
     one(Wrong, "bootstrap: others than root may read the token", |facts| {
-        if let Kept::Read { mode, .. } = &mut facts.bootstrap {
+        if let BootstrapFile::Read { mode, .. } = &mut facts.bootstrap {
             *mode = 0o644;
         }
     });
@@ -125,24 +125,24 @@ fn a_host_without_enrolment_is_told_what_to_type_and_the_rest_is_looked_at_all_t
 #[test]
 fn what_keeps_a_host_from_the_api_server_is_passed_on() {
     one(Wrong, "api server: there is no PveHost pve/n1", |facts| {
-        facts.reach = Some(Err(Unreached::NoHost("pve/n1".to_owned())));
+        facts.reach = Some(Err(ConnectivityError::NoHost("pve/n1".to_owned())));
     });
     one(Wrong, "rights: the host's account may not patch leases", |facts| {
         let lacks = vec!["patch leases".to_owned()];
-        facts.reach = Some(Ok(Reached { host: host(&json!({})), lacks }));
+        facts.reach = Some(Ok(ConnectivityInfo { host: host(&json!({})), lacks }));
     });
     one(Wrong, "definitions: the API server knows of agent 0.0.1 here", |facts| {
         let status = json!({"cluster": {"name": "prod", "uid": "u-1"}, "agentVersion": "0.0.1"});
         let old = host(&json!({"status": status}));
-        facts.reach = Some(Ok(Reached { host: old, lacks: Vec::new() }));
+        facts.reach = Some(Ok(ConnectivityInfo { host: old, lacks: Vec::new() }));
     });
     one(Note, "cluster: no PveCluster names this host", |facts| {
         let free = host(&json!({"status": {}}));
-        facts.reach = Some(Ok(Reached { host: free, lacks: Vec::new() }));
+        facts.reach = Some(Ok(ConnectivityInfo { host: free, lacks: Vec::new() }));
     });
     one(Note, "paused: `spec.paused`", |facts| {
         let paused = host(&json!({"spec": {"paused": true}}));
-        facts.reach = Some(Ok(Reached { host: paused, lacks: Vec::new() }));
+        facts.reach = Some(Ok(ConnectivityInfo { host: paused, lacks: Vec::new() }));
     });
 }
 
@@ -256,7 +256,7 @@ fn versions_that_differ_are_all_told() {
 fn a_witness_needs_qnetd_and_no_cluster_of_its_own() {
     let witness = |facts: &mut Facts| {
         let host = host(&json!({"spec": {"role": "Witness"}}));
-        facts.reach = Some(Ok(Reached { host, lacks: Vec::new() }));
+        facts.reach = Some(Ok(ConnectivityInfo { host, lacks: Vec::new() }));
         facts.seen = Observation { hostname: "w1".to_owned(), ..Observation::default() };
     };
     one(Wrong, "qnetd: this host is a witness without corosync-qnetd", witness);

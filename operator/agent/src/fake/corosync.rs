@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use pvecm_core::conf::{Document, flat};
-use pvecm_core::link_quality::Pings;
 use pvecm_core::ids::{LinkNumber, NodeId};
+use pvecm_core::link_quality::Pings;
 
 use super::{FakeHost, World};
 use crate::ports::{Corosync, CorosyncError, CorosyncView, DeviceState, DiskFile};
@@ -24,7 +24,7 @@ impl World {
     }
 
     /// A daemon that starts counts by its list, and with `two_node` waits for the other node.
-    pub(super) fn count_anew(&mut self) {
+    pub(super) fn recount_votes(&mut self) {
         let listed = self.listed_votes;
         if let Some(votes) = self.votes.as_mut().filter(|_| listed > 0) {
             (votes.expected, votes.needed) = (listed, listed / 2 + 1);

@@ -131,7 +131,7 @@ impl ClusterFiles for FakeHost {
         self.world().swept.push(gone.clone());
         Ok(())
     }
-    fn put_others_away(&self, peers: &BTreeSet<NodeName>, _: &[RootKey]) -> io::Result<()> {
+    fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, _: &[RootKey]) -> io::Result<()> {
         let mut world = self.world();
         assert!(world.local_runs, "without quorum nothing is written");
         world.put_away.get_or_insert_default().extend(peers.iter().cloned());

@@ -10,7 +10,8 @@ use pvecm_core::protocol::Attempt;
 
 use super::FakeHost;
 use crate::ports::{
-    Certificates, DeviceState, Issuer, KeptCertificate, LyingCertificates, RequestFor, Unit, Voters,
+    Certificates, DeviceState, InstalledCertificates, QnetdClients, QnetdServer, RequestFor,
+    StoredCertificate, Unit,
 };
 
 /// What there is of it.
@@ -27,8 +28,8 @@ pub struct Device {
     pub lingers: bool,
     pub registered: bool,
     pub starts: u32,
-    pub lying: LyingCertificates,
-    pub before: Option<KeptCertificate>,
+    pub lying: InstalledCertificates,
+    pub before: Option<StoredCertificate>,
     pub exchanged: Option<Attempt>,
     pub put_away: u32,
     /// corosync-qdevice is not installed.
@@ -41,14 +42,14 @@ pub struct Device {
     pub refused: Vec<String>,
     pub serves: bool,
     pub signed: u32,
-    pub voters: Option<Voters>,
+    pub voters: Option<QnetdClients>,
     pub signs_only_for: Option<String>,
 }
 
 impl Device {
     /// A node whose daemon votes.
     pub fn voting() -> Self {
-        let lying = LyingCertificates { in_use: Some(certificate(1)), laid: None };
+        let lying = InstalledCertificates { in_use: Some(certificate(1)), laid: None };
         let enabled = [Unit::Qdevice].into();
         Self { enabled, runs: true, registered: true, lying, ..Self::default() }
     }
@@ -65,7 +66,7 @@ impl Device {
             self.serves = true;
             return Ok(());
         }
-        let has_certificate = self.lying.in_use.as_ref().is_some_and(KeptCertificate::is_issued);
+        let has_certificate = self.lying.in_use.as_ref().is_some_and(StoredCertificate::is_issued);
         self.registered = true;
         self.runs = !self.ends && has_certificate;
         if self.runs { Ok(()) } else { Err("corosync-qdevice: failed".to_owned()) }
@@ -80,13 +81,18 @@ impl Device {
 }
 
 /// An issued certificate of a node.
-pub fn certificate(generation: u32) -> KeptCertificate {
+pub fn certificate(generation: u32) -> StoredCertificate {
     let authority = Digest::of(b"witness");
-    KeptCertificate { authority, generation, issued: Some("certificate".to_owned()), request: None }
+    StoredCertificate {
+        authority,
+        generation,
+        issued: Some("certificate".to_owned()),
+        request: None,
+    }
 }
 
 impl Certificates for FakeHost {
-    fn lying(&self) -> LyingCertificates {
+    fn lying(&self) -> InstalledCertificates {
         self.world().device.lying.clone()
     }
     fn request<'a>(
@@ -94,7 +100,7 @@ impl Certificates for FakeHost {
         wanted: RequestFor<'a>,
         _: Attempt,
     ) -> BoxFuture<'a, Result<(), String>> {
-        let kept = KeptCertificate {
+        let kept = StoredCertificate {
             authority: Digest::of(wanted.authority.as_bytes()),
             generation: wanted.generation,
             issued: None,
@@ -109,7 +115,7 @@ impl Certificates for FakeHost {
         bundle: &'a [u8],
         _: Attempt,
     ) -> BoxFuture<'a, Result<(), String>> {
-        let kept = KeptCertificate {
+        let kept = StoredCertificate {
             authority: Digest::of(wanted.authority.as_bytes()),
             generation: wanted.generation,
             issued: Some("certificate".to_owned()),
@@ -150,20 +156,20 @@ impl Certificates for FakeHost {
     fn put_away(&self, _: Attempt) -> Result<(), String> {
         let device = &mut self.world().device;
         assert!(!device.runs, "the daemon has the folder open");
-        device.lying = LyingCertificates::default();
+        device.lying = InstalledCertificates::default();
         device.put_away += 1;
         Ok(())
     }
 }
 
-impl Issuer for FakeHost {
+impl QnetdServer for FakeHost {
     fn authority(&self) -> Option<String> {
         self.world().device.authority.clone()
     }
     fn serves(&self) -> bool {
         self.world().device.serves
     }
-    fn voters(&self) -> Option<Voters> {
+    fn voters(&self) -> Option<QnetdClients> {
         self.world().device.voters.clone()
     }
     fn initialise(&self) -> BoxFuture<'_, Result<(), String>> {

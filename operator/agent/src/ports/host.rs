@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::{
-    Certificates, Clock, ClusterFiles, Corosync, Disk, HighAvailability, Issuer, Machine, Network,
-    Services, Trust, Workers,
+    Certificates, Clock, ClusterFiles, Corosync, Disk, HighAvailability, Network, QnetdServer,
+    Services, SshTrust, SystemInfo, Workers,
 };
 
 /// One host, real or not.
@@ -21,13 +21,13 @@ pub struct Host {
     /// systemd.
     pub services: Arc<dyn Services>,
     /// Root's trust in the other nodes.
-    pub trust: Arc<dyn Trust>,
+    pub trust: Arc<dyn SshTrust>,
     /// The certificates of this node's QDevice.
     pub certificates: Arc<dyn Certificates>,
     /// `QNetd`, on a witness.
-    pub issuer: Arc<dyn Issuer>,
+    pub issuer: Arc<dyn QnetdServer>,
     /// The machine.
-    pub machine: Arc<dyn Machine>,
+    pub machine: Arc<dyn SystemInfo>,
     /// The way to the other hosts.
     pub network: Arc<dyn Network>,
     /// The clock.
@@ -48,7 +48,7 @@ impl Host {
     pub fn of<P>(own: &Arc<P>) -> Self
     where
         P: Corosync + ClusterFiles + HighAvailability + Disk + Services,
-        P: Certificates + Issuer + Trust + Machine + Network + Clock + Workers + 'static,
+        P: Certificates + QnetdServer + SshTrust + SystemInfo + Network + Clock + Workers + 'static,
     {
         Self {
             corosync: own.clone(),

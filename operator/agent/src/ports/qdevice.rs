@@ -22,7 +22,7 @@ pub struct DeviceState {
 
 /// A certificate of this node, as far as it is anybody's to know.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KeptCertificate {
+pub struct StoredCertificate {
     /// The fingerprint of the witness that issues it.
     pub authority: Digest,
     /// Which of those that a change had this node ask for; 0: none.
@@ -33,7 +33,7 @@ pub struct KeptCertificate {
     pub request: Option<String>,
 }
 
-impl KeptCertificate {
+impl StoredCertificate {
     /// Whether it was issued.
     #[must_use]
     pub const fn is_issued(&self) -> bool {
@@ -43,24 +43,24 @@ impl KeptCertificate {
 
 /// The certificates of this node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct LyingCertificates {
+pub struct InstalledCertificates {
     /// The one that the daemon starts with.
-    pub in_use: Option<KeptCertificate>,
+    pub in_use: Option<StoredCertificate>,
     /// The one that takes its place at the next start.
-    pub laid: Option<KeptCertificate>,
+    pub laid: Option<StoredCertificate>,
 }
 
-impl LyingCertificates {
+impl InstalledCertificates {
     /// Whether the one that is laid was issued and has come: an earlier change may have got no further.
     #[must_use]
     pub fn is_taken(&self) -> bool {
-        self.laid.as_ref().is_some_and(KeptCertificate::is_issued)
+        self.laid.as_ref().is_some_and(StoredCertificate::is_issued)
     }
 
     /// Whether the daemon can start: with what is laid, or with what is in use.
     #[must_use]
     pub fn has_one(&self) -> bool {
-        [&self.laid, &self.in_use].into_iter().flatten().any(KeptCertificate::is_issued)
+        [&self.laid, &self.in_use].into_iter().flatten().any(StoredCertificate::is_issued)
     }
 }
 
@@ -79,7 +79,7 @@ pub struct RequestFor<'a> {
 /// folder.
 pub trait Certificates: Send + Sync {
     /// What lies there. No process is started where nothing has changed.
-    fn lying(&self) -> LyingCertificates;
+    fn lying(&self) -> InstalledCertificates;
     /// Makes a key and a request, and lays them beside those in use. The same wish finds the same request again.
     fn request<'a>(
         &'a self,
@@ -105,16 +105,16 @@ pub trait Certificates: Send + Sync {
 }
 
 /// Where the nodes come from that are connected to a `QNetd`, by the names of their clusters.
-pub type Voters = BTreeMap<String, BTreeSet<IpAddr>>;
+pub type QnetdClients = BTreeMap<String, BTreeSet<IpAddr>>;
 
 /// The `QNetd` of a witness, and the certificates that it issues.
-pub trait Issuer: Send + Sync {
+pub trait QnetdServer: Send + Sync {
     /// Its own certificate, in PEM; `None`: it has none yet. No process is started where nothing has changed.
     fn authority(&self) -> Option<String>;
     /// Whether `QNetd` runs. No process is started.
     fn serves(&self) -> bool;
     /// Who is connected; `None`: `QNetd` does not say. No process is started.
-    fn voters(&self) -> Option<Voters>;
+    fn voters(&self) -> Option<QnetdClients>;
     /// Makes its own certificate, where it has none.
     fn initialise(&self) -> BoxFuture<'_, Result<(), String>>;
     /// Signs a request (PEM) of this cluster that asks for its name alone. It takes some hundredths of a second.

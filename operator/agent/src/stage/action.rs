@@ -6,21 +6,21 @@ use std::collections::BTreeMap;
 use pvecm_core::change::{Action, Course, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::{HostName, NodeId};
-use pvecm_core::protocol::{Attempt, InForce};
+use pvecm_core::protocol::{Attempt, WhichConfig};
 use zeroize::Zeroizing;
 
-use super::qdevice::Asked;
-use super::probe::{in_force, parent_in_force};
+use super::daemon_lock::{DaemonTicket, stop_corosync};
+use super::probe::{in_force, parent_is_active};
+use super::qdevice::CertificateSubject;
 use super::refresh::{refresh_stale_config, reload};
-use super::daemon_lock::{Turn, stop_corosync};
-use super::write::{own_disk_is_of, why_idle};
-use super::{Undone, database, qdevice, ha, authkey, leave, node_cleanup, recover, separate};
+use super::write::{exit_reason, own_disk_is_of};
+use super::{ActionError, authkey, database, ha, leave, node_cleanup, qdevice, recover, separate};
 use crate::conf_file::ConfFile;
+use crate::encryption::{SealingKey, seal};
 use crate::inventory::Inventory;
 use crate::ledger::Pending;
 use crate::observe::Observation;
 use crate::ports::{DiskFile, Host, Unit};
-use crate::encryption::{SealingKey, seal};
 
 /// So long a started corosync may be away before it counts as ended.
 const GONE_MS: u64 = 3_000;
@@ -44,16 +44,20 @@ pub struct Task<'a> {
     /// `CLOCK_BOOTTIME` in milliseconds at which the stage must hold.
     pub deadline_ms: u64,
     /// Of a stage of the group, whose undoing may begin while the task waits.
-    pub turn: Option<&'a Turn>,
+    pub turn: Option<&'a DaemonTicket>,
 }
 
 /// What was sealed, by receiver.
-pub type Sealed = BTreeMap<HostName, String>;
+pub type EncryptedSecrets = BTreeMap<HostName, String>;
 
 /// Carries out this host's actions in order.
 #[expect(clippy::cognitive_complexity, reason = "a flat list: one line for each action")]
-pub async fn run(host: &Host, task: &Task<'_>, actions: &[Action]) -> Result<Sealed, Undone> {
-    let mut sealed = Sealed::new();
+pub async fn run(
+    host: &Host,
+    task: &Task<'_>,
+    actions: &[Action],
+) -> Result<EncryptedSecrets, ActionError> {
+    let mut sealed = EncryptedSecrets::new();
     for action in actions {
         match action {
             Action::FormCluster {} => form(host, task).await?,
@@ -66,14 +70,14 @@ pub async fn run(host: &Host, task: &Task<'_>, actions: &[Action]) -> Result<Sea
             }
             Action::LayAuthkey {} => lay_authkey(host, task)?,
             Action::ExchangeAuthkey { .. } => {
-                return Err(not_begun("a group exchanges its authkey, not a host for itself"));
+                return Err(not_started("a group exchanges its authkey, not a host for itself"));
             }
-            Action::Join { .. } => join(host, task).await.map_err(Undone::Stuck)?,
+            Action::Join { .. } => join(host, task).await.map_err(ActionError::Failed)?,
             Action::RefreshStaleConfig {} => refresh_stale_config(host, task).await?,
             Action::Reload {} => reload(host, task).await?,
             Action::DisarmHa {} => ha::disarm(host, task.deadline_ms).await?,
             Action::ArmHa {} => ha::arm(host, task.deadline_ms).await?,
-            Action::RestartCorosync {} => restart(host, task).await.map_err(Undone::Stuck)?,
+            Action::RestartCorosync {} => restart(host, task).await.map_err(ActionError::Failed)?,
             Action::StopCorosync {} => leave::stop(host, task, None).await?,
             Action::LeaveCluster {} => leave::put_away(host, task).await?,
             Action::StopToSeparate { shared_storages } => {
@@ -90,22 +94,22 @@ pub async fn run(host: &Host, task: &Task<'_>, actions: &[Action]) -> Result<Sea
                 node_cleanup::clean(host, task, (node, references)).await?;
             }
             Action::WriteDatacenterConfig(_) => {
-                return Err(not_begun("a group changes datacenter.cfg, not a host for itself"));
+                return Err(not_started("a group changes datacenter.cfg, not a host for itself"));
             }
             Action::RequestCertificate { cluster, authority, witness, generation } => {
-                let asked = Asked::new(cluster, authority, (*witness, *generation));
+                let asked = CertificateSubject::new(cluster, authority, (*witness, *generation));
                 qdevice::request(host, task, asked).await?;
             }
             Action::TakeCertificate {} => qdevice::take(host, task).await?,
             Action::ImportCertificate { cluster, authority, witness, generation, .. } => {
-                let asked = Asked::new(cluster, authority, (*witness, *generation));
+                let asked = CertificateSubject::new(cluster, authority, (*witness, *generation));
                 qdevice::import(host, task, asked).await?;
             }
             Action::StartDevice {} => qdevice::start(host, task).await?,
             Action::StopDevice {} => qdevice::stop(host, task).await?,
             Action::PutDeviceAway {} => qdevice::put_away(host, task).await?,
             Action::Bury(_) => {
-                return Err(not_begun("a group remembers who leaves it, not a host for itself"));
+                return Err(not_started("a group remembers who leaves it, not a host for itself"));
             }
         }
     }
@@ -117,16 +121,16 @@ fn seal_authkey(
     task: &Task<'_>,
     to: &HostName,
     recipient: &str,
-) -> Result<String, Undone> {
+) -> Result<String, ActionError> {
     let seen = Observation::take(host);
-    parent_in_force(task.pending.expects.as_ref(), &seen).map_err(Undone::NotBegun)?;
+    parent_is_active(task.pending.expects.as_ref(), &seen).map_err(ActionError::NotStarted)?;
     // One that the list does not have never was a member, or has left: it may be another machine by now.
     if may_be_listed(&task.pending.stage.config.text, to, &seen) {
         is_pinned(task, to, recipient)?;
     }
-    let key = authkey::read(host, DiskFile::Authkey).map_err(Undone::NotBegun)?;
-    let key = key.ok_or_else(|| not_begun("this host has no authkey"))?;
-    seal(recipient, &key).map_err(not_begun)
+    let key = authkey::read(host, DiskFile::Authkey).map_err(ActionError::NotStarted)?;
+    let key = key.ok_or_else(|| not_started("this host has no authkey"))?;
+    seal(recipient, &key).map_err(not_started)
 }
 
 /// A node may have another name than its PveHost: one that is listed and not there could be it.
@@ -138,32 +142,32 @@ fn may_be_listed(text: &str, host: &HostName, seen: &Observation) -> bool {
 }
 
 /// Whoever can put another sealing key into the API must not get a secret for it.
-fn is_pinned(task: &Task<'_>, to: &HostName, recipient: &str) -> Result<(), Undone> {
+fn is_pinned(task: &Task<'_>, to: &HostName, recipient: &str) -> Result<(), ActionError> {
     if task.pinned.get(to).is_some_and(|pinned| pinned != recipient) {
         let sentence = format!(
             "{to} has another sealing key than before, as a machine has that was installed anew or purged: it gets no \
              secret; if that is so, remove it from the cluster and let it join again"
         );
-        return Err(Undone::NotBegun(sentence));
+        return Err(ActionError::NotStarted(sentence));
     }
     Ok(())
 }
 
-fn receive_authkey(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
+fn receive_authkey(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let authkey = open_sealed(task)?;
-    let found = authkey::read(host, DiskFile::Authkey).map_err(Undone::NotBegun)?;
+    let found = authkey::read(host, DiskFile::Authkey).map_err(ActionError::NotStarted)?;
     if found.is_some_and(|found| found == authkey) {
         return Ok(());
     }
     if host.corosync.view().is_some() {
-        return Err(not_begun("corosync already runs here, with another authkey"));
+        return Err(not_started("corosync already runs here, with another authkey"));
     }
-    host.disk.replace(DiskFile::Authkey, &authkey).map_err(not_begun)
+    host.disk.replace(DiskFile::Authkey, &authkey).map_err(not_started)
 }
 
-pub(super) fn open_sealed(task: &Task<'_>) -> Result<Zeroizing<Vec<u8>>, Undone> {
-    let sealed = task.sealed.ok_or_else(|| not_begun("nothing was sealed for this host"))?;
-    task.key.open_sealed(sealed).map(Zeroizing::new).map_err(not_begun)
+pub(super) fn open_sealed(task: &Task<'_>) -> Result<Zeroizing<Vec<u8>>, ActionError> {
+    let sealed = task.sealed.ok_or_else(|| not_started("nothing was sealed for this host"))?;
+    task.key.open_sealed(sealed).map(Zeroizing::new).map_err(not_started)
 }
 
 /// Always another key: one that an earlier try made may lie on some hosts and not on others.
@@ -171,44 +175,44 @@ fn make_authkey(
     host: &Host,
     task: &Task<'_>,
     receivers: &BTreeMap<HostName, String>,
-) -> Result<Sealed, Undone> {
-    parent_in_force(task.pending.expects.as_ref(), &Observation::take(host))
-        .map_err(Undone::NotBegun)?;
+) -> Result<EncryptedSecrets, ActionError> {
+    parent_is_active(task.pending.expects.as_ref(), &Observation::take(host))
+        .map_err(ActionError::NotStarted)?;
     receivers.iter().try_for_each(|(to, recipient)| is_pinned(task, to, recipient))?;
-    let key = authkey::random_authkey().map_err(not_begun)?;
+    let key = authkey::random_authkey().map_err(not_started)?;
     let seal_for = |(to, recipient): (&HostName, &String)| {
-        Ok((to.clone(), seal(recipient, &key).map_err(not_begun)?))
+        Ok((to.clone(), seal(recipient, &key).map_err(not_started)?))
     };
-    let sealed = receivers.iter().map(seal_for).collect::<Result<_, Undone>>()?;
-    host.disk.replace(DiskFile::NewAuthkey, &key).map_err(not_begun)?;
+    let sealed = receivers.iter().map(seal_for).collect::<Result<_, ActionError>>()?;
+    host.disk.replace(DiskFile::NewAuthkey, &key).map_err(not_started)?;
     Ok(sealed)
 }
 
-fn lay_authkey(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
+fn lay_authkey(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let key = open_sealed(task)?;
-    host.disk.replace(DiskFile::NewAuthkey, &key).map_err(not_begun)
+    host.disk.replace(DiskFile::NewAuthkey, &key).map_err(not_started)
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "it is given to map_err")]
-pub(super) fn not_begun(why: impl ToString) -> Undone {
-    Undone::NotBegun(why.to_string())
+pub(super) fn not_started(why: impl ToString) -> ActionError {
+    ActionError::NotStarted(why.to_string())
 }
 
 /// Makes a cluster of this one host.
-async fn form(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
+async fn form(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let config = &task.pending.stage.config;
     if !host.cluster_files.mounted() {
         // An earlier life of the agent may have ended while it was stopped.
-        start_pmxcfs(host).await.map_err(not_begun)?;
+        start_pmxcfs(host).await.map_err(not_started)?;
     }
     let seen = Observation::take(host);
     if in_force(config, &seen).is_ok() {
         return Ok(());
     }
     if task.pending.expects.is_some() {
-        return Err(not_begun("the change starts from a cluster and would form another one"));
+        return Err(not_started("the change starts from a cluster and would form another one"));
     }
-    may_form(&seen, config.text.as_bytes()).map_err(Undone::NotBegun)?;
+    may_form(&seen, config.text.as_bytes()).map_err(ActionError::NotStarted)?;
     // corosync reads the key before it judges the file.
     let checked = ensure_authkey(host).and_then(|()| host.corosync.check(&config.text));
     let formed = match checked {
@@ -217,8 +221,8 @@ async fn form(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
     };
     let Err(why) = formed else { return Ok(()) };
     Err(match undo_form(host, task.pending).await {
-        Ok(()) => Undone::PutBack(why),
-        Err(also) => Undone::Stuck(format!("{why}; and it could not be undone: {also}")),
+        Ok(()) => ActionError::RolledBack(why),
+        Err(also) => ActionError::Failed(format!("{why}; and it could not be undone: {also}")),
     })
 }
 
@@ -302,7 +306,7 @@ pub(super) async fn wait(
         }
         match holds(&seen) {
             Ok(()) => return Ok(()),
-            Err(why) if now >= task.deadline_ms || task.turn.is_some_and(Turn::is_over) => {
+            Err(why) if now >= task.deadline_ms || task.turn.is_some_and(DaemonTicket::is_over) => {
                 return Err(why);
             }
             Err(_) if now >= last_ran_ms + GONE_MS => {
@@ -414,7 +418,7 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), String> {
 
 /// Gives a host that joined, or began to, its own database back. More than once where a daemon does not end in time: half of
 /// a cluster on it would keep it from every other try.
-pub async fn undo_join(host: &Host, attempt: Attempt) -> Result<(), String> {
+pub async fn roll_back_join(host: &Host, attempt: Attempt) -> Result<(), String> {
     for _ in 1..UNDO_TRIES {
         match put_back(host, attempt).await {
             Ok(()) => return Ok(()),
@@ -477,16 +481,16 @@ pub async fn start_with(
     host: &Host,
     stage: &Stage,
     parent: Option<&str>,
-    text: InForce,
+    text: WhichConfig,
 ) -> Result<(), String> {
     let wanted = match text {
-        InForce::New => Some(stage.config.text.as_str()),
-        InForce::Back => stage.back.as_ref().map(|back| back.text.as_str()),
-        InForce::Parent => parent,
-        InForce::Other => None,
+        WhichConfig::New => Some(stage.config.text.as_str()),
+        WhichConfig::Back => stage.back.as_ref().map(|back| back.text.as_str()),
+        WhichConfig::Parent => parent,
+        WhichConfig::Other => None,
     };
     let wanted = wanted.ok_or("the stage has no such text")?;
-    why_idle(host)?;
+    exit_reason(host)?;
     let mut written = own_disk_is_of(host, stage, parent);
     if written.is_ok() {
         stop_corosync(host).await;

@@ -17,28 +17,28 @@ const BETWEEN_LOOKS_MS: u64 = 50;
 
 /// The order in which one stage's jobs want the daemons.
 #[derive(Debug, Clone, Default)]
-pub struct Turns {
+pub struct DaemonLock {
     newest: Arc<AtomicU64>,
     hands: Arc<Mutex<()>>,
 }
 
 /// One job's place in that order.
 #[derive(Debug)]
-pub struct Turn {
+pub struct DaemonTicket {
     number: u64,
-    turns: Turns,
+    turns: DaemonLock,
 }
 
-impl Turns {
+impl DaemonLock {
     /// The next place. The job before is over from now on, however far it came.
     #[must_use]
-    pub fn next(&self) -> Turn {
+    pub fn next(&self) -> DaemonTicket {
         let number = self.newest.fetch_add(1, Ordering::SeqCst) + 1;
-        Turn { number, turns: self.clone() }
+        DaemonTicket { number, turns: self.clone() }
     }
 }
 
-impl Turn {
+impl DaemonTicket {
     /// Whether a later job waits for the daemons, so that this one has nothing to wait for any more.
     #[must_use]
     pub fn is_over(&self) -> bool {
@@ -80,7 +80,7 @@ mod tests {
 
     #[test]
     fn a_job_is_over_as_soon_as_a_later_one_wants_the_daemons() {
-        let turns = Turns::default();
+        let turns = DaemonLock::default();
         let first = turns.next();
         assert!(!first.is_over());
         let second = turns.next();
@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn the_later_job_stops_corosync_and_begins_when_the_earlier_one_has_ended() {
-        let (fake, turns) = (FakeHost::member("totem {}"), Turns::default());
+        let (fake, turns) = (FakeHost::member("totem {}"), DaemonLock::default());
         let (first, second) = (turns.next(), turns.next());
         let hands = block_on(first.take(&fake.host()));
         assert!(fake.world().corosync_runs, "nobody else has the daemons");

@@ -10,12 +10,12 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 use pvecm_core::change::Course;
-use pvecm_core::protocol::InForce;
+use pvecm_core::protocol::WhichConfig;
 
 use crate::ledger::Pending;
 use crate::observe::Observation;
-use crate::ports::CardAddress;
 use crate::ports::Host;
+use crate::ports::InterfaceAddress;
 
 /// How long the lock is waited for before the old bytes are written back; then it is tried again.
 const BACK_MS: u64 = 10_000;
@@ -23,10 +23,10 @@ const BACK_MS: u64 = 10_000;
 /// Which of a stage's two files this is; `None`: the stage is of another kind. A host that was restarted in
 /// between knows both from its ledger.
 #[must_use]
-pub fn which(pending: &Pending, found: Option<&[u8]>) -> Option<InForce> {
+pub fn which(pending: &Pending, found: Option<&[u8]>) -> Option<WhichConfig> {
     (pending.stage.course == Course::Datacenter).then(|| match (found, files(pending)) {
         (Some(found), Ok(files)) => files.which(found),
-        (_, _) => InForce::Other,
+        (_, _) => WhichConfig::Other,
     })
 }
 
@@ -44,13 +44,13 @@ fn files(pending: &Pending) -> Result<Files<'_>, String> {
 }
 
 impl Files<'_> {
-    fn which(&self, found: &[u8]) -> InForce {
+    fn which(&self, found: &[u8]) -> WhichConfig {
         if found == self.new {
-            InForce::New
+            WhichConfig::New
         } else if found == self.old {
-            InForce::Parent
+            WhichConfig::Parent
         } else {
-            InForce::Other
+            WhichConfig::Other
         }
     }
 }
@@ -59,7 +59,7 @@ impl Files<'_> {
 /// has exactly one address in each network that it names. The operator may know the addresses of a minute ago.
 pub fn checks(pending: &Pending, seen: &Observation) -> Result<(), String> {
     let files = files(pending)?;
-    if seen.datacenter.as_deref().map(|found| files.which(found)) != Some(InForce::Parent) {
+    if seen.datacenter.as_deref().map(|found| files.which(found)) != Some(WhichConfig::Parent) {
         return Err("/etc/pve/datacenter.cfg was changed just before the stage".to_owned());
     }
     let write = pending.stage.datacenter_write();
@@ -78,7 +78,7 @@ pub fn checks(pending: &Pending, seen: &Observation) -> Result<(), String> {
     Ok(())
 }
 
-fn inside(network: &IpNet, cards: &[CardAddress]) -> BTreeSet<IpAddr> {
+fn inside(network: &IpNet, cards: &[InterfaceAddress]) -> BTreeSet<IpAddr> {
     let addresses = cards.iter().filter_map(|card| card.cidr.parse::<IpNet>().ok());
     addresses.map(|address| address.addr()).filter(|address| network.contains(address)).collect()
 }
@@ -86,11 +86,11 @@ fn inside(network: &IpNet, cards: &[CardAddress]) -> BTreeSet<IpAddr> {
 /// At the end: this host reads the new file.
 pub fn holds(pending: &Pending, seen: &Observation) -> Result<(), String> {
     match which(pending, seen.datacenter.as_deref()) {
-        None | Some(InForce::New) => Ok(()),
-        Some(InForce::Parent | InForce::Back) => {
+        None | Some(WhichConfig::New) => Ok(()),
+        Some(WhichConfig::Parent | WhichConfig::Back) => {
             Err("/etc/pve/datacenter.cfg is still the old one".to_owned())
         }
-        Some(InForce::Other) => {
+        Some(WhichConfig::Other) => {
             Err("/etc/pve/datacenter.cfg was changed by somebody else".to_owned())
         }
     }
@@ -100,20 +100,24 @@ pub fn holds(pending: &Pending, seen: &Observation) -> Result<(), String> {
 pub async fn write(host: &Host, pending: &Pending) -> Result<(), String> {
     let at_most_ms = u64::from(pending.stage.confirm_timeout_secs) * 1000;
     let files = files(pending)?;
-    match put(host, &files, (InForce::New, at_most_ms)).await? {
-        InForce::New => Ok(()),
-        InForce::Parent | InForce::Back => Err("the file is unchanged after the write".to_owned()),
-        InForce::Other => Err("/etc/pve/datacenter.cfg was changed by somebody else".to_owned()),
+    match put(host, &files, (WhichConfig::New, at_most_ms)).await? {
+        WhichConfig::New => Ok(()),
+        WhichConfig::Parent | WhichConfig::Back => {
+            Err("the file is unchanged after the write".to_owned())
+        }
+        WhichConfig::Other => {
+            Err("/etc/pve/datacenter.cfg was changed by somebody else".to_owned())
+        }
     }
 }
 
 /// Writes the old file over the new one; what is in force afterwards, the old one under the name of what undoes
 /// the stage.
-pub async fn write_back(host: &Host, pending: &Pending) -> Result<InForce, String> {
+pub async fn write_back(host: &Host, pending: &Pending) -> Result<WhichConfig, String> {
     let files = files(pending)?;
-    Ok(match put(host, &files, (InForce::Parent, BACK_MS)).await? {
-        InForce::Parent => InForce::Back,
-        found @ (InForce::New | InForce::Back | InForce::Other) => found,
+    Ok(match put(host, &files, (WhichConfig::Parent, BACK_MS)).await? {
+        WhichConfig::Parent => WhichConfig::Back,
+        found @ (WhichConfig::New | WhichConfig::Back | WhichConfig::Other) => found,
     })
 }
 
@@ -121,8 +125,8 @@ pub async fn write_back(host: &Host, pending: &Pending) -> Result<InForce, Strin
 async fn put(
     host: &Host,
     files: &Files<'_>,
-    (wanted, at_most_ms): (InForce, u64),
-) -> Result<InForce, String> {
+    (wanted, at_most_ms): (WhichConfig, u64),
+) -> Result<WhichConfig, String> {
     let etc = &host.cluster_files;
     let lock = etc.lock_datacenter(at_most_ms).await;
     let lock = lock.map_err(|error| format!("cannot take the lock on datacenter.cfg: {error}"))?;
@@ -132,13 +136,13 @@ async fn put(
         Ok::<_, String>(files.which(&bytes))
     };
     let before = found()?;
-    if before == wanted || before == InForce::Other {
+    if before == wanted || before == WhichConfig::Other {
         return Ok(before);
     }
     if !lock.is_own() {
         return Err("the lock on datacenter.cfg was taken away".to_owned());
     }
-    let bytes = if wanted == InForce::New { &files.new } else { files.old };
+    let bytes = if wanted == WhichConfig::New { &files.new } else { files.old };
     let replaced = etc.replace_datacenter(bytes);
     let after = found()?;
     match replaced {

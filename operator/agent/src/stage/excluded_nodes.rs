@@ -29,7 +29,7 @@ pub fn left_out(stage: &Stage, parent: Option<&str>) -> BTreeSet<NodeId> {
 }
 
 /// That this host hears none of them.
-pub fn the_left_out_are_silent(
+pub fn check_excluded_nodes_offline(
     stage: &Stage,
     parent: Option<&str>,
     corosync: Option<&CorosyncView>,
@@ -119,7 +119,7 @@ mod tests {
     fn a_stage_without_a_member_that_is_there_again_is_refused() {
         let (stage, before) = (stage(&[1, 2, 3]), text(&[1, 2, 3]));
         let judge = |corosync: Option<&CorosyncView>| {
-            the_left_out_are_silent(&stage, Some(&before), corosync)
+            check_excluded_nodes_offline(&stage, Some(&before), corosync)
         };
         assert_eq!(judge(Some(&seen())), Ok(()));
         assert!(judge(None).is_err());

@@ -7,7 +7,7 @@ use pvecm_core::change::{Risk, Stage};
 use pvecm_core::ha::{Arming, Asked, DisarmObstacle, Ha};
 use pvecm_core::ids::NodeName;
 
-use super::Undone;
+use super::ActionError;
 use crate::ports::Host;
 
 /// The CRM looks every 10 s, and clears the list of commands a moment before it shows what became of it.
@@ -15,10 +15,12 @@ const ASK_AGAIN_MS: u64 = 20_000;
 const LOOK_MS: u64 = 500;
 
 /// Has the cluster disarmed.
-pub async fn disarm(host: &Host, deadline_ms: u64) -> Result<(), Undone> {
+pub async fn disarm(host: &Host, deadline_ms: u64) -> Result<(), ActionError> {
     wait(host, deadline_ms, Asked::Disarm).await.map_err(|tool_error| {
         let cause = why_not_disarmed(Ha::read(&host.ha.files()));
-        Undone::PutBack(format!("high availability was not disarmed in time{tool_error}; {cause}"))
+        ActionError::RolledBack(format!(
+            "high availability was not disarmed in time{tool_error}; {cause}"
+        ))
     })
 }
 
@@ -39,10 +41,10 @@ const fn why_not_disarmed(ha: Ha) -> &'static str {
 }
 
 /// Has the cluster armed again.
-pub async fn arm(host: &Host, deadline_ms: u64) -> Result<(), Undone> {
+pub async fn arm(host: &Host, deadline_ms: u64) -> Result<(), ActionError> {
     wait(host, deadline_ms, Asked::Arm).await.map_err(|why| {
         let why = format!("high availability is still disarmed{why}; this host keeps asking");
-        Undone::Stuck(why)
+        ActionError::Failed(why)
     })
 }
 
@@ -153,7 +155,7 @@ mod tests {
         let fake = active();
         let disarmed = r#"{"disarm":{"mode":"freeze","state":"disarmed"}}"#;
         fake.world().ha.manager_status = Some(disarmed.to_owned());
-        assert!(matches!(now(disarm(&fake.host(), 60_000)), Err(Undone::PutBack(_))));
+        assert!(matches!(now(disarm(&fake.host(), 60_000)), Err(ActionError::RolledBack(_))));
         assert!(fake.world().ha_commands.is_empty(), "somebody asked before");
     }
 
@@ -162,12 +164,12 @@ mod tests {
         let fake = active();
         fake.world().crm_is_away = true;
         let ended = now(disarm(&fake.host(), 120_000));
-        assert!(matches!(ended, Err(Undone::PutBack(_))), "{ended:?}");
+        assert!(matches!(ended, Err(ActionError::RolledBack(_))), "{ended:?}");
         assert_eq!(fake.world().ha_commands, ["disarm-ha freeze"]);
         let disarmed = r#"{"disarm":{"mode":"freeze","state":"disarmed"}}"#;
         fake.world().ha.manager_status = Some(disarmed.to_owned());
         let ended = now(arm(&fake.host(), 240_000));
-        assert!(matches!(ended, Err(Undone::Stuck(_))), "{ended:?}");
+        assert!(matches!(ended, Err(ActionError::Failed(_))), "{ended:?}");
         assert_eq!(fake.world().ha_commands, ["disarm-ha freeze", "arm-ha"]);
     }
 
@@ -183,7 +185,7 @@ mod tests {
             fake.world().ha.lrm_status = Some(lrm);
             let ended = now(disarm(&fake.host(), 60_000));
             assert!(
-                matches!(&ended, Err(Undone::PutBack(why)) if why.contains(cause)),
+                matches!(&ended, Err(ActionError::RolledBack(why)) if why.contains(cause)),
                 "{ended:?}"
             );
         }

@@ -11,12 +11,12 @@ use pvecm_core::change::{Action, Risk, Stage, Tombstone};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::NodeId;
 
-use super::Undone;
-use super::action::{Task, end_local_pmxcfs, not_begun};
+use super::ActionError;
+use super::action::{Task, end_local_pmxcfs, not_started};
 use super::database;
-use super::qdevice::give_up;
 use super::ha;
-use super::probe::parent_in_force;
+use super::probe::parent_is_active;
+use super::qdevice::give_up;
 use super::separate::refuse_shared;
 use crate::inventory::Inventory;
 use crate::observe::Observation;
@@ -31,20 +31,24 @@ pub async fn stop(
     host: &Host,
     task: &Task<'_>,
     alone: Option<&BTreeSet<String>>,
-) -> Result<(), Undone> {
+) -> Result<(), ActionError> {
     let seen = Observation::take(host);
     if seen.corosync.is_some() {
-        parent_in_force(task.pending.expects.as_ref(), &seen).map_err(Undone::NotBegun)?;
-        all_are_here(task, &seen).map_err(Undone::NotBegun)?;
-        ha::leaves_room(host, &task.pending.stage).map_err(Undone::NotBegun)?;
+        parent_is_active(task.pending.expects.as_ref(), &seen).map_err(ActionError::NotStarted)?;
+        all_are_here(task, &seen).map_err(ActionError::NotStarted)?;
+        ha::leaves_room(host, &task.pending.stage).map_err(ActionError::NotStarted)?;
     }
     // If pmxcfs is down already, the members check this node's inventory before they remove it.
     if seen.mounted {
-        let inventory = Inventory::read(host, &seen.hostname).map_err(not_begun)?;
-        inventory.allows_removal(&seen.hostname, alone.is_some()).map_err(Undone::NotBegun)?;
-        inventory.check_settings(&seen.hostname, alone.is_some()).map_err(Undone::NotBegun)?;
+        let inventory = Inventory::read(host, &seen.hostname).map_err(not_started)?;
+        inventory
+            .allows_removal(&seen.hostname, alone.is_some())
+            .map_err(ActionError::NotStarted)?;
+        inventory
+            .check_settings(&seen.hostname, alone.is_some())
+            .map_err(ActionError::NotStarted)?;
         if let Some(accepted) = alone {
-            refuse_shared(&inventory, accepted).map_err(Undone::NotBegun)?;
+            refuse_shared(&inventory, accepted).map_err(ActionError::NotStarted)?;
         }
     }
     // One that goes on alone keeps its database, and root's keys in it.
@@ -56,7 +60,7 @@ pub async fn stop(
 
 /// The HA daemons stop first, while they can still release their locks. Otherwise the cluster has no
 /// CRM master until the lock of this host expires two minutes later.
-async fn stop_or_stay(host: &Host) -> Result<(), Undone> {
+async fn stop_or_stay(host: &Host) -> Result<(), ActionError> {
     let ha_ran = host.ha.files().lrm_runs();
     let stopped = async {
         host.ha.stop_daemons().await?;
@@ -72,8 +76,10 @@ async fn stop_or_stay(host: &Host) -> Result<(), Undone> {
         started = started.and(host.ha.start_daemons().await);
     }
     Err(match started {
-        Ok(()) => Undone::PutBack(why),
-        Err(also) => Undone::Stuck(format!("{why}; and it could not be started again: {also}")),
+        Ok(()) => ActionError::RolledBack(why),
+        Err(also) => {
+            ActionError::Failed(format!("{why}; and it could not be started again: {also}"))
+        }
     })
 }
 
@@ -117,18 +123,18 @@ pub(super) fn nodes(text: &str) -> Result<BTreeSet<NodeId>, String> {
 }
 
 /// Moves everything aside and starts pmxcfs with a database of this host alone.
-pub async fn put_away(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
+pub async fn put_away(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let name = host.machine.hostname();
     let text = &task.pending.stage.config.text;
-    let config = Config::read(&Document::parse(text.as_bytes())).map_err(not_begun)?;
+    let config = Config::read(&Document::parse(text.as_bytes())).map_err(not_started)?;
     if config.nodes.iter().any(|node| node.name.as_str() == name) {
-        return Err(not_begun("the cluster still lists this host"));
+        return Err(not_started("the cluster still lists this host"));
     }
     if !task.pending.claim.removed_as_dead {
-        database::check_before_leaving(host).await.map_err(Undone::NotBegun)?;
+        database::check_before_leaving(host).await.map_err(ActionError::NotStarted)?;
     }
     let moved = move_all(host, task).await;
-    moved.map_err(Undone::Stuck)
+    moved.map_err(ActionError::Failed)
 }
 
 async fn move_all(host: &Host, task: &Task<'_>) -> Result<(), String> {
@@ -169,7 +175,10 @@ fn the_gone(stage: &Stage) -> impl Iterator<Item = &Tombstone> {
 /// That the nodes which a stage takes off the list have stopped: of one that runs the others hear only when
 /// the token is lost, and everybody stalls for seconds (facts/corosync.md 5.1). Of the dead no link is connected
 /// either: a machine that is switched on is seen by that first.
-pub fn the_gone_have_stopped(stage: &Stage, corosync: Option<&CorosyncView>) -> Result<(), String> {
+pub fn check_removed_nodes_stopped(
+    stage: &Stage,
+    corosync: Option<&CorosyncView>,
+) -> Result<(), String> {
     let Some(corosync) = corosync else { return Ok(()) };
     let is_seen = |gone: &Tombstone| match gone.keeps_key {
         Some(_dead) => is_seen(corosync, gone.node_id),
@@ -191,7 +200,7 @@ pub(super) fn is_seen(corosync: &CorosyncView, node: NodeId) -> bool {
 
 /// That nothing in the cluster's own files needs them. A node that died does not tell any more what refers to
 /// it, and what it told before may be old.
-pub fn the_gone_are_not_needed(host: &Host, stage: &Stage) -> Result<(), String> {
+pub fn check_removed_nodes_not_needed(host: &Host, stage: &Stage) -> Result<(), String> {
     // Before quorum was recovered nobody could move anything away from them.
     if stage.risk == Risk::Recovery {
         return Ok(());

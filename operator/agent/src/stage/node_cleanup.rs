@@ -8,9 +8,9 @@ use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::NodeName;
 use pvecm_core::references::{Reference, ReferenceKind, without};
 
-use super::Undone;
-use super::action::{Task, not_begun};
-use super::probe::parent_in_force;
+use super::ActionError;
+use super::action::{Task, not_started};
+use super::probe::parent_is_active;
 use crate::inventory::Inventory;
 use crate::observe::Observation;
 use crate::ports::Host;
@@ -21,9 +21,9 @@ pub async fn clean(
     host: &Host,
     task: &Task<'_>,
     (node, references): (&NodeName, &BTreeSet<Reference>),
-) -> Result<(), Undone> {
-    parent_in_force(task.pending.expects.as_ref(), &Observation::take(host))
-        .map_err(Undone::NotBegun)?;
+) -> Result<(), ActionError> {
+    parent_is_active(task.pending.expects.as_ref(), &Observation::take(host))
+        .map_err(ActionError::NotStarted)?;
     let mut begun = false;
     for kind in ReferenceKind::ALL {
         let of_kind = references.iter().filter(|reference| reference.kind == kind);
@@ -32,7 +32,9 @@ pub async fn clean(
             continue;
         }
         let cleaned = clean_file(host, task, (kind, node, &names)).await;
-        cleaned.map_err(|why| if begun { Undone::Stuck(why) } else { Undone::NotBegun(why) })?;
+        cleaned.map_err(|why| {
+            if begun { ActionError::Failed(why) } else { ActionError::NotStarted(why) }
+        })?;
         begun = true;
     }
     Ok(())
@@ -62,32 +64,32 @@ async fn clean_file(
 
 /// Puts away the folder and the keys of a node that has left. Under the lock under which nodes are added:
 /// nobody of that name comes meanwhile.
-pub async fn sweep(host: &Host, task: &Task<'_>, gone: &Tombstone) -> Result<(), Undone> {
+pub async fn sweep(host: &Host, task: &Task<'_>, gone: &Tombstone) -> Result<(), ActionError> {
     let (files, name) = (&host.cluster_files, gone.name.as_str());
-    parent_in_force(task.pending.expects.as_ref(), &Observation::take(host))
-        .map_err(Undone::NotBegun)?;
+    parent_is_active(task.pending.expects.as_ref(), &Observation::take(host))
+        .map_err(ActionError::NotStarted)?;
     let lock = files.lock(left_ms(host, task)).await;
-    let lock = lock.map_err(|error| not_begun(format!("cannot take the lock: {error}")))?;
-    let text = files.read_conf().map_err(not_begun)?.unwrap_or_default();
-    let config = Config::read(&Document::parse(&text)).map_err(not_begun)?;
+    let lock = lock.map_err(|error| not_started(format!("cannot take the lock: {error}")))?;
+    let text = files.read_conf().map_err(not_started)?.unwrap_or_default();
+    let config = Config::read(&Document::parse(&text)).map_err(not_started)?;
     let is_listed = config.nodes.iter().any(|node| node.name == gone.name);
     if is_listed || name == host.machine.hostname() {
-        return Err(not_begun(format!("{name} is a member of the cluster")));
+        return Err(not_started(format!("{name} is a member of the cluster")));
     }
-    let left = Inventory::read(host, name).map_err(not_begun)?.guests;
+    let left = Inventory::read(host, name).map_err(not_started)?.guests;
     if let Some(guest) = left.first().filter(|_| !gone.lives_alone) {
-        return Err(not_begun(format!(
+        return Err(not_started(format!(
             "the guest {guest} is configured on {name}, which has left"
         )));
     }
     if !lock.is_own() {
-        return Err(not_begun("the lock was taken away"));
+        return Err(not_started("the lock was taken away"));
     }
     // What was moved before an error is where it belongs: nothing has to be undone, and the node is to do its part.
     let swept = files.sweep(gone, &task.pending.claim.root_keys);
     let swept = swept.inspect(|()| super::ha::keep_lrm_status(host, &gone.name));
     swept.map_err(|error| {
-        not_begun(format!("cannot put away what /etc/pve keeps of {name}: {error}"))
+        not_started(format!("cannot put away what /etc/pve keeps of {name}: {error}"))
     })
 }
 

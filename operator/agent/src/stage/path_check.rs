@@ -7,17 +7,17 @@
 
 use pvecm_core::change::Stage;
 use pvecm_core::conf::{Config, Document};
-use pvecm_core::link_quality::{Limits, Measured};
 use pvecm_core::ids::NodeId;
+use pvecm_core::link_quality::{Limits, Measured};
 
 use super::excluded_nodes;
-use crate::ports::{Host, Survey, Way};
-use crate::paths::{Ask, asks, own_new};
+use crate::paths::{PathRequest, asks, own_new};
+use crate::ports::{Host, NetworkPath, PathSurvey};
 
 /// Measures every way that the stage's text has and the parent's has not, on whichever link. The first
 /// fault, in the order of the links and nodes, is the error; what cannot be measured at all comes before, and an
 /// own address that another machine has.
-pub fn new_ways_are_fit(
+pub fn check_new_paths(
     host: &Host,
     stage: &Stage,
     parent: Option<&str>,
@@ -39,9 +39,9 @@ pub fn new_ways_are_fit(
     let ways = ways?;
     let had = old.as_ref().and_then(|old| old.node(me));
     let own = own_new(&asks, &cards, had);
-    let Survey { ways: measured, claimed } =
+    let PathSurvey { ways: measured, claimed } =
         host.network.survey(&ways, &own.iter().map(|(_, way)| *way).collect::<Vec<_>>());
-    for ((Ask { link, own, .. }, _), other) in own.iter().zip(claimed) {
+    for ((PathRequest { link, own, .. }, _), other) in own.iter().zip(claimed) {
         let here = format!("{own}, the address of this host on link {link}, ");
         // An address that two machines have leads to either, as the switch happens to know them.
         match other {
@@ -62,12 +62,12 @@ pub fn new_ways_are_fit(
 }
 
 fn judge(
-    ask: &Ask,
-    way: &Way<'_>,
+    ask: &PathRequest,
+    way: &NetworkPath<'_>,
     measured: Result<Measured, String>,
     limits: Limits,
 ) -> Result<(), String> {
-    let Ask { link, name, address, .. } = ask;
+    let PathRequest { link, name, address, .. } = ask;
     let there = format!("{address}, its address on link {link}");
     let measured = measured.map_err(|why| format!("{name} cannot be asked at {there}: {why}"))?;
     if measured.is_silent() {
@@ -96,7 +96,7 @@ mod tests {
 
     use super::*;
     use crate::fake::FakeHost;
-    use crate::ports::CardAddress;
+    use crate::ports::InterfaceAddress;
 
     fn text(version: u64, links: &[(u8, &str)]) -> String {
         let addresses = |id: u32| {
@@ -138,7 +138,7 @@ mod tests {
     /// n1 with a card on each of the networks 10.0.0 and 10.1.0.
     fn n1() -> FakeHost {
         let fake = FakeHost::fresh();
-        let card = |(name, address): (&str, &str)| CardAddress {
+        let card = |(name, address): (&str, &str)| InterfaceAddress {
             interface: name.to_owned(),
             cidr: format!("{address}/24"),
         };
@@ -151,9 +151,9 @@ mod tests {
         let fake = n1();
         let old = text(1, &[(0, "10.0.0")]);
         let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
-        assert_eq!(new_ways_are_fit(&fake.host(), &stage, Some(&old), me()), Ok(()));
+        assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
         fake.world().silent.insert("10.1.0.3".parse().unwrap());
-        let refused = new_ways_are_fit(&fake.host(), &stage, Some(&old), me()).unwrap_err();
+        let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
         let wanted = "n3 does not answer at 10.1.0.3, its address on link 1";
         assert!(refused.starts_with(wanted) && refused.contains("`IN Ping(ACCEPT)`"), "{refused}");
     }
@@ -163,7 +163,7 @@ mod tests {
         let fake = n1();
         let old = text(1, &[(0, "10.0.0")]);
         let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
-        new_ways_are_fit(&fake.host(), &stage, Some(&old), me()).unwrap();
+        check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap();
         let mut asked = fake.world().asked.clone();
         asked.sort();
         let by = |peer: &str| ("net1".to_owned(), peer.parse::<IpAddr>().unwrap());
@@ -178,7 +178,7 @@ mod tests {
         let two = &two[..two.find("  node {\n    name: n3").unwrap()];
         let two = format!("{two}}}\n");
         let stage = stage(&[(0, "10.0.0")]);
-        let refused = new_ways_are_fit(&fake.host(), &stage, Some(&two), me()).unwrap_err();
+        let refused = check_new_paths(&fake.host(), &stage, Some(&two), me()).unwrap_err();
         assert!(refused.starts_with("n3 does not answer at 10.0.0.3"), "{refused}");
     }
 
@@ -186,7 +186,7 @@ mod tests {
     fn an_own_address_that_no_card_has_is_refused() {
         let old = text(1, &[(0, "10.0.0")]);
         let stage = stage(&[(0, "10.0.0"), (2, "10.2.0")]);
-        let refused = new_ways_are_fit(&n1().host(), &stage, Some(&old), me()).unwrap_err();
+        let refused = check_new_paths(&n1().host(), &stage, Some(&old), me()).unwrap_err();
         assert!(refused.starts_with("10.2.0.1, the address of this host on link 2"), "{refused}");
     }
 
@@ -198,7 +198,7 @@ mod tests {
         let old = text(1, &[(0, "10.0.0")]);
         let mut stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
         stage.group.remove(&NodeId::try_from(3).unwrap());
-        assert_eq!(new_ways_are_fit(&fake.host(), &stage, Some(&old), me()), Ok(()));
+        assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
     }
 
     #[test]
@@ -207,7 +207,7 @@ mod tests {
         fake.world().silent.insert("10.0.0.2".parse().unwrap());
         let old = text(1, &[(0, "10.0.0")]);
         assert_eq!(
-            new_ways_are_fit(&fake.host(), &stage(&[(0, "10.0.0")]), Some(&old), me()),
+            check_new_paths(&fake.host(), &stage(&[(0, "10.0.0")]), Some(&old), me()),
             Ok(())
         );
     }
@@ -219,7 +219,7 @@ mod tests {
         fake.world().measured.insert("10.1.0.3".parse().unwrap(), lossy);
         let old = text(1, &[(0, "10.0.0")]);
         let mut stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
-        let refused = new_ways_are_fit(&fake.host(), &stage, Some(&old), me()).unwrap_err();
+        let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
         assert_eq!(
             refused,
             "the way by net1 to n3 at 10.1.0.3, its address on link 1, is not fit for corosync: 10 of 200 packets \
@@ -227,7 +227,7 @@ mod tests {
         );
         let limits = Limits { loss_percent: 5, ..Limits::default() };
         stage.limits.insert(LinkNumber::try_from(1).unwrap(), limits);
-        assert_eq!(new_ways_are_fit(&fake.host(), &stage, Some(&old), me()), Ok(()));
+        assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
     }
 
     #[test]
@@ -237,17 +237,17 @@ mod tests {
         found(Ok(Some("02:00:00:00:00:07".to_owned())));
         let old = text(1, &[(0, "10.0.0")]);
         let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
-        let refused = new_ways_are_fit(&fake.host(), &stage, Some(&old), me()).unwrap_err();
+        let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
         let wanted = "10.1.0.1, the address of this host on link 1, is also that of another machine, whose card is \
                       02:00:00:00:00:07";
         assert_eq!(refused, wanted);
         found(Err("cannot run arping".to_owned()));
-        let refused = new_ways_are_fit(&fake.host(), &stage, Some(&old), me()).unwrap_err();
+        let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
         let wanted = "10.1.0.1, the address of this host on link 1, may be that of another machine as well: cannot \
                       run arping";
         assert_eq!(refused, wanted, "what nobody looked for is not known to be missing");
         found(Ok(None));
-        assert_eq!(new_ways_are_fit(&fake.host(), &stage, Some(&old), me()), Ok(()));
+        assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
     }
 
     /// Link 0 ends on the network that link 1 has carried, as at the end of a move.
@@ -256,6 +256,6 @@ mod tests {
         let fake = n1();
         fake.world().silent.insert("10.1.0.3".parse().unwrap());
         let (old, stage) = (text(1, &[(1, "10.1.0")]), stage(&[(0, "10.1.0"), (1, "10.1.0")]));
-        assert_eq!(new_ways_are_fit(&fake.host(), &stage, Some(&old), me()), Ok(()));
+        assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
     }
 }

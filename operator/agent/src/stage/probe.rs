@@ -3,12 +3,12 @@
 use pvecm_core::change::{ConfText, Course, Parent, Probe, Stage};
 use pvecm_core::conf::{Config, Document, values_at_start};
 use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
-use pvecm_core::protocol::InForce;
+use pvecm_core::protocol::WhichConfig;
 
 use crate::conf_file::ConfFile;
 use crate::observe::Observation;
-use crate::ports::CorosyncView;
 use crate::paths::asks;
+use crate::ports::CorosyncView;
 
 /// Whether a stage is in force as this host sees it; else one sentence about the first thing that is
 /// not. Nothing that a command returned counts, only what is seen (facts/corosync.md 4).
@@ -137,13 +137,13 @@ fn probe_holds(probe: &Probe, corosync: &CorosyncView) -> Result<(), String> {
 }
 
 /// Whether what a stage starts from is in force here, in all places, and this host quorate.
-pub fn parent_in_force(parent: Option<&Parent>, seen: &Observation) -> Result<(), String> {
-    parent_lies(parent, seen)?;
+pub fn parent_is_active(parent: Option<&Parent>, seen: &Observation) -> Result<(), String> {
+    parent_is_on_disk(parent, seen)?;
     if seen.quorate() { Ok(()) } else { Err("this host is not in the quorate part".to_owned()) }
 }
 
 /// Whether what a stage starts from lies in all places here, and the daemon runs it, with quorum or without.
-pub fn parent_lies(parent: Option<&Parent>, seen: &Observation) -> Result<(), String> {
+pub fn parent_is_on_disk(parent: Option<&Parent>, seen: &Observation) -> Result<(), String> {
     let Some(parent) = parent else { return Err("the stage names no parent".to_owned()) };
     let is_parent =
         |file: &Option<ConfFile>| file.as_ref().is_some_and(|file| file.digest() == parent.digest);
@@ -158,7 +158,7 @@ pub fn parent_lies(parent: Option<&Parent>, seen: &Observation) -> Result<(), St
 
 /// Whether the links that must be connected after a stage, and exist already, are connected now. A link
 /// that fails between plan and write would otherwise be the last one of a pair when another is removed.
-pub fn links_carry(stage: &Stage, corosync: Option<&CorosyncView>) -> Result<(), String> {
+pub fn links_are_connected(stage: &Stage, corosync: Option<&CorosyncView>) -> Result<(), String> {
     let Some(corosync) = corosync else { return Err("corosync does not run".to_owned()) };
     let down = |link: LinkNumber| {
         let mut pairs = corosync
@@ -185,43 +185,43 @@ pub fn links_carry(stage: &Stage, corosync: Option<&CorosyncView>) -> Result<(),
 /// Which of a stage's texts these bytes are. Its own comes first: a stage that writes nothing has the
 /// same text before and after.
 #[must_use]
-pub fn which(stage: &Stage, parent: Option<&str>, bytes: Option<&[u8]>) -> InForce {
+pub fn which(stage: &Stage, parent: Option<&str>, bytes: Option<&[u8]>) -> WhichConfig {
     let Some(bytes) = bytes else {
-        return if parent.is_none() { InForce::Parent } else { InForce::Other };
+        return if parent.is_none() { WhichConfig::Parent } else { WhichConfig::Other };
     };
     if bytes == stage.config.text.as_bytes() {
-        InForce::New
+        WhichConfig::New
     } else if stage.back.as_ref().is_some_and(|back| bytes == back.text.as_bytes()) {
-        InForce::Back
+        WhichConfig::Back
     } else if parent.is_some_and(|parent| bytes == parent.as_bytes()) {
-        InForce::Parent
+        WhichConfig::Parent
     } else {
-        InForce::Other
+        WhichConfig::Other
     }
 }
 
 /// In an outage, which of its texts lies on the own disk, where the daemon runs it.
 #[must_use]
-pub fn text_run(stage: &Stage, parent: Option<&str>, seen: &Observation) -> InForce {
+pub fn text_run(stage: &Stage, parent: Option<&str>, seen: &Observation) -> WhichConfig {
     if stage.course != Course::Outage {
-        return InForce::Other;
+        return WhichConfig::Other;
     }
     let lies = which(stage, parent, seen.disk_conf.as_deref());
     let version = seen.disk_conf.as_ref().and_then(ConfFile::version);
     let runs = version.is_some() && version == seen.running_version();
-    if runs && was_started_with(stage, lies, seen) { lies } else { InForce::Other }
+    if runs && was_started_with(stage, lies, seen) { lies } else { WhichConfig::Other }
 }
 
 /// A daemon that read a text at a reload, because pmxcfs handed it out, goes on with what it was started
 /// with (corosync.md 5.6). Of one that nobody has seen start, nothing is known.
-fn was_started_with(stage: &Stage, text: InForce, seen: &Observation) -> bool {
+fn was_started_with(stage: &Stage, text: WhichConfig, seen: &Observation) -> bool {
     let values = |conf: &ConfText| {
         let config = Config::read(&Document::parse(conf.text.as_bytes()));
         config.as_ref().map(values_at_start).unwrap_or_default()
     };
     let new = values(&stage.config);
     let old = stage.back.as_ref().map(values).unwrap_or_default();
-    let wanted = if text == InForce::New { &new } else { &old };
+    let wanted = if text == WhichConfig::New { &new } else { &old };
     let mut moved = wanted.iter().filter(|(key, _)| new.get(*key) != old.get(*key));
     moved.all(|(key, value)| seen.started.get(key).is_none_or(|started| started == value))
 }
@@ -310,8 +310,8 @@ mod tests {
     #[test]
     fn what_a_stage_starts_from_is_looked_for_in_every_place() {
         let parent = Parent { version: ConfigVersion(5), digest: config().digest };
-        assert_eq!(parent_in_force(Some(&parent), &good()), Ok(()));
-        assert!(parent_in_force(None, &good()).is_err());
+        assert_eq!(parent_is_active(Some(&parent), &good()), Ok(()));
+        assert!(parent_is_active(None, &good()).is_err());
         let breaks: [fn(&mut Observation); 4] = [
             |seen| seen.pmxcfs_conf = Some(file("other")),
             |seen| seen.disk_conf = None,
@@ -321,7 +321,7 @@ mod tests {
         for (at, break_it) in breaks.into_iter().enumerate() {
             let mut seen = good();
             break_it(&mut seen);
-            assert!(parent_in_force(Some(&parent), &seen).is_err(), "break {at}");
+            assert!(parent_is_active(Some(&parent), &seen).is_err(), "break {at}");
         }
     }
 
@@ -391,8 +391,14 @@ mod tests {
             text_run(&stage, None, &seen)
         };
         let back = back.unwrap();
-        assert_eq!((runs(&new, "ipv4"), runs(&back, "ipv4-6")), (InForce::New, InForce::Back));
-        assert_eq!((runs(&new, "ipv4-6"), runs(&back, "ipv4")), (InForce::Other, InForce::Other));
+        assert_eq!(
+            (runs(&new, "ipv4"), runs(&back, "ipv4-6")),
+            (WhichConfig::New, WhichConfig::Back)
+        );
+        assert_eq!(
+            (runs(&new, "ipv4-6"), runs(&back, "ipv4")),
+            (WhichConfig::Other, WhichConfig::Other)
+        );
     }
 
     #[test]
@@ -431,13 +437,13 @@ mod tests {
     #[test]
     fn a_link_that_must_carry_after_a_stage_has_to_carry_before_it() {
         let mut seen = good();
-        assert_eq!(links_carry(&stage(&[0, 1]), seen.corosync.as_ref()), Ok(()));
+        assert_eq!(links_are_connected(&stage(&[0, 1]), seen.corosync.as_ref()), Ok(()));
         running(&mut seen).links.insert((node(2), LinkNumber::try_from(0).unwrap()), false);
-        assert!(links_carry(&stage(&[0, 1]), seen.corosync.as_ref()).is_err());
-        assert_eq!(links_carry(&stage(&[1]), seen.corosync.as_ref()), Ok(()));
+        assert!(links_are_connected(&stage(&[0, 1]), seen.corosync.as_ref()).is_err());
+        assert_eq!(links_are_connected(&stage(&[1]), seen.corosync.as_ref()), Ok(()));
         // A node that is listed and not started yet is no reason to wait.
         let mut seen = good();
         running(&mut seen).links.insert((node(3), LinkNumber::try_from(0).unwrap()), false);
-        assert_eq!(links_carry(&stage(&[0]), seen.corosync.as_ref()), Ok(()));
+        assert_eq!(links_are_connected(&stage(&[0]), seen.corosync.as_ref()), Ok(()));
     }
 }

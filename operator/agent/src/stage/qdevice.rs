@@ -9,9 +9,9 @@ use std::net::{IpAddr, SocketAddr};
 use pvecm_core::ids::ClusterName;
 use pvecm_core::protocol::Attempt;
 
-use super::Undone;
-use super::action::{Task, not_begun, open_sealed, wait};
-use super::probe::parent_in_force;
+use super::ActionError;
+use super::action::{Task, not_started, open_sealed, wait};
+use super::probe::parent_is_active;
 use crate::observe::Observation;
 use crate::ports::{DeviceState, Host, RequestFor, Unit};
 
@@ -24,14 +24,14 @@ pub const MODEL: &str = "quorum.device.model";
 
 /// What a host is to have a certificate of.
 #[derive(Debug, Clone, Copy)]
-pub struct Asked<'a> {
+pub struct CertificateSubject<'a> {
     /// What the certificate is to be of.
     pub certificate: RequestFor<'a>,
     /// Where the witness is reached.
     pub witness: IpAddr,
 }
 
-impl<'a> Asked<'a> {
+impl<'a> CertificateSubject<'a> {
     /// The action's fields in their order.
     #[must_use]
     pub const fn new(
@@ -44,31 +44,39 @@ impl<'a> Asked<'a> {
 }
 
 /// Lays a key and a request for a certificate beside those in use.
-pub async fn request(host: &Host, task: &Task<'_>, asked: Asked<'_>) -> Result<(), Undone> {
+pub async fn request(
+    host: &Host,
+    task: &Task<'_>,
+    asked: CertificateSubject<'_>,
+) -> Result<(), ActionError> {
     is_due(task, &Observation::take(host))?;
     may_vote(host, asked.witness).await?;
     let attempt = task.pending.attempt;
-    host.certificates.request(asked.certificate, attempt).await.map_err(Undone::NotBegun)
+    host.certificates.request(asked.certificate, attempt).await.map_err(ActionError::NotStarted)
 }
 
 /// Lays the key and the certificate that were sealed for this host beside those in use.
-pub async fn import(host: &Host, task: &Task<'_>, asked: Asked<'_>) -> Result<(), Undone> {
+pub async fn import(
+    host: &Host,
+    task: &Task<'_>,
+    asked: CertificateSubject<'_>,
+) -> Result<(), ActionError> {
     is_due(task, &Observation::take(host))?;
     may_vote(host, asked.witness).await?;
     let (bundle, attempt) = (open_sealed(task)?, task.pending.attempt);
     let imported = host.certificates.import(asked.certificate, &bundle, attempt).await;
-    imported.map_err(Undone::NotBegun)
+    imported.map_err(ActionError::NotStarted)
 }
 
 /// A witness that is not reached from here would be one vote less for all: it is tried before anything is made.
-async fn may_vote(host: &Host, witness: IpAddr) -> Result<(), Undone> {
+async fn may_vote(host: &Host, witness: IpAddr) -> Result<(), ActionError> {
     if host.machine.package_version(PACKAGE).is_none() {
         let sentence = format!("the package {PACKAGE} is not installed on this host");
-        return Err(Undone::NotBegun(sentence));
+        return Err(ActionError::NotStarted(sentence));
     }
     let at = SocketAddr::new(witness, PORT);
     host.network.answers(at).await.map_err(|why| {
-        not_begun(format!(
+        not_started(format!(
             "this host does not reach the witness at {at}/tcp ({why}): see that corosync-qnetd runs there, and \
             where Proxmox VE's firewall is on, add the rule `OUT ACCEPT -dest {witness} -p tcp -dport {PORT}` on the \
             nodes and `IN ACCEPT -p tcp -dport {PORT}` on the witness"
@@ -77,35 +85,37 @@ async fn may_vote(host: &Host, witness: IpAddr) -> Result<(), Undone> {
 }
 
 /// Puts the certificate that came with the change to the key that is laid.
-pub async fn take(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
+pub async fn take(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let seen = Observation::take(host);
     is_due(task, &seen)?;
     match task.certificate {
-        Some(certificate) => host.certificates.take(certificate).await.map_err(Undone::NotBegun),
+        Some(certificate) => {
+            host.certificates.take(certificate).await.map_err(ActionError::NotStarted)
+        }
         None if seen.certificates.is_taken() => Ok(()),
-        None => Err(not_begun("no certificate was issued for this host")),
+        None => Err(not_started("no certificate was issued for this host")),
     }
 }
 
 /// Has the daemon run with the newest certificate, until corosync counts its votes.
-pub async fn start(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
+pub async fn start(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let seen = Observation::take(host);
     is_due(task, &seen)?;
     if !has_stanza(&seen) {
-        return Err(not_begun(
+        return Err(not_started(
             "corosync runs without a device here, and its daemon would end at once",
         ));
     }
     if !seen.certificates.has_one() {
-        return Err(not_begun("this host has no certificate of a witness"));
+        return Err(not_started("this host has no certificate of a witness"));
     }
     if !seen.certificates.is_taken() && seen.device_enabled && device(&seen).casts {
         return Ok(());
     }
     let Err(why) = begin(host, task).await else { return Ok(()) };
     Err(match undo(host, task, seen.device_enabled).await {
-        Ok(()) => Undone::PutBack(why),
-        Err(also) => Undone::Stuck(format!("{why}; and it could not be undone: {also}")),
+        Ok(()) => ActionError::RolledBack(why),
+        Err(also) => ActionError::Failed(format!("{why}; and it could not be undone: {also}")),
     })
 }
 
@@ -141,16 +151,18 @@ fn votes(seen: &Observation) -> Result<(), String> {
 }
 
 /// Has the daemon run no more, until corosync counts none of its votes. When that does not come, it is as it was.
-pub async fn stop(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
+pub async fn stop(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let seen = Observation::take(host);
     is_due(task, &seen)?;
     let Err(why) = end(host, task).await else { return Ok(()) };
     if !seen.device_enabled {
-        return Err(Undone::Stuck(why));
+        return Err(ActionError::Failed(why));
     }
     Err(match wake(host).await {
-        Ok(()) => Undone::PutBack(why),
-        Err(also) => Undone::Stuck(format!("{why}; and it could not be started again: {also}")),
+        Ok(()) => ActionError::RolledBack(why),
+        Err(also) => {
+            ActionError::Failed(format!("{why}; and it could not be started again: {also}"))
+        }
     })
 }
 
@@ -172,13 +184,13 @@ async fn quiet(host: &Host) -> Result<(), String> {
 }
 
 /// Moves all certificates aside, once corosync knows of no device.
-pub async fn put_away(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
+pub async fn put_away(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let seen = Observation::take(host);
     is_due(task, &seen)?;
     if has_stanza(&seen) {
-        return Err(not_begun("corosync still runs with the device here"));
+        return Err(not_started("corosync still runs with the device here"));
     }
-    give_up(host, task.pending.attempt).await.map_err(Undone::Stuck)
+    give_up(host, task.pending.attempt).await.map_err(ActionError::Failed)
 }
 
 /// What a host that leaves has of the device goes with it. Most have nothing, not even the daemon.
@@ -189,8 +201,8 @@ pub(super) async fn give_up(host: &Host, attempt: Attempt) -> Result<(), String>
     host.certificates.put_away(attempt)
 }
 
-fn is_due(task: &Task<'_>, seen: &Observation) -> Result<(), Undone> {
-    parent_in_force(task.pending.expects.as_ref(), seen).map_err(Undone::NotBegun)
+fn is_due(task: &Task<'_>, seen: &Observation) -> Result<(), ActionError> {
+    parent_is_active(task.pending.expects.as_ref(), seen).map_err(ActionError::NotStarted)
 }
 
 fn has_stanza(seen: &Observation) -> bool {

@@ -13,10 +13,10 @@ use std::collections::BTreeSet;
 
 use pvecm_core::ids::NodeId;
 
-use super::Undone;
+use super::ActionError;
 use super::action::{Task, wait};
 use super::leave::{is_seen, nodes};
-use super::probe::{parent_in_force, parent_lies};
+use super::probe::{parent_is_active, parent_is_on_disk};
 use crate::observe::Observation;
 use crate::ports::{CorosyncView, Host, Unit};
 
@@ -26,15 +26,15 @@ pub async fn lower(
     host: &Host,
     task: &Task<'_>,
     (votes, dead): (u32, &BTreeSet<NodeId>),
-) -> Result<(), Undone> {
-    let survivors = nodes(&task.pending.stage.config.text).map_err(Undone::NotBegun)?;
+) -> Result<(), ActionError> {
+    let survivors = nodes(&task.pending.stage.config.text).map_err(ActionError::NotStarted)?;
     let survivors = survivors.difference(dead).copied().collect();
     let who = (&survivors, dead);
     let seen = Observation::take(host);
-    parent_lies(task.pending.expects.as_ref(), &seen).map_err(Undone::NotBegun)?;
-    may_lower(&seen, votes, who).map_err(Undone::NotBegun)?;
+    parent_is_on_disk(task.pending.expects.as_ref(), &seen).map_err(ActionError::NotStarted)?;
+    may_lower(&seen, votes, who).map_err(ActionError::NotStarted)?;
     if seen.device_enabled {
-        host.services.stop(Unit::Qdevice).await.map_err(Undone::NotBegun)?;
+        host.services.stop(Unit::Qdevice).await.map_err(ActionError::NotStarted)?;
     }
     let lowered = host.corosync.set_expected_votes(votes).map_err(|error| error.to_string());
     let lowered = match lowered {
@@ -42,17 +42,17 @@ pub async fn lower(
         Err(why) => Err(format!("the expected votes cannot be lowered: {why}")),
     };
     let Err(why) = lowered else { return Ok(()) };
-    Err(match count_by_the_list(host).await {
-        Ok(()) => Undone::PutBack(why),
+    Err(match expect_nodelist_votes(host).await {
+        Ok(()) => ActionError::RolledBack(why),
         Err(also) => {
-            Undone::Stuck(format!("{why}; and the expected votes are not put back: {also}"))
+            ActionError::Failed(format!("{why}; and the expected votes are not put back: {also}"))
         }
     })
 }
 
 /// Has corosync expect what its file says. With `two_node`, quorum that was given once stays until the daemon starts anew;
 /// then it waits for the other node (measured).
-pub async fn count_by_the_list(host: &Host) -> Result<(), String> {
+pub async fn expect_nodelist_votes(host: &Host) -> Result<(), String> {
     if host.corosync.view().is_some_and(|corosync| has_two_node(&corosync)) {
         host.services.stop(Unit::Corosync).await?;
         return host.services.start(Unit::Corosync).await;
@@ -100,17 +100,17 @@ fn only_survivors_are_here(
 fn has_quorum(task: &Task<'_>, seen: &Observation, who: Who<'_>) -> Result<(), String> {
     let corosync = seen.corosync.as_ref().ok_or("corosync does not run")?;
     only_survivors_are_here(corosync, who)?;
-    parent_in_force(task.pending.expects.as_ref(), seen)?;
+    parent_is_active(task.pending.expects.as_ref(), seen)?;
     if seen.writable { Ok(()) } else { Err("/etc/pve takes no writes".to_owned()) }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::encryption::SealingKey;
     use crate::fake::{Device, FakeHost, MemoryStore};
     use crate::ledger::Pending;
     use crate::ports::{Clock as _, Votes};
-    use crate::encryption::SealingKey;
     use pvecm_core::change::{Action, ConfText, Course, Parent, Risk, Stage};
     use pvecm_core::ids::{ChangeNumber, ConfigVersion};
     use pvecm_core::protocol::Attempt;
@@ -142,7 +142,7 @@ mod tests {
         fake
     }
 
-    async fn lowered(fake: &FakeHost) -> Result<(), Undone> {
+    async fn lowered(fake: &FakeHost) -> Result<(), ActionError> {
         let config = list(3);
         let expects = Some(Parent { version: config.version, digest: config.digest });
         let dead: BTreeSet<_> = [2, 3].map(node).into();
@@ -191,7 +191,7 @@ mod tests {
         fake: &FakeHost,
         task: &Task<'_>,
         dead: &BTreeSet<NodeId>,
-    ) -> Result<(), Undone> {
+    ) -> Result<(), ActionError> {
         lower(&fake.host(), task, (1, dead)).await
     }
 
@@ -220,7 +220,7 @@ mod tests {
             spoil(&fake);
             let refused = lowered(&fake).await;
             assert!(
-                matches!(&refused, Err(Undone::NotBegun(why)) if why.contains("declared dead"))
+                matches!(&refused, Err(ActionError::NotStarted(why)) if why.contains("declared dead"))
             );
             assert_eq!(fake.world().votes.unwrap().expected, 3);
         }
@@ -232,7 +232,9 @@ mod tests {
         let fake = survivor();
         fake.world().others.extend([node(4)]);
         let refused = lowered(&fake).await;
-        assert!(matches!(&refused, Err(Undone::NotBegun(why)) if why.contains("see node 4")));
+        assert!(
+            matches!(&refused, Err(ActionError::NotStarted(why)) if why.contains("see node 4"))
+        );
     }
 
     #[tokio::test]
@@ -245,7 +247,7 @@ mod tests {
             fake.world().votes = Some(votes);
             let refused = lowered(&fake).await;
             assert!(
-                matches!(&refused, Err(Undone::NotBegun(why)) if why.contains(words)),
+                matches!(&refused, Err(ActionError::NotStarted(why)) if why.contains(words)),
                 "{refused:?}"
             );
             assert_eq!(fake.world().votes, Some(votes));
@@ -270,7 +272,7 @@ mod tests {
         fake.world().cmap.insert("quorum.two_node".to_owned(), "1".to_owned());
         fake.world().is_read_only = true;
         let failed = lowered(&fake).await;
-        assert!(matches!(failed, Err(Undone::PutBack(_))), "{failed:?}");
+        assert!(matches!(failed, Err(ActionError::RolledBack(_))), "{failed:?}");
         let world = fake.world();
         assert_eq!((world.started, world.corosync_runs), (Some(2), true));
         assert_eq!(world.votes, Some(Votes { expected: 3, total: 1, needed: 2 }));
@@ -282,7 +284,7 @@ mod tests {
         let fake = survivor();
         fake.world().is_read_only = true;
         let failed = lowered(&fake).await;
-        assert!(matches!(failed, Err(Undone::PutBack(_))), "{failed:?}");
+        assert!(matches!(failed, Err(ActionError::RolledBack(_))), "{failed:?}");
         assert_eq!(fake.world().votes.unwrap().expected, 3);
     }
 }

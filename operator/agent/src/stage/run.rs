@@ -10,27 +10,27 @@ use futures::FutureExt;
 use pvecm_core::change::{Course, Stage, StageResult};
 use pvecm_core::ids::{Digest, HostName, NodeId};
 use pvecm_core::protocol::{
-    Attempt, Effect, Event, InForce, Key, Machine, Message, Outcome, Phase, Record, Setup, View,
+    Attempt, Effect, Event, Key, Machine, Message, Outcome, Phase, Record, Setup, View, WhichConfig,
 };
 use tokio::sync::mpsc::UnboundedSender;
 use tracing::{Instrument as _, Span};
 
-use super::action::{Task, has_restarted, join, may_join, restart, start_with, undo_join};
-use super::excluded_nodes::the_left_out_are_silent;
-use super::datacenter;
-use super::ha::leaves_room;
+use super::action::{Task, has_restarted, join, may_join, restart, roll_back_join, start_with};
 use super::authkey::{self, Exchange};
-use super::leave::{the_gone_are_not_needed, the_gone_have_stopped};
-use super::probe::{holds, links_carry, parent_in_force, text_run, which};
-use super::path_check::new_ways_are_fit;
-use super::daemon_lock::{Turn, Turns};
+use super::daemon_lock::{DaemonLock, DaemonTicket};
+use super::datacenter;
+use super::excluded_nodes::check_excluded_nodes_offline;
+use super::ha::leaves_room;
+use super::leave::{check_removed_nodes_not_needed, check_removed_nodes_stopped};
+use super::path_check::check_new_paths;
+use super::probe::{holds, links_are_connected, parent_is_active, text_run, which};
 use super::write::{must_stay, restore_own_disk, take_cluster_file, write, write_back};
 use crate::agent::spans::{Step, step};
-use crate::ledger::{Book, LedgerError, Pending};
+use crate::encryption::SealingKey;
+use crate::ledger::{LedgerError, LedgerFile, Pending};
 use crate::observe::Observation;
 use crate::ports::DiskFile;
 use crate::ports::Host;
-use crate::encryption::SealingKey;
 
 /// How long another program's lock is waited for before an exchange of the authkey: the others wait as well.
 const LOCK_MS: u64 = 5_000;
@@ -46,13 +46,13 @@ pub struct GroupRun {
     machine: Machine,
     probing: bool,
     last_view: Option<View>,
-    last_in_force: Option<InForce>,
-    last_runs: Option<InForce>,
+    last_in_force: Option<WhichConfig>,
+    last_runs: Option<WhichConfig>,
     /// The outcome, once there is one.
     pub outcome: Option<(StageResult, String)>,
     jobs: Jobs,
     exchange: Exchange,
-    turns: Turns,
+    turns: DaemonLock,
     proof: authkey::Proof,
     /// What the log says around each of its lines.
     log: Span,
@@ -82,13 +82,13 @@ impl GroupRun {
         pending: Pending,
         name: &HostName,
         jobs: Jobs,
-        book: &mut Book,
+        ledger_file: &mut LedgerFile,
     ) -> Result<Option<Self>, LedgerError> {
         let Some(setup) = setup(&pending, name, &jobs.host) else { return Ok(None) };
         let me = setup.me;
         let (machine, effects) = Machine::new(setup, jobs.host.clock.now().millis);
         let mut run = Self::with(pending, (me, machine), jobs);
-        run.carry_out(effects, book)?;
+        run.carry_out(effects, ledger_file)?;
         Ok(Some(run))
     }
 
@@ -116,7 +116,7 @@ impl GroupRun {
             outcome: None,
             jobs,
             exchange: Exchange::default(),
-            turns: Turns::default(),
+            turns: DaemonLock::default(),
             proof: authkey::Proof::default(),
             log: Span::current(),
         }
@@ -141,14 +141,14 @@ impl GroupRun {
     }
 
     /// Feeds one event.
-    pub fn on(&mut self, event: Event, book: &mut Book) -> Result<(), LedgerError> {
+    pub fn on(&mut self, event: Event, ledger_file: &mut LedgerFile) -> Result<(), LedgerError> {
         if matches!(event, Event::Started(_)) {
             // Also where it runs what it ran before.
             self.last_runs = None;
         }
         let now = self.jobs.host.clock.now().millis;
         let effects = self.machine.on(event, now);
-        self.carry_out(effects, book)
+        self.carry_out(effects, ledger_file)
     }
 
     /// Feeds what a look showed, as far as it is news.
@@ -156,7 +156,7 @@ impl GroupRun {
         &mut self,
         seen: &Observation,
         agents: &BTreeSet<NodeId>,
-        book: &mut Book,
+        ledger_file: &mut LedgerFile,
     ) -> Result<(), LedgerError> {
         let view = View {
             quorate: seen.quorate(),
@@ -166,20 +166,20 @@ impl GroupRun {
         };
         if self.last_view.as_ref() != Some(&view) {
             self.last_view = Some(view.clone());
-            self.on(Event::View(view), book)?;
+            self.on(Event::View(view), ledger_file)?;
         }
         let in_force = in_force(&self.pending, seen);
         if self.last_in_force != Some(in_force) {
             self.last_in_force = Some(in_force);
-            self.on(Event::InForce(in_force), book)?;
+            self.on(Event::InForce(in_force), ledger_file)?;
         }
         let runs = text_run(&self.pending.stage, self.pending.parent.as_deref(), seen);
         if self.last_runs != Some(runs) {
             self.last_runs = Some(runs);
-            self.on(Event::Runs(runs), book)?;
+            self.on(Event::Runs(runs), ledger_file)?;
         }
         if let Some(why) = self.edited(seen).or_else(|| self.returned(seen)) {
-            self.on(Event::Checks(Err(why)), book)?;
+            self.on(Event::Checks(Err(why)), ledger_file)?;
         }
         if self.probing && self.outcome.is_none() {
             let held = holds(&self.pending.stage, Some(self.me), seen);
@@ -187,7 +187,7 @@ impl GroupRun {
             let held = held.and_then(|()| has_restarted(&self.pending, self.me, seen));
             let now_ms = self.jobs.host.clock.now().millis;
             let held = self.proof.judge(&self.pending, seen, (held, now_ms));
-            self.on(Event::Probes(held), book)?;
+            self.on(Event::Probes(held), ledger_file)?;
         }
         Ok(())
     }
@@ -198,11 +198,11 @@ impl GroupRun {
         let Pending { stage, parent, record, .. } = &self.pending;
         let prepared = matches!(record.as_ref()?.phase, Phase::Prepared { .. });
         let lies = which(stage, parent.as_deref(), seen.disk_conf.as_deref());
-        let edited = stage.course != Course::Start && lies == InForce::Other;
+        let edited = stage.course != Course::Start && lies == WhichConfig::Other;
         let another = datacenter::which(&self.pending, seen.datacenter.as_deref());
         let file = match (edited, another) {
             (true, _) => "/etc/corosync/corosync.conf",
-            (false, Some(InForce::Other)) => "/etc/pve/datacenter.cfg",
+            (false, Some(WhichConfig::Other)) => "/etc/pve/datacenter.cfg",
             (false, _) => return None,
         };
         prepared.then(|| format!("{file} was changed after the checks"))
@@ -212,14 +212,18 @@ impl GroupRun {
     fn returned(&self, seen: &Observation) -> Option<String> {
         let Pending { stage, record, .. } = &self.pending;
         let prepared = matches!(record.as_ref()?.phase, Phase::Prepared { .. });
-        the_gone_have_stopped(stage, seen.corosync.as_ref()).err().filter(|_| prepared)
+        check_removed_nodes_stopped(stage, seen.corosync.as_ref()).err().filter(|_| prepared)
     }
 
-    fn carry_out(&mut self, effects: Vec<Effect>, book: &mut Book) -> Result<(), LedgerError> {
+    fn carry_out(
+        &mut self,
+        effects: Vec<Effect>,
+        ledger_file: &mut LedgerFile,
+    ) -> Result<(), LedgerError> {
         let _log = self.log.clone().entered();
         for effect in effects {
             match effect {
-                Effect::Persist(record) => self.persist(record, book)?,
+                Effect::Persist(record) => self.persist(record, ledger_file)?,
                 Effect::Send(message) => say(&self.jobs.host, &message),
                 Effect::StartProbing => self.probing = true,
                 Effect::Done(outcome) => {
@@ -263,7 +267,7 @@ impl GroupRun {
         let _ = self.jobs.answers.send((self.pending.attempt, laid));
     }
 
-    fn persist(&mut self, record: Record, book: &mut Book) -> Result<(), LedgerError> {
+    fn persist(&mut self, record: Record, ledger_file: &mut LedgerFile) -> Result<(), LedgerError> {
         tracing::info!(phase = ?record.phase, "a stage goes on");
         let begins = step(&record.phase)
             .filter(|next| self.steps.last().map(|(step, _)| step) != Some(next));
@@ -273,7 +277,7 @@ impl GroupRun {
         self.pending.record = Some(record);
         self.pending.recorded_at = self.jobs.host.clock.now();
         let pending = self.pending.clone();
-        book.change(|ledger| ledger.pending = Some(pending))
+        ledger_file.change(|ledger| ledger.pending = Some(pending))
     }
 
     fn spawn(&self, effect: Effect) {
@@ -288,7 +292,7 @@ impl GroupRun {
                 Some(turn) => Some(turn.take(&jobs.host).await),
                 None => None,
             };
-            if turn.is_some_and(Turn::is_over) {
+            if turn.is_some_and(DaemonTicket::is_over) {
                 return;
             }
             if let Some(event) = job(&jobs, &pending, (effect, me), (&exchange, turn)).await {
@@ -300,7 +304,7 @@ impl GroupRun {
 }
 
 /// What the file is that the stage writes.
-fn in_force(pending: &Pending, seen: &Observation) -> InForce {
+fn in_force(pending: &Pending, seen: &Observation) -> WhichConfig {
     let Pending { stage, parent, .. } = pending;
     let lies = || which(stage, parent.as_deref(), seen.pmxcfs_conf.as_deref());
     datacenter::which(pending, seen.datacenter.as_deref()).unwrap_or_else(lies)
@@ -342,7 +346,7 @@ async fn job(
     jobs: &Jobs,
     pending: &Pending,
     (effect, me): (Effect, NodeId),
-    (exchange, turn): (&Exchange, Option<&Turn>),
+    (exchange, turn): (&Exchange, Option<&DaemonTicket>),
 ) -> Option<Event> {
     let (host, stage, parent) = (&jobs.host, &pending.stage, pending.parent.as_deref());
     let silent = |done: Result<(), String>| {
@@ -366,9 +370,9 @@ async fn job(
             Some(Event::Laid(exchange.try_key(host, pending.keys.as_ref(), key)))
         }
         Effect::Undo if stage.course == Course::Restart => {
-            Some(Event::Undone(start_with(host, stage, parent, InForce::Back).await))
+            Some(Event::Undone(start_with(host, stage, parent, WhichConfig::Back).await))
         }
-        Effect::Undo => Some(Event::Undone(undo_join(host, pending.attempt).await)),
+        Effect::Undo => Some(Event::Undone(roll_back_join(host, pending.attempt).await)),
         Effect::Act => Some(Event::Acted(act(jobs, pending, turn).await)),
         Effect::StartWith(text) => {
             Some(Event::Started(start_with(host, stage, parent, text).await))
@@ -404,7 +408,7 @@ async fn written_back(
         return Event::WrittenBack(datacenter::write_back(host, pending).await);
     }
     match write_back(host, stage, parent, (over_parent, exchange.take_lock())).await {
-        Ok(InForce::New) if must_stay(host, stage) => Event::MustStay,
+        Ok(WhichConfig::New) if must_stay(host, stage) => Event::MustStay,
         written => Event::WrittenBack(written),
     }
 }
@@ -413,7 +417,7 @@ async fn written_back(
 async fn act(
     Jobs { host, key, .. }: &Jobs,
     pending: &Pending,
-    turn: Option<&Turn>,
+    turn: Option<&DaemonTicket>,
 ) -> Result<(), String> {
     let stage = &pending.stage;
     let timeout_ms = u64::from(stage.confirm_timeout_secs) * 1000;
@@ -434,9 +438,9 @@ fn checks(host: &Host, pending: &Pending, me: NodeId) -> Result<(), String> {
     let stage = &pending.stage;
     let expects = pending.expects.as_ref();
     let seen = Observation::take(host);
-    parent_in_force(expects, &seen)?;
-    links_carry(stage, seen.corosync.as_ref())?;
-    the_left_out_are_silent(stage, pending.parent.as_deref(), seen.corosync.as_ref())?;
+    parent_is_active(expects, &seen)?;
+    links_are_connected(stage, seen.corosync.as_ref())?;
+    check_excluded_nodes_offline(stage, pending.parent.as_deref(), seen.corosync.as_ref())?;
     let found = pending.parent.as_ref().map(|text| Digest::of(text.as_bytes()));
     if found != expects.map(|parent| parent.digest) {
         return Err("/etc/pve/corosync.conf was changed just before the stage".to_owned());
@@ -444,12 +448,12 @@ fn checks(host: &Host, pending: &Pending, me: NodeId) -> Result<(), String> {
     match stage.course {
         Course::Write => {
             host.corosync.check(&stage.config.text)?;
-            the_gone_have_stopped(stage, seen.corosync.as_ref())?;
-            the_gone_are_not_needed(host, stage)?;
+            check_removed_nodes_stopped(stage, seen.corosync.as_ref())?;
+            check_removed_nodes_not_needed(host, stage)?;
             if stage.exchanges_authkey() {
                 authkey::set_aside(host, pending.keys.as_ref())?;
             }
-            new_ways_are_fit(host, stage, pending.parent.as_deref(), me)
+            check_new_paths(host, stage, pending.parent.as_deref(), me)
         }
         // It will start with this text.
         Course::Restart if stage.joining.contains_key(&me) => {

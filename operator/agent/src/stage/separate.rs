@@ -10,10 +10,10 @@ use std::collections::BTreeSet;
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::NodeName;
 
-use super::Undone;
-use super::action::{Task, end_local_pmxcfs, not_begun};
-use super::qdevice::give_up;
+use super::ActionError;
+use super::action::{Task, end_local_pmxcfs, not_started};
 use super::leave::stop_units;
+use super::qdevice::give_up;
 use crate::inventory::Inventory;
 use crate::observe::Observation;
 use crate::ports::{Host, Unit};
@@ -23,7 +23,7 @@ pub async fn separate(
     host: &Host,
     task: &Task<'_>,
     accepted: &BTreeSet<String>,
-) -> Result<(), Undone> {
+) -> Result<(), ActionError> {
     may_separate(host, task)?;
     let alone = match quiet(host, task).await {
         Ok(()) => take_out(host, task, accepted).await,
@@ -34,18 +34,18 @@ pub async fn separate(
         return Ok(());
     };
     Err(match put_back(host, task).await {
-        Ok(()) => Undone::PutBack(why),
-        Err(also) => Undone::Stuck(format!("{why}; and it could not be put back: {also}")),
+        Ok(()) => ActionError::RolledBack(why),
+        Err(also) => ActionError::Failed(format!("{why}; and it could not be put back: {also}")),
     })
 }
 
 /// One that is listed is expected by others, unless there are none.
-fn may_separate(host: &Host, task: &Task<'_>) -> Result<(), Undone> {
+fn may_separate(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let name = host.machine.hostname();
-    let nodes = names(task.pending.stage.config.text.as_bytes()).map_err(not_begun)?;
+    let nodes = names(task.pending.stage.config.text.as_bytes()).map_err(not_started)?;
     let is_own = |node: &NodeName| node.as_str() == name;
     if nodes.iter().any(is_own) && !nodes.iter().all(is_own) {
-        return Err(not_begun("the cluster still lists this host, and others beside it"));
+        return Err(not_started("the cluster still lists this host, and others beside it"));
     }
     Ok(())
 }
@@ -90,7 +90,7 @@ async fn edit(host: &Host, task: &Task<'_>, accepted: &BTreeSet<String>) -> Resu
     refuse_shared(&inventory.map_err(|error| error.to_string())?, accepted)?;
     let conf = files.read_conf().map_err(|error| format!("cannot read the file: {error}"))?;
     let peers = conf.as_deref().map(names).transpose()?.unwrap_or_default();
-    let put_away = files.put_others_away(&peers, &task.pending.claim.root_keys);
+    let put_away = files.archive_other_nodes(&peers, &task.pending.claim.root_keys);
     put_away.map_err(|error| format!("cannot put away what is of the other nodes: {error}"))?;
     if conf.is_some() {
         let removed = files.replace_conf(None).await;

@@ -5,34 +5,34 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::executor::block_on;
-use pvecm_core::change::{Action, ConfText, Course, Parent, Risk, Stage, StageResult, Tombstone};
 use pvecm_core::boot_check::Idle;
+use pvecm_core::change::{Action, ConfText, Course, Parent, Risk, Stage, StageResult, Tombstone};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, NodeId};
-use pvecm_core::protocol::{Attempt, Event, InForce, Message, Phase};
+use pvecm_core::protocol::{Attempt, Event, Message, Phase, WhichConfig};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 
 use super::action::{Task, has_restarted, join, may_join, restart, run as run_actions};
-use super::action::{start_with, undo_join};
+use super::action::{roll_back_join, start_with};
+use super::daemon_lock::DaemonLock;
 use super::run::{GroupRun, JobEvent, Jobs};
-use super::daemon_lock::Turns;
 use super::write::restore_own_disk;
-use super::{Undone, authkey};
+use super::{ActionError, authkey};
 use crate::claim::ClaimFacts;
+use crate::encryption::{SealingKey, seal};
 use crate::fake::{FakeHost, MemoryStore, World};
-use crate::ledger::{Book, Pending};
+use crate::ledger::{LedgerFile, Pending};
 use crate::observe::Observation;
 use crate::ports::{Clock, ClusterFiles, DiskFile, Votes};
-use crate::encryption::{SealingKey, seal};
 
+mod authkey_handoff;
+mod authkey_rotation;
 mod database;
 mod datacenter;
-mod qdevice;
-mod authkey_rotation;
 mod joining;
 mod leaving;
 mod node_cleanup;
 mod outdated_stage;
-mod authkey_handoff;
+mod qdevice;
 mod separating;
 
 fn text(version: u64) -> String {
@@ -92,11 +92,11 @@ fn with_task<T>(fake: &FakeHost, pending: &Pending, act: impl FnOnce(&Task<'_>) 
     act(&Task { pending, key: &key, sealed, certificate, pinned: &pinned, deadline_ms, turn: None })
 }
 
-fn form(fake: &FakeHost) -> Result<(), Undone> {
+fn form(fake: &FakeHost) -> Result<(), ActionError> {
     form_from(fake, None)
 }
 
-fn form_from(fake: &FakeHost, expects: Option<Parent>) -> Result<(), Undone> {
+fn form_from(fake: &FakeHost, expects: Option<Parent>) -> Result<(), ActionError> {
     with_task(fake, &pending(fake, stage(Course::Local), expects), |task| {
         block_on(run_actions(&fake.host(), task, &[Action::FormCluster {}])).map(|_| ())
     })
@@ -123,7 +123,7 @@ fn a_host_on_which_forming_fails_is_left_as_it_was() {
     ] {
         let fake = FakeHost::fresh();
         fails(&mut fake.world());
-        assert!(matches!(form(&fake), Err(Undone::PutBack(_))));
+        assert!(matches!(form(&fake), Err(ActionError::RolledBack(_))));
         assert_eq!(fake.world().pmxcfs_conf, None);
         assert!(fake.world().disk.is_empty(), "the key that the stage made is gone as well");
         assert!(fake.world().pmxcfs_runs && !fake.world().corosync_runs);
@@ -134,7 +134,7 @@ fn a_host_on_which_forming_fails_is_left_as_it_was() {
 fn a_cluster_that_a_person_makes_at_the_same_moment_is_left_alone() {
     let fake = FakeHost::fresh();
     fake.world().meanwhile = Some(text(7).into());
-    assert!(matches!(form(&fake), Err(Undone::Stuck(_))));
+    assert!(matches!(form(&fake), Err(ActionError::Failed(_))));
     assert_eq!(fake.world().pmxcfs_conf.as_deref(), Some(text(7).as_bytes()));
 }
 
@@ -147,7 +147,7 @@ fn a_host_whose_agent_was_killed_while_it_formed_gets_its_pmxcfs_back() {
     let fake = FakeHost::fresh();
     (fake.world().pmxcfs_runs, fake.world().local_runs) = (false, true);
     fake.world().corosync_starts = false;
-    assert!(matches!(form(&fake), Err(Undone::PutBack(_))));
+    assert!(matches!(form(&fake), Err(ActionError::RolledBack(_))));
     let world = fake.world();
     assert!(world.pmxcfs_runs && !world.local_runs && world.pmxcfs_conf.is_none());
 }
@@ -157,7 +157,7 @@ fn a_host_whose_agent_was_killed_while_it_formed_gets_its_pmxcfs_back() {
 fn a_host_whose_watchdog_runs_becomes_no_cluster() {
     let fake = FakeHost::fresh();
     fake.world().ha.lrm_status = Some("{\"state\": \"active\", \"mode\": \"active\"}".to_owned());
-    let Err(Undone::NotBegun(why)) = form(&fake) else { panic!("it was formed") };
+    let Err(ActionError::NotStarted(why)) = form(&fake) else { panic!("it was formed") };
     assert!(why.contains("watchdog"), "{why}");
 }
 
@@ -166,64 +166,64 @@ fn an_authkey_that_was_there_before_outlives_a_failed_forming() {
     let fake = FakeHost::fresh();
     fake.world().disk.insert(DiskFile::Authkey, b"old".to_vec());
     fake.world().corosync_starts = false;
-    assert!(matches!(form(&fake), Err(Undone::PutBack(_))));
+    assert!(matches!(form(&fake), Err(ActionError::RolledBack(_))));
     assert_eq!(fake.world().disk[&DiskFile::Authkey], b"old");
 }
 
 #[test]
 fn no_cluster_is_formed_over_another_one() {
     let fake = FakeHost::member(&text(9));
-    assert!(matches!(form(&fake), Err(Undone::NotBegun(_))));
+    assert!(matches!(form(&fake), Err(ActionError::NotStarted(_))));
     assert_eq!(fake.world().pmxcfs_conf.as_deref(), Some(text(9).as_bytes()));
 }
 
 /// A one-member group, its messages delivered back to itself as corosync does.
-struct Lone {
+struct SingleMemberGroup {
     fake: FakeHost,
     store: Arc<MemoryStore>,
-    book: Book,
+    ledger_file: LedgerFile,
     run: GroupRun,
     answers: UnboundedReceiver<JobEvent>,
 }
 
-impl Lone {
+impl SingleMemberGroup {
     fn start(fake: FakeHost, store: Arc<MemoryStore>) -> Self {
         Self::begin(fake, store, stage(Course::Write))
     }
 
     fn begin(fake: FakeHost, store: Arc<MemoryStore>, stage: Stage) -> Self {
-        let mut book = Book::open(store.clone()).unwrap();
+        let mut ledger_file = LedgerFile::open(store.clone()).unwrap();
         let fresh = || pending(&fake, stage, Some(parent()));
-        let pending = book.ledger().pending.clone().unwrap_or_else(fresh);
+        let pending = ledger_file.ledger().pending.clone().unwrap_or_else(fresh);
         let (sender, answers) = mpsc::unbounded_channel();
         let key = Arc::new(SealingKey::open(&MemoryStore::default()).unwrap());
         let jobs = Jobs { host: fake.host(), key, answers: sender };
-        let run = GroupRun::start(pending, &"n1".parse().unwrap(), jobs, &mut book);
+        let run = GroupRun::start(pending, &"n1".parse().unwrap(), jobs, &mut ledger_file);
         let run = run.unwrap().unwrap();
-        Self { fake, store, book, run, answers }
+        Self { fake, store, ledger_file, run, answers }
     }
 
     fn turn(&mut self) {
         let agents = std::iter::once(NodeId::try_from(1).unwrap()).collect();
         let seen = Observation::take(&self.fake.host());
-        self.run.look(&seen, &agents, &mut self.book).unwrap();
+        self.run.look(&seen, &agents, &mut self.ledger_file).unwrap();
         let sent = std::mem::take(&mut self.fake.world().sent);
         for bytes in sent {
             let message: Message = serde_json::from_slice(&bytes).unwrap();
-            self.run.on(Event::Delivered(message), &mut self.book).unwrap();
+            self.run.on(Event::Delivered(message), &mut self.ledger_file).unwrap();
         }
         while let Ok((_, event)) = self.answers.try_recv() {
-            self.run.on(event, &mut self.book).unwrap();
+            self.run.on(event, &mut self.ledger_file).unwrap();
         }
         block_on(self.fake.sleep_ms(100));
-        self.run.on(Event::Tick, &mut self.book).unwrap();
+        self.run.on(Event::Tick, &mut self.ledger_file).unwrap();
         std::thread::sleep(Duration::from_millis(2));
     }
 
     fn until(&mut self, done: impl Fn(&Self) -> bool) {
         let end = Instant::now() + Duration::from_secs(20);
         while !done(self) {
-            assert!(Instant::now() < end, "{:?} {:?}", self.run, self.book);
+            assert!(Instant::now() < end, "{:?} {:?}", self.run, self.ledger_file);
             self.turn();
         }
     }
@@ -236,26 +236,26 @@ impl Lone {
 
 #[test]
 fn a_write_is_prepared_written_and_confirmed() {
-    let mut lone = Lone::start(FakeHost::member(&text(1)), Arc::default());
+    let mut lone = SingleMemberGroup::start(FakeHost::member(&text(1)), Arc::default());
     assert_eq!(lone.result(), StageResult::Confirmed);
     assert_eq!(lone.fake.world().pmxcfs_conf.as_deref(), Some(text(2).as_bytes()));
 }
 
 #[test]
 fn a_crash_after_the_write_is_recovered_to_the_same_outcome() {
-    let mut lone = Lone::start(FakeHost::member(&text(1)), Arc::default());
+    let mut lone = SingleMemberGroup::start(FakeHost::member(&text(1)), Arc::default());
     lone.until(|lone| lone.fake.world().pmxcfs_conf.as_deref() == Some(text(2).as_bytes()));
     let (fake, store) = (lone.fake.clone(), lone.store.clone());
     drop(lone);
     fake.world().sent.clear();
-    let mut again = Lone::start(fake, store);
+    let mut again = SingleMemberGroup::start(fake, store);
     assert_eq!(again.result(), StageResult::Confirmed);
     assert_eq!(again.fake.world().pmxcfs_conf.as_deref(), Some(text(2).as_bytes()));
 }
 
 #[test]
 fn a_file_that_a_person_changed_in_all_places_before_the_stage_is_left_alone() {
-    let mut lone = Lone::start(FakeHost::member(&text(7)), Arc::default());
+    let mut lone = SingleMemberGroup::start(FakeHost::member(&text(7)), Arc::default());
     assert_eq!(lone.result(), StageResult::Refused);
     assert!(lone.run.outcome.as_ref().unwrap().1.contains("not what the change starts from"));
     assert_eq!(lone.fake.world().pmxcfs_conf.as_deref(), Some(text(7).as_bytes()));
@@ -265,7 +265,7 @@ fn a_file_that_a_person_changed_in_all_places_before_the_stage_is_left_alone() {
 fn a_file_that_a_person_changed_on_the_way_to_the_disk_is_left_alone() {
     let fake = FakeHost::member(&text(1));
     fake.world().disk.insert(DiskFile::Conf, text(7).into());
-    assert_eq!(Lone::start(fake, Arc::default()).result(), StageResult::Refused);
+    assert_eq!(SingleMemberGroup::start(fake, Arc::default()).result(), StageResult::Refused);
 }
 
 #[test]
@@ -300,9 +300,9 @@ fn gives_up(mut three: Stage, happens: impl FnOnce(&FakeHost)) -> String {
     for id in [2, 3] {
         three.group.insert(NodeId::try_from(id).unwrap(), format!("n{id}").parse().unwrap());
     }
-    let mut lone = Lone::begin(FakeHost::member(&text(1)), Arc::default(), three);
-    let phase = |lone: &Lone| {
-        let pending = lone.book.ledger().pending.as_ref();
+    let mut lone = SingleMemberGroup::begin(FakeHost::member(&text(1)), Arc::default(), three);
+    let phase = |lone: &SingleMemberGroup| {
+        let pending = lone.ledger_file.ledger().pending.as_ref();
         pending.and_then(|pending| Some(pending.record.as_ref()?.phase.clone()))
     };
     lone.until(|lone| matches!(phase(lone), Some(Phase::Prepared { .. })));
@@ -312,14 +312,14 @@ fn gives_up(mut three: Stage, happens: impl FnOnce(&FakeHost)) -> String {
     lone.turn();
     match phase(&lone) {
         Some(Phase::GaveUp { sentence }) => sentence,
-        other => panic!("{other:?}: {:?}", lone.book),
+        other => panic!("{other:?}: {:?}", lone.ledger_file),
     }
 }
 
 #[test]
 fn a_cluster_is_formed_only_where_the_plan_says_that_there_is_none() {
     let fake = FakeHost::fresh();
-    assert!(matches!(form_from(&fake, Some(parent())), Err(Undone::NotBegun(_))));
+    assert!(matches!(form_from(&fake, Some(parent())), Err(ActionError::NotStarted(_))));
     assert!(fake.world().disk.is_empty());
 }
 
@@ -327,7 +327,7 @@ fn a_cluster_is_formed_only_where_the_plan_says_that_there_is_none() {
 fn a_lock_that_somebody_else_keeps_lets_nothing_be_written() {
     let fake = FakeHost::member(&text(1));
     fake.world().foreign_lock = true;
-    let mut lone = Lone::start(fake, Arc::default());
+    let mut lone = SingleMemberGroup::start(fake, Arc::default());
     for _ in 0..100 {
         lone.turn();
     }
@@ -343,7 +343,7 @@ fn strayed(disk: &str, running: &str) -> FakeHost {
     fake
 }
 
-fn put_right(fake: &FakeHost, action: Action) -> Result<(), Undone> {
+fn put_right(fake: &FakeHost, action: Action) -> Result<(), ActionError> {
     with_task(fake, &pending(fake, stage(Course::Local), Some(parent())), |task| {
         block_on(run_actions(&fake.host(), task, &[action])).map(|_| ())
     })
@@ -371,7 +371,7 @@ fn an_edited_disk_is_not_touched_while_somebody_else_writes_or_has_written() {
     faster.world().meanwhile = Some(text(5).into());
     for fake in [held, faster] {
         let ended = put_right(&fake, Action::RefreshStaleConfig {});
-        assert!(matches!(ended, Err(Undone::NotBegun(_))), "{ended:?}");
+        assert!(matches!(ended, Err(ActionError::NotStarted(_))), "{ended:?}");
         assert_eq!(on_disk(&fake), text(900));
     }
 }
@@ -392,7 +392,7 @@ fn a_daemon_that_runs_something_else_reads_its_file_and_one_that_does_not_is_lef
 #[test]
 fn no_daemon_reads_a_disk_that_is_still_wrong() {
     let fake = strayed(&text(900), &text(1));
-    assert!(matches!(put_right(&fake, Action::Reload {}), Err(Undone::NotBegun(_))));
+    assert!(matches!(put_right(&fake, Action::Reload {}), Err(ActionError::NotStarted(_))));
     assert_eq!(fake.world().running, Some(text(1)));
 }
 
@@ -402,7 +402,7 @@ fn a_daemon_that_does_not_take_its_file_ends_the_stage_with_the_key() {
     fake.world().refuses_reload = true;
     let ended = put_right(&fake, Action::Reload {});
     assert!(
-        matches!(&ended, Err(Undone::PutBack(why)) if why.contains("config_version")),
+        matches!(&ended, Err(ActionError::RolledBack(why)) if why.contains("config_version")),
         "{ended:?}"
     );
 }
@@ -451,7 +451,7 @@ fn a_restart_that_ends_in_the_old_daemon_or_none_is_none() {
 }
 
 async fn undone(fake: &FakeHost, pending: &Pending) -> Result<(), String> {
-    start_with(&fake.host(), &pending.stage, pending.parent.as_deref(), InForce::Back).await
+    start_with(&fake.host(), &pending.stage, pending.parent.as_deref(), WhichConfig::Back).await
 }
 
 #[test]
@@ -499,8 +499,8 @@ fn a_file_that_a_person_put_on_the_disk_meanwhile_survives_the_undoing_of_a_rest
     assert_eq!(fake.world().started, Some(1));
 }
 
-fn outage(fake: FakeHost, store: Arc<MemoryStore>) -> Lone {
-    Lone::begin(fake, store, stage(Course::Outage))
+fn outage(fake: FakeHost, store: Arc<MemoryStore>) -> SingleMemberGroup {
+    SingleMemberGroup::begin(fake, store, stage(Course::Outage))
 }
 
 /// The texts in /etc/pve, on the disk and in the daemon.
@@ -572,7 +572,7 @@ fn no_host_stays_down_because_its_disk_takes_no_text() {
     let fake = FakeHost::member(&text(1));
     fake.world().disk_is_full = true;
     let stage = stage(Course::Outage);
-    assert!(block_on(start_with(&fake.host(), &stage, Some(&text(1)), InForce::New)).is_err());
+    assert!(block_on(start_with(&fake.host(), &stage, Some(&text(1)), WhichConfig::New)).is_err());
     assert_eq!((places(&fake), fake.world().started), (everywhere(1), Some(2)));
 }
 
@@ -581,10 +581,10 @@ fn what_a_person_put_on_the_disk_is_not_replaced_in_an_outage() {
     let fake = FakeHost::member(&text(1));
     fake.world().disk.insert(DiskFile::Conf, text(9).into());
     let stage = stage(Course::Outage);
-    assert!(block_on(start_with(&fake.host(), &stage, Some(&text(1)), InForce::New)).is_err());
+    assert!(block_on(start_with(&fake.host(), &stage, Some(&text(1)), WhichConfig::New)).is_err());
     assert_eq!(fake.world().disk[&DiskFile::Conf], text(9).as_bytes());
     assert_eq!(fake.world().started, Some(1), "not even stopped");
     fake.world().corosync_runs = false;
-    assert!(block_on(start_with(&fake.host(), &stage, Some(&text(1)), InForce::New)).is_err());
+    assert!(block_on(start_with(&fake.host(), &stage, Some(&text(1)), WhichConfig::New)).is_err());
     assert!(fake.world().corosync_runs, "it does not stay down for that");
 }

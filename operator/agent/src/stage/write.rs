@@ -1,13 +1,13 @@
 //! Writing corosync.conf: under the locks, over the expected bytes only, and read back.
 
+use pvecm_core::boot_check::Idle;
 use pvecm_core::change::{ConfText, Course, Risk, Stage};
 use pvecm_core::conf::{Config, Document, Node};
-use pvecm_core::boot_check::Idle;
 use pvecm_core::ids::ConfigVersion;
-use pvecm_core::protocol::InForce;
+use pvecm_core::protocol::WhichConfig;
 use pvecm_core::quorum;
 
-use super::leave::the_gone_have_stopped;
+use super::leave::check_removed_nodes_stopped;
 use super::probe::which;
 use crate::ports::{ConfLock, CorosyncView, DiskFile, Host, Unit};
 
@@ -16,18 +16,18 @@ pub async fn write(
     host: &Host,
     stage: &Stage,
     parent: Option<&str>,
-    kept: Kept,
+    kept: HeldLocks,
 ) -> Result<(), String> {
     let at_most_ms = u64::from(stage.confirm_timeout_secs) * 1000;
     let lock = locked(host, kept, at_most_ms).await?;
     // The lock may have taken seconds, and does so just when a machine that was switched on joins the ring.
-    the_gone_have_stopped(stage, host.corosync.view().as_ref())?;
-    let over = |found: InForce| found == InForce::Parent;
-    let wish: Wish<'_> = (&stage.config.text, InForce::New, lock, &over);
+    check_removed_nodes_stopped(stage, host.corosync.view().as_ref())?;
+    let over = |found: WhichConfig| found == WhichConfig::Parent;
+    let wish: Wish<'_> = (&stage.config.text, WhichConfig::New, lock, &over);
     match put(host, stage, parent, wish).await? {
-        InForce::New => Ok(()),
-        InForce::Parent => Err("the file is unchanged after the write".to_owned()),
-        InForce::Back | InForce::Other => {
+        WhichConfig::New => Ok(()),
+        WhichConfig::Parent => Err("the file is unchanged after the write".to_owned()),
+        WhichConfig::Back | WhichConfig::Other => {
             Err("/etc/pve/corosync.conf was changed by somebody else".to_owned())
         }
     }
@@ -39,21 +39,21 @@ pub async fn write_back(
     host: &Host,
     stage: &Stage,
     parent: Option<&str>,
-    (over_parent, kept): (bool, Kept),
-) -> Result<InForce, String> {
+    (over_parent, kept): (bool, HeldLocks),
+) -> Result<WhichConfig, String> {
     let Some(back) = &stage.back else {
         return Err("the stage has no text to go back to".to_owned());
     };
     if later_on_disk(host, stage).is_some() {
-        return Ok(InForce::Other);
+        return Ok(WhichConfig::Other);
     }
-    let over = |found: InForce| match found {
-        InForce::New => !must_stay(host, stage),
-        InForce::Parent => over_parent,
-        InForce::Back | InForce::Other => false,
+    let over = |found: WhichConfig| match found {
+        WhichConfig::New => !must_stay(host, stage),
+        WhichConfig::Parent => over_parent,
+        WhichConfig::Back | WhichConfig::Other => false,
     };
     let lock = locked(host, kept, 10_000).await?;
-    put(host, stage, parent, (&back.text, InForce::Back, lock, &over)).await
+    put(host, stage, parent, (&back.text, WhichConfig::Back, lock, &over)).await
 }
 
 /// The version on the own disk, if it is past all texts of a stage: the gate took it from the others when this host booted.
@@ -99,9 +99,13 @@ fn is_quorate(here: &CorosyncView, by: &Config) -> bool {
 }
 
 /// The locks, where this host holds them already.
-pub type Kept = Option<Box<dyn ConfLock>>;
+pub type HeldLocks = Option<Box<dyn ConfLock>>;
 
-async fn locked(host: &Host, kept: Kept, at_most_ms: u64) -> Result<Box<dyn ConfLock>, String> {
+async fn locked(
+    host: &Host,
+    kept: HeldLocks,
+    at_most_ms: u64,
+) -> Result<Box<dyn ConfLock>, String> {
     if let Some(lock) = kept {
         return Ok(lock);
     }
@@ -109,14 +113,14 @@ async fn locked(host: &Host, kept: Kept, at_most_ms: u64) -> Result<Box<dyn Conf
     lock.map_err(|error| format!("cannot take the lock: {error}"))
 }
 
-type Wish<'a> = (&'a str, InForce, Box<dyn ConfLock>, &'a (dyn Fn(InForce) -> bool + Sync));
+type Wish<'a> = (&'a str, WhichConfig, Box<dyn ConfLock>, &'a (dyn Fn(WhichConfig) -> bool + Sync));
 
 async fn put(
     host: &Host,
     stage: &Stage,
     parent: Option<&str>,
     wish: Wish<'_>,
-) -> Result<InForce, String> {
+) -> Result<WhichConfig, String> {
     let (text, wanted, lock, over) = wish;
     let files = &host.cluster_files;
     let found = || {
@@ -154,7 +158,7 @@ pub async fn restore_own_disk(
     };
     own_disk_is_of(host, stage, parent)?;
     // The journal is asked about the file that the daemon had.
-    let is_outrun = match why_idle(host)? {
+    let is_outrun = match exit_reason(host)? {
         // They are past this stage, and the gate has to ask them for their file.
         Some(idle @ Idle::Outrun { theirs, .. }) if theirs > back.version.0 => {
             return Err(idle.sentence());
@@ -167,9 +171,9 @@ pub async fn restore_own_disk(
 
 /// Why corosync does not run, if anybody knows. An error if the gate holds it: the hold is for the very file on this
 /// disk, so with any other file corosync could start, on a host that is no longer listed.
-pub(super) fn why_idle(host: &Host) -> Result<Option<Idle>, String> {
+pub(super) fn exit_reason(host: &Host) -> Result<Option<Idle>, String> {
     let is_gone = host.corosync.view().is_none();
-    match is_gone.then(|| host.services.why_idle()).flatten() {
+    match is_gone.then(|| host.services.exit_reason()).flatten() {
         Some(idle @ Idle::Held(_)) => Err(idle.sentence()),
         idle => Ok(idle),
     }
@@ -179,7 +183,7 @@ pub(super) fn why_idle(host: &Host) -> Result<Option<Idle>, String> {
 /// this host booted after the cluster had moved on: the stage is of the past then.
 pub fn own_disk_is_of(host: &Host, stage: &Stage, parent: Option<&str>) -> Result<(), String> {
     let on_disk = host.disk.read(DiskFile::Conf).map_err(|error| error.to_string())?;
-    if on_disk.is_some() && which(stage, parent, on_disk.as_deref()) == InForce::Other {
+    if on_disk.is_some() && which(stage, parent, on_disk.as_deref()) == WhichConfig::Other {
         return Err("there is another corosync.conf than the stage's on this disk".to_owned());
     }
     Ok(())
@@ -187,7 +191,7 @@ pub fn own_disk_is_of(host: &Host, stage: &Stage, parent: Option<&str>) -> Resul
 
 /// Takes the cluster's file over the own disk's, and has the daemon read it and the authkey.
 pub fn take_cluster_file(host: &Host, stage: &Stage) -> Result<(), String> {
-    why_idle(host)?;
+    exit_reason(host)?;
     let bytes = host.cluster_files.read_conf().map_err(|error| error.to_string())?;
     let bytes = bytes.ok_or("/etc/pve holds no corosync.conf")?;
     // Until this host has met the others, its /etc/pve is as it was when it went off.

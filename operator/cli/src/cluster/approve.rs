@@ -29,8 +29,8 @@ pub(super) async fn approve(
     name: &str,
 ) -> anyhow::Result<Verdict> {
     let change = match find(client, namespace, name).await? {
-        Meant::Change(change) => change,
-        Meant::Nothing(why) => return Ok(Verdict::refused(&why)),
+        ApprovalTarget::Change(change) => change,
+        ApprovalTarget::Nothing(why) => return Ok(Verdict::refused(&why)),
     };
     let name = change.name_any();
     if let Some(outcome) = change.outcome() {
@@ -61,26 +61,26 @@ fn approval(change: &PveChange) -> Value {
 }
 
 /// What a name means.
-enum Meant {
+enum ApprovalTarget {
     Change(Box<PveChange>),
     Nothing(String),
 }
 
-async fn find(client: &Client, namespace: &str, name: &str) -> anyhow::Result<Meant> {
+async fn find(client: &Client, namespace: &str, name: &str) -> anyhow::Result<ApprovalTarget> {
     let changes: Api<PveChange> = Api::namespaced(client.clone(), namespace);
     let clusters: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
     let change = changes.get_opt(name).await.context("cannot read the PveChange")?;
     let cluster = clusters.get_opt(name).await.context("cannot read the PveCluster")?;
     Ok(match (change, cluster) {
-        (Some(change), None) => Meant::Change(Box::new(change)),
-        (Some(_), Some(_)) => Meant::Nothing(format!(
+        (Some(change), None) => ApprovalTarget::Change(Box::new(change)),
+        (Some(_), Some(_)) => ApprovalTarget::Nothing(format!(
             "`{name}` is a PveChange and a PveCluster: use kubectl to approve one of such a pair"
         )),
         (None, Some(_)) => {
             let mut changes = read::changes(client, namespace, name).await?.into_iter();
             match changes.find(|change| change.outcome().is_none()) {
-                Some(change) => Meant::Change(Box::new(change)),
-                None => Meant::Nothing(format!("{name} has no change that waits")),
+                Some(change) => ApprovalTarget::Change(Box::new(change)),
+                None => ApprovalTarget::Nothing(format!("{name} has no change that waits")),
             }
         }
         (None, None) => anyhow::bail!("there is neither a PveChange nor a PveCluster `{name}`"),

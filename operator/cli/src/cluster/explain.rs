@@ -34,7 +34,7 @@ pub struct Args {
 struct Explanation {
     cluster: String,
     /// What is the matter, the most important first; empty when nothing is.
-    matters: Vec<Matter>,
+    matters: Vec<Problem>,
     /// The machines that a person declared off.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     absences: Vec<String>,
@@ -48,7 +48,7 @@ struct Explanation {
 /// One thing that is the matter.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Matter {
+struct Problem {
     /// The condition.
     condition: &'static str,
     reason: String,
@@ -105,7 +105,7 @@ fn explain_during(cluster: &PveCluster, outage: Option<String>) -> Explanation {
 
 fn explain(cluster: &PveCluster) -> Explanation {
     let status = cluster.status.clone().unwrap_or_default();
-    let mut matters: Vec<Matter> = Vec::new();
+    let mut matters: Vec<Problem> = Vec::new();
     for (condition, bad) in MATTERS {
         let found = status.conditions.iter().find(|c| c.type_ == condition);
         let found = found.filter(|found| {
@@ -117,7 +117,7 @@ fn explain(cluster: &PveCluster) -> Explanation {
             continue;
         }
         let (reason, sentence) = (found.reason.clone(), found.message.clone());
-        matters.push(Matter { condition, page: page(&reason, &sentence), reason, sentence });
+        matters.push(Problem { condition, page: page(&reason, &sentence), reason, sentence });
     }
     let stale = stale(cluster);
     let absences = absence::sentences(&status);
@@ -155,7 +155,7 @@ fn shown(explanation: &Explanation) -> String {
     } else if matters.is_empty() {
         out.push_str(&format!("{cluster}: all is as wanted; nothing has to be done\n"));
     }
-    for Matter { condition, reason, sentence, page } in matters {
+    for Problem { condition, reason, sentence, page } in matters {
         out.push_str(&format!("{cluster} {condition}, {reason}: {sentence}\n"));
         if let Some(page) = page {
             out.push_str(&paragraphs(page));

@@ -7,12 +7,12 @@ use pvecm_core::observed::ObservedCluster;
 use pvecm_core::plan::{Forecast, forecast};
 use serde::Serialize;
 
-use super::plan_output::{Found, Shown, shown_stages};
+use super::plan_output::{Found, PlanView, shown_stages};
 
 /// Everything that remains to be done after the next change.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Outlook {
+pub struct RemainingWork {
     /// The highest risk of all changes, including the next one.
     pub highest_risk: Risk,
     /// The first change with that risk; the next change is number 1.
@@ -33,10 +33,10 @@ pub struct LaterChange {
     pub summary: String,
     /// Its risk and stages.
     #[serde(flatten)]
-    pub plan: Shown,
+    pub plan: PlanView,
 }
 
-impl Outlook {
+impl RemainingWork {
     /// The changes after these stages; `None` if the stages reach the spec.
     pub fn after(
         stages: &[Stage],
@@ -60,7 +60,7 @@ impl Outlook {
                 parent_text: before.last().map(|stage| stage.config.text.as_str()),
                 stages: &change.stages,
             };
-            let plan = Shown::of(&found, &desired.rollout, observed);
+            let plan = PlanView::of(&found, &desired.rollout, observed);
             LaterChange { summary: change.summary.clone(), plan }
         });
         Some(Self {
@@ -101,7 +101,7 @@ impl Outlook {
                 Some(why) => format!("waits for approval: {why}"),
                 None => "begins by itself".to_owned(),
             };
-            let Shown { risk, interruption, .. } = plan;
+            let PlanView { risk, interruption, .. } = plan;
             out.push_str(&format!(
                 "\nChange {number}: {summary}\nrisk {risk:?}, {starts}; {interruption}\n"
             ));

@@ -10,8 +10,8 @@ use anyhow::Context as _;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_core::conf::{Config, Document, LinkMode};
-use pvecm_core::link_quality::advice::{LinkFigures, sentence};
 use pvecm_core::ids::LinkNumber;
+use pvecm_core::link_quality::advice::{LinkFigures, sentence};
 use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostMeasured, LinkClass, MeasuredWay};
 use serde::Serialize;
@@ -19,20 +19,20 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::liveness;
-use super::read::{self, Picture};
+use super::read::{self, ClusterSnapshot};
 use crate::exit::Verdict;
+use crate::field_owner::owner;
 use crate::host::enrol::FIELD_MANAGER;
 use crate::output::{Format, grid, print, table};
-use crate::field_owner::owner;
 
 const LOOK: Duration = Duration::from_millis(500);
 
 /// What is known of the links.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Answer {
+struct LinksOutput {
     /// From every node to every other one on every link.
-    ways: Vec<Way>,
+    ways: Vec<PathView>,
     /// What was measured, where that was asked for.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     measured: Vec<Measurement>,
@@ -47,7 +47,7 @@ struct Answer {
 /// One way in one direction, as the host at its beginning sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Way {
+struct PathView {
     link: i32,
     from: String,
     to: String,
@@ -75,17 +75,17 @@ pub async fn run(
     measure: Option<Duration>,
     output: Format,
 ) -> anyhow::Result<Verdict> {
-    let mut picture = liveness::checked_picture(client, namespace, name, output).await?;
+    let mut snapshot = liveness::checked_snapshot(client, namespace, name, output).await?;
     let mut verdict = Verdict::Fine;
     let mut asked = BTreeMap::new();
     if let Some(patience) = measure {
         let api: Api<PveHost> = Api::namespaced(client.clone(), namespace);
-        if let Some(why) = kept(&picture) {
+        if let Some(why) = kept(&snapshot) {
             return Ok(Verdict::refused(&why));
         }
-        asked = ask(&api, &picture).await?;
-        picture = answered((client, namespace), name, &asked, patience).await?;
-        let silent = silent(&picture, &asked);
+        asked = ask(&api, &snapshot).await?;
+        snapshot = answered((client, namespace), name, &asked, patience).await?;
+        let silent = silent(&snapshot, &asked);
         if !silent.is_empty() {
             let silent = silent.join(", ");
             verdict = Verdict::refused(&format!(
@@ -94,14 +94,14 @@ pub async fn run(
             ));
         }
     }
-    let answer = Answer::of(&picture, &asked)?;
+    let answer = LinksOutput::of(&snapshot, &asked)?;
     print(output, &answer, || answer.shown().into_bytes())?;
     Ok(verdict)
 }
 
 /// Why the counter of a host is not the plugin's to raise.
-fn kept(picture: &Picture) -> Option<String> {
-    picture.hosts.values().find_map(|host| {
+fn kept(snapshot: &ClusterSnapshot) -> Option<String> {
+    snapshot.hosts.values().find_map(|host| {
         let owner = owner(host, &["spec", "measure"])?;
         let name = host.name_any();
         Some(format!(
@@ -111,16 +111,19 @@ fn kept(picture: &Picture) -> Option<String> {
 }
 
 /// The hosts whose reports are current.
-fn current(picture: &Picture) -> Vec<&PveHost> {
-    picture.observed().current().filter_map(|(name, _)| picture.hosts.get(name)).collect()
+fn current(snapshot: &ClusterSnapshot) -> Vec<&PveHost> {
+    snapshot.observed().current().filter_map(|(name, _)| snapshot.hosts.get(name)).collect()
 }
 
 /// Counts up on every member with a current report; the numbers that are waited for.
-async fn ask(api: &Api<PveHost>, picture: &Picture) -> anyhow::Result<BTreeMap<String, i64>> {
+async fn ask(
+    api: &Api<PveHost>,
+    snapshot: &ClusterSnapshot,
+) -> anyhow::Result<BTreeMap<String, i64>> {
     let params =
         PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
     let mut asked = BTreeMap::new();
-    for host in current(picture) {
+    for host in current(snapshot) {
         let (name, request) = (host.name_any(), host.spec.measure + 1);
         let patch = json!({"spec": {"measure": request}});
         let applied = api.patch(&name, &params, &Patch::Merge(&patch)).await;
@@ -136,21 +139,21 @@ async fn answered(
     name: &str,
     asked: &BTreeMap<String, i64>,
     patience: Duration,
-) -> anyhow::Result<Picture> {
+) -> anyhow::Result<ClusterSnapshot> {
     let until = Instant::now() + patience;
     loop {
-        let picture = read::picture(client, namespace, name).await?;
-        if silent(&picture, asked).is_empty() || Instant::now() >= until {
-            return Ok(picture);
+        let snapshot = read::snapshot(client, namespace, name).await?;
+        if silent(&snapshot, asked).is_empty() || Instant::now() >= until {
+            return Ok(snapshot);
         }
         sleep(LOOK).await;
     }
 }
 
 /// Who has not answered.
-fn silent(picture: &Picture, asked: &BTreeMap<String, i64>) -> Vec<String> {
+fn silent(snapshot: &ClusterSnapshot, asked: &BTreeMap<String, i64>) -> Vec<String> {
     let has_answered = |name: &str| {
-        let host = picture.hosts.values().find(|host| host.name_any() == name);
+        let host = snapshot.hosts.values().find(|host| host.name_any() == name);
         host.is_some_and(|host| answer_of(host, asked).is_some())
     };
     asked.keys().filter(|name| !has_answered(name)).cloned().collect()
@@ -163,12 +166,12 @@ fn answer_of<'a>(host: &'a PveHost, asked: &BTreeMap<String, i64>) -> Option<&'a
     (measured.request >= *request).then_some(measured)
 }
 
-impl Answer {
-    fn of(picture: &Picture, asked: &BTreeMap<String, i64>) -> anyhow::Result<Self> {
-        let names = names(picture);
+impl LinksOutput {
+    fn of(snapshot: &ClusterSnapshot, asked: &BTreeMap<String, i64>) -> anyhow::Result<Self> {
+        let names = names(snapshot);
         let called = |id: i64| names.get(&id).cloned().unwrap_or_else(|| format!("node {id}"));
         let (mut measured, mut duplicates) = (Vec::new(), Vec::new());
-        for (id, host) in hosts(picture) {
+        for (id, host) in hosts(snapshot) {
             let Some(found) = answer_of(host, asked) else { continue };
             let from = called(id);
             for address in &found.duplicates {
@@ -182,14 +185,14 @@ impl Answer {
             measured.extend(found.ways.iter().map(told));
         }
         measured.sort_by_key(|measurement| measurement.way.link);
-        let advice = advice(picture, &measured)?;
-        Ok(Self { ways: ways(picture), measured, duplicates, advice })
+        let advice = advice(snapshot, &measured)?;
+        Ok(Self { ways: ways(snapshot), measured, duplicates, advice })
     }
 
     fn shown(&self) -> String {
         let mut out = matrix(&self.ways);
         let told = self.ways.iter().filter_map(|way| Some((way, way.message.as_ref()?)));
-        for (Way { link, from, to, .. }, message) in told {
+        for (PathView { link, from, to, .. }, message) in told {
             out.push_str(&format!("Link {link} from {from} to {to}: {message}\n"));
         }
         if !self.measured.is_empty() {
@@ -235,15 +238,15 @@ impl Measurement {
 }
 
 /// The nodes by their numbers.
-fn names(picture: &Picture) -> BTreeMap<i64, String> {
-    let nodes = picture.cluster.status.iter().flat_map(|status| &status.nodes);
+fn names(snapshot: &ClusterSnapshot) -> BTreeMap<i64, String> {
+    let nodes = snapshot.cluster.status.iter().flat_map(|status| &status.nodes);
     nodes.filter_map(|node| Some((node.node_id?, node.name.clone()))).collect()
 }
 
 /// The nodes' hosts, as far as their reports are current.
-fn hosts(picture: &Picture) -> impl Iterator<Item = (i64, &PveHost)> {
-    let current = current(picture);
-    names(picture).into_iter().filter_map(move |(id, name)| {
+fn hosts(snapshot: &ClusterSnapshot) -> impl Iterator<Item = (i64, &PveHost)> {
+    let current = current(snapshot);
+    names(snapshot).into_iter().filter_map(move |(id, name)| {
         let is_it = |host: &&PveHost| {
             host.status.as_ref().and_then(|status| status.hostname.as_ref()) == Some(&name)
         };
@@ -252,10 +255,10 @@ fn hosts(picture: &Picture) -> impl Iterator<Item = (i64, &PveHost)> {
 }
 
 /// Every way as the host at its beginning sees it.
-fn ways(picture: &Picture) -> Vec<Way> {
-    let names = names(picture);
-    let hosts: BTreeMap<_, _> = hosts(picture).collect();
-    let nodes = picture.cluster.status.iter().flat_map(|status| &status.nodes);
+fn ways(snapshot: &ClusterSnapshot) -> Vec<PathView> {
+    let names = names(snapshot);
+    let hosts: BTreeMap<_, _> = hosts(snapshot).collect();
+    let nodes = snapshot.cluster.status.iter().flat_map(|status| &status.nodes);
     let links = nodes.flat_map(|node| node.addresses.iter().map(|address| address.link));
     let links: BTreeSet<i32> = links.collect();
     let mut ways = Vec::new();
@@ -268,7 +271,7 @@ fn ways(picture: &Picture) -> Vec<Way> {
                 let fault = faults.find(|fault| (fault.link, fault.node_id) == (link, *to));
                 let class = told.map(|_| fault.map_or(LinkClass::Good, |fault| fault.class));
                 let message = fault.and_then(|fault| fault.message.clone());
-                ways.push(Way { link, from: name.clone(), to: other.clone(), class, message });
+                ways.push(PathView { link, from: name.clone(), to: other.clone(), class, message });
             }
         }
     }
@@ -276,7 +279,7 @@ fn ways(picture: &Picture) -> Vec<Way> {
 }
 
 /// A row for each node and link, a column for each node.
-fn matrix(ways: &[Way]) -> String {
+fn matrix(ways: &[PathView]) -> String {
     let names: BTreeSet<&str> = ways.iter().map(|way| way.from.as_str()).collect();
     let header = ["LINK", "FROM"].into_iter().chain(names.iter().copied());
     let mut rows = vec![header.map(str::to_owned).collect::<Vec<_>>()];
@@ -288,8 +291,8 @@ fn matrix(ways: &[Way]) -> String {
                 .find(|way| (way.link, way.from.as_str(), way.to.as_str()) == (*link, *from, *to));
             match way {
                 None => "-".to_owned(),
-                Some(Way { class: None, .. }) => "?".to_owned(),
-                Some(Way { class: Some(class), .. }) => format!("{class:?}"),
+                Some(PathView { class: None, .. }) => "?".to_owned(),
+                Some(PathView { class: Some(class), .. }) => format!("{class:?}"),
             }
         };
         let begin = [link.to_string(), (*from).to_owned()];
@@ -299,8 +302,8 @@ fn matrix(ways: &[Way]) -> String {
 }
 
 /// What the figures speak for. Only where knet has one link carry, priorities say which.
-fn advice(picture: &Picture, measured: &[Measurement]) -> anyhow::Result<Option<String>> {
-    let observed = picture.observed();
+fn advice(snapshot: &ClusterSnapshot, measured: &[Measurement]) -> anyhow::Result<Option<String>> {
+    let observed = snapshot.observed();
     let mut files = observed.current().filter_map(|(_, view)| view.pmxcfs_file.as_ref());
     let text = files.find_map(|file| file.text.as_deref());
     let config = text.and_then(|text| Config::read(&Document::parse(text.as_bytes())).ok());
@@ -351,10 +354,10 @@ mod tests {
         [cluster].into_iter().chain([1, 2, 3].map(host)).collect()
     }
 
-    async fn answer(objects: &[Value], asked: &BTreeMap<String, i64>) -> Answer {
+    async fn answer(objects: &[Value], asked: &BTreeMap<String, i64>) -> LinksOutput {
         let client = fake::client(&fake::server(objects));
-        let picture = read::picture(&client, "pve", "prod").await.unwrap();
-        Answer::of(&picture, asked).unwrap()
+        let snapshot = read::snapshot(&client, "pve", "prod").await.unwrap();
+        LinksOutput::of(&snapshot, asked).unwrap()
     }
 
     #[tokio::test]

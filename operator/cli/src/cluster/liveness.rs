@@ -12,7 +12,7 @@ use kube::core::Request;
 use kube::{Client, Resource as _, ResourceExt as _};
 use pvecm_crds::{LEADER_LEASE, PveCluster};
 
-use super::read::{self, Picture};
+use super::read::{self, ClusterSnapshot};
 use crate::output::{Format, age, print_bytes};
 
 /// The warning for the first line of the output if no operator is running. It has the age of the status of `cluster`.
@@ -43,16 +43,16 @@ pub fn warn(outage: Option<&str>, is_text: bool) -> anyhow::Result<()> {
 }
 
 /// Reads a cluster with its hosts and changes, and warns if no operator is running.
-pub async fn checked_picture(
+pub async fn checked_snapshot(
     client: &Client,
     namespace: &str,
     name: &str,
     format: Format,
-) -> anyhow::Result<Picture> {
-    let picture = read::picture(client, namespace, name).await?;
-    let outage = outage_if_known(client, Some(&picture.cluster)).await;
+) -> anyhow::Result<ClusterSnapshot> {
+    let snapshot = read::snapshot(client, namespace, name).await?;
+    let outage = outage_if_known(client, Some(&snapshot.cluster)).await;
     warn(outage.as_deref(), format == Format::Text)?;
-    Ok(picture)
+    Ok(snapshot)
 }
 
 /// The leader Leases of all namespaces, and the API server's time. A workstation's clock may be minutes off.

@@ -4,17 +4,17 @@
 //! is the operator's `pvecm-core`, asked here in the same way.
 
 mod absence;
-mod plan_output;
 mod approve;
 mod explain;
 mod history;
 mod import;
+mod later_changes;
 mod links;
 pub mod liveness;
 mod offline;
-mod later_changes;
 mod pause;
 mod plan;
+mod plan_output;
 mod read;
 mod recover;
 mod report;
@@ -34,7 +34,7 @@ use crate::output::Listing;
 
 /// What people do with a cluster.
 #[derive(Debug, Subcommand)]
-pub enum Verb {
+pub enum ClusterCommand {
     /// Show what the operator does next: stages, risk, who is interrupted, and the file's differences.
     ///
     /// Writes nothing. Without a cluster's name it works on files alone.
@@ -90,7 +90,7 @@ pub enum Verb {
     Report(report::Args),
 }
 
-impl Verb {
+impl ClusterCommand {
     /// Does it. What works on files or on nothing at all pays for no runtime.
     pub fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         match self {

@@ -15,17 +15,17 @@ use pvecm_core::change::ConfText;
 use pvecm_core::conf::{Config, Document, Node};
 use pvecm_core::datacenter::DatacenterView;
 use pvecm_core::desired::{DesiredCluster, DesiredNode};
-use pvecm_core::qdevice::WitnessView;
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::{Fingerprint, HostName, NodeId};
 use pvecm_core::inventory::InventoryState;
 use pvecm_core::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
+use pvecm_core::qdevice::WitnessView;
 use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{PveCluster, PveHost, convert, yaml};
 use serde_json::Value;
 
-use super::plan_output::{Answer, ask};
+use super::plan_output::{PlanOutput, ask};
 
 /// The files to plan from.
 #[derive(Debug, Clone, Copy)]
@@ -39,7 +39,7 @@ pub struct Files<'a> {
 }
 
 /// Plans from files. `hosts` are `PveHost`s, from which names, addresses, guests and keys are taken.
-pub fn answer(files: Files<'_>, hosts: Option<&Path>) -> anyhow::Result<Answer> {
+pub fn answer(files: Files<'_>, hosts: Option<&Path>) -> anyhow::Result<PlanOutput> {
     let cluster: PveCluster = yaml::read(&read(files.spec)?)
         .with_context(|| format!("{} holds no PveCluster", files.spec.display()))?;
     let conf = files.conf.map(read).transpose()?;
@@ -52,7 +52,7 @@ pub fn answer(files: Files<'_>, hosts: Option<&Path>) -> anyhow::Result<Answer> 
             let witness = witness(&cluster, &hosts, &facts)?;
             plan(&desired, (conf.as_deref(), datacenter.as_deref()), (&facts, witness))
         }
-        Err(why) => Ok(Answer::invalid(cluster.name_any(), &why)),
+        Err(why) => Ok(PlanOutput::invalid(cluster.name_any(), &why)),
     }
 }
 
@@ -77,7 +77,7 @@ pub fn known(path: &Path) -> anyhow::Result<Facts> {
 /// file is not understood.
 pub fn members(text: &str, facts: &Facts) -> Option<Facts> {
     let config = Config::read(&Document::parse(text.as_bytes())).ok()?;
-    let in_force = InForce::of(&config, text, facts);
+    let in_force = CurrentConfig::of(&config, text, facts);
     let member = |listed: &Node| {
         let name = listed.name.as_str();
         let known = facts.iter().find(|(_, facts)| facts.hostname == name);
@@ -137,11 +137,11 @@ fn plan(
     desired: &DesiredCluster,
     (conf, datacenter): (Option<&str>, Option<&[u8]>),
     (facts, witness): (&Facts, Option<WitnessView>),
-) -> anyhow::Result<Answer> {
+) -> anyhow::Result<PlanOutput> {
     let config = conf.map(|text| Config::read(&Document::parse(text.as_bytes()))).transpose();
     let config = config.context("corosync.conf is not understood")?;
     let in_force = config.as_ref().zip(conf);
-    let mut in_force = in_force.map(|(config, text)| InForce::of(config, text, facts));
+    let mut in_force = in_force.map(|(config, text)| CurrentConfig::of(config, text, facts));
     let known = datacenter.is_some() || in_force.as_ref().is_some_and(|f| f.datacenter.is_some());
     if let Some(in_force) = &mut in_force {
         let given = datacenter.map(DatacenterView::of).or_else(|| in_force.datacenter.take());
@@ -166,7 +166,7 @@ fn plan(
 }
 
 /// The file in force.
-struct InForce<'a> {
+struct CurrentConfig<'a> {
     config: &'a Config,
     conf: ConfText,
     members: BTreeSet<NodeId>,
@@ -176,7 +176,7 @@ struct InForce<'a> {
     datacenter: Option<DatacenterView>,
 }
 
-impl<'a> InForce<'a> {
+impl<'a> CurrentConfig<'a> {
     fn of(config: &'a Config, text: &str, facts: &Facts) -> Self {
         let members = config.nodes.iter().map(|node| node.id).collect();
         let key = facts.values().find_map(|facts| facts.authkey);
@@ -199,8 +199,12 @@ fn unnamed(desired: &DesiredCluster, config: &Config) -> impl Iterator<Item = De
 }
 
 /// A host that is well: its facts where there are some, else what the spec and the file say of it.
-fn view(node: &DesiredNode, in_force: Option<&InForce<'_>>, facts: Option<&HostView>) -> HostView {
-    let listed = |in_force: &InForce<'_>| listed(in_force.config, node).is_some();
+fn view(
+    node: &DesiredNode,
+    in_force: Option<&CurrentConfig<'_>>,
+    facts: Option<&HostView>,
+) -> HostView {
+    let listed = |in_force: &CurrentConfig<'_>| listed(in_force.config, node).is_some();
     let member = in_force.filter(|in_force| listed(in_force));
     let file = member.map(|in_force| FileView::from(&in_force.conf));
     let stated = in_force.and_then(|in_force| listed_addresses(in_force.config, node));
@@ -267,7 +271,7 @@ fn listed_addresses<'a>(
 /// What was taken for granted, in sentences.
 fn not_known(
     desired: &DesiredCluster,
-    in_force: Option<&InForce<'_>>,
+    in_force: Option<&CurrentConfig<'_>>,
     facts: &Facts,
 ) -> Vec<String> {
     let names = |nodes: Vec<&DesiredNode>| -> String {
@@ -308,8 +312,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cluster::plan_output::shown;
     use crate::cluster::fake;
+    use crate::cluster::plan_output::shown;
 
     const CONF: &str = "\
 totem {

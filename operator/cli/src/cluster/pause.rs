@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 use super::read;
 use crate::cli::Connection;
 use crate::exit::Verdict;
-use crate::host::enrol::FIELD_MANAGER;
 use crate::field_owner::owner;
+use crate::host::enrol::FIELD_MANAGER;
 
 /// The field.
 const PAUSED: [&str; 3] = ["spec", "rollout", "paused"];

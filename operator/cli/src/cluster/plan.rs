@@ -12,9 +12,9 @@ use pvecm_core::observed::ObservedCluster;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveChange, PveCluster, convert};
 
-use super::plan_output::{Answer, Found, Shown, ask, shown, with_secret};
-use super::later_changes::Outlook;
-use super::read::Picture;
+use super::later_changes::RemainingWork;
+use super::plan_output::{Found, PlanOutput, PlanView, ask, shown, with_secret};
+use super::read::ClusterSnapshot;
 use super::{approve, offline};
 use crate::cli::{Connection, online};
 use crate::completion;
@@ -53,7 +53,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let answer = match (&args.cluster, &args.file) {
         (Some(cluster), _) => of_cluster(&online(async {
             let (client, namespace) = connection.connect().await?;
-            super::liveness::checked_picture(&client, &namespace, cluster, args.output).await
+            super::liveness::checked_snapshot(&client, &namespace, cluster, args.output).await
         })?)?,
         (None, Some(file)) => {
             let (conf, datacenter) = (args.conf.as_deref(), args.datacenter.as_deref());
@@ -67,12 +67,12 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
 }
 
 /// The open change if there is one, else what the planner says.
-pub(super) fn of_cluster(picture: &Picture) -> anyhow::Result<Answer> {
-    let desired = match convert::desired(&picture.cluster) {
+pub(super) fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
+    let desired = match convert::desired(&snapshot.cluster) {
         Ok(desired) => desired,
         Err(why) => {
-            let mut answer = Answer::invalid(picture.cluster.name_any(), &why);
-            let begun = picture.open().filter(|change| released(change) > 0);
+            let mut answer = PlanOutput::invalid(snapshot.cluster.name_any(), &why);
+            let begun = snapshot.open().filter(|change| released(change) > 0);
             let goes_on = |change: &PveChange| {
                 format!("{} to end, which had begun before", change.name_any())
             };
@@ -80,23 +80,26 @@ pub(super) fn of_cluster(picture: &Picture) -> anyhow::Result<Answer> {
             return Ok(answer);
         }
     };
-    let observed = picture.observed();
-    match picture.open() {
+    let observed = snapshot.observed();
+    match snapshot.open() {
         Some(change) => open(change, &desired, &observed),
-        None => Ok(held_back(ask(&desired, &observed), &picture.cluster)),
+        None => Ok(held_back(ask(&desired, &observed), &snapshot.cluster)),
     }
 }
 
 /// The operator remembers what failed before and sees other clusters: where it has stopped, no plan begins.
-fn held_back(answer: Answer, cluster: &PveCluster) -> Answer {
+fn held_back(answer: PlanOutput, cluster: &PveCluster) -> PlanOutput {
     let status = cluster.status.as_ref();
     let status = status.filter(|status| status.observed_generation == cluster.metadata.generation);
     let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
     let stalled = conditions.find(|c| c.type_ == kind::STALLED && c.status == "True");
     match stalled.filter(|_| answer.plan.is_some()) {
-        Some(Condition { reason, message, .. }) => {
-            Answer { stopped: true, reason: reason.clone(), sentence: message.clone(), ..answer }
-        }
+        Some(Condition { reason, message, .. }) => PlanOutput {
+            stopped: true,
+            reason: reason.clone(),
+            sentence: message.clone(),
+            ..answer
+        },
         None => answer,
     }
 }
@@ -109,7 +112,7 @@ fn open(
     change: &PveChange,
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-) -> anyhow::Result<Answer> {
+) -> anyhow::Result<PlanOutput> {
     let (parent, stages) = convert::plan_stages(&change.spec.plan)?;
     let released = released(change);
     let name = change.name_any();
@@ -121,17 +124,17 @@ fn open(
         parent_text: None,
         stages: &stages,
     };
-    let mut plan = Shown::of(&found, &desired.rollout, observed);
+    let mut plan = PlanView::of(&found, &desired.rollout, observed);
     let waits = plan.waits.is_some();
     plan.approve_with = waits.then(|| approve::command(change));
     let outdated = change.spec.plan.generation != desired.generation && released == 0;
     let gone = "this change is for an older spec: it ends unbegun and another one follows";
     let rest = &stages[usize::try_from(released)?.saturating_sub(1).min(stages.len())..];
     let outlook =
-        Outlook::after(rest, desired, &with_secret(desired, observed)).filter(|_| !outdated);
+        RemainingWork::after(rest, desired, &with_secret(desired, observed)).filter(|_| !outdated);
     let is_paused = desired.rollout.paused;
     let pause = is_paused.then(|| "`rollout.paused` to end".to_owned());
-    Ok(Answer {
+    Ok(PlanOutput {
         cluster: desired.name.to_string(),
         reason: reason(waits, is_paused).to_owned(),
         sentence: summary(change, &stages),
@@ -172,9 +175,9 @@ mod tests {
     use super::*;
     use crate::cluster::fake;
 
-    fn picture(cluster: Value, changes: Vec<Value>) -> Picture {
+    fn snapshot(cluster: Value, changes: Vec<Value>) -> ClusterSnapshot {
         let change = |change| serde_json::from_value(change).unwrap();
-        Picture {
+        ClusterSnapshot {
             witness: None,
             cluster: serde_json::from_value(cluster).unwrap(),
             hosts: BTreeMap::new(),
@@ -184,7 +187,7 @@ mod tests {
 
     #[test]
     fn a_change_that_waits_is_shown_with_its_risk_and_why_it_waits() {
-        let answer = of_cluster(&picture(fake::cluster(), vec![fake::change(7, "NodeRestart")]));
+        let answer = of_cluster(&snapshot(fake::cluster(), vec![fake::change(7, "NodeRestart")]));
         insta::assert_snapshot!(shown(&answer.unwrap(), true));
     }
 
@@ -192,7 +195,7 @@ mod tests {
     fn a_change_for_an_older_spec_is_told_from_one_that_is_wanted() {
         let mut edited = fake::cluster();
         edited["metadata"]["generation"] = json!(2);
-        let answer = of_cluster(&picture(edited, vec![fake::change(7, "Live")])).unwrap();
+        let answer = of_cluster(&snapshot(edited, vec![fake::change(7, "Live")])).unwrap();
         assert!(answer.waiting_for[0].contains("older spec"), "{:?}", answer.waiting_for);
     }
 
@@ -203,13 +206,13 @@ mod tests {
         for n in 0..2 {
             twice["spec"]["nodes"][n]["addresses"] = address.clone();
         }
-        let answer = of_cluster(&picture(twice.clone(), Vec::new())).unwrap();
+        let answer = of_cluster(&snapshot(twice.clone(), Vec::new())).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("InvalidSpec", true));
         assert!(answer.sentence.contains("10.0.0.1"), "{}", answer.sentence);
         assert!(answer.waiting_for.is_empty());
         let mut begun = fake::change(7, "Live");
         begun["status"] = json!({"releasedStage": 1});
-        let answer = of_cluster(&picture(twice, vec![begun])).unwrap();
+        let answer = of_cluster(&snapshot(twice, vec![begun])).unwrap();
         assert_eq!(answer.waiting_for, ["prod-7 to end, which had begun before"]);
     }
 
@@ -217,7 +220,7 @@ mod tests {
     fn a_paused_change_does_not_begin_by_itself() {
         let mut paused = fake::cluster();
         paused["spec"]["rollout"] = json!({"paused": true});
-        let answer = of_cluster(&picture(paused, vec![fake::change(7, "Live")])).unwrap();
+        let answer = of_cluster(&snapshot(paused, vec![fake::change(7, "Live")])).unwrap();
         let said = shown(&answer, false);
         assert!(said.contains("begins when the pause ends"), "{said}");
     }
@@ -230,7 +233,7 @@ mod tests {
                 "type": "Stalled", "status": stalled, "reason": "RolledBack", "message": "undone 3 times",
                 "lastTransitionTime": "2026-01-01T00:00:00Z",
             }]});
-            let open = picture(fake::cluster(), vec![fake::change(7, "Live")]);
+            let open = snapshot(fake::cluster(), vec![fake::change(7, "Live")]);
             let planned = of_cluster(&open).unwrap();
             held_back(planned, &serde_json::from_value(cluster).unwrap())
         };
@@ -245,7 +248,7 @@ mod tests {
 
     #[test]
     fn hosts_that_nobody_hears_stop_the_plan_as_they_stop_the_operator() {
-        let answer = of_cluster(&picture(fake::cluster(), Vec::new())).unwrap();
+        let answer = of_cluster(&snapshot(fake::cluster(), Vec::new())).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("HostMissing", true));
     }
 }

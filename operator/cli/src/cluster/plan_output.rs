@@ -10,22 +10,22 @@ use pvecm_core::change::{Parent, Risk, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer};
 use pvecm_core::desired::{DesiredCluster, Rollout};
-use pvecm_core::qdevice::{Authority, DeviceWish, SecretView, Voter, WantedDevice};
 use pvecm_core::guard::guard;
 use pvecm_core::ids::Digest;
 use pvecm_core::observed::{HostView, ObservedCluster};
 use pvecm_core::plan::{Planned, State, plan};
+use pvecm_core::qdevice::{Authority, DesiredDevice, DeviceWish, SecretView, Voter};
 use pvecm_crds::condition::reason;
 use pvecm_crds::convert::InvalidSpec;
 use serde::Serialize;
 
-use super::later_changes::Outlook;
+use super::later_changes::RemainingWork;
 use crate::diff::unified;
 
 /// What the operator does next.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Answer {
+pub struct PlanOutput {
     /// The cluster.
     pub cluster: String,
     /// The reason in one word, as in the conditions.
@@ -36,10 +36,10 @@ pub struct Answer {
     pub stopped: bool,
     /// What is done.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub plan: Option<Shown>,
+    pub plan: Option<PlanView>,
     /// The changes that follow `plan`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub outlook: Option<Outlook>,
+    pub outlook: Option<RemainingWork>,
     /// What has to come first, and what comes later.
     pub waiting_for: Vec<String>,
     /// What this answer could not take into account.
@@ -49,7 +49,7 @@ pub struct Answer {
 /// A plan.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Shown {
+pub struct PlanView {
     /// The `PveChange`, if there is one already.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub change: Option<String>,
@@ -66,13 +66,13 @@ pub struct Shown {
     /// The stage that the hosts may work on, counted from 1; 0: none.
     pub released: u32,
     /// The stages.
-    pub stages: Vec<ShownStage>,
+    pub stages: Vec<StageView>,
 }
 
 /// One stage.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct ShownStage {
+pub struct StageView {
     /// What is done.
     pub summary: String,
     /// The worst that it may do.
@@ -106,7 +106,7 @@ pub struct Found<'a> {
 
 /// Asks the planner and the guards. A pause is looked past: what would be done is asked for. Into a Secret nobody
 /// looks here: it is taken to hold what the operator needs.
-pub fn ask(desired: &DesiredCluster, observed: &ObservedCluster) -> Answer {
+pub fn ask(desired: &DesiredCluster, observed: &ObservedCluster) -> PlanOutput {
     let mut answer = plan_and_prove(desired, &with_secret(desired, observed));
     answer.not_known.extend(external(desired).map(|(secret, address)| {
         format!(
@@ -124,7 +124,7 @@ pub fn with_secret(desired: &DesiredCluster, observed: &ObservedCluster) -> Obse
 
 /// The Secret with certificates that a spec names, and where they let nodes in.
 fn external(desired: &DesiredCluster) -> Option<(&str, IpAddr)> {
-    let DeviceWish::Present(WantedDevice { voter, .. }) = desired.device.as_ref()? else {
+    let DeviceWish::Present(DesiredDevice { voter, .. }) = desired.device.as_ref()? else {
         return None;
     };
     match voter {
@@ -147,7 +147,7 @@ fn authority_in_use(address: IpAddr, observed: &ObservedCluster) -> Authority {
     Authority { certificate: "(that of the Secret)".to_owned(), fingerprint }
 }
 
-fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> Answer {
+fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> PlanOutput {
     let rollout = Rollout { paused: false, ..desired.rollout.clone() };
     let awake = DesiredCluster { rollout, ..desired.clone() };
     let Planned { report, plan: proposed } = plan(&awake, observed);
@@ -158,7 +158,7 @@ fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> Answe
         State::Reported => reason::DRIFT_REPORTED,
         State::Blocked(blocker) => blocker.reason(),
     };
-    let mut answer = Answer {
+    let mut answer = PlanOutput {
         cluster: desired.name.to_string(),
         reason: reason.to_owned(),
         sentence: report.sentence,
@@ -180,8 +180,8 @@ fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> Answe
                 parent_text: None,
                 stages,
             };
-            answer.plan = Some(Shown::of(&found, &desired.rollout, observed));
-            answer.outlook = Outlook::after(stages, &awake, observed);
+            answer.plan = Some(PlanView::of(&found, &desired.rollout, observed));
+            answer.outlook = RemainingWork::after(stages, &awake, observed);
             if desired.rollout.paused {
                 reason::PAUSED.clone_into(&mut answer.reason);
                 answer.waiting_for.insert(0, "`rollout.paused` to end".to_owned());
@@ -195,7 +195,7 @@ fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> Answe
     answer
 }
 
-impl Answer {
+impl PlanOutput {
     /// The answer for a spec that cannot be carried out whatever the hosts say.
     pub fn invalid(cluster: String, why: &InvalidSpec) -> Self {
         Self {
@@ -211,7 +211,7 @@ impl Answer {
     }
 }
 
-impl Shown {
+impl PlanView {
     /// Brings a plan into its form, with the differences from text to text.
     pub fn of(found: &Found<'_>, rollout: &Rollout, observed: &ObservedCluster) -> Self {
         let stages = found.stages;
@@ -239,13 +239,13 @@ impl Shown {
             interruption: Interruption::of(stages),
             stages: befores
                 .zip(stages)
-                .map(|(before, stage)| ShownStage::of(before, stage, observed))
+                .map(|(before, stage)| StageView::of(before, stage, observed))
                 .collect(),
         }
     }
 }
 
-impl ShownStage {
+impl StageView {
     fn of(before: Text<'_>, stage: &Stage, observed: &ObservedCluster) -> Self {
         Self {
             summary: stage.summary.clone(),
@@ -307,8 +307,8 @@ fn lines(write: &DatacenterWrite, observed: &ObservedCluster) -> String {
 }
 
 /// The answer as text.
-pub fn shown(answer: &Answer, diffs: bool) -> String {
-    let mut out = match answer.outlook.as_ref().map(Outlook::head) {
+pub fn shown(answer: &PlanOutput, diffs: bool) -> String {
+    let mut out = match answer.outlook.as_ref().map(RemainingWork::head) {
         Some(head) => format!("{}: {head}\n\nChange 1: {}\n", answer.cluster, answer.sentence),
         None => format!("{}: {}\n", answer.cluster, answer.sentence),
     };
@@ -332,7 +332,7 @@ pub fn shown(answer: &Answer, diffs: bool) -> String {
     out
 }
 
-fn shown_plan(plan: &Shown, answer: &Answer, diffs: bool) -> String {
+fn shown_plan(plan: &PlanView, answer: &PlanOutput, diffs: bool) -> String {
     let begins = match (&plan.waits, plan.released) {
         (Some(why), _) => format!("waits for approval: {why}"),
         (None, 0) if answer.stopped => "does not begin".to_owned(),
@@ -350,11 +350,11 @@ fn shown_plan(plan: &Shown, answer: &Answer, diffs: bool) -> String {
 }
 
 /// The stages of a plan as text.
-pub fn shown_stages(plan: &Shown, diffs: bool) -> String {
+pub fn shown_stages(plan: &PlanView, diffs: bool) -> String {
     let mut out = String::new();
     for (number, stage) in (1..).zip(&plan.stages) {
         let total = plan.stages.len();
-        let ShownStage { summary, risk, interruption, confirm_timeout_secs, .. } = stage;
+        let StageView { summary, risk, interruption, confirm_timeout_secs, .. } = stage;
         out.push_str(&format!(
             "\nStage {number} of {total} ({risk:?}): {summary}\n  {interruption}\n  it holds on \
              every host within {confirm_timeout_secs} s, or the hosts undo it\n"

@@ -16,7 +16,7 @@ use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
 
 /// A cluster with its hosts and its changes, at one moment.
 #[derive(Debug)]
-pub struct Picture {
+pub struct ClusterSnapshot {
     /// The cluster.
     pub cluster: PveCluster,
     /// The hosts that its spec names or that it has claimed, as far as they exist.
@@ -48,7 +48,11 @@ pub async fn changes(
 }
 
 /// Reads everything about one cluster.
-pub async fn picture(client: &Client, namespace: &str, name: &str) -> anyhow::Result<Picture> {
+pub async fn snapshot(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+) -> anyhow::Result<ClusterSnapshot> {
     let cluster = cluster(client, namespace, name).await?;
     let api: Api<PveHost> = Api::namespaced(client.clone(), namespace);
     let found = api.list(&ListParams::default()).await.context("cannot read the PveHosts")?;
@@ -68,7 +72,12 @@ pub async fn picture(client: &Client, namespace: &str, name: &str) -> anyhow::Re
     let ours = found.items.into_iter().filter(is_ours);
     let hosts = ours.map(|host| Ok((host.name_any().parse()?, host)));
     let hosts = hosts.collect::<anyhow::Result<BTreeMap<HostName, PveHost>>>()?;
-    Ok(Picture { changes: changes(client, namespace, name).await?, cluster, hosts, witness })
+    Ok(ClusterSnapshot {
+        changes: changes(client, namespace, name).await?,
+        cluster,
+        hosts,
+        witness,
+    })
 }
 
 async fn clusters(client: &Client, namespace: &str) -> anyhow::Result<Vec<PveCluster>> {
@@ -76,7 +85,7 @@ async fn clusters(client: &Client, namespace: &str) -> anyhow::Result<Vec<PveClu
     Ok(api.list(&ListParams::default()).await.context("cannot read the PveClusters")?.items)
 }
 
-impl Picture {
+impl ClusterSnapshot {
     /// The change without an outcome.
     pub fn open(&self) -> Option<&PveChange> {
         self.changes.iter().find(|change| change.outcome().is_none())
@@ -155,9 +164,9 @@ mod tests {
         let names = async |entries: Value| {
             let objects = [cluster.clone(), other.clone(), witness(entries)];
             let client = fake::client(&fake::server(&objects));
-            let picture = picture(&client, "pve", "prod").await.unwrap();
-            assert!(picture.hosts.is_empty());
-            let names = picture.observed().witness.unwrap().names;
+            let snapshot = snapshot(&client, "pve", "prod").await.unwrap();
+            assert!(snapshot.hosts.is_empty());
+            let names = snapshot.observed().witness.unwrap().names;
             names.into_keys().map(|name| name.to_string()).collect::<Vec<_>>()
         };
         assert_eq!(names(json!([entry("prod", "u-1"), entry("else", "u-2")])).await, ["else"]);

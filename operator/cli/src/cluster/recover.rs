@@ -19,7 +19,7 @@ use pvecm_crds::{PveChange, PveHost, change::Risk, convert};
 use tokio::time::{Instant, sleep};
 
 use super::plan_output::shown;
-use super::read::{self, Picture};
+use super::read::{self, ClusterSnapshot};
 use super::{approve, plan};
 use crate::cli::Connection;
 use crate::completion;
@@ -81,12 +81,12 @@ async fn recover(
     args: &Args,
     ask: Ask<'_>,
 ) -> anyhow::Result<Verdict> {
-    let picture = read::picture(client, namespace, &args.cluster).await?;
-    let desired = convert::desired(&picture.cluster)?;
-    if let Err(why) = refuse(args, &picture, &desired) {
+    let snapshot = read::snapshot(client, namespace, &args.cluster).await?;
+    let desired = convert::desired(&snapshot.cluster)?;
+    if let Err(why) = refuse(args, &snapshot, &desired) {
         return Ok(Verdict::refused(&why));
     }
-    println!("{}", who_wins(args, &picture, &quorum(&picture)));
+    println!("{}", who_wins(args, &snapshot, &quorum(&snapshot)));
     if let Err(why) = are_off(args, ask)? {
         return Ok(Verdict::refused(&why));
     }
@@ -102,13 +102,13 @@ async fn recover(
             return Ok(Verdict::Findings);
         }
     }
-    let picture = proposed(client, namespace, args).await?;
-    let Some(change) = offered(&picture) else {
-        let report = picture.cluster.status.as_ref().and_then(|status| status.plan.as_ref());
+    let snapshot = proposed(client, namespace, args).await?;
+    let Some(change) = offered(&snapshot) else {
+        let report = snapshot.cluster.status.as_ref().and_then(|status| status.plan.as_ref());
         let why = report.map_or("the operator has not answered", |plan| plan.sentence.as_str());
         return Ok(Verdict::refused(&format!("there is no plan of a recovery: {why}")));
     };
-    print!("{}", shown(&plan::of_cluster(&picture)?, true));
+    print!("{}", shown(&plan::of_cluster(&snapshot)?, true));
     let is_agreed = args.yes_they_are_off.is_some()
         || ask(&format!("Type {} to approve it", args.cluster))?.as_ref() == Some(&args.cluster);
     if !is_agreed {
@@ -122,17 +122,17 @@ async fn recover(
 }
 
 /// What can be seen from here. The rest is the operator's.
-fn refuse(args: &Args, picture: &Picture, desired: &DesiredCluster) -> Result<(), String> {
-    let device = quorum(picture).device;
-    let witness = picture.witness.as_ref().filter(|_| device.is_some()).map(|(host, _)| host);
-    refuse_nodes(args, picture, (desired, witness))
-        .and_then(|()| lacks_nothing(args, picture))
+fn refuse(args: &Args, snapshot: &ClusterSnapshot, desired: &DesiredCluster) -> Result<(), String> {
+    let device = quorum(snapshot).device;
+    let witness = snapshot.witness.as_ref().filter(|_| device.is_some()).map(|(host, _)| host);
+    refuse_nodes(args, snapshot, (desired, witness))
+        .and_then(|()| lacks_nothing(args, snapshot))
         .and_then(|()| refuse_witness(args, witness))
 }
 
 /// The vote of a witness, or `two_node`, may have left them quorum.
-fn lacks_nothing(args: &Args, picture: &Picture) -> Result<(), String> {
-    let status = picture.cluster.status.as_ref();
+fn lacks_nothing(args: &Args, snapshot: &ClusterSnapshot) -> Result<(), String> {
+    let status = snapshot.cluster.status.as_ref();
     let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
     if conditions.any(|condition| condition.type_ == kind::QUORATE && condition.status == "True") {
         return Err(format!(
@@ -163,14 +163,14 @@ fn refuse_witness(args: &Args, witness: Option<&PveHost>) -> Result<(), String> 
 
 fn refuse_nodes(
     args: &Args,
-    picture: &Picture,
+    snapshot: &ClusterSnapshot,
     (desired, witness): (&DesiredCluster, Option<&PveHost>),
 ) -> Result<(), String> {
     let witness = witness.map(PveHost::name_any);
     let [survivors, dead] = [&args.survivors, &args.dead].map(|names| {
         names.iter().filter(|name| Some(*name) != witness.as_ref()).collect::<BTreeSet<_>>()
     });
-    let status = picture.cluster.status.as_ref();
+    let status = snapshot.cluster.status.as_ref();
     let nodes = status.into_iter().flat_map(|status| &status.nodes);
     let listed: BTreeSet<_> =
         nodes.filter(|node| node.node_id.is_some()).map(|node| &node.name).collect();
@@ -190,7 +190,7 @@ fn refuse_nodes(
         });
     }
     for name in &named {
-        let host = host_of(desired, name).and_then(|host| picture.hosts.get(&host.parse().ok()?));
+        let host = host_of(desired, name).and_then(|host| snapshot.hosts.get(&host.parse().ok()?));
         let Some(host) = host else {
             return Err(format!("{name} is not in `spec.nodes`, or has no PveHost"));
         };
@@ -211,8 +211,8 @@ fn host_of(desired: &DesiredCluster, name: &str) -> Option<String> {
 }
 
 /// What the file in force says of quorum, as far as any host has told.
-fn quorum(picture: &Picture) -> Quorum {
-    let observed = picture.observed();
+fn quorum(snapshot: &ClusterSnapshot) -> Quorum {
+    let observed = snapshot.observed();
     let hosts = observed.current().map(|(_, view)| view).chain(observed.hosts.values());
     let mut texts = hosts.filter_map(|view| view.pmxcfs_file.as_ref()?.text.as_ref());
     let config = texts.find_map(|text| Config::read(&Document::parse(text.as_bytes())).ok());
@@ -220,8 +220,8 @@ fn quorum(picture: &Picture) -> Quorum {
 }
 
 /// To whom the dead would be a cluster, this is the moment to look at their plugs.
-fn who_wins(args: &Args, picture: &Picture, quorum: &Quorum) -> String {
-    let status = picture.cluster.status.as_ref();
+fn who_wins(args: &Args, snapshot: &ClusterSnapshot, quorum: &Quorum) -> String {
+    let status = snapshot.cluster.status.as_ref();
     let nodes: Vec<_> = status.into_iter().flat_map(|status| &status.nodes).collect();
     let held = |dead: bool| -> u64 {
         let of = nodes.iter().filter(|node| !dead || args.dead.contains(&node.name));
@@ -275,19 +275,23 @@ fn are_off(args: &Args, ask: Ask<'_>) -> anyhow::Result<Result<(), String>> {
 }
 
 /// The cluster with the plan, or as it is when the patience ends.
-async fn proposed(client: &Client, namespace: &str, args: &Args) -> anyhow::Result<Picture> {
+async fn proposed(
+    client: &Client,
+    namespace: &str,
+    args: &Args,
+) -> anyhow::Result<ClusterSnapshot> {
     let until = Instant::now() + args.timeout.unsigned_abs();
     loop {
-        let picture = read::picture(client, namespace, &args.cluster).await?;
-        if offered(&picture).is_some() || Instant::now() >= until {
-            return Ok(picture);
+        let snapshot = read::snapshot(client, namespace, &args.cluster).await?;
+        if offered(&snapshot).is_some() || Instant::now() >= until {
+            return Ok(snapshot);
         }
         sleep(LOOK).await;
     }
 }
 
-fn offered(picture: &Picture) -> Option<&PveChange> {
-    picture.open().filter(|change| change.spec.plan.risk == Risk::Recovery)
+fn offered(snapshot: &ClusterSnapshot) -> Option<&PveChange> {
+    snapshot.open().filter(|change| change.spec.plan.risk == Risk::Recovery)
 }
 
 #[cfg(test)]
@@ -448,18 +452,18 @@ mod tests {
     #[tokio::test]
     async fn the_first_line_says_who_would_win() {
         let server = server(&lost());
-        let picture = read::picture(&client(&server), "pve", "prod").await.unwrap();
-        let said = who_wins(&args(&WORDS), &picture, &Quorum::default());
+        let snapshot = read::snapshot(&client(&server), "pve", "prod").await.unwrap();
+        let said = who_wins(&args(&WORDS), &snapshot, &Quorum::default());
         assert!(said.starts_with("n2, n3 hold 2 of 3 votes: if they run"), "{said}");
         let one = args(&["--survivors", "n1,n2", "--dead", "n3"]);
-        let said = who_wins(&one, &picture, &Quorum::default());
+        let said = who_wins(&one, &snapshot, &Quorum::default());
         assert!(said.ends_with("not quorate."), "{said}");
-        let said = who_wins(&one, &picture, &Quorum { two_node: true, ..Quorum::default() });
+        let said = who_wins(&one, &snapshot, &Quorum { two_node: true, ..Quorum::default() });
         assert!(said.starts_with("n3 has quorum alone"), "{said}");
         let server = super::super::fake::server(&bereft());
-        let picture = read::picture(&client(&server), "pve", "prod").await.unwrap();
+        let snapshot = read::snapshot(&client(&server), "pve", "prod").await.unwrap();
         let two = args(&["--survivors", "n1", "--dead", "n2,w1"]);
-        let said = who_wins(&two, &picture, &quorum(&picture));
+        let said = who_wins(&two, &snapshot, &quorum(&snapshot));
         assert!(said.starts_with("n2 hold 1 of 3 votes, and the QDevice has 1: if"), "{said}");
     }
 }

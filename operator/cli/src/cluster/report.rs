@@ -48,7 +48,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
 
 /// What may be missing does not keep the rest from being gathered.
 async fn gather(client: &Client, namespace: &str, name: &str) -> anyhow::Result<Bundle> {
-    let picture = read::picture(client, namespace, name).await?;
+    let snapshot = read::snapshot(client, namespace, name).await?;
     let mut missing = Vec::new();
     let mut told = |what: &str, error: &kube::Error| missing.push(format!("{what}: {error}"));
     let server = client.apiserver_version().await;
@@ -57,7 +57,7 @@ async fn gather(client: &Client, namespace: &str, name: &str) -> anyhow::Result<
     let events = events.list(&ListParams::default()).await;
     let events = events.inspect_err(|error| told("events", error)).map(|list| list.items);
     let logs = operators(client, &mut told).await;
-    let outage = super::liveness::outage(client, Some(&picture.cluster)).await;
+    let outage = super::liveness::outage(client, Some(&snapshot.cluster)).await;
     let outage = outage.inspect_err(|error| missing.push(format!("leader Lease: {error:#}")));
     Ok(Bundle {
         outage: outage.unwrap_or_default(),
@@ -65,7 +65,7 @@ async fn gather(client: &Client, namespace: &str, name: &str) -> anyhow::Result<
         events: events.unwrap_or_default(),
         logs,
         missing,
-        picture,
+        snapshot,
     })
 }
 

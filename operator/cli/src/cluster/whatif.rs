@@ -13,7 +13,7 @@ use pvecm_core::conf::Document;
 use pvecm_core::ha::HaState;
 use pvecm_core::observed::{Claim, HostView, ObservedCluster};
 use pvecm_core::whatif::{
-    Asked, Electorate, Event, Faults, NoBaseline, Outcome, Part, SplitBrain, pairs,
+    Asked, Event, Faults, NoBaseline, Outcome, Part, SplitBrain, VoteModel, pairs,
     quorate_partition, singles,
 };
 use serde::Serialize;
@@ -55,11 +55,11 @@ pub struct Args {
 /// What follows from each failure that was asked about.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Answer {
+struct WhatIfOutput {
     cluster: String,
     /// All of it in one sentence.
     verdict: String,
-    failures: Vec<Told>,
+    failures: Vec<FailureResult>,
     /// The faults that the cluster already has. Each failure comes on top of them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     current_faults: Vec<String>,
@@ -75,7 +75,7 @@ struct Answer {
 /// One failure.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Told {
+struct FailureResult {
     failure: String,
     /// Whether one part goes on, and one only.
     survived: bool,
@@ -99,11 +99,11 @@ struct Cluster {
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let cluster = match (&args.cluster, &args.conf) {
         (Some(name), _) => {
-            let picture = online(async {
+            let snapshot = online(async {
                 let (client, namespace) = connection.connect().await?;
-                liveness::checked_picture(&client, &namespace, name, args.output).await
+                liveness::checked_snapshot(&client, &namespace, name, args.output).await
             })?;
-            match Cluster::of(&picture.cluster.name_any(), &picture.observed()) {
+            match Cluster::of(&snapshot.cluster.name_any(), &snapshot.observed()) {
                 Err(error) if error.is::<NoBaseline>() => {
                     return Ok(Verdict::refused(&format!(
                         "{name}: {error}; see `kubectl pvecm status {name}`"
@@ -148,7 +148,7 @@ impl Cluster {
         );
         let text = files().find_map(|file| file.text.clone()).with_context(no_file)?;
         let ha = hosts.iter().map(|host| (host.hostname.clone(), host.ha)).collect();
-        let faults = Faults::of(&Electorate::of(&Document::parse(text.as_bytes()))?, &hosts);
+        let faults = Faults::of(&VoteModel::of(&Document::parse(text.as_bytes()))?, &hosts);
         let assumed = if faults == Faults::default() {
             "all nodes are up and quorate, as they are now"
         } else {
@@ -158,9 +158,9 @@ impl Cluster {
     }
 }
 
-fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<Answer> {
+fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<WhatIfOutput> {
     let Cluster { name, text, ha, faults, assumed } = cluster;
-    let electorate = Electorate::of(&Document::parse(text.as_bytes()))?;
+    let electorate = VoteModel::of(&Document::parse(text.as_bytes()))?;
     let named = |(at, state): (&String, &HaState)| {
         let node = electorate.nodes().iter().find(|node| node.name == *at)?;
         Some((node.id, *state))
@@ -168,7 +168,7 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<Answer> {
     let ha = ha.iter().filter_map(named).collect();
     let failure = |event: &Event| {
         let outcome = Outcome::of(&electorate, &faults.added_to(&electorate, event))?;
-        anyhow::Ok(Told {
+        anyhow::Ok(FailureResult {
             failure: event.called(&electorate).to_string(),
             survived: outcome.is_survived(),
             split_brain: outcome.is_split_brain(),
@@ -189,7 +189,7 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<Answer> {
             None
         }
     };
-    Ok(Answer {
+    Ok(WhatIfOutput {
         cluster: name.clone(),
         verdict: verdict(&failures, args.all_pairs),
         failures,
@@ -200,7 +200,7 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<Answer> {
     })
 }
 
-fn events(electorate: &Electorate, faults: &Faults, args: &Args) -> anyhow::Result<Vec<Event>> {
+fn events(electorate: &VoteModel, faults: &Faults, args: &Args) -> anyhow::Result<Vec<Event>> {
     let Args { lose, cut, partition, all_pairs, .. } = args;
     let is_new = |event: &Event| !faults.overlaps(electorate, event);
     if *all_pairs {
@@ -215,7 +215,7 @@ fn events(electorate: &Electorate, faults: &Faults, args: &Args) -> anyhow::Resu
     Ok(vec![Event::read(electorate, &asked)?])
 }
 
-fn verdict(failures: &[Told], pairs: bool) -> String {
+fn verdict(failures: &[FailureResult], pairs: bool) -> String {
     if let [only] = failures {
         return format!("{}: {}", only.failure, only.verdict);
     }
@@ -236,9 +236,16 @@ fn verdict(failures: &[Told], pairs: bool) -> String {
     }
 }
 
-fn shown(answer: &Answer) -> String {
-    let Answer { cluster, verdict, failures, current_faults, split_brain_when, notes, assumed } =
-        answer;
+fn shown(answer: &WhatIfOutput) -> String {
+    let WhatIfOutput {
+        cluster,
+        verdict,
+        failures,
+        current_faults,
+        split_brain_when,
+        notes,
+        assumed,
+    } = answer;
     let mut out = format!("{cluster}: {verdict}\n");
     for fault in current_faults {
         out.push_str(&format!("Current fault: {fault}\n"));
@@ -268,7 +275,7 @@ fn shown(answer: &Answer) -> String {
     out
 }
 
-fn row(failure: &Told) -> [String; 3] {
+fn row(failure: &FailureResult) -> [String; 3] {
     let survived = match (failure.survived, failure.split_brain) {
         (true, _) => "yes",
         (false, true) => "SPLIT",

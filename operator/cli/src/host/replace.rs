@@ -37,7 +37,7 @@ async fn step(
     (name, because): (&str, Option<String>),
     until: Instant,
 ) -> anyhow::Result<Verdict> {
-    let sight = Sight::take(client, namespace, name).await?;
+    let sight = Snapshot::take(client, namespace, name).await?;
     let now = Timestamp::now();
     if !sight.is_dead(now) {
         if heard(&sight.host) && sight.was_declared_dead() {
@@ -61,19 +61,19 @@ async fn step(
     }
     let sight = removed(client, namespace, name, until).await?;
     match sight.stand() {
-        Stand::Listed(why) => {
+        ReplaceState::Listed(why) => {
             Ok(Verdict::refused(&format!("{name} is not off the list yet: {why}")))
         }
-        Stand::OldIsBack => Ok(Verdict::refused(&format!(
+        ReplaceState::OldIsBack => Ok(Verdict::refused(&format!(
             "{name} is off the list, and what is heard is the old machine, which puts its files away: power it off. \
              If it is the new one, enrolled before the old one was off the list, let it join with \
              `kubectl pvecm host back {name} -n {namespace}`"
         ))),
-        Stand::Away => {
+        ReplaceState::Away => {
             println!("{}", next(name, namespace));
             Ok(Verdict::Fine)
         }
-        Stand::NewIsHere => set(client, namespace, (name, None), Timestamp::now()).await,
+        ReplaceState::NewIsHere => set(client, namespace, (name, None), Timestamp::now()).await,
     }
 }
 
@@ -83,10 +83,10 @@ async fn removed(
     namespace: &str,
     name: &str,
     until: Instant,
-) -> anyhow::Result<Sight> {
+) -> anyhow::Result<Snapshot> {
     loop {
-        let sight = Sight::take(client, namespace, name).await?;
-        let waits = matches!(sight.stand(), Stand::Listed(_))
+        let sight = Snapshot::take(client, namespace, name).await?;
+        let waits = matches!(sight.stand(), ReplaceState::Listed(_))
             && !heard(&sight.host)
             && !sight.waits_for_approval();
         if !waits || Instant::now() >= until {
@@ -106,7 +106,7 @@ fn next(name: &str, namespace: &str) -> String {
 
 /// Where things stand with a host that is declared dead.
 #[derive(Debug, PartialEq, Eq)]
-enum Stand {
+enum ReplaceState {
     /// The others have not taken it off their list, because of this.
     Listed(String),
     /// The machine that was removed is heard.
@@ -119,13 +119,13 @@ enum Stand {
 
 /// All objects that say something about it.
 #[derive(Debug)]
-struct Sight {
+struct Snapshot {
     host: PveHost,
     others: Vec<PveHost>,
     clusters: Vec<PveCluster>,
 }
 
-impl Sight {
+impl Snapshot {
     async fn take(client: &Client, namespace: &str, name: &str) -> anyhow::Result<Self> {
         let all = ListParams::default();
         let hosts: Api<PveHost> = Api::namespaced(client.clone(), namespace);
@@ -148,19 +148,19 @@ impl Sight {
         self.host.spec.absence.as_ref().is_some_and(|stated| stated.kind == AbsenceKind::Dead)
     }
 
-    fn stand(&self) -> Stand {
+    fn stand(&self) -> ReplaceState {
         if let Some(why) = self.clusters.iter().find_map(|cluster| self.is_listed(cluster)) {
             let speaks =
                 "its agent is heard: power the machine off, or stop the agent of the new one";
-            return Stand::Listed(if heard(&self.host) { speaks.to_owned() } else { why });
+            return ReplaceState::Listed(if heard(&self.host) { speaks.to_owned() } else { why });
         }
         let machine = self.host.status.as_ref().and_then(|status| status.machine_id.as_ref());
         let statuses = self.others.iter().filter_map(|other| other.status.as_ref());
         let mut buried = statuses.flat_map(|status| &status.tombstones);
         match (heard(&self.host), buried.any(|gone| gone.machine_id.as_ref() == machine)) {
-            (false, _) => Stand::Away,
-            (true, true) => Stand::OldIsBack,
-            (true, false) => Stand::NewIsHere,
+            (false, _) => ReplaceState::Away,
+            (true, true) => ReplaceState::OldIsBack,
+            (true, false) => ReplaceState::NewIsHere,
         }
     }
 

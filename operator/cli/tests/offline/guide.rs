@@ -4,14 +4,14 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
-use crate::sandbox::Desk;
+use crate::sandbox::Sandbox;
 
 /// What a command has that needs no cluster.
 const OFFLINE: [&str; 4] = ["kubectl pvecm conf ", " --conf ", " --file ", " --reason "];
 
 /// The page with the output of every command in its console blocks made anew, and how many were run.
 fn made_anew(page: &str) -> (String, usize) {
-    let desk = Desk::new();
+    let sandbox = Sandbox::new();
     let (mut text, mut in_console, mut runs, mut count) = (String::new(), false, false, 0);
     for line in page.lines() {
         let is_fence = line.starts_with("```");
@@ -21,7 +21,7 @@ fn made_anew(page: &str) -> (String, usize) {
             .map_or(runs && !is_fence, |command| OFFLINE.iter().any(|word| command.contains(word)));
         match command.filter(|_| runs) {
             Some(command) => {
-                write!(text, "{line}\n{}", desk.shell(command).stdout).unwrap();
+                write!(text, "{line}\n{}", sandbox.shell(command).stdout).unwrap();
                 count += 1;
             }
             None if runs => {}

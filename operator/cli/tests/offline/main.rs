@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
 
-mod sandbox;
 mod edit;
 mod guide;
 mod output;
+mod sandbox;

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use tempfile::TempDir;
 
 /// A folder of its own for every test, gone when dropped.
-pub struct Desk(TempDir);
+pub struct Sandbox(TempDir);
 
 /// How a command ended.
 #[derive(Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub struct Ended {
     pub stderr: String,
 }
 
-impl Desk {
+impl Sandbox {
     pub fn new() -> Self {
         let folder = TempDir::new().unwrap();
         let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/offline/samples");

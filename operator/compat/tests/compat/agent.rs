@@ -3,11 +3,11 @@
 use std::fs;
 use std::sync::Arc;
 
-use pvecm_agent::api::read_bootstrap;
-use pvecm_agent::boot_check::{Hold, Holding as _};
 use pvecm_agent::adapters::FileStore;
-use pvecm_agent::ledger::Book;
+use pvecm_agent::api::read_bootstrap;
+use pvecm_agent::boot_check::{BlockRecord as _, StartBlock};
 use pvecm_agent::encryption::SealingKey;
+use pvecm_agent::ledger::LedgerFile;
 use pvecm_compat::{PREVIOUS, stored, stored_path};
 use pvecm_core::protocol::Message;
 use pvecm_crds::yaml;
@@ -33,10 +33,10 @@ fn copy(file: &str) -> (TempDir, FileStore) {
 fn the_ledger_is_read_whole_and_keeps_everything_when_it_is_written_again() {
     let (_directory, store) = copy("ledger.json");
     let path = store.0.clone();
-    let mut book = Book::open(Arc::new(store)).unwrap();
+    let mut ledger_file = LedgerFile::open(Arc::new(store)).unwrap();
     let mut expected = json("ledger.json");
-    assert_whole(&expected, book.ledger());
-    book.change(|ledger| ledger.key_generation = 99).unwrap();
+    assert_whole(&expected, ledger_file.ledger());
+    ledger_file.change(|ledger| ledger.key_generation = 99).unwrap();
     expected["keyGeneration"] = 99.into();
     assert_whole(&expected, &serde_json::from_slice::<Value>(&fs::read(path).unwrap()).unwrap());
 }
@@ -62,7 +62,7 @@ fn the_sealing_key_has_the_same_public_key_and_decrypts_what_was_encrypted_for_i
 #[test]
 fn the_boot_check_finds_the_block_that_the_previous_agent_set() {
     let blocked = stored(PREVIOUS, "held/corosync.conf");
-    let held = Hold::at(&stored_path(PREVIOUS, "")).reason(blocked.as_bytes()).unwrap();
+    let held = StartBlock::at(&stored_path(PREVIOUS, "")).reason(blocked.as_bytes()).unwrap();
     assert_whole(&json("held/because.json"), &held);
 }
 

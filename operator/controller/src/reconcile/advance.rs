@@ -55,7 +55,7 @@ impl OpenChange {
 
 /// What `drive` looks at besides the change itself.
 #[derive(Debug, Clone, Copy)]
-pub struct Surroundings<'a> {
+pub struct AdvanceContext<'a> {
     /// The hosts as they are.
     pub hosts: &'a BTreeMap<HostName, HostView>,
     /// The spec's generation; `None`: the cluster's object is gone.
@@ -115,7 +115,7 @@ pub enum Next {
 
 /// Decides what becomes of an open change.
 #[must_use]
-pub fn drive(change: &OpenChange, around: Surroundings<'_>) -> Next {
+pub fn drive(change: &OpenChange, around: AdvanceContext<'_>) -> Next {
     if change.overtaken && change.released == 0 {
         return Next::Finish(Ending::Superseded, "a newer change was made meanwhile".to_owned());
     }
@@ -162,7 +162,7 @@ pub(super) fn next_stage(change: &OpenChange) -> Option<&Stage> {
 }
 
 /// Nothing is released yet: begin, or drop a change whose reason is gone.
-fn before(change: &OpenChange, around: Surroundings<'_>) -> Next {
+fn before(change: &OpenChange, around: AdvanceContext<'_>) -> Next {
     let superseded = |why: &str| Next::Finish(Ending::Superseded, why.to_owned());
     if change.ending || around.generation.is_none() {
         return superseded("deleted before it began");
@@ -203,7 +203,7 @@ fn is_lost(change: &OpenChange, hosts: &BTreeMap<HostName, HostView>) -> bool {
 /// The released stage is in force everywhere: release the next one, or end the change here. A change that is being
 /// deleted still goes on if the next stage restores missing votes and can begin now: nobody is to be left with a
 /// vote missing.
-fn at_boundary(change: &OpenChange, around: Surroundings<'_>) -> Next {
+fn at_boundary(change: &OpenChange, around: AdvanceContext<'_>) -> Next {
     let Some(next) = next_stage(change) else {
         return Next::Finish(Ending::Succeeded, "in force on every host".to_owned());
     };
@@ -218,7 +218,7 @@ fn at_boundary(change: &OpenChange, around: Surroundings<'_>) -> Next {
 }
 
 /// Releases the next stage if every host that it concerns is ready for it.
-fn step(change: &OpenChange, around: Surroundings<'_>, parent: Option<Digest>) -> Next {
+fn step(change: &OpenChange, around: AdvanceContext<'_>, parent: Option<Digest>) -> Next {
     let Some(stage) = next_stage(change) else {
         return Next::Finish(Ending::Failed, "it has no stages".to_owned());
     };

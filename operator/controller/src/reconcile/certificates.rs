@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use pvecm_core::change::Stage;
-use pvecm_core::qdevice::{LaidView, SecretView};
 use pvecm_core::ids::{Digest, HostName};
 use pvecm_core::observed::HostView;
 use pvecm_core::plan::Blocker;
+use pvecm_core::qdevice::{SecretView, StagedCertificateView};
 
 use super::advance::OpenChange;
 use super::observe::Observation;
@@ -30,8 +30,10 @@ pub enum Issued<'a> {
 pub fn issued<'a>(host: &HostView, witnesses: &'a BTreeMap<HostName, Witness>) -> Issued<'a> {
     let (certificate, request) = match &host.device.laid {
         None => return Issued::Unasked,
-        Some(LaidView { request: None, .. }) => return Issued::Taken,
-        Some(LaidView { certificate, request: Some(request) }) => (certificate, request),
+        Some(StagedCertificateView { request: None, .. }) => return Issued::Taken,
+        Some(StagedCertificateView { certificate, request: Some(request) }) => {
+            (certificate, request)
+        }
     };
     let request = Digest::of(request.as_bytes());
     let mut issuers = witnesses.values().map(|witness| &witness.view.certificates);

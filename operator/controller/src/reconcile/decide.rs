@@ -13,19 +13,22 @@ use pvecm_core::desired::{DesiredCluster, HighAvailability};
 use pvecm_core::guard::{Refusal, guard};
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::HostName;
-use pvecm_core::removed_nodes::is_listed;
 use pvecm_core::observed::{Claim, HostView};
 use pvecm_core::plan::{Blocker, Class, Planned, Report, State, plan};
+use pvecm_core::removed_nodes::is_listed;
 use pvecm_crds::PveChange;
 use pvecm_crds::change::Outcome;
 use pvecm_crds::condition::reason;
 use pvecm_crds::convert;
 
-use super::advance::{Ending, Next, OpenChange, Surroundings, drive};
+use super::advance::{AdvanceContext, Ending, Next, OpenChange, drive};
+use super::handoff::{self, Handoff};
 use super::observe::{Observation, of_cluster};
-use super::handoff::{self, Passed};
-use super::{IN_FLIGHT, certificates, dissolution, relay_outcome, name_conflict, ha_cooldown, witness_registration};
-use crate::heartbeat::Heard;
+use super::{
+    IN_FLIGHT, certificates, dissolution, ha_cooldown, name_conflict, relay_outcome,
+    witness_registration,
+};
+use crate::heartbeat::Liveness;
 
 /// Changes that are kept per cluster.
 const KEPT: usize = 20;
@@ -44,30 +47,30 @@ pub enum Effect {
     /// Claim these hosts, or name another text to those that are claimed.
     Claim(Vec<HostName>),
     /// Give up the claim on these hosts.
-    LetGo(Vec<HostName>),
+    ReleaseHosts(Vec<HostName>),
     /// Put the cluster's entry in at a witness, or take it away there.
-    Serve(witness_registration::Due),
+    RegisterAtWitness(witness_registration::Registration),
     /// Create the change.
     Create(Box<Plan<Proven>>),
     /// Set what is on its way from host to host.
-    PassOn(Passed),
+    HandOff(Handoff),
     /// Pass on how far each host got: one of them cannot hear the others.
-    Tell,
+    RelayOutcome,
     /// Let the hosts begin this stage of the open change.
     Release(u32),
     /// Write the open change's outcome.
     Finish(Ending, String),
     /// Hold the cluster's object until its hosts are separated, or let it go.
-    HoldCluster(bool),
+    SetClusterFinalizer(bool),
     /// Take the finalizer from this change, which has its outcome.
-    Unhold(String),
+    RemoveFinalizer(String),
     /// Delete this change: more than enough newer ones are kept.
-    Forget(String),
+    DeleteChange(String),
 }
 
 /// Where the cluster stands, for its conditions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Stand {
+pub enum Status {
     /// All is as wanted, as far as the planner sees.
     Settled,
     /// Work goes on.
@@ -84,7 +87,7 @@ pub enum Stand {
 #[derive(Debug)]
 pub struct Verdict {
     /// Where the cluster stands.
-    pub stand: Stand,
+    pub stand: Status,
     /// The reason in one word.
     pub reason: String,
     /// The same in one sentence.
@@ -99,7 +102,7 @@ pub struct Verdict {
 
 impl Verdict {
     /// A verdict without an effect.
-    pub fn new(stand: Stand, reason: impl Into<String>, sentence: impl Into<String>) -> Self {
+    pub fn new(stand: Status, reason: impl Into<String>, sentence: impl Into<String>) -> Self {
         let (reason, sentence) = (reason.into(), sentence.into());
         Self { stand, reason, sentence, waiting: Vec::new(), effect: None, again: None }
     }
@@ -114,12 +117,12 @@ impl Verdict {
 pub fn decide(seen: &Observation) -> Verdict {
     let mut verdict = standing(seen);
     if let Some(held) = dissolution::hold(seen) {
-        verdict.effect = Some(Effect::HoldCluster(held));
+        verdict.effect = Some(Effect::SetClusterFinalizer(held));
     }
     if verdict.effect.is_none() {
         verdict.effect = tidy(seen);
     }
-    if matches!(verdict.effect, Some(Effect::LetGo(_))) {
+    if matches!(verdict.effect, Some(Effect::ReleaseHosts(_))) {
         verdict.again = Some(WITHOUT_THEM);
     }
     verdict
@@ -132,12 +135,12 @@ fn standing(seen: &Observation) -> Verdict {
         return open_change(seen, (change, object), desired);
     }
     match desired {
-        None => Verdict::new(Stand::Settled, reason::AS_WANTED, "the cluster's object is gone"),
+        None => Verdict::new(Status::Settled, reason::AS_WANTED, "the cluster's object is gone"),
         Some(Ok(desired)) => match namesake(seen) {
             Some(refused) => refused,
             None => next_change(seen, &desired),
         },
-        Some(Err(why)) => Verdict::new(Stand::Stalled, reason::INVALID_SPEC, why.to_string()),
+        Some(Err(why)) => Verdict::new(Status::Stalled, reason::INVALID_SPEC, why.to_string()),
     }
 }
 
@@ -145,23 +148,23 @@ fn standing(seen: &Observation) -> Verdict {
 fn namesake(seen: &Observation) -> Option<Verdict> {
     let (cluster, first) = (seen.cluster.as_deref()?, seen.namesake.as_deref()?);
     let sentence = name_conflict::sentence(cluster, first);
-    Some(Verdict::new(Stand::Stalled, reason::NAME_TAKEN, sentence))
+    Some(Verdict::new(Status::Stalled, reason::NAME_TAKEN, sentence))
 }
 
 /// The planner's report as a verdict.
 fn reported(seen: &Observation, report: Report) -> Verdict {
     let (stand, reason) = match report.state {
-        State::Settled => (Stand::Settled, reason::AS_WANTED),
-        State::Proposing => (Stand::Working, reason::CHANGE_IN_PROGRESS),
-        State::Waiting => (Stand::Paused, reason::PAUSED),
-        State::Reported => (Stand::Paused, reason::DRIFT_REPORTED),
+        State::Settled => (Status::Settled, reason::AS_WANTED),
+        State::Proposing => (Status::Working, reason::CHANGE_IN_PROGRESS),
+        State::Waiting => (Status::Paused, reason::PAUSED),
+        State::Reported => (Status::Paused, reason::DRIFT_REPORTED),
         // An operator that has just started has not heard everybody yet.
         State::Blocked(Blocker::HostNotConnected) if is_early(seen) => {
-            (Stand::Waiting, Blocker::HostNotConnected.reason())
+            (Status::Waiting, Blocker::HostNotConnected.reason())
         }
         State::Blocked(blocker) => match blocker.class() {
-            Class::Waiting => (Stand::Waiting, blocker.reason()),
-            Class::Blocked | Class::Invalid => (Stand::Stalled, blocker.reason()),
+            Class::Waiting => (Status::Waiting, blocker.reason()),
+            Class::Blocked | Class::Invalid => (Status::Stalled, blocker.reason()),
         },
     };
     Verdict { waiting: report.waiting_for, ..Verdict::new(stand, reason, report.sentence) }
@@ -176,7 +179,7 @@ fn next_change(seen: &Observation, desired: &DesiredCluster) -> Verdict {
         return verdict.with(Effect::Claim(unclaimed));
     }
     if let Some(due) = witness_registration::due(seen).filter(|_| !desired.rollout.paused) {
-        return verdict.with(Effect::Serve(due));
+        return verdict.with(Effect::RegisterAtWitness(due));
     }
     let Some(proposed) = proposed else { return verdict };
     if let Some(held) = held_back(seen, &proposed) {
@@ -200,7 +203,7 @@ fn open_change(
     let paused = seen.cluster.as_ref().is_some_and(|cluster| cluster.spec.rollout.paused);
     let generation = seen.cluster.as_ref().and_then(|cluster| cluster.metadata.generation);
     if let Some(due) = handoff::due(change, object, seen) {
-        return working(object.spec.plan.summary.clone()).with(Effect::PassOn(due));
+        return working(object.spec.plan.summary.clone()).with(Effect::HandOff(due));
     }
     let hosts = &seen.view.hosts;
     // A spec that is not understood allows nothing by itself.
@@ -212,7 +215,7 @@ fn open_change(
     let awaits = awaited.as_ref();
     let disarms = desired
         .is_some_and(|desired| desired.rollout.high_availability == HighAvailability::Disarm);
-    match drive(change, Surroundings { hosts, generation, paused, disarms, need, awaits }) {
+    match drive(change, AdvanceContext { hosts, generation, paused, disarms, need, awaits }) {
         Next::Release(1) => begin(seen, (change, object), desired),
         Next::Release(stage) => release(change, stage),
         Next::Finish(ending, why) => working(why.clone()).with(Effect::Finish(ending, why)),
@@ -221,17 +224,17 @@ fn open_change(
             let approve = format!("kubectl pvecm approve {} -n {namespace}", change.name);
             let what = (change.name.as_str(), object.spec.plan.summary.as_str());
             let sentence = approval::sentence(what, &change.stages, need, &approve);
-            Verdict::new(Stand::Waiting, reason::WAITING_FOR_APPROVAL, sentence)
+            Verdict::new(Status::Waiting, reason::WAITING_FOR_APPROVAL, sentence)
         }
         Next::WaitForWitness(why) => match awaits.and_then(|awaited| awaited.stalls) {
-            Some(blocker) => Verdict::new(Stand::Stalled, blocker.reason(), why),
-            None => Verdict::new(Stand::Waiting, reason::WAITING_FOR_HOST, why),
+            Some(blocker) => Verdict::new(Status::Stalled, blocker.reason(), why),
+            None => Verdict::new(Status::Waiting, reason::WAITING_FOR_HOST, why),
         },
         Next::Wait(why) if paused && change.released == 0 => {
-            Verdict::new(Stand::Paused, reason::PAUSED, why)
+            Verdict::new(Status::Paused, reason::PAUSED, why)
         }
         Next::Wait(why) if relay_outcome::due(change, object, hosts) => {
-            waiting(change, seen, why).with(Effect::Tell)
+            waiting(change, seen, why).with(Effect::RelayOutcome)
         }
         Next::Wait(why) => {
             let anew = enrolled_anew(seen);
@@ -249,17 +252,17 @@ fn waiting(change: &OpenChange, seen: &Observation, why: String) -> Verdict {
     let hosts = stages.flat_map(Stage::hosts).filter_map(|host| seen.view.hosts.get(host));
     let hosts: Vec<&HostView> = hosts.filter(|host| host.absence.is_none()).collect();
     if hosts.iter().any(|host| !host.connected) && !is_early(seen) {
-        Verdict::new(Stand::Stalled, Blocker::HostNotConnected.reason(), why)
+        Verdict::new(Status::Stalled, Blocker::HostNotConnected.reason(), why)
     } else if hosts.iter().any(|host| host.paused) {
-        Verdict::new(Stand::Stalled, Blocker::HostPaused.reason(), why)
+        Verdict::new(Status::Stalled, Blocker::HostPaused.reason(), why)
     } else {
-        Verdict::new(Stand::Waiting, reason::WAITING_FOR_HOST, why)
+        Verdict::new(Status::Waiting, reason::WAITING_FOR_HOST, why)
     }
 }
 
 /// Whether a host may be silent only because this process has not listened for long enough.
 fn is_early(seen: &Observation) -> bool {
-    seen.heard.values().any(|heard| *heard == Heard::Unknown)
+    seen.heard.values().any(|heard| *heard == Liveness::Unknown)
 }
 
 /// Hosts of an open change whose objects were deleted and made again: without a claim they obey nobody.
@@ -269,7 +272,7 @@ fn enrolled_anew(seen: &Observation) -> Vec<HostName> {
 }
 
 fn working(sentence: String) -> Verdict {
-    Verdict::new(Stand::Working, reason::CHANGE_IN_PROGRESS, sentence)
+    Verdict::new(Status::Working, reason::CHANGE_IN_PROGRESS, sentence)
 }
 
 fn release(change: &OpenChange, stage: u32) -> Verdict {
@@ -351,19 +354,19 @@ fn held_back(seen: &Observation, proposed: &Plan<Proposed>) -> Option<Verdict> {
         let sentence = format!(
             "{name} failed: {why}; it is tried again when the spec changes or {name} is deleted"
         );
-        return Some(Verdict::new(Stand::Stalled, reason::FAILED, sentence));
+        return Some(Verdict::new(Status::Stalled, reason::FAILED, sentence));
     }
     let Some(delay) = DELAYS.get(failures.len() - 1).filter(|_| failures.len() < TRIES) else {
         let sentence = format!(
             "undone {} times, the last time: {why}; it is tried again when the spec changes or {name} is deleted",
             failures.len()
         );
-        return Some(Verdict::new(Stand::Stalled, reason::ROLLED_BACK, sentence));
+        return Some(Verdict::new(Status::Stalled, reason::ROLLED_BACK, sentence));
     };
     let left = delay.checked_sub(seen.outcome_age).filter(|left| !left.is_zero())?;
     let sentence =
         format!("{name} was undone ({why}); it is tried again {} s later", delay.as_secs());
-    let mut verdict = Verdict::new(Stand::Waiting, reason::ROLLED_BACK, sentence);
+    let mut verdict = Verdict::new(Status::Waiting, reason::ROLLED_BACK, sentence);
     verdict.again = Some(left);
     Some(verdict)
 }
@@ -372,9 +375,10 @@ fn held_back(seen: &Observation, proposed: &Plan<Proposed>) -> Option<Verdict> {
 fn waits_for_ha(seen: &Observation, proposed: &Plan<Proposed>) -> Option<Verdict> {
     let last = seen.changes.last()?;
     let is_back = seen.view.hosts.values().any(|view| view.connected && view.ha == HaState::Active);
-    let left = ha_cooldown::left((last, seen.outcome_age), is_back, Stage::worst(&proposed.stages))?;
+    let left =
+        ha_cooldown::left((last, seen.outcome_age), is_back, Stage::worst(&proposed.stages))?;
     let sentence = format!("high availability comes back after {}", last.name_any());
-    let mut verdict = Verdict::new(Stand::Waiting, reason::WAITING_FOR_HOST, sentence);
+    let mut verdict = Verdict::new(Status::Waiting, reason::WAITING_FOR_HOST, sentence);
     verdict.again = Some(left);
     Some(verdict)
 }
@@ -387,7 +391,7 @@ fn counts(summary: &str, proposed: &Plan<Proposed>) -> bool {
 }
 
 fn refused(refusal: &Refusal) -> Verdict {
-    Verdict::new(Stand::Stalled, refusal.reason(), refusal.sentence())
+    Verdict::new(Status::Stalled, refusal.reason(), refusal.sentence())
 }
 
 /// Whether a host has the file of a cluster of another name.
@@ -422,7 +426,7 @@ fn no_longer_ours(seen: &Observation) -> Vec<HostName> {
 
 /// Whether an entry at a witness may be written whatever the planner says: where it goes, and where an open
 /// change of this cluster has requests to be signed.
-fn is_for_now(due: &witness_registration::Due, seen: &Observation) -> bool {
+fn is_for_now(due: &witness_registration::Registration, seen: &Observation) -> bool {
     let paused = seen.cluster.as_ref().is_none_or(|cluster| cluster.spec.rollout.paused);
     due.entry.is_none() || seen.open.is_some() && !paused
 }
@@ -433,18 +437,18 @@ fn tidy(seen: &Observation) -> Option<Effect> {
     let held = |change: &PveChange| change.finalizers().iter().any(|name| name == IN_FLIGHT);
     let mut all = seen.changes.iter().map(AsRef::as_ref).filter(ended);
     if let Some(change) = all.find(|change| held(change)) {
-        return Some(Effect::Unhold(change.name_any()));
+        return Some(Effect::RemoveFinalizer(change.name_any()));
     }
     let free = no_longer_ours(seen);
     if !free.is_empty() {
-        return Some(Effect::LetGo(free));
+        return Some(Effect::ReleaseHosts(free));
     }
     if let Some(due) = witness_registration::due(seen).filter(|due| is_for_now(due, seen)) {
-        return Some(Effect::Serve(due));
+        return Some(Effect::RegisterAtWitness(due));
     }
     let oldest = seen.changes.first().filter(|_| seen.changes.len() > KEPT)?;
     (oldest.outcome().is_some() && oldest.metadata.deletion_timestamp.is_none())
-        .then(|| Effect::Forget(oldest.name_any()))
+        .then(|| Effect::DeleteChange(oldest.name_any()))
 }
 
 #[cfg(test)]

@@ -17,13 +17,13 @@ use pvecm_crds::reference::ClusterRef;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveChangeSpec, PveCluster, PveHost, convert, limited};
 use serde_json::json;
 
-use super::decide::Effect;
 use super::advance::{Ending, given_up};
+use super::decide::Effect;
+use super::handoff::Handoff;
 use super::observe::Observation;
-use super::handoff::Passed;
-use super::witness_registration::Due;
+use super::witness_registration::Registration;
 use super::{DISSOLVES, IN_FLIGHT};
-use crate::client::{Access, AccessError, MANAGER, Target};
+use crate::client::{ApiClient, ApiError, MANAGER, Target};
 
 /// Why an effect could not be carried out.
 #[derive(Debug, thiserror::Error)]
@@ -35,7 +35,7 @@ pub enum DispatchError {
         doing: &'static str,
         /// The cause.
         #[source]
-        source: AccessError,
+        source: ApiError,
     },
     /// What is in the Secret cannot be sealed for a host.
     #[error("cannot seal what is in the Secret for {host}: {why}")]
@@ -52,7 +52,7 @@ pub enum DispatchError {
 
 /// What was done, for events and the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Sent {
+pub enum Applied {
     /// A change was created under this name.
     Created(String),
     /// A stage was released.
@@ -60,9 +60,9 @@ pub enum Sent {
     /// A change got its outcome.
     Finished(String, Ending, String),
     /// Something that is no news to a user.
-    Quietly,
+    NoEvent,
     /// A cluster's object that is being deleted may go.
-    LetEnd,
+    DeletionAllowed,
     /// Somebody else was faster, or the object is no longer there.
     Nothing,
 }
@@ -71,59 +71,63 @@ pub enum Sent {
 pub async fn dispatch(
     effect: Effect,
     seen: &Observation,
-    access: &Access,
-) -> Result<Sent, DispatchError> {
+    access: &ApiClient,
+) -> Result<Applied, DispatchError> {
     let doing = effect.verb();
     carry_out(effect, seen, access).await.map_err(|error| match error {
-        Trouble::Access(source) => DispatchError::Access { doing, source },
-        Trouble::Plan(why) => DispatchError::Plan(why),
-        Trouble::Seal(host, why) => DispatchError::Seal { host, why },
+        Failure::Access(source) => DispatchError::Access { doing, source },
+        Failure::Plan(why) => DispatchError::Plan(why),
+        Failure::Seal(host, why) => DispatchError::Seal { host, why },
     })
 }
 
-enum Trouble {
-    Access(AccessError),
+enum Failure {
+    Access(ApiError),
     Plan(String),
     Seal(HostName, String),
 }
 
-impl From<AccessError> for Trouble {
-    fn from(error: AccessError) -> Self {
+impl From<ApiError> for Failure {
+    fn from(error: ApiError) -> Self {
         Self::Access(error)
     }
 }
 
-async fn carry_out(effect: Effect, seen: &Observation, access: &Access) -> Result<Sent, Trouble> {
+async fn carry_out(
+    effect: Effect,
+    seen: &Observation,
+    access: &ApiClient,
+) -> Result<Applied, Failure> {
     match effect {
         Effect::Claim(names) => claim(&names, seen, access).await?,
-        Effect::LetGo(names) => let_go(&names, seen, access).await?,
-        Effect::Serve(due) => serve(due, seen, access).await?,
+        Effect::ReleaseHosts(names) => let_go(&names, seen, access).await?,
+        Effect::RegisterAtWitness(due) => serve(due, seen, access).await?,
         Effect::Create(plan) => return create(&plan, seen, access).await,
-        Effect::PassOn(Passed { mut sealed, unsealed, certificates }) => {
+        Effect::HandOff(Handoff { mut sealed, unsealed, certificates }) => {
             sealed.extend(seal(&unsealed, seen)?);
             let set = |status: &mut PveChangeStatus| {
                 (status.sealed, status.certificates) = (sealed, certificates);
             };
             write(seen, access, None, set).await?;
         }
-        Effect::Tell => write(seen, access, None, |_status| ()).await?,
+        Effect::RelayOutcome => write(seen, access, None, |_status| ()).await?,
         Effect::Release(stage) => return Ok(release(stage, seen, access).await?),
         Effect::Finish(ending, why) => return Ok(finish(ending, why, seen, access).await?),
-        Effect::HoldCluster(held) => return Ok(hold_cluster(held, seen, access).await?),
-        Effect::Unhold(name) => {
+        Effect::SetClusterFinalizer(held) => return Ok(hold_cluster(held, seen, access).await?),
+        Effect::RemoveFinalizer(name) => {
             hold(&name, &[], seen, access).await?;
         }
-        Effect::Forget(name) => {
+        Effect::DeleteChange(name) => {
             if let Some(change) = seen.changes.iter().find(|change| change.name_any() == name) {
                 access.delete(&**change).await?;
             }
         }
     }
-    Ok(Sent::Quietly)
+    Ok(Applied::NoEvent)
 }
 
 /// Seals what is in the Secret for hosts, to the key of each.
-fn seal(hosts: &BTreeMap<HostName, String>, seen: &Observation) -> Result<Vec<SealedFor>, Trouble> {
+fn seal(hosts: &BTreeMap<HostName, String>, seen: &Observation) -> Result<Vec<SealedFor>, Failure> {
     let Some(bundle) = seen.secret.as_ref().and_then(|found| found.bundle.as_ref()) else {
         return Ok(Vec::new());
     };
@@ -132,14 +136,14 @@ fn seal(hosts: &BTreeMap<HostName, String>, seen: &Observation) -> Result<Vec<Se
         let sealed = recipient.and_then(|recipient| {
             age::encrypt_and_armor(&recipient, bundle).map_err(|error| error.to_string())
         });
-        let data = sealed.map_err(|why| Trouble::Seal(host.clone(), why))?;
+        let data = sealed.map_err(|why| Failure::Seal(host.clone(), why))?;
         Ok(SealedFor { host: host.to_string(), data })
     };
     hosts.iter().map(seal).collect()
 }
 
 /// Claims hosts for this cluster, each as it was read: the first claim holds.
-async fn claim(names: &[HostName], seen: &Observation, access: &Access) -> Result<(), AccessError> {
+async fn claim(names: &[HostName], seen: &Observation, access: &ApiClient) -> Result<(), ApiError> {
     let desired = |name| Some((seen.hosts.get(name)?, super::claim::desired(seen, name)?));
     let claims = names.iter().filter_map(desired).map(|(host, claim)| {
         let target = Target {
@@ -158,8 +162,8 @@ async fn claim(names: &[HostName], seen: &Observation, access: &Access) -> Resul
 async fn let_go(
     names: &[HostName],
     seen: &Observation,
-    access: &Access,
-) -> Result<(), AccessError> {
+    access: &ApiClient,
+) -> Result<(), ApiError> {
     for host in names.iter().filter_map(|name| seen.hosts.get(name)) {
         let target = Target {
             namespace: &seen.key.namespace,
@@ -174,8 +178,8 @@ async fn let_go(
 
 /// Writes the cluster's entry at a witness, or takes it away, as that was read: the first that has a name holds it.
 /// A field manager of its own per name lets several clusters write to one list, each its own entry.
-async fn serve(due: Due, seen: &Observation, access: &Access) -> Result<(), AccessError> {
-    let Due { witness, entry } = due;
+async fn serve(due: Registration, seen: &Observation, access: &ApiClient) -> Result<(), ApiError> {
+    let Registration { witness, entry } = due;
     let (Some(cluster), Some(found)) = (&seen.cluster, seen.witnesses.get(&witness)) else {
         return Ok(());
     };
@@ -191,12 +195,16 @@ async fn serve(due: Due, seen: &Observation, access: &Access) -> Result<(), Acce
 
 /// Creates the change under the number above every other. A name that is taken means that another
 /// pass was faster, here or in another process: read again.
-async fn create(plan: &Plan<Proven>, seen: &Observation, access: &Access) -> Result<Sent, Trouble> {
-    let Some(cluster) = &seen.cluster else { return Ok(Sent::Nothing) };
+async fn create(
+    plan: &Plan<Proven>,
+    seen: &Observation,
+    access: &ApiClient,
+) -> Result<Applied, Failure> {
+    let Some(cluster) = &seen.cluster else { return Ok(Applied::Nothing) };
     let number = seen.view.last_change.next();
-    let change = object(plan, number.0, cluster).map_err(Trouble::Plan)?;
+    let change = object(plan, number.0, cluster).map_err(Failure::Plan)?;
     let created = access.create(&seen.key.namespace, &change).await?;
-    Ok(if created { Sent::Created(change.name_any()) } else { Sent::Nothing })
+    Ok(if created { Applied::Created(change.name_any()) } else { Applied::Nothing })
 }
 
 fn object(plan: &Plan<Proven>, number: u64, cluster: &PveCluster) -> Result<PveChange, String> {
@@ -228,8 +236,8 @@ fn object(plan: &Plan<Proven>, number: u64, cluster: &PveCluster) -> Result<PveC
 }
 
 /// Releases a stage. The first one is held by the finalizer before any host may act on it.
-async fn release(stage: u32, seen: &Observation, access: &Access) -> Result<Sent, AccessError> {
-    let Some((change, object)) = &seen.open else { return Ok(Sent::Nothing) };
+async fn release(stage: u32, seen: &Observation, access: &ApiClient) -> Result<Applied, ApiError> {
+    let Some((change, object)) = &seen.open else { return Ok(Applied::Nothing) };
     let held = object.finalizers().iter().any(|name| name == IN_FLIGHT);
     let version = if held { None } else { hold(&change.name, &[IN_FLIGHT], seen, access).await? };
     let total = change.stages.len();
@@ -240,16 +248,16 @@ async fn release(stage: u32, seen: &Observation, access: &Access) -> Result<Sent
         status.stage = Some(format!("{stage}/{total}"));
     })
     .await?;
-    Ok(Sent::Released(change.name.clone(), stage))
+    Ok(Applied::Released(change.name.clone(), stage))
 }
 
 async fn finish(
     ending: Ending,
     why: String,
     seen: &Observation,
-    access: &Access,
-) -> Result<Sent, AccessError> {
-    let Some((change, _)) = &seen.open else { return Ok(Sent::Nothing) };
+    access: &ApiClient,
+) -> Result<Applied, ApiError> {
+    let Some((change, _)) = &seen.open else { return Ok(Applied::Nothing) };
     let outcome = match ending {
         Ending::Succeeded => Outcome::Succeeded,
         Ending::RolledBack => Outcome::RolledBack,
@@ -272,7 +280,7 @@ async fn finish(
         (status.sealed, status.certificates) = Default::default();
     })
     .await?;
-    Ok(Sent::Finished(change.name.clone(), ending, why))
+    Ok(Applied::Finished(change.name.clone(), ending, why))
 }
 
 /// Writes the open change's status: what it was, the hosts' words as they are now, and one edit. It
@@ -280,10 +288,10 @@ async fn finish(
 /// stale pass never takes a release back.
 async fn write(
     seen: &Observation,
-    access: &Access,
+    access: &ApiClient,
     written: Option<String>,
     edit: impl FnOnce(&mut PveChangeStatus),
-) -> Result<(), AccessError> {
+) -> Result<(), ApiError> {
     let Some((change, object)) = &seen.open else { return Ok(()) };
     let mut status = object.status.clone().unwrap_or_default();
     status.hosts = progress(seen);
@@ -317,9 +325,9 @@ fn progress(seen: &Observation) -> Vec<HostProgress> {
 async fn hold_cluster(
     held: bool,
     seen: &Observation,
-    access: &Access,
-) -> Result<Sent, AccessError> {
-    let Some(cluster) = &seen.cluster else { return Ok(Sent::Nothing) };
+    access: &ApiClient,
+) -> Result<Applied, ApiError> {
+    let Some(cluster) = &seen.cluster else { return Ok(Applied::Nothing) };
     let target = Target {
         namespace: &seen.key.namespace,
         name: &seen.key.name,
@@ -329,7 +337,7 @@ async fn hold_cluster(
     let finalizers: &[&str] = if held { &[DISSOLVES] } else { &[] };
     access.apply_finalizers::<PveCluster>(target, finalizers).await?;
     let ends = !held && cluster.metadata.deletion_timestamp.is_some();
-    Ok(if ends { Sent::LetEnd } else { Sent::Quietly })
+    Ok(if ends { Applied::DeletionAllowed } else { Applied::NoEvent })
 }
 
 /// Sets the finalizers on a change; the version that it then has.
@@ -337,8 +345,8 @@ async fn hold(
     name: &str,
     finalizers: &[&str],
     seen: &Observation,
-    access: &Access,
-) -> Result<Option<String>, AccessError> {
+    access: &ApiClient,
+) -> Result<Option<String>, ApiError> {
     // After a restore from a backup, a change that was read as ended may be under way again.
     let read = seen.changes.iter().find(|change| change.name_any() == name);
     let version = read.and_then(|change| change.metadata.resource_version.as_deref());
@@ -351,16 +359,16 @@ impl Effect {
     const fn verb(&self) -> &'static str {
         match self {
             Self::Claim(_) => "claim hosts",
-            Self::LetGo(_) => "give up the claim on hosts",
-            Self::Serve(_) => "tell a witness whom it votes for",
+            Self::ReleaseHosts(_) => "give up the claim on hosts",
+            Self::RegisterAtWitness(_) => "tell a witness whom it votes for",
             Self::Create(_) => "create a change",
-            Self::PassOn(_) => "pass on what one host has for another",
-            Self::Tell => "pass on what became of a stage",
+            Self::HandOff(_) => "pass on what one host has for another",
+            Self::RelayOutcome => "pass on what became of a stage",
             Self::Release(_) => "release a stage",
             Self::Finish(..) => "write a change's outcome",
-            Self::HoldCluster(_) => "hold the cluster, or let it go",
-            Self::Unhold(_) => "take the finalizer from a change",
-            Self::Forget(_) => "delete an old change",
+            Self::SetClusterFinalizer(_) => "hold the cluster, or let it go",
+            Self::RemoveFinalizer(_) => "take the finalizer from a change",
+            Self::DeleteChange(_) => "delete an old change",
         }
     }
 }

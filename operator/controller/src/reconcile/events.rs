@@ -8,8 +8,8 @@ use pvecm_core::plan::Blocker;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveChange, limited};
 
-use super::dispatch::Sent;
 use super::advance::Ending;
+use super::dispatch::Applied;
 use super::observe::Observation;
 use crate::context::Context;
 
@@ -18,9 +18,9 @@ macro_rules! news {
     ($($(#[$doc:meta])+ $name:ident: $type:ident,)+) => {
         /// What is told. The variant's name is the event's reason.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub enum News { $($(#[$doc])+ $name),+ }
+        pub enum ClusterEvent { $($(#[$doc])+ $name),+ }
 
-        impl News {
+        impl ClusterEvent {
             #[cfg(test)]
             const ALL: &'static [Self] = &[$(Self::$name),+];
 
@@ -61,16 +61,18 @@ news! {
 }
 
 /// Tells what a pass has just done, and logs it.
-pub async fn tell(seen: &Observation, sent: &Sent, context: &Context) {
+pub async fn tell(seen: &Observation, sent: &Applied, context: &Context) {
     let (news, name, note) = match sent {
         // No event: stages come and go within seconds, and the change's own object shows them.
-        Sent::Released(_, stage) => return log_release(*stage),
-        Sent::Created(name) => (News::ChangeCreated, name, format!("created change {name}")),
-        Sent::Finished(name, ending, why) => {
+        Applied::Released(_, stage) => return log_release(*stage),
+        Applied::Created(name) => {
+            (ClusterEvent::ChangeCreated, name, format!("created change {name}"))
+        }
+        Applied::Finished(name, ending, why) => {
             context.metrics.ended(*ending);
             (ended(*ending), name, format!("{name}: {why}"))
         }
-        Sent::Quietly | Sent::LetEnd | Sent::Nothing => return,
+        Applied::NoEvent | Applied::DeletionAllowed | Applied::Nothing => return,
     };
     log(seen, news, &note);
     publish(seen, (news, &note), Some(name), context).await;
@@ -80,18 +82,18 @@ fn log_release(stage: u32) {
     tracing::info!(stage, "stage released");
 }
 
-fn log(seen: &Observation, news: News, note: &str) {
+fn log(seen: &Observation, news: ClusterEvent, note: &str) {
     // The one that was just created is not among what was seen.
     let change = seen.open.as_ref().map_or(seen.view.last_change.next(), |(open, _)| open.number);
     tracing::info!(change = change.0, reason = ?news, note, "change moved");
 }
 
-const fn ended(ending: Ending) -> News {
+const fn ended(ending: Ending) -> ClusterEvent {
     match ending {
-        Ending::Succeeded => News::ChangeSucceeded,
-        Ending::RolledBack => News::ChangeRolledBack,
-        Ending::Superseded => News::ChangeSuperseded,
-        Ending::Failed => News::ChangeFailed,
+        Ending::Succeeded => ClusterEvent::ChangeSucceeded,
+        Ending::RolledBack => ClusterEvent::ChangeRolledBack,
+        Ending::Superseded => ClusterEvent::ChangeSuperseded,
+        Ending::Failed => ClusterEvent::ChangeFailed,
     }
 }
 
@@ -103,14 +105,14 @@ pub async fn moved(seen: &Observation, now: &[Condition], context: &Context) {
         let old = before.iter().find(|old| old.type_ == condition.type_);
         let Some(news) = news(old, condition) else { continue };
         // Equal events are counted as one unless what they are about differs.
-        let open = seen.open.as_ref().filter(|_| news == News::WaitingForApproval);
+        let open = seen.open.as_ref().filter(|_| news == ClusterEvent::WaitingForApproval);
         let change = open.map(|(change, _)| &change.name);
         publish(seen, (news, &condition.message), change, context).await;
     }
 }
 
 /// What there is to tell of a condition. While its reason stays the same it was told.
-fn news(old: Option<&Condition>, now: &Condition) -> Option<News> {
+fn news(old: Option<&Condition>, now: &Condition) -> Option<ClusterEvent> {
     let (is_true, reason) = (now.status == "True", now.reason.as_str());
     let was = old.map(|old| old.reason.as_str()).unwrap_or_default();
     let was_true = old.is_some_and(|old| old.status == "True");
@@ -118,16 +120,16 @@ fn news(old: Option<&Condition>, now: &Condition) -> Option<News> {
     let (no_quorum, silent) = (Blocker::NotQuorate.reason(), reason::HEARTBEAT_STALE);
     match now.type_.as_str() {
         _ if is_same => None,
-        kind::STALLED if is_true => Some(News::Stalled),
+        kind::STALLED if is_true => Some(ClusterEvent::Stalled),
         kind::RECONCILING if is_true && reason == reason::WAITING_FOR_APPROVAL => {
-            Some(News::WaitingForApproval)
+            Some(ClusterEvent::WaitingForApproval)
         }
-        kind::DRIFTED if is_true && !was_true => Some(News::Drifted),
-        kind::QUORATE if reason == reason::SPLIT_BRAIN => Some(News::SplitBrain),
-        kind::QUORATE if reason == no_quorum => Some(News::QuorumLost),
-        kind::QUORATE if is_true && was == no_quorum => Some(News::QuorumRegained),
-        kind::HOSTS_CONNECTED if reason == silent => Some(News::HostsSilent),
-        kind::HOSTS_CONNECTED if is_true && was == silent => Some(News::HostsHeard),
+        kind::DRIFTED if is_true && !was_true => Some(ClusterEvent::Drifted),
+        kind::QUORATE if reason == reason::SPLIT_BRAIN => Some(ClusterEvent::SplitBrain),
+        kind::QUORATE if reason == no_quorum => Some(ClusterEvent::QuorumLost),
+        kind::QUORATE if is_true && was == no_quorum => Some(ClusterEvent::QuorumRegained),
+        kind::HOSTS_CONNECTED if reason == silent => Some(ClusterEvent::HostsSilent),
+        kind::HOSTS_CONNECTED if is_true && was == silent => Some(ClusterEvent::HostsHeard),
         _ => None,
     }
 }
@@ -135,7 +137,7 @@ fn news(old: Option<&Condition>, now: &Condition) -> Option<News> {
 /// Publishes an event. One that gets lost is not tried again: the conditions say the same.
 async fn publish(
     seen: &Observation,
-    (news, note): (News, &str),
+    (news, note): (ClusterEvent, &str),
     change: Option<&String>,
     context: &Context,
 ) {
@@ -163,8 +165,8 @@ mod tests {
 
     #[test]
     fn events_keep_their_reasons_and_types() {
-        let name = |news: &News| format!("{news:?}: {:?}", news.type_());
-        pvecm_compat::assert_kept("events", News::ALL.iter().map(name));
+        let name = |news: &ClusterEvent| format!("{news:?}: {:?}", news.type_());
+        pvecm_compat::assert_kept("events", ClusterEvent::ALL.iter().map(name));
     }
 
     #[test]
@@ -172,7 +174,7 @@ mod tests {
         const PAGE: &str = include_str!("../../../docs/reference/events.md");
         let rows = PAGE.lines().filter(|line| line.starts_with("| `"));
         let cells = |row: &'static str| row.split(" | ").take(2).collect::<Vec<_>>();
-        let wanted = News::ALL.iter().map(|news| {
+        let wanted = ClusterEvent::ALL.iter().map(|news| {
             let is_normal = matches!(news.type_(), EventType::Normal);
             [format!("| `{news:?}`"), if is_normal { "Normal" } else { "Warning" }.to_owned()]
         });
@@ -194,15 +196,20 @@ mod tests {
         let (quorate, lost) = (("True", "Quorate"), ("False", "NotQuorate"));
         let (unknown, unformed) = (("Unknown", "Unknown"), ("Unknown", "NotFormed"));
         for (kind, was, is, told) in [
-            (kind::HOSTS_CONNECTED, fine, stale, Some(News::HostsSilent)),
-            (kind::HOSTS_CONNECTED, unknown, stale, Some(News::HostsSilent)),
+            (kind::HOSTS_CONNECTED, fine, stale, Some(ClusterEvent::HostsSilent)),
+            (kind::HOSTS_CONNECTED, unknown, stale, Some(ClusterEvent::HostsSilent)),
             (kind::HOSTS_CONNECTED, fine, ("False", "HostAway"), None),
-            (kind::HOSTS_CONNECTED, stale, fine, Some(News::HostsHeard)),
+            (kind::HOSTS_CONNECTED, stale, fine, Some(ClusterEvent::HostsHeard)),
             (kind::HOSTS_CONNECTED, unknown, fine, None),
-            (kind::QUORATE, quorate, lost, Some(News::QuorumLost)),
-            (kind::QUORATE, lost, quorate, Some(News::QuorumRegained)),
+            (kind::QUORATE, quorate, lost, Some(ClusterEvent::QuorumLost)),
+            (kind::QUORATE, lost, quorate, Some(ClusterEvent::QuorumRegained)),
             (kind::QUORATE, unformed, quorate, None),
-            (kind::STALLED, ("True", "HostAway"), ("True", "NotQuorate"), Some(News::Stalled)),
+            (
+                kind::STALLED,
+                ("True", "HostAway"),
+                ("True", "NotQuorate"),
+                Some(ClusterEvent::Stalled),
+            ),
             (kind::STALLED, ("True", "HostAway"), ("False", "AsWanted"), None),
             (kind::READY, fine, lost, None),
         ] {

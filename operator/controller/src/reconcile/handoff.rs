@@ -9,18 +9,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use pvecm_core::change::Stage;
-use pvecm_core::qdevice::SecretView;
 use pvecm_core::ids::HostName;
+use pvecm_core::qdevice::SecretView;
 use pvecm_crds::change::{CertificateFor, SealedFor};
 use pvecm_crds::{PveChange, PveHost};
 
-use super::certificates::{Issued, issued};
 use super::advance::OpenChange;
+use super::certificates::{Issued, issued};
 use super::observe::Observation;
 
 /// What a change holds of it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Passed {
+pub struct Handoff {
     /// Secrets.
     pub sealed: Vec<SealedFor>,
     /// The hosts for which what is in the Secret has yet to be sealed, with the keys to which it is.
@@ -30,9 +30,9 @@ pub struct Passed {
 }
 
 /// What the open change should hold, if it holds something else.
-pub fn due(change: &OpenChange, object: &PveChange, seen: &Observation) -> Option<Passed> {
+pub fn due(change: &OpenChange, object: &PveChange, seen: &Observation) -> Option<Handoff> {
     let status = object.status.clone().unwrap_or_default();
-    let held = Passed {
+    let held = Handoff {
         sealed: status.sealed,
         unsealed: BTreeMap::new(),
         certificates: status.certificates,
@@ -40,7 +40,7 @@ pub fn due(change: &OpenChange, object: &PveChange, seen: &Observation) -> Optio
     let (kept, unsealed) = imported(change, &held.sealed, seen);
     let mut all = sealed_by_hosts(change, &seen.hosts);
     all.extend(kept);
-    let wanted = Passed {
+    let wanted = Handoff {
         sealed: all,
         unsealed,
         certificates: certificates(change, &held.certificates, seen),

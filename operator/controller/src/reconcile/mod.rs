@@ -5,22 +5,22 @@
 //! decision: the watch may have missed the very change that matters now. A pass keeps nothing for the
 //! next one.
 
+mod advance;
 mod certificates;
 mod claim;
 mod decide;
 mod dispatch;
 mod dissolution;
-mod advance;
-mod relay_outcome;
 mod events;
+mod ha_cooldown;
+mod handoff;
 mod name_conflict;
 mod observe;
-mod handoff;
-mod ha_cooldown;
-mod status;
-mod witness_registration;
+mod relay_outcome;
 mod secret;
 mod spans;
+mod status;
+mod witness_registration;
 mod witnesses;
 
 use std::panic::AssertUnwindSafe;
@@ -32,20 +32,20 @@ use pvecm_crds::condition::reason;
 use tracing::field::Empty;
 use tracing::{Instrument as _, Span};
 
-use crate::client::AccessError;
 use crate::backoff::spread;
+use crate::client::ApiError;
 use crate::context::Context;
+use crate::metrics::ReconcileResult;
 use crate::object_key::ClusterKey;
-use crate::metrics::Pass;
-use decide::{Stand, Verdict, decide};
-use dispatch::{DispatchError, Sent, dispatch};
-use observe::{Observation, ObserveError, Sight, observe};
+use decide::{Status, Verdict, decide};
+use dispatch::{Applied, DispatchError, dispatch};
+use observe::{Observation, ObserveError, ReadFrom, observe};
 use status::{report, report_unobserved};
 
 pub use advance::Ending;
-pub use status::ssh_keys::Unshared;
-pub use status::quorum::{Foretold, Question};
 pub use spans::Stages;
+pub use status::quorum::{Prediction, Question};
+pub use status::ssh_keys::Unshared;
 
 /// On a change from its first released stage to its outcome.
 pub const IN_FLIGHT: &str = "pvecm.io/in-flight";
@@ -73,7 +73,7 @@ pub enum Error {
     Dispatch(#[from] DispatchError),
     /// The status could not be written.
     #[error("cannot report")]
-    Report(#[source] AccessError),
+    Report(#[source] ApiError),
     /// A defect of ours.
     #[error("a pass panicked")]
     Panicked,
@@ -101,9 +101,9 @@ async fn pass_over(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
             events::tell(&seen, &sent, &context).await;
             let reported = match sent {
                 // The object is no longer there to report in.
-                Sent::LetEnd => Ok(()),
+                Applied::DeletionAllowed => Ok(()),
                 // What was seen is of the stage before. The release asks for the next pass, which finds the hosts at work.
-                Sent::Released(..) => tokio::time::sleep(BEGUN).map(Ok).await,
+                Applied::Released(..) => tokio::time::sleep(BEGUN).map(Ok).await,
                 _ => report(&seen, &verdict, &context).await.map_err(Error::Report),
             };
             verdict.again = verdict.again.into_iter().chain(status::recheck(&seen)).min();
@@ -114,7 +114,7 @@ async fn pass_over(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
     match (failed, verdict) {
         // Whoever writes now sees for himself.
         (Some(_), _) if !context.access.leads() => None,
-        (Some(error), _) => stumble(&key, &error, &context).await,
+        (Some(error), _) => handle_error(&key, &error, &context).await,
         (None, Some((verdict, sent))) => {
             context.cluster_backoff.reset(&key);
             context.metrics.seen(&key);
@@ -128,23 +128,23 @@ async fn pass_over(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
 struct Done {
     seen: Observation,
     verdict: Verdict,
-    sent: Sent,
+    sent: Applied,
 }
 
 /// Observe, decide, and carry out at most one effect.
 async fn step(key: &ClusterKey, context: &Context) -> Result<Done, Error> {
-    let seen = observe(key, Sight::Stored, context).await?;
+    let seen = observe(key, ReadFrom::Cache, context).await?;
     let verdict = decide(&seen);
     if verdict.effect.is_none() {
         mark(&seen);
-        return Ok(Done { seen, verdict, sent: Sent::Nothing });
+        return Ok(Done { seen, verdict, sent: Applied::Nothing });
     }
-    let seen = observe(key, Sight::Live, context).await?;
+    let seen = observe(key, ReadFrom::Live, context).await?;
     mark(&seen);
     let mut verdict = decide(&seen);
     let sent = match verdict.effect.take() {
         Some(effect) => dispatch(effect, &seen, &context.access).await?,
-        None => Sent::Nothing,
+        None => Applied::Nothing,
     };
     Ok(Done { seen, verdict, sent })
 }
@@ -160,43 +160,45 @@ fn mark(seen: &Observation) {
 }
 
 /// When to look again without being asked. What was just written comes back through the watch.
-fn next_look(verdict: &Verdict, sent: &Sent, context: &Context) -> Duration {
+fn next_look(verdict: &Verdict, sent: &Applied, context: &Context) -> Duration {
     let (outcome, period) = match (sent, verdict.stand) {
-        (Sent::Nothing, Stand::Settled | Stand::Paused) => (Pass::Idle, AT_REST),
-        (Sent::Nothing, Stand::Working | Stand::Waiting) => (Pass::Waiting, WAITING),
-        (Sent::Nothing, Stand::Stalled) => (Pass::Stalled, WAITING * 4),
+        (Applied::Nothing, Status::Settled | Status::Paused) => (ReconcileResult::Idle, AT_REST),
+        (Applied::Nothing, Status::Working | Status::Waiting) => {
+            (ReconcileResult::Waiting, WAITING)
+        }
+        (Applied::Nothing, Status::Stalled) => (ReconcileResult::Stalled, WAITING * 4),
         (
-            Sent::Created(_)
-            | Sent::Released(..)
-            | Sent::Finished(..)
-            | Sent::Quietly
-            | Sent::LetEnd,
+            Applied::Created(_)
+            | Applied::Released(..)
+            | Applied::Finished(..)
+            | Applied::NoEvent
+            | Applied::DeletionAllowed,
             _,
-        ) => (Pass::Acted, WAITING),
+        ) => (ReconcileResult::Acted, WAITING),
     };
     context.metrics.passed(outcome);
     verdict.again.map_or_else(|| spread(period), |again| again.min(period))
 }
 
 /// Counts a failed pass, logs it once with its causes, and tells the user from the third one on.
-async fn stumble(key: &ClusterKey, error: &Error, context: &Context) -> Option<Duration> {
+async fn handle_error(key: &ClusterKey, error: &Error, context: &Context) -> Option<Duration> {
     let panicked = matches!(error, Error::Panicked);
-    context.metrics.passed(if panicked { Pass::Panic } else { Pass::Error });
+    context.metrics.passed(if panicked { ReconcileResult::Panic } else { ReconcileResult::Error });
     let (count, wait) = context.cluster_backoff.failed(key.clone());
     let said = crate::chain(error);
     tracing::warn!(error = %said, count, "pass failed");
     if panicked || count >= TOLD_FROM {
-        confess(key, panicked, said, context).await;
+        report_error(key, panicked, said, context).await;
     }
     Some(wait)
 }
 
 /// Puts a failure into the status, as far as the API server takes it; the next pass tries again.
-async fn confess(key: &ClusterKey, panicked: bool, said: String, context: &Context) {
+async fn report_error(key: &ClusterKey, panicked: bool, said: String, context: &Context) {
     let verdict = if panicked {
-        Verdict::new(Stand::Stalled, reason::INTERNAL_ERROR, said)
+        Verdict::new(Status::Stalled, reason::INTERNAL_ERROR, said)
     } else {
-        Verdict::new(Stand::Waiting, reason::API_ERROR, said)
+        Verdict::new(Status::Waiting, reason::API_ERROR, said)
     };
     let reported = report_failure(key, &verdict, context).await;
     tracing::debug!(ok = reported.is_ok(), "failure reported");
@@ -206,8 +208,8 @@ async fn report_failure(
     key: &ClusterKey,
     verdict: &Verdict,
     context: &Context,
-) -> Result<(), AccessError> {
-    match observe(key, Sight::Stored, context).await {
+) -> Result<(), ApiError> {
+    match observe(key, ReadFrom::Cache, context).await {
         Ok(seen) => report(&seen, verdict, context).await,
         Err(_) => report_unobserved(key, verdict, context).await,
     }

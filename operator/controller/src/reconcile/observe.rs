@@ -19,16 +19,16 @@ use super::advance::{OpenChange, next_stage};
 use super::name_conflict::first_of_name;
 use super::secret;
 use super::witnesses::{self, Witness};
-use crate::client::AccessError;
+use crate::client::ApiError;
 use crate::context::Context;
-use crate::heartbeat::Heard;
+use crate::heartbeat::Liveness;
 use crate::object_key::{ClusterKey, HostKey};
 
 /// Where to look.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Sight {
+pub enum ReadFrom {
     /// At what the watches brought: free, and perhaps a moment old.
-    Stored,
+    Cache,
     /// At the API server: before anything that cannot be taken back.
     Live,
 }
@@ -38,7 +38,7 @@ pub enum Sight {
 pub enum ObserveError {
     /// A read failed.
     #[error("cannot read the cluster's objects")]
-    Access(#[from] AccessError),
+    Access(#[from] ApiError),
     /// An object says something that its schema should have refused.
     #[error("{object} is not understood: {why}")]
     NotUnderstood {
@@ -61,7 +61,7 @@ pub struct Observation {
     /// The hosts that the spec or an open change names, or this cluster has claimed, as far as they exist.
     pub hosts: BTreeMap<HostName, Arc<PveHost>>,
     /// Which of them are heard, and whether the witness is that the spec names.
-    pub heard: BTreeMap<HostName, Heard>,
+    pub heard: BTreeMap<HostName, Liveness>,
     /// Who votes for it from outside, or did.
     pub witnesses: BTreeMap<HostName, Witness>,
     /// The certificates for a QNetd that somebody else runs, where the spec names such.
@@ -83,7 +83,7 @@ pub struct Observation {
 /// Looks at one cluster.
 pub async fn observe(
     key: &ClusterKey,
-    sight: Sight,
+    sight: ReadFrom,
     context: &Context,
 ) -> Result<Observation, ObserveError> {
     let cluster = read_cluster(key, sight, context).await?;
@@ -159,23 +159,23 @@ fn join_deadline(change: &OpenChange, key: &ClusterKey, context: &Context) -> Op
 
 pub(super) async fn read_cluster(
     key: &ClusterKey,
-    sight: Sight,
+    sight: ReadFrom,
     context: &Context,
-) -> Result<Option<Arc<PveCluster>>, AccessError> {
+) -> Result<Option<Arc<PveCluster>>, ApiError> {
     match sight {
-        Sight::Stored => Ok(context.stores.cluster(key)),
-        Sight::Live => Ok(context.access.get(&key.namespace, &key.name).await?.map(Arc::new)),
+        ReadFrom::Cache => Ok(context.stores.cluster(key)),
+        ReadFrom::Live => Ok(context.access.get(&key.namespace, &key.name).await?.map(Arc::new)),
     }
 }
 
 async fn read_changes(
     key: &ClusterKey,
-    sight: Sight,
+    sight: ReadFrom,
     context: &Context,
-) -> Result<Vec<Arc<PveChange>>, AccessError> {
+) -> Result<Vec<Arc<PveChange>>, ApiError> {
     let mut changes = match sight {
-        Sight::Stored => context.stores.changes(key),
-        Sight::Live => {
+        ReadFrom::Cache => context.stores.changes(key),
+        ReadFrom::Live => {
             let label = format!("{CLUSTER_LABEL}={}", key.name);
             let found = context.access.list::<PveChange>(&key.namespace, &label).await?;
             found.into_iter().map(Arc::new).collect()
@@ -213,15 +213,15 @@ fn is_of(
 pub(super) async fn read_hosts(
     key: &ClusterKey,
     names: BTreeSet<String>,
-    sight: Sight,
+    sight: ReadFrom,
     context: &Context,
 ) -> Result<BTreeMap<HostName, Arc<PveHost>>, ObserveError> {
     let found: Vec<Arc<PveHost>> = match sight {
-        Sight::Stored => {
+        ReadFrom::Cache => {
             let key = |name: &String| HostKey::new(&key.namespace, name);
             names.iter().filter_map(|name| context.stores.host(&key(name))).collect()
         }
-        Sight::Live => {
+        ReadFrom::Live => {
             let reads = names.iter().map(|name| context.access.get(&key.namespace, name));
             try_join_all(reads).await?.into_iter().flatten().map(Arc::new).collect()
         }
@@ -271,12 +271,12 @@ fn open_change(
 /// The planner's view.
 fn view(
     hosts: &BTreeMap<HostName, Arc<PveHost>>,
-    heard: &BTreeMap<HostName, Heard>,
+    heard: &BTreeMap<HostName, Liveness>,
     changes: &[Arc<PveChange>],
     (uid, now): (Option<&str>, Timestamp),
 ) -> ObservedCluster {
     let hosts = hosts.iter().map(|(name, host)| {
-        let connected = heard.get(name) == Some(&Heard::Fresh);
+        let connected = heard.get(name) == Some(&Liveness::Fresh);
         (name, host.as_ref(), connected)
     });
     let changes: Vec<&PveChange> = changes.iter().map(AsRef::as_ref).collect();

@@ -8,15 +8,15 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
-use pvecm_core::qdevice::{Authority, SecretView};
 use pvecm_core::ids::Digest;
+use pvecm_core::qdevice::{Authority, SecretView};
 use pvecm_crds::PveCluster;
 use x509_cert::Certificate;
 use x509_cert::der::pem::LineEnding;
 use x509_cert::der::{Decode, DecodePem, Encode, EncodePem};
 use zeroize::Zeroizing;
 
-use crate::client::{Access, AccessError};
+use crate::client::{ApiClient, ApiError};
 use crate::object_key::ClusterKey;
 
 /// `QNetd`'s own certificate, as its own tool writes it: words, and PEM after them.
@@ -44,8 +44,8 @@ impl std::fmt::Debug for Found {
 pub async fn read(
     cluster: Option<&PveCluster>,
     key: &ClusterKey,
-    access: &Access,
-) -> Result<Option<Found>, AccessError> {
+    access: &ApiClient,
+) -> Result<Option<Found>, ApiError> {
     let Some(name) = cluster.and_then(|cluster| cluster.spec.secret()) else { return Ok(None) };
     let namespace = &key.namespace;
     let judged = match access.get::<Secret>(namespace, name).await {
@@ -56,7 +56,7 @@ pub async fn read(
             "there is no Secret {name} in the namespace {namespace}, which `quorum.device.certificatesSecretRef` \
              names: make it of {AUTHORITY} and {BUNDLE}"
         )),
-        Err(AccessError::Refused(error)) if is_forbidden(&error) => Err(format!(
+        Err(ApiError::Refused(error)) if is_forbidden(&error) => Err(format!(
             "the operator may not read the Secret {name}: give its ServiceAccount a Role with the verb `get` for \
              `secrets`, resourceNames [{name}], in the namespace {namespace}"
         )),

@@ -8,8 +8,8 @@ use kube::ResourceExt;
 use parking_lot::Mutex;
 use pvecm_telemetry::traces::{self, Place, Span};
 
-use super::dispatch::Sent;
 use super::advance::{Ending, OpenChange};
+use super::dispatch::Applied;
 use super::observe::Observation;
 use crate::object_key::ClusterKey;
 
@@ -26,7 +26,7 @@ struct Seen {
 
 impl Stages {
     /// Tells of what has ended with this pass, if anybody wants traces.
-    pub(super) fn passed(&self, seen: &Observation, sent: &Sent, now: Timestamp) {
+    pub(super) fn passed(&self, seen: &Observation, sent: &Applied, now: Timestamp) {
         let Some((change, object)) = seen.open.as_ref().filter(|_| traces::are_wanted()) else {
             return;
         };
@@ -36,8 +36,8 @@ impl Stages {
         let first = Seen { change: uid.clone(), stage: change.released, since: now };
         let was = known.get(&seen.key).filter(|was| was.change == uid).cloned().unwrap_or(first);
         let (stage, outcome) = match sent {
-            Sent::Released(_, stage) => (*stage, None),
-            Sent::Finished(_, ending, why) => (was.stage, Some((*ending, why.as_str()))),
+            Applied::Released(_, stage) => (*stage, None),
+            Applied::Finished(_, ending, why) => (was.stage, Some((*ending, why.as_str()))),
             _ => (was.stage, None),
         };
         let error = outcome.and_then(|(ending, why)| ended_badly(ending).then(|| why.to_owned()));

@@ -3,10 +3,10 @@
 
 mod conditions;
 mod drift;
-pub mod ssh_keys;
 mod nodes;
 mod quorate;
 pub mod quorum;
+pub mod ssh_keys;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -16,12 +16,12 @@ use pvecm_core::observed::{HostView, KeyView};
 use pvecm_crds::cluster::{Authkey, ChangeProgress, PlanReport, PveClusterStatus, SpecMet};
 use pvecm_crds::{PveCluster, limited};
 
-use super::decide::{Stand, Verdict};
+use super::decide::{Status, Verdict};
 use super::events;
 use super::observe::Observation;
-use crate::client::{AccessError, MANAGER, Target};
+use crate::client::{ApiError, MANAGER, Target};
 use crate::context::{Context, Margins};
-use crate::heartbeat::Heard;
+use crate::heartbeat::Liveness;
 use crate::object_key::ClusterKey;
 pub use quorate::recheck;
 
@@ -30,7 +30,7 @@ pub async fn report(
     seen: &Observation,
     verdict: &Verdict,
     context: &Context,
-) -> Result<(), AccessError> {
+) -> Result<(), ApiError> {
     let Some(cluster) = &seen.cluster else {
         context.metrics.forget(&seen.key);
         context.outcomes.forget(&seen.key);
@@ -59,7 +59,7 @@ pub async fn report_unobserved(
     key: &ClusterKey,
     verdict: &Verdict,
     context: &Context,
-) -> Result<(), AccessError> {
+) -> Result<(), ApiError> {
     let Some(cluster) = context.stores.cluster(key) else { return Ok(()) };
     let status = PveClusterStatus {
         observed_generation: cluster.metadata.generation,
@@ -80,7 +80,7 @@ async fn write(
     key: &ClusterKey,
     status: &PveClusterStatus,
     context: &Context,
-) -> Result<(), AccessError> {
+) -> Result<(), ApiError> {
     let target =
         Target { namespace: &key.namespace, name: &key.name, version: None, manager: MANAGER };
     context.access.apply_status::<PveCluster>(target, status).await.map(drop)
@@ -95,7 +95,7 @@ fn cluster_name(cluster: &PveCluster) -> String {
 fn too_early(cluster: &PveCluster, seen: &Observation) -> bool {
     let told = cluster.status.as_ref().and_then(|status| status.observed_generation);
     told == cluster.metadata.generation
-        && seen.heard.values().any(|h| *h == Heard::Unknown)
+        && seen.heard.values().any(|h| *h == Liveness::Unknown)
         && !cluster.status.as_ref().is_some_and(|status| is_too_optimistic(status, seen))
 }
 
@@ -119,7 +119,7 @@ fn status(
     (verdict, now): (&Verdict, Timestamp),
     margins: &Margins,
 ) -> PveClusterStatus {
-    let in_force = InForce::of(seen);
+    let in_force = CurrentConfig::of(seen);
     let config = in_force.as_ref().map(|in_force| &in_force.config);
     let mut nodes = nodes::nodes(&cluster.spec, config, seen);
     let unshared = ssh_keys::unshared(&cluster.spec, seen);
@@ -162,7 +162,7 @@ fn status(
 
 /// That all is as the spec wants it, or when it last was.
 fn met(cluster: &PveCluster, seen: &Observation, verdict: &Verdict) -> Option<SpecMet> {
-    let is_so = verdict.stand == Stand::Settled && seen.open.is_none();
+    let is_so = verdict.stand == Status::Settled && seen.open.is_none();
     let now = is_so.then(|| {
         let (generation, file) = (cluster.metadata.generation?, seen.view.file_in_force()?);
         Some(SpecMet { generation, config_digest: file.digest.to_string() })
@@ -172,13 +172,13 @@ fn met(cluster: &PveCluster, seen: &Observation, verdict: &Verdict) -> Option<Sp
 
 /// The text in force, as far as somebody knows and understands it.
 #[derive(Debug)]
-pub struct InForce<'a> {
+pub struct CurrentConfig<'a> {
     digest: Digest,
     text: &'a str,
     config: Config,
 }
 
-impl<'a> InForce<'a> {
+impl<'a> CurrentConfig<'a> {
     fn of(seen: &'a Observation) -> Option<Self> {
         let views = || seen.view.current().map(|(_, view)| view);
         let ranked = views().filter(|view| view.quorate).chain(views());

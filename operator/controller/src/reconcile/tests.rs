@@ -16,22 +16,22 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::heartbeat::Heartbeats;
-use crate::object_key::HostKey;
 use crate::leader::Leadership;
+use crate::object_key::HostKey;
 use crate::queue::Queue;
 use crate::stores::Stores;
 
 mod certificates;
 mod claims;
-mod spec_recheck;
 mod dissolution;
-mod relay_outcome;
+mod etcd_restore;
 mod freshness;
-mod ssh_keys;
 mod links;
 mod quorum;
-mod etcd_restore;
+mod relay_outcome;
 mod secret;
+mod spec_recheck;
+mod ssh_keys;
 mod witness;
 
 const GROUP: &str = "/apis/pvecm.io/v1alpha1/namespaces/pve";
@@ -455,7 +455,7 @@ async fn the_hosts_of_a_change_obey_it_also_when_its_cluster_is_gone() {
     }
     server.lock().unwrap().objects.remove(&format!("{GROUP}/pveclusters/prod"));
     let context = context(&server, Leadership::always());
-    let seen = observe(&ClusterKey::new("pve", "prod"), Sight::Live, &context).await.unwrap();
+    let seen = observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
     let claims: Vec<_> = seen.view.hosts.values().map(|host| &host.claim).collect();
     assert_eq!(claims, [&Claim::Ours]);
 }

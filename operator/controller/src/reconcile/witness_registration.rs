@@ -13,9 +13,9 @@ use std::net::IpAddr;
 use kube::ResourceExt as _;
 use pvecm_core::change::Tombstone;
 use pvecm_core::conf::{Config, Document, Overview};
-use pvecm_core::qdevice::LaidView;
 use pvecm_core::ids::{ClusterName, HostName};
 use pvecm_core::observed::{Claim, HostView, ObservedCluster};
+use pvecm_core::qdevice::StagedCertificateView;
 use pvecm_crds::PveCluster;
 use pvecm_crds::host::ServedCluster;
 
@@ -25,7 +25,7 @@ use super::witnesses::Witness;
 
 /// What is to stand at a witness under the cluster's name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Due {
+pub struct Registration {
     /// Where.
     pub witness: HostName,
     /// What; `None`: nothing.
@@ -33,7 +33,7 @@ pub struct Due {
 }
 
 /// What differs, at one witness at a time.
-pub fn due(seen: &Observation) -> Option<Due> {
+pub fn due(seen: &Observation) -> Option<Registration> {
     let cluster = seen.cluster.as_deref()?;
     let named = cluster.spec.witness().filter(|_| !dissolution::ends(seen));
     let own_name: ClusterName = cluster.effective_name().parse().ok()?;
@@ -52,7 +52,7 @@ pub fn due(seen: &Observation) -> Option<Due> {
             }
             Some(_) | None => None,
         };
-        (wanted != *entry).then(|| Due { witness: name.clone(), entry: wanted })
+        (wanted != *entry).then(|| Registration { witness: name.clone(), entry: wanted })
     })
 }
 
@@ -62,12 +62,12 @@ fn written(cluster: &PveCluster, seen: &Observation, witness: &Witness) -> Serve
     let authority = witness.view.authority.as_ref().map(|authority| authority.fingerprint);
     let hosts = seen.view.hosts.values().filter(|host| host.claim == Claim::Ours);
     let open = hosts.filter_map(|host| match host.device.laid.as_ref()? {
-        LaidView { certificate, request: Some(request) }
+        StagedCertificateView { certificate, request: Some(request) }
             if Some(certificate.authority) == authority =>
         {
             Some(request.clone())
         }
-        LaidView { .. } => None,
+        StagedCertificateView { .. } => None,
     });
     let requests: BTreeSet<String> = open.collect();
     ServedCluster {

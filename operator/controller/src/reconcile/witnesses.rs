@@ -8,16 +8,16 @@ use std::sync::Arc;
 
 use futures::future::try_join_all;
 use kube::ResourceExt;
-use pvecm_core::qdevice::WitnessView;
 use pvecm_core::ids::HostName;
+use pvecm_core::qdevice::WitnessView;
 use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{PveCluster, PveHost, convert};
 
-use super::observe::{ObserveError, Sight, read_cluster, read_hosts};
-use crate::client::AccessError;
+use super::observe::{ObserveError, ReadFrom, read_cluster, read_hosts};
+use crate::client::ApiError;
 use crate::context::Context;
-use crate::heartbeat::Heard;
+use crate::heartbeat::Liveness;
 use crate::object_key::{ClusterKey, HostKey};
 
 /// One of them.
@@ -26,7 +26,7 @@ pub struct Witness {
     /// Its object.
     pub host: Arc<PveHost>,
     /// Whether it is heard.
-    pub heard: Heard,
+    pub heard: Liveness,
     /// What it says.
     pub view: WitnessView,
     /// What stands there under the cluster's name, if that is this cluster's, or one's that is there no more.
@@ -37,7 +37,7 @@ pub struct Witness {
 /// on voting, so its name stays where it is.
 pub async fn read(
     (cluster, own): (Option<&PveCluster>, &BTreeSet<IpAddr>),
-    (key, sight): (&ClusterKey, Sight),
+    (key, sight): (&ClusterKey, ReadFrom),
     context: &Context,
 ) -> Result<BTreeMap<HostName, Witness>, ObserveError> {
     let Some(cluster) = cluster else { return Ok(BTreeMap::new()) };
@@ -55,8 +55,8 @@ pub async fn read(
 
 async fn witness(
     (cluster, own): (&PveCluster, &BTreeSet<IpAddr>),
-    (host, heard): (Arc<PveHost>, Heard),
-    (key, sight): (&ClusterKey, Sight),
+    (host, heard): (Arc<PveHost>, Liveness),
+    (key, sight): (&ClusterKey, ReadFrom),
     context: &Context,
 ) -> Result<Witness, ObserveError> {
     let name = cluster.effective_name();
@@ -70,7 +70,7 @@ async fn witness(
         Some(entry) if entry == served => Holder::Nobody,
         Some(_) | None => Holder::Other,
     };
-    let now = (heard == Heard::Fresh, (context.time)());
+    let now = (heard == Liveness::Fresh, (context.time)());
     let view = convert::witness_view_or_unreadable(&host, now, (holder, own));
     Ok(Witness { host, heard, view, entry })
 }
@@ -79,9 +79,9 @@ async fn witness(
 async fn is_free(
     cluster: &PveCluster,
     entry: &ServedCluster,
-    (key, sight): (&ClusterKey, Sight),
+    (key, sight): (&ClusterKey, ReadFrom),
     context: &Context,
-) -> Result<bool, AccessError> {
+) -> Result<bool, ApiError> {
     if cluster.uid().as_deref() == Some(entry.uid.as_str()) {
         return Ok(true);
     }

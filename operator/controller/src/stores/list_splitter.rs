@@ -5,7 +5,7 @@ const AROUND: usize = 2;
 
 /// A list as far as it has come.
 #[derive(Debug, Default)]
-pub struct Items {
+pub struct ListSplitter {
     depth: usize,
     in_string: bool,
     is_escaped: bool,
@@ -15,7 +15,7 @@ pub struct Items {
     frame: Vec<u8>,
 }
 
-impl Items {
+impl ListSplitter {
     /// Takes in the next bytes, and hands over each item that ends in them.
     pub fn feed<E>(
         &mut self,
@@ -87,7 +87,7 @@ mod tests {
     }
 
     fn cut(text: &[u8], size: usize) -> (Vec<Value>, serde_json::Result<Value>) {
-        let (mut items, mut found) = (Items::default(), Vec::new());
+        let (mut items, mut found) = (ListSplitter::default(), Vec::new());
         for bytes in text.chunks(size) {
             items.feed(bytes, |item| from_slice(item).map(|item| found.push(item))).unwrap();
         }

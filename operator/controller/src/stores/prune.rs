@@ -73,7 +73,7 @@ impl Watched for Lease {
 
 /// An object that is read so.
 #[derive(Debug, Clone)]
-pub struct Lean<K>(pub K);
+pub struct Pruned<K>(pub K);
 
 #[derive(Deserialize)]
 struct Parts<Spec, Status> {
@@ -90,7 +90,7 @@ struct Metadata {
     kept: ObjectMeta,
 }
 
-impl<'de, K: Watched> Deserialize<'de> for Lean<K> {
+impl<'de, K: Watched> Deserialize<'de> for Pruned<K> {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let Parts { metadata, spec, status } = Parts::deserialize(from)?;
         Ok(Self(K::of(metadata.kept, spec, status)))
@@ -118,12 +118,13 @@ mod tests {
         .to_string();
         let mut whole: PveCluster = serde_json::from_str(&text).unwrap();
         assert!(whole.metadata.managed_fields.take().is_some());
-        assert_eq!(serde_json::from_str::<Lean<PveCluster>>(&text).unwrap().0, whole);
+        assert_eq!(serde_json::from_str::<Pruned<PveCluster>>(&text).unwrap().0, whole);
     }
 
     #[test]
     fn a_lease_needs_no_spec() {
-        let Lean::<Lease>(lease) = serde_json::from_str(r#"{"metadata": {"name": "n1"}}"#).unwrap();
+        let Pruned::<Lease>(lease) =
+            serde_json::from_str(r#"{"metadata": {"name": "n1"}}"#).unwrap();
         assert_eq!((lease.metadata.name.as_deref(), lease.spec), (Some("n1"), None));
     }
 }

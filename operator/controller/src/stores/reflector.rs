@@ -16,8 +16,8 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{sleep, timeout};
 
-use super::list_splitter::Items;
-use super::prune::{Lean, Watched};
+use super::list_splitter::ListSplitter;
+use super::prune::{Pruned, Watched};
 
 /// After so long the API server ends a watch.
 const WATCH_SECONDS: u32 = 30;
@@ -92,11 +92,11 @@ impl<K: Watched> Reflector<K> {
         let request =
             self.objects.list(&ListParams::default()).map_err(kube::Error::BuildRequest)?;
         let mut body = pin!(self.client.request_stream(request).await?);
-        let mut items = Items::default();
+        let mut items = ListSplitter::default();
         take(Event::Init);
         while let bytes @ [_, ..] = body.fill_buf().await.map_err(kube::Error::ReadEvents)? {
             items.feed(bytes, |item| {
-                parse(item).map(|Lean(object)| take(Event::InitApply(object)))
+                parse(item).map(|Pruned(object)| take(Event::InitApply(object)))
             })?;
             let length = bytes.len();
             body.consume_unpin(length);
@@ -111,15 +111,15 @@ impl<K: Watched> Reflector<K> {
     async fn watch(&mut self, from: &str, take: &mut impl FnMut(Event<K>)) -> Result<(), Broken> {
         let params = WatchParams::default().timeout(WATCH_SECONDS);
         let request = self.objects.watch(&params, from).map_err(kube::Error::BuildRequest)?;
-        let events = self.client.request_events::<Lean<K>>(request).await?;
+        let events = self.client.request_events::<Pruned<K>>(request).await?;
         let mut events = pin!(gathered(events, K::GATHERED));
         while let Some(event) = events.next().await {
             match event {
-                Ok(WatchEvent::Added(Lean(object)) | WatchEvent::Modified(Lean(object))) => {
+                Ok(WatchEvent::Added(Pruned(object)) | WatchEvent::Modified(Pruned(object))) => {
                     self.version = object.resource_version();
                     take(Event::Apply(object));
                 }
-                Ok(WatchEvent::Deleted(Lean(object))) => {
+                Ok(WatchEvent::Deleted(Pruned(object))) => {
                     self.version = object.resource_version();
                     take(Event::Delete(object));
                 }

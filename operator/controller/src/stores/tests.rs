@@ -47,7 +47,7 @@ async fn the_hosts_of_a_cluster_that_goes_are_looked_at() {
     let gone = object("PveCluster", "prod", serde_json::json!({}));
     let gone: PveCluster = serde_json::from_value(gone).unwrap();
     let (clusters, (mut asked, hosts)) = (crate::queue::Queue::new().1, crate::queue::Queue::new());
-    let news = News { clusters, hosts, beats: Arc::new(Heartbeats::default()) };
+    let news = Notifiers { clusters, hosts, beats: Arc::new(Heartbeats::default()) };
     let (_stores, mut intakes) = intakes(1, &news);
     let Intake { mut clusters, mut hosts, .. } = intakes.remove(0);
     clusters.take(Event::Apply(gone.clone()));
@@ -65,9 +65,9 @@ async fn the_hosts_of_a_cluster_that_goes_are_looked_at() {
     }
 }
 
-fn nowhere() -> News {
+fn nowhere() -> Notifiers {
     let (clusters, hosts) = (crate::queue::Queue::new().1, crate::queue::Queue::new().1);
-    News { clusters, hosts, beats: Arc::new(Heartbeats::default()) }
+    Notifiers { clusters, hosts, beats: Arc::new(Heartbeats::default()) }
 }
 
 /// The outage: a namespace is deleted, and after the next restart nobody serves the others.

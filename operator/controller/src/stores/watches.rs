@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::prune::Watched;
 use super::reflector::{Broken, Reflector};
-use super::{Intake, News, Stores, intakes};
+use super::{Intake, Notifiers, Stores, intakes};
 
 /// Where kube's own backoff is cut. An API server that comes back answers the first watches with "expired", and hosts would
 /// count as silent until their Leases are watched again.
@@ -22,12 +22,12 @@ const FORBIDDEN: u16 = 403;
 
 /// Counts the watches whose first list has not come yet; tells when there are none.
 #[derive(Debug, Clone)]
-struct Warmth {
+struct InitialSync {
     cold: Arc<AtomicUsize>,
     warm: watch::Sender<bool>,
 }
 
-impl Warmth {
+impl InitialSync {
     fn one_more(&self) {
         if self.cold.fetch_sub(1, Ordering::SeqCst) == 1 {
             self.warm.send_replace(true);
@@ -55,7 +55,7 @@ impl Source {
     fn follow<K: Watched, T: FnMut(Event<K>) + Send>(
         &self,
         scope: Option<&str>,
-        warmth: &Warmth,
+        warmth: &InitialSync,
         mut take: T,
     ) -> impl Future<Output = ()> + Send + use<K, T> {
         let mut reflector = Reflector::new(self.client.clone(), scope);
@@ -76,7 +76,7 @@ impl Source {
                     }
                 };
                 let is_over = went.as_ref().err().is_none_or(is_closed);
-                cold.take_if(|_| is_over).iter().for_each(Warmth::one_more);
+                cold.take_if(|_| is_over).iter().for_each(InitialSync::one_more);
                 back_off::<K>(went, &mut pauses).await;
             }
         }
@@ -98,7 +98,7 @@ async fn back_off<K: Watched>(went: Result<(), Broken>, pauses: &mut DefaultBack
 pub fn watch_all(
     source: &Source,
     namespaces: &[String],
-    news: &News,
+    news: &Notifiers,
     warm: watch::Sender<bool>,
 ) -> (Arc<Stores>, JoinSet<()>) {
     let scopes: Vec<Option<&str>> = if namespaces.is_empty() {
@@ -107,7 +107,7 @@ pub fn watch_all(
         namespaces.iter().map(|name| Some(name.as_str())).collect()
     };
     let (stores, intakes) = intakes(scopes.len(), news);
-    let warmth = Warmth { cold: Arc::new(AtomicUsize::new(4 * scopes.len())), warm };
+    let warmth = InitialSync { cold: Arc::new(AtomicUsize::new(4 * scopes.len())), warm };
     let mut watches = JoinSet::new();
     for (scope, intake) in scopes.into_iter().zip(intakes) {
         let Intake { mut clusters, mut hosts, mut changes, mut beats } = intake;

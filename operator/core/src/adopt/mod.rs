@@ -22,7 +22,7 @@ use std::fmt;
 
 use crate::change::ConfText;
 use crate::conf::lint::{Reader, lint};
-use crate::conf::{Config, Dialect, Document, validation_errors};
+use crate::conf::{Config, Dialect, Document, objections};
 use crate::desired::DesiredCluster;
 use crate::ids::{Digest, HostName};
 use crate::observed::{FileView, HostView, ObservedCluster};

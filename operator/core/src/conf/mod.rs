@@ -18,46 +18,45 @@
 //! Files that only corosync 2 runs are kept without loss but refused by [`Config::read`]; those of udp and udpu
 //! are read, and the only edit that takes them is that of the transport.
 
-mod derive_addresses;
 mod config;
 mod convert;
+mod create;
+mod derive_addresses;
 mod dialect;
 pub mod diff;
 mod document;
+mod duplicate_addresses;
 pub mod edit;
 mod effective;
 mod flat;
-mod create;
 pub mod keys;
 pub mod lint;
 mod logging;
-mod validation_errors;
 mod old_transports;
 mod options;
 pub mod overview;
-mod duplicate_addresses;
 mod patch;
 mod reader;
 mod running;
 mod scan;
 mod settings;
+mod validation_errors;
 mod values;
 
 #[cfg(test)]
 mod tests;
 
-pub use derive_addresses::{CarryError, carried};
 pub use config::{Config, Interface, Node, Quorum, QuorumDevice};
 pub use convert::{ConvertError, Converted, Step, convert, convert_running};
+pub use create::{Formation, NodeEntry, form};
+pub use derive_addresses::{CarryError, carried};
 pub use dialect::Dialect;
 pub use diff::{Change, Diff, Reload, What, diff};
 pub use document::{Document, SectionPath, SectionView, Value};
 pub use edit::EditError;
 pub use effective::{Encryption, Timers, Valued, Votes, default_port, token_growth_millis};
 pub use flat::{Flat, flat, flat_cmap, section_and_name};
-pub use create::{Formation, NodeEntry, form};
 pub use logging::{Debugging, LoggingOptions, Priority, Switch};
-pub use validation_errors::objections;
 pub use options::{
     Cipher, Compression, Crypto, Hash, IpVersion, LinkMode, LinkOptions, TotemOptions, Transport,
 };
@@ -67,4 +66,5 @@ pub use running::{
     ping_timeout_millis, running_values, values_at_start,
 };
 pub use scan::{Problem, ProblemKind};
+pub use validation_errors::objections;
 pub use values::{ConfError, first_version_for_pmxcfs};

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use super::document::{Document, Entry, What};
-use super::schema::{self, NEXT_ID};
 use super::migration::{Traffic, TransferType};
+use super::schema::{self, NEXT_ID};
 use super::value::whole;
 use crate::conf::lint::{Code, Effect, Finding, Reader};
 

@@ -14,8 +14,8 @@ mod document;
 pub mod edit;
 mod lines;
 mod lint;
-mod schema;
 mod migration;
+mod schema;
 mod value;
 
 #[cfg(test)]

@@ -27,7 +27,7 @@ use crate::desired::DesiredCluster;
 use crate::freshness::Freshness;
 use crate::ids::{Digest, HostName};
 use crate::observed::{HostView, ObservedCluster};
-use crate::plan::{is_managed, managed_keys};
+use crate::plan::{is_managed, wishes};
 
 /// One key that is not as it should be, with the hosts on which it looks the same.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::input::{Case, Step};
+use super::input::{GuardInput, Step};
 use super::refusal::Refusal;
 use super::separation::{is_as_said, is_the_last};
 use crate::change::{Action, Course, MOST_RESTARTS, Probe, Risk, Tombstone};
@@ -13,7 +13,7 @@ use crate::removed_nodes::{is_listed, was_removed_by_operator};
 
 /// Forming and joining set a host's own configuration database aside: on a member, or on the wrong
 /// host, that is the loss of a running cluster.
-pub(super) fn are_in_their_place(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn are_in_their_place(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (host, actions) in &step.stage.actions {
             if !actions.iter().all(|action| has_place(case, step, (host, action))) {
@@ -24,7 +24,7 @@ pub(super) fn are_in_their_place(case: &Case<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-fn has_place(case: &Case<'_>, step: &Step<'_>, (host, action): (&HostName, &Action)) -> bool {
+fn has_place(case: &GuardInput<'_>, step: &Step<'_>, (host, action): (&HostName, &Action)) -> bool {
     let joins = case.joining().values().any(|joiner| *joiner == host);
     match (action, step.stage.course) {
         (Action::FormCluster {}, Course::Local) => forms_the_first(case, step, host),
@@ -77,14 +77,18 @@ fn has_place(case: &Case<'_>, step: &Step<'_>, (host, action): (&HostName, &Acti
 }
 
 /// Only where there is no cluster, and by the host that the text begins with.
-fn forms_the_first(case: &Case<'_>, step: &Step<'_>, host: &HostName) -> bool {
+fn forms_the_first(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
     let first = step.config.config.nodes.first().and_then(|node| case.node(&node.name));
     case.parent.is_none() && step.number == 1 && first.is_some_and(|node| node.host == *host)
 }
 
 /// One that leaves stops while it is listed, and has nothing of the cluster any more only once nobody expects it;
 /// with its guests or without, as its person said.
-fn leaves_in_order(case: &Case<'_>, step: &Step<'_>, (host, action): (&HostName, &Action)) -> bool {
+fn leaves_in_order(
+    case: &GuardInput<'_>,
+    step: &Step<'_>,
+    (host, action): (&HostName, &Action),
+) -> bool {
     let said = match action {
         Action::StopToSeparate { shared_storages } | Action::Separate { shared_storages } => {
             Some(shared_storages)
@@ -103,14 +107,14 @@ fn leaves_in_order(case: &Case<'_>, step: &Step<'_>, (host, action): (&HostName,
 }
 
 /// Whether the text of a stage has a host's node.
-fn lists(case: &Case<'_>, step: &Step<'_>, host: &HostName) -> bool {
+fn lists(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
     let mut nodes = step.config.config.nodes.iter();
     nodes.any(|node| case.node(&node.name).is_some_and(|node| node.host == *host))
 }
 
 /// A reload makes every member read its own disk, the wrong one as well (corosync.md 4). So each wrong
 /// disk is put right in a stage before.
-fn disks_are_right(case: &Case<'_>, stage: usize) -> bool {
+fn disks_are_right(case: &GuardInput<'_>, stage: usize) -> bool {
     let Some(parent) = &case.parent else { return false };
     let members = parent.config.nodes.iter().filter_map(|node| case.node(&node.name));
     members.into_iter().filter(|node| !case.is_away(node)).all(|node| {
@@ -120,14 +124,14 @@ fn disks_are_right(case: &Case<'_>, stage: usize) -> bool {
     })
 }
 
-fn is_member(case: &Case<'_>, host: &HostName) -> bool {
+fn is_member(case: &GuardInput<'_>, host: &HostName) -> bool {
     let listed = case.parent.iter().flat_map(|parent| &parent.config.nodes);
     let members = listed.filter(|node| case.members.contains(&node.id));
     members.filter_map(|node| case.node(&node.name)).any(|node| node.host == *host)
 }
 
 /// Whether a host runs when a stage begins: also one that joined in a stage before.
-fn runs_then(case: &Case<'_>, step: &Step<'_>, host: &HostName) -> bool {
+fn runs_then(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
     let nodes = step.config.config.nodes.iter().filter(|node| step.running.contains(&node.id));
     nodes.filter_map(|node| case.node(&node.name)).any(|node| node.host == *host)
 }
@@ -135,7 +139,7 @@ fn runs_then(case: &Case<'_>, step: &Step<'_>, host: &HostName) -> bool {
 /// corosync records a new `config_version` even when it refused other keys of the same text
 /// (corosync.md 4). Without a probe per changed value, a stage would be confirmed that is not in
 /// force, and the next one would build on it.
-pub(super) fn changes_are_proven(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn changes_are_proven(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let unproven = |what: String| Err(Refusal::Unproven { stage: step.number, what });
         if let Some(key) = unproven_value(step) {
@@ -200,7 +204,7 @@ fn unproven_link(step: &Step<'_>) -> Option<String> {
 /// A reload drops some keys without a word (corosync.md 5.3). With a host that is not restarted after
 /// such a write, the next boot of that one, months later, would change its traffic by itself. A host that
 /// is alone is left to its next start; more than a plan has room for are the next plan's.
-pub(super) fn restarts_follow(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn restarts_follow(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let restarted = |from: usize| -> BTreeSet<NodeId> {
         let later = case.steps[from..].iter().filter(|s| s.stage.course == Course::Restart);
         later.flat_map(|step| step.stage.joining.keys().copied()).collect()
@@ -229,7 +233,7 @@ pub(super) fn restarts_follow(case: &Case<'_>) -> Result<(), Refusal> {
 }
 
 /// Whether a stage cleans a host that left the nodelist without the operator.
-fn cleans_after_manual_removal(case: &Case<'_>, step: &Step<'_>) -> bool {
+fn cleans_after_manual_removal(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     let cleaned =
         step.stage.actions.iter().filter(|(_, all)| all.iter().any(Action::leaves_for_good));
     cleaned.filter_map(|(host, _)| case.observed.hosts.get(host)).any(|view| {
@@ -240,7 +244,7 @@ fn cleans_after_manual_removal(case: &Case<'_>, step: &Step<'_>) -> bool {
 /// Who reads "Live" lets a change begin by itself. A restart that is called so would come over
 /// people who were to be asked, and so would a new cipher or authkey, which a daemon that is late does
 /// not follow.
-pub(super) fn risks_are_told(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn risks_are_declared(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let ends = |step: &Step<'_>| {
         let stops = |host: &HostName, action: &Action| {
             action.stops_for_good() || action.leaves_for_good() && is_the_last(case, step, host)

@@ -3,17 +3,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::input::{Case, Step, Text};
+use super::input::{GuardInput, Step, Text};
 use super::refusal::Refusal;
 use crate::change::{Action, Course, Probe};
 use crate::conf::{Cipher, Hash};
 use crate::ids::HostName;
-use crate::removed_nodes::is_key_lost;
 use crate::observed::{HostView, KeyView};
+use crate::removed_nodes::is_key_lost;
 
 /// It is sealed to the key that the receiving host itself has published, to no other, and to no host that
 /// neither is nor becomes a member.
-pub(super) fn keys_go_to_their_owners(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn keys_go_to_their_owners(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let joining: BTreeSet<&HostName> = case.joining().values().copied().collect();
     let members: BTreeSet<&HostName> = members(case).into_keys().collect();
     for step in &case.steps {
@@ -33,7 +33,7 @@ pub(super) fn keys_go_to_their_owners(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// The receiver, if it is none of these or has published another key.
 fn stranger(
-    case: &Case<'_>,
+    case: &GuardInput<'_>,
     known: &BTreeSet<&HostName>,
     (to, recipient): (&HostName, &String),
 ) -> Option<HostName> {
@@ -42,7 +42,7 @@ fn stranger(
 }
 
 /// Every member of the text in force that runs, with what its host says.
-pub(super) fn members<'a>(case: &Case<'a>) -> BTreeMap<&'a HostName, &'a HostView> {
+pub(super) fn members<'a>(case: &GuardInput<'a>) -> BTreeMap<&'a HostName, &'a HostView> {
     let listed = case.parent.iter().flat_map(|parent| &parent.config.nodes);
     let running = listed.filter(|node| case.members.contains(&node.id));
     let nodes = running.filter_map(|node| case.node(&node.name));
@@ -51,7 +51,7 @@ pub(super) fn members<'a>(case: &Case<'a>) -> BTreeMap<&'a HostName, &'a HostVie
 
 /// A reload makes every daemon read its key again, whatever the reload is for. A host whose file is
 /// another one (restored from a backup, say) is thrown out by it, 11 s later (corosync.md 5.5).
-pub(super) fn keys_are_the_same(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn keys_are_the_same(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let reads = |step: &&Step<'_>| {
         // What has a way back can be undone, and that is a reload.
         let writes = step.writes() || step.back.is_some();
@@ -91,7 +91,7 @@ fn reads_authkey(text: &Text) -> bool {
 
 /// The new key on two of three hosts and one reload: the third is thrown out, or the other two part
 /// (corosync.md 5.5). So the whole group takes part, and was given the key in an earlier stage.
-pub(super) fn exchanges_are_whole(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn exchanges_are_whole(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for (at, step) in case.steps.iter().enumerate() {
         if !step.stage.exchanges_authkey() {
             continue;
@@ -120,12 +120,12 @@ pub(super) fn exchanges_are_whole(case: &Case<'_>) -> Result<(), Refusal> {
 }
 
 /// The generation of the key in force, as far as any member knows it.
-pub(super) fn known(case: &Case<'_>) -> Option<u32> {
+pub(super) fn known(case: &GuardInput<'_>) -> Option<u32> {
     members(case).values().filter_map(|view| view.authkey).map(|key| key.generation).max()
 }
 
 /// The generation of a key that those do not have who went and kept the one in force.
-fn owed(case: &Case<'_>) -> Option<u32> {
+fn owed(case: &GuardInput<'_>) -> Option<u32> {
     let members = members(case);
     let tombstones = members.values().flat_map(|view| &view.tombstones);
     let kept = tombstones.filter_map(|gone| gone.keeps_key).max();

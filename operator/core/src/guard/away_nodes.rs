@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::input::{Case, Step, Text};
+use super::input::{GuardInput, Step, Text};
 use super::refusal::Refusal;
 use crate::change::{Action, Course};
 use crate::conf::Node;
@@ -12,7 +12,7 @@ use crate::observed::HostView;
 /// The nodes that a plan may leave out: declared away by a person, silent, and heard by no running daemon. A
 /// person can be wrong about a machine. One that still runs but is left out gets a file whose links were
 /// never checked with it: the file cuts it off, and its vote is lost.
-pub(super) fn left_out(case: &Case<'_>) -> BTreeSet<NodeId> {
+pub(super) fn left_out(case: &GuardInput<'_>) -> BTreeSet<NodeId> {
     let Some(parent) = &case.parent else { return BTreeSet::new() };
     let is_silent =
         |view: &HostView| view.declared_away().is_some() && !view.connected && !view.is_empty();
@@ -23,7 +23,7 @@ pub(super) fn left_out(case: &Case<'_>) -> BTreeSet<NodeId> {
     away.filter(|listed| !is_heard(case, parent, listed)).map(|listed| listed.id).collect()
 }
 
-fn is_heard(case: &Case<'_>, parent: &Text, away: &Node) -> bool {
+fn is_heard(case: &GuardInput<'_>, parent: &Text, away: &Node) -> bool {
     let links = parent.config.links();
     let others = parent.config.nodes.iter().filter(|node| node.id != away.id);
     let views = others.filter_map(|node| case.view(case.node(&node.name)?));
@@ -35,7 +35,7 @@ fn is_heard(case: &Case<'_>, parent: &Text, away: &Node) -> bool {
 
 /// With a vote missing, another one that moves or stops leaves the rest without margin; and whoever comes back
 /// to a cluster with another key or transport hears nobody, so that no file reaches it either.
-pub(super) fn nobody_away_is_needed(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn away_nodes_are_not_needed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let missed = case.nodes().find(|node| case.is_away(node));
     let Some(missed) = missed else { return Ok(()) };
     match case.steps.iter().find(|step| !goes_without(step)) {

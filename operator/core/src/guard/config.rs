@@ -1,6 +1,6 @@
 //! Guards on the texts themselves: their names, their numbers, and the way back.
 
-use super::input::{Case, Step, Text};
+use super::input::{GuardInput, Step, Text};
 use super::refusal::Refusal;
 use crate::change::Course;
 use crate::conf::Config;
@@ -9,7 +9,7 @@ use crate::ids::Digest;
 
 /// Hosts compare and fence by version and digest. A text under a wrong name would pass as another
 /// one: a host would confirm what it does not run.
-pub(super) fn named_rightly(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn digests_match(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for text in step.texts() {
             let stage = step.number;
@@ -27,7 +27,7 @@ pub(super) fn named_rightly(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// corosync joins nodes of different `cluster_name` without a word (corosync.md 9.2), and refuses
 /// to change it at run time: two clusters would run into each other at the next restart.
-pub(super) fn one_cluster(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn one_cluster(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let parent = case.parent.iter().map(|text| (0, text));
     let texts = case.steps.iter().flat_map(|step| step.texts().map(|text| (step.number, text)));
     for (stage, text) in parent.chain(texts) {
@@ -42,7 +42,7 @@ pub(super) fn one_cluster(case: &Case<'_>) -> Result<(), Refusal> {
 /// pmxcfs keeps the file with the higher number, and a joiner with a lower one ends itself: a number
 /// that is used twice or goes down leaves hosts with different files that all think they are right
 /// (pmxcfs.md 2, corosync.md 9.2).
-pub(super) fn versions_ascend(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn versions_ascend(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut highest = case.observed.highest_version();
     let mut listed_here = false;
     for step in &case.steps {
@@ -87,7 +87,7 @@ fn carries_what_is_in_force(step: &Step<'_>) -> Result<bool, Refusal> {
 
 /// A stage that fails is undone by hosts that may be alone by then. If the text for that were
 /// missing or another one than before, a failed stage would end in a state nobody has proven.
-pub(super) fn ways_back(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn rollback_configs_are_valid(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut written: Option<&Step<'_>> = None;
     for step in &case.steps {
         let stage = step.number;
@@ -137,7 +137,7 @@ fn takes_off_the_list(step: &Step<'_>) -> bool {
 /// A restart is undone to what was in force before the plan, but for the votes: one that is lent to a
 /// host that stays is what keeps it quorate while the restarted one is away. Nor does a device come back with it,
 /// whose daemons were stopped.
-fn leads_before_the_plan(case: &Case<'_>, step: &Step<'_>) -> Result<(), Refusal> {
+fn leads_before_the_plan(case: &GuardInput<'_>, step: &Step<'_>) -> Result<(), Refusal> {
     let stage = step.number;
     let back = step.back.as_ref().ok_or(Refusal::NoWayBack { stage })?;
     let parent = case.parent.as_ref().ok_or(Refusal::NoWayBack { stage })?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use super::input::{Case, Step};
+use super::input::{GuardInput, Step};
 use super::refusal::Refusal;
 use crate::change::{Action, Course};
 use crate::datacenter::{DatacenterWrite, Traffic, Transfer};
@@ -13,7 +13,7 @@ use crate::observed::HostView;
 /// Each host derives the new file for itself. A host that derives another file, or none, never sees what the
 /// others wrote, or confirms what it does not know. The stage is undone with the old bytes of datacenter.cfg,
 /// so it must not carry a corosync.conf to go back to.
-pub(super) fn all_write_the_same(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn all_write_the_same(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let writes: Vec<_> = writes(step).collect();
         let fits = match step.stage.course {
@@ -42,7 +42,7 @@ pub(super) fn all_write_the_same(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// A person edits this file in the web interface at any time. A change that was made for the file before would
 /// take that away, unseen. Nobody can know the file after a first such stage, so there is one in a plan.
-pub(super) fn the_file_is_the_parent(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn the_file_is_the_parent(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut steps = case.steps.iter().filter_map(|step| Some((step, writes(step).next()?)));
     let Some((step, write)) = steps.next() else { return Ok(()) };
     if let Some((again, _)) = steps.next() {
@@ -58,7 +58,7 @@ pub(super) fn the_file_is_the_parent(case: &Case<'_>) -> Result<(), Refusal> {
 }
 
 /// What nobody asked for would send the memory of guests over another network, or in the clear.
-pub(super) fn lines_are_wanted(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn lines_are_wanted(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (traffic, line) in lines(step) {
             let found = |host| case.observed.hosts.get(host)?.datacenter.as_ref();
@@ -76,7 +76,7 @@ pub(super) fn lines_are_wanted(case: &Case<'_>) -> Result<(), Refusal> {
 /// Proxmox VE asks a node for its one address in the network. With none or several no guest can be moved to or
 /// from it any more, and with one that another node has as well it would be sent to the wrong machine: whoever
 /// empties a host that fails finds that out (pve.md 6.3).
-pub(super) fn members_have_one_address(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn members_have_one_address(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (traffic, line) in lines(step) {
             let Some(network) = line.and_then(|line| line.network) else { continue };

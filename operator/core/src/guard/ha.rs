@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::input::{Case, Step};
+use super::input::{GuardInput, Step};
 use super::refusal::Refusal;
 use crate::change::{Action, Course, Risk, Stage};
 use crate::ha::{MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, stall_millis};
@@ -12,7 +12,7 @@ use crate::observed::HostView;
 
 /// What may stall the cluster while watchdogs run is a reset of every host that they run on, all at
 /// once, with the guests on them (pve.md 7).
-pub(super) fn nobody_is_reset(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn no_host_is_fenced(case: &GuardInput<'_>) -> Result<(), Refusal> {
     // Who has lost quorum has lost it for the watchdog, too: it has bitten, or it does not run. What high
     // availability wrote down is of before, since /etc/pve takes no writes.
     if case.recovers() {
@@ -30,7 +30,7 @@ pub(super) fn nobody_is_reset(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// Somebody who had it disarmed by hand meanwhile does not expect a change to arm it unasked.
 /// A change that waited for approval may find that.
-pub(super) fn disarming_is_needed(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn disarming_is_needed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let disarms = case.steps.iter().find(|step| step.stage.has_action(&Action::DisarmHa {}));
     match disarms {
         Some(step) if !members(case).any(|(_, view)| view.ha.may_reset()) => {
@@ -42,7 +42,7 @@ pub(super) fn disarming_is_needed(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// Every member disarms and arms, so that each knows how it ends; left disarmed, the next host that
 /// fails would take its guests along and nobody would start them elsewhere.
-pub(super) fn disarming_ends(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn disarming_ends(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         // A member that has stopped in an earlier stage cannot arm.
         let running = case.members.intersection(&step.running).filter_map(|id| member(case, *id));
@@ -68,7 +68,7 @@ pub(super) fn disarming_ends(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// Disarming freezes all HA guests first. If it cannot finish, no guest is recovered until the stage
 /// times out.
-pub(super) fn disarming_can_finish(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn disarming_can_finish(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let disarms = case.steps.iter().any(|step| step.stage.has_action(&Action::DisarmHa {}));
     let mut obstacles =
         members(case).filter_map(|(host, view)| Some((host, view.fitness.disarm_obstacle?)));
@@ -81,7 +81,7 @@ pub(super) fn disarming_can_finish(case: &Case<'_>) -> Result<(), Refusal> {
 /// The failure of one node stalls /etc/pve for the token timeout plus `consensus`. If that outlasts
 /// the watchdog, the failure resets every host with an open watchdog. A stage that does not lengthen
 /// the stall passes, so that a cluster above the limit can still be changed and repaired.
-pub(super) fn token_fits_watchdog(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn token_fits_watchdog(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some((host, _)) = members(case).find(|(_, view)| view.ha.is_in_use()) else {
         return Ok(());
     };
@@ -98,7 +98,7 @@ pub(super) fn token_fits_watchdog(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// A reload that cuts hosts off is rolled back only after its confirm timeout. The watchdog must not
 /// expire before that.
-pub(super) fn rollback_fits_watchdog(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn rollback_fits_watchdog(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let is_late = |step: &&Step<'_>| {
         step.stage.course == Course::Write
             && step.stage.confirm_timeout_secs > MAX_CONFIRM_TIMEOUT_SECS
@@ -115,18 +115,18 @@ pub(super) fn rollback_fits_watchdog(case: &Case<'_>) -> Result<(), Refusal> {
     }
 }
 
-fn is_disarmed(case: &Case<'_>, step: &Step<'_>) -> bool {
+fn is_disarmed(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     let stages = case.steps.iter().take(step.number).map(|step| step.stage);
     Stage::disarmed_by(stages)
 }
 
 /// The running members. The last report of a dead or absent host is outdated, and a leaving host that
 /// has stopped pmxcfs reports `Unknown`.
-fn members<'c>(case: &'c Case<'_>) -> impl Iterator<Item = (&'c HostName, &'c HostView)> {
+fn members<'c>(case: &'c GuardInput<'_>) -> impl Iterator<Item = (&'c HostName, &'c HostView)> {
     case.members.iter().filter_map(|id| member(case, *id))
 }
 
-fn member<'a>(case: &Case<'a>, id: NodeId) -> Option<(&'a HostName, &'a HostView)> {
+fn member<'a>(case: &GuardInput<'a>, id: NodeId) -> Option<(&'a HostName, &'a HostView)> {
     let node = case.node(&case.parent.as_ref()?.config.node(id)?.name)?;
     Some((&node.host, case.view(node)?))
 }

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::input::{Case, Step, Text};
 use super::authkey::members;
+use super::input::{GuardInput, Step, Text};
 use super::refusal::Refusal;
 use crate::change::Course;
 use crate::ids::{HostName, NodeId, NodeName};
@@ -13,7 +13,7 @@ use crate::observed::{Claim, FileView, HostView};
 /// A stage has to start from a state that all hosts share, else it hits some of them differently: a silent or
 /// read-only host keeps an old text and returns as a stale node, and one with a higher version on its disk
 /// refuses every later file (pmxcfs.md 2).
-pub(super) fn view_is_sound(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn view_is_consistent(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let rings: BTreeSet<_> = members(case).values().map(|member| &member.ring).collect();
     for node in case.nodes() {
         let listed = case.parent.as_ref().and_then(|parent| {
@@ -72,7 +72,7 @@ fn away_fault(view: &HostView) -> Option<&'static str> {
 }
 
 fn member_fault(
-    case: &Case<'_>,
+    case: &GuardInput<'_>,
     parent: &Text,
     (host, view): (&HostName, &HostView),
 ) -> Option<&'static str> {
@@ -111,7 +111,7 @@ fn stranger_fault(view: &HostView, joins: bool) -> Option<&'static str> {
 }
 
 /// A machine that would not work as a member: its vote would be listed, and missing.
-fn fitness_fault(case: &Case<'_>, view: &HostView) -> Option<&'static str> {
+fn fitness_fault(case: &GuardInput<'_>, view: &HostView) -> Option<&'static str> {
     let own = &view.fitness;
     // The last report of a removed dead node still shows a running corosync, but that node is not a member.
     let members = || members(case).into_values().map(|member| &member.fitness);
@@ -131,7 +131,7 @@ fn fitness_fault(case: &Case<'_>, view: &HostView) -> Option<&'static str> {
 
 /// corosync finds its own entry by the host name, Proxmox VE its directory below /etc/pve/nodes: a
 /// node under another name does not start, or runs without its guests.
-pub(super) fn names_are_host_names(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn names_are_host_names(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for name in step.texts().flat_map(|text| text.config.nodes.iter().map(|node| &node.name)) {
             let view = case.node(name).and_then(|node| case.view(node));
@@ -146,7 +146,7 @@ pub(super) fn names_are_host_names(case: &Case<'_>) -> Result<(), Refusal> {
 /// A stage counts as confirmed when its group says so. With a member missing from the group, its
 /// silence would be taken for consent; with one node too many listed at once, the members lose
 /// quorum on the spot (corosync.md 5.1: five listed, four lost).
-pub(super) fn groups_are_the_members(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn groups_are_the_members(case: &GuardInput<'_>) -> Result<(), Refusal> {
     // The dead are not what somebody lists too early.
     let dead = if case.recovers() { case.stopped.clone() } else { case.dead_in_turn() };
     for step in &case.steps {
@@ -181,7 +181,7 @@ pub(super) fn groups_are_the_members(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// A node that is listed and never started, or stopped and not taken off the list, takes a vote from the
 /// margin for good.
-fn nobody_is_left_out(case: &Case<'_>) -> Result<(), Refusal> {
+fn nobody_is_left_out(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some(last) = case.steps.last().filter(|_| case.parent.is_some()) else {
         return Ok(());
     };
@@ -198,13 +198,17 @@ fn nobody_is_left_out(case: &Case<'_>) -> Result<(), Refusal> {
 }
 
 /// The hosts of these nodes by the names in the stage's text.
-fn mapping(case: &Case<'_>, step: &Step<'_>, ids: &BTreeSet<NodeId>) -> BTreeMap<NodeId, HostName> {
+fn mapping(
+    case: &GuardInput<'_>,
+    step: &Step<'_>,
+    ids: &BTreeSet<NodeId>,
+) -> BTreeMap<NodeId, HostName> {
     let nodes = step.config.config.nodes.iter().filter(|node| ids.contains(&node.id));
     nodes.filter_map(|node| Some((node.id, case.node(&node.name)?.host.clone()))).collect()
 }
 
 /// With an address that is on no card corosync runs alone and says nothing (corosync.md 9.1).
-pub(super) fn addresses_are_on_hosts(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn addresses_are_on_hosts(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (name, address) in new_addresses(case, step) {
             let Ok(ip) = address.parse::<IpAddr>() else { continue };
@@ -223,7 +227,7 @@ pub(super) fn addresses_are_on_hosts(case: &Case<'_>) -> Result<(), Refusal> {
 }
 
 /// Two nodes with one address: corosync takes it and one of them is isolated (corosync.md 9.1).
-pub(super) fn addresses_are_unique(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn addresses_are_unique(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let mut owners: BTreeMap<_, BTreeSet<&NodeName>> = BTreeMap::new();
         for node in &step.config.config.nodes {
@@ -247,7 +251,7 @@ fn meant(address: &str) -> Result<IpAddr, String> {
 
 /// The addresses that a stage's text has and the parent has not.
 fn new_addresses<'s>(
-    case: &'s Case<'_>,
+    case: &'s GuardInput<'_>,
     step: &'s Step<'_>,
 ) -> impl Iterator<Item = (&'s NodeName, &'s String)> {
     let parent = case.parent.as_ref();

@@ -11,14 +11,14 @@ use crate::change::{Action, ConfText, Course, Plan, Proposed, Stage};
 use crate::conf::{Config, Document};
 use crate::desired::{DesiredCluster, DesiredNode};
 use crate::ids::{HostName, NodeId, NodeName};
-use crate::removed_nodes::has_left;
 use crate::observed::{HostView, ObservedCluster};
 use crate::quorum::{Votes, expected};
+use crate::removed_nodes::has_left;
 use crate::separation::separates;
 
 /// Everything that a guard may look at.
 #[derive(Debug)]
-pub(super) struct Case<'a> {
+pub(super) struct GuardInput<'a> {
     pub desired: &'a DesiredCluster,
     pub observed: &'a ObservedCluster,
     /// The nodes that the spec names no more.
@@ -93,7 +93,7 @@ impl Text {
     }
 }
 
-impl<'a> Case<'a> {
+impl<'a> GuardInput<'a> {
     /// Reads all texts of a plan.
     pub fn read(
         plan: &'a Plan<Proposed>,

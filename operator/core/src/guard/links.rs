@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::input::{Case, Step, Text};
+use super::input::{GuardInput, Step, Text};
 use super::refusal::Refusal;
 use crate::change::Probe;
 use crate::conf::Config;
@@ -10,7 +10,7 @@ use crate::ids::{LinkNumber, NodeId};
 
 /// corosync refuses the whole reload when an address of an existing link changes, with exit code 0
 /// for everybody but the issuer (corosync.md 5.2): nothing else of the text would be in force either.
-pub(super) fn addresses_stay(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn addresses_stay(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
         for node in &before.config.nodes {
@@ -28,7 +28,7 @@ pub(super) fn addresses_stay(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// corosync shows another port of a running link and goes on with the old one (corosync.md 5.3); a node
 /// that restarts then is alone on the new one and not quorate (corosync.md 6.4).
-pub(super) fn ports_stay(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn ports_stay(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
         let (old, new) = (&before.config, &step.config.config);
@@ -43,7 +43,7 @@ pub(super) fn ports_stay(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// knet takes a link down once the last answer is older than the ping timeout. Asked more rarely than that, every link
 /// that works goes down and comes back without end, and a reload says nothing of it (corosync.md 5.3).
-pub(super) fn pings_come_in_time(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn pings_come_in_time(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let (new, old) = (&step.config.config, step.before.as_ref().map(|text| &text.config));
         let was =
@@ -61,7 +61,7 @@ pub(super) fn pings_come_in_time(case: &Case<'_>) -> Result<(), Refusal> {
 /// Two links of one node with one address and one port: corosync takes that without a word and sends
 /// both through the same socket (seen with 3.1.7). One of them would count as verified by the other,
 /// and not be there when it has to carry alone.
-pub(super) fn links_have_sockets_of_their_own(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn links_have_sockets_of_their_own(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let before = step.before.as_ref().map(|before| &before.config);
         for (node, link) in shared_sockets(&step.config.config) {
@@ -108,7 +108,7 @@ struct Turn {
 /// Removing the last link that works is taken by corosync without a word and leaves every node alone
 /// (corosync.md 6.3). So each pair that loses a link keeps one on which it was seen connected: before
 /// the plan, or by an earlier stage's probes. A pair whose links are all broken may gain one.
-pub(super) fn pairs_keep_a_verified_link(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn pairs_keep_a_verified_link(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some(parent) = &case.parent else {
         return Ok(());
     };
@@ -174,7 +174,7 @@ fn addresses(text: &Text, ids: &[NodeId], up: &BTreeSet<NodeId>) -> Vec<Links> {
 }
 
 /// The links that a member does not report as broken, to each node.
-fn working(case: &Case<'_>, parent: &Text, id: NodeId, ids: &[NodeId]) -> Vec<Links> {
+fn working(case: &GuardInput<'_>, parent: &Text, id: NodeId, ids: &[NodeId]) -> Vec<Links> {
     let view = parent.config.node(id).and_then(|node| case.view(case.node(&node.name)?));
     let Some(view) = view else { return vec![0; ids.len()] };
     let mut working = vec![Links::MAX; ids.len()];

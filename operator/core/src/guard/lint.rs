@@ -1,13 +1,13 @@
 //! The guard that lints every planned corosync.conf.
 
-use super::input::{Case, Text};
+use super::input::{GuardInput, Text};
 use super::refusal::Refusal;
 use crate::conf::lint::{Effect, Finding, Reader, lint};
 
 /// pmxcfs copies a file to every node even if corosync refuses it, and corosync then starts on none
 /// of them (pmxcfs.md 2). Errors that the current file already has do not count: they would block
 /// every change, including a recovery.
-pub(super) fn adds_no_error(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn adds_no_error(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut existing = None;
     for step in case.steps.iter().filter(|step| step.writes() || step.before.is_none()) {
         for error in errors(&step.config) {

@@ -7,21 +7,21 @@
 //! `totem`, `transport`, `datacenter`, `hosts`, `removal`, `separation`, `away`, `recovery`, `actions`, `keys`.
 
 mod actions;
-mod away_nodes;
-mod input;
-mod datacenter;
-mod qdevice;
-mod ha;
-mod hosts;
 mod authkey;
+mod away_nodes;
+mod config;
+mod datacenter;
+mod ha;
+mod help;
+mod hosts;
+mod input;
 mod links;
 mod lint;
-mod help;
+mod qdevice;
 mod recovery;
 mod refusal;
 mod removal;
 mod separation;
-mod config;
 mod totem;
 mod transport;
 mod votes;
@@ -33,9 +33,9 @@ pub use refusal::Refusal;
 
 use crate::change::{Plan, Proposed, Proven};
 use crate::desired::DesiredCluster;
-use crate::removed_nodes::{in_effect, leaving};
 use crate::observed::ObservedCluster;
-use input::Case;
+use crate::removed_nodes::{in_effect, leaving};
+use input::GuardInput;
 
 /// Proves a plan, or says which outage it might cause.
 pub fn guard(
@@ -45,32 +45,32 @@ pub fn guard(
 ) -> Result<Plan<Proven>, Refusal> {
     let desired = &*in_effect(desired, observed);
     let leaving = leaving(desired, observed);
-    prove(&Case::read(&plan, (desired, &leaving), observed)?)?;
+    prove(&GuardInput::read(&plan, (desired, &leaving), observed)?)?;
     Ok(plan.proven())
 }
 
-fn prove(case: &Case<'_>) -> Result<(), Refusal> {
+fn prove(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let guards = [
-        config::named_rightly,
+        config::digests_match,
         config::one_cluster,
         config::versions_ascend,
-        config::ways_back,
-        hosts::view_is_sound,
+        config::rollback_configs_are_valid,
+        hosts::view_is_consistent,
         hosts::names_are_host_names,
-        removal::only_those_who_leave_are_dropped,
-        removal::one_goes_and_nobody_comes,
-        removal::the_dead_are_not_seen,
-        removal::only_those_who_leave_are_cleaned,
-        removal::nobody_leaves_who_is_referred_to,
-        removal::who_goes_is_buried,
-        removal::buried_numbers_stay_buried,
-        removal::who_joins_remembers,
-        removal::only_the_gone_are_swept,
-        separation::who_goes_on_alone_shares_only_what_is_said,
-        away_nodes::nobody_away_is_needed,
+        removal::only_leaving_nodes_are_dropped,
+        removal::removes_one_node_and_adds_none,
+        removal::dead_nodes_are_offline,
+        removal::only_leaving_nodes_are_cleaned,
+        removal::leaving_nodes_are_unreferenced,
+        removal::removed_nodes_get_tombstones,
+        removal::removed_ids_are_not_reused,
+        removal::joiners_receive_tombstones,
+        removal::only_removed_nodes_are_cleaned_up,
+        separation::separation_shares_only_declared_storage,
+        away_nodes::away_nodes_are_not_needed,
         recovery::is_needed,
         recovery::no_witness_votes,
-        recovery::votes_are_taken_from_the_dead_alone,
+        recovery::only_dead_nodes_lose_votes,
         hosts::groups_are_the_members,
         hosts::addresses_are_on_hosts,
         hosts::addresses_are_unique,
@@ -79,7 +79,7 @@ fn prove(case: &Case<'_>) -> Result<(), Refusal> {
         votes::move_by_one,
         qdevice::daemons_start,
         qdevice::devices_are_asked_for,
-        qdevice::nobody_casts_meanwhile,
+        qdevice::qdevice_does_not_vote_during_change,
         qdevice::nodes_have_quorum_alone,
         qdevice::certificates_are_of_the_witness,
         qdevice::given_keys_go_to_their_owners,
@@ -102,7 +102,7 @@ fn prove(case: &Case<'_>) -> Result<(), Refusal> {
         datacenter::lines_are_wanted,
         datacenter::members_have_one_address,
         actions::changes_are_proven,
-        ha::nobody_is_reset,
+        ha::no_host_is_fenced,
         ha::disarming_is_needed,
         ha::disarming_ends,
         ha::disarming_can_finish,
@@ -110,7 +110,7 @@ fn prove(case: &Case<'_>) -> Result<(), Refusal> {
         ha::rollback_fits_watchdog,
         transport::stops_are_right,
         actions::restarts_follow,
-        actions::risks_are_told,
+        actions::risks_are_declared,
         lint::adds_no_error,
     ];
     guards.iter().try_for_each(|guard| guard(case))

@@ -4,23 +4,23 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use super::input::{Case, Step, Text};
+use super::input::{GuardInput, Step, Text};
 use super::refusal::Refusal;
 use super::votes::up;
 use crate::change::Action;
 use crate::conf::QuorumDevice;
-use crate::qdevice::{AlgorithmWish, DeviceWish, SecretView, Voter, WantedDevice};
 use crate::ids::{ClusterName, HostName};
+use crate::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, SecretView, Voter};
 use crate::quorum::{expected, is_quorate, parts_meet};
 
 /// While a text spreads, one part of the cluster counts by the old text and one by the new one. If
 /// corosync-qdevice casts votes meanwhile, one node with the votes of an `lms` device and the other nodes
 /// without them can both be quorate: a split brain. A device that leaves together with a dead node is the
 /// exception, where no two parts can both be quorate (see `goes_with_the_dead`).
-pub(super) fn nobody_casts_meanwhile(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn qdevice_does_not_vote_during_change(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut casting = casting_before(case);
     for step in &case.steps {
-        let counts = changes_device(step) && !goes_with_the_dead(case, step);
+        let counts = changes_device(step) && !is_removed_with_dead_nodes(case, step);
         if let Some(host) = counts.then(|| casting.first()).flatten() {
             return Err(Refusal::DeviceCasts { stage: step.number, host: host.clone() });
         }
@@ -36,7 +36,7 @@ pub(super) fn nobody_casts_meanwhile(case: &Case<'_>) -> Result<(), Refusal> {
 /// The device's votes are expected but not cast between the text that adds it and the start of its daemons,
 /// and whenever the daemons stop first. The running nodes have to be quorate on their own then: else the
 /// whole cluster is read-only.
-pub(super) fn nodes_have_quorum_alone(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn nodes_have_quorum_alone(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let stops = step.stage.has_action(&Action::StopDevice {});
         let texts = step.texts().filter(|_| stops || changes_device(step));
@@ -51,7 +51,7 @@ pub(super) fn nodes_have_quorum_alone(case: &Case<'_>) -> Result<(), Refusal> {
             let of_device = text.device_votes();
             let expected = expected(&votes) + of_device;
             // What undoes it has the vote that nobody had stopped casting.
-            let is_cast = goes_with_the_dead(case, step);
+            let is_cast = is_removed_with_dead_nodes(case, step);
             let present = present + if is_cast { of_device } else { 0 };
             if !is_quorate(present, expected) {
                 return Err(Refusal::NotQuorate { stage: step.number, present, expected });
@@ -63,7 +63,7 @@ pub(super) fn nodes_have_quorum_alone(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// corosync takes a device whose daemons all end at their start, and expects its votes all the same
 /// (corosync.md 8.2): the next failure of a node takes quorum from everybody.
-pub(super) fn daemons_start(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn daemons_start(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in case.steps.iter().filter(|step| changes_device(step)) {
         let Some(device) = &step.config.config.quorum.device else { continue };
         let one_each = step.config.config.nodes.iter().all(|node| node.votes() == 1);
@@ -81,7 +81,7 @@ pub(super) fn daemons_start(case: &Case<'_>) -> Result<(), Refusal> {
 }
 
 /// Another machine that votes, or another algorithm, decides who survives the next split.
-pub(super) fn devices_are_asked_for(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn devices_are_asked_for(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in case.steps.iter().filter(|step| changes_device(step)) {
         let Some(device) = &step.config.config.quorum.device else { continue };
         if !is_wanted(case, device) {
@@ -91,7 +91,7 @@ pub(super) fn devices_are_asked_for(case: &Case<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-fn is_wanted(case: &Case<'_>, device: &QuorumDevice) -> bool {
+fn is_wanted(case: &GuardInput<'_>, device: &QuorumDevice) -> bool {
     let Some(wish) = wish(case) else { return false };
     let algorithm = match wish.algorithm {
         AlgorithmWish::Auto | AlgorithmWish::FfSplit => "ffsplit",
@@ -103,7 +103,7 @@ fn is_wanted(case: &Case<'_>, device: &QuorumDevice) -> bool {
 }
 
 /// Whether the wanted device is reached there.
-fn is_at(case: &Case<'_>, wish: &WantedDevice, host: IpAddr) -> bool {
+fn is_at(case: &GuardInput<'_>, wish: &DesiredDevice, host: IpAddr) -> bool {
     match &wish.voter {
         Voter::Managed { witness: _, address } => {
             let witness = case.observed.witness.as_ref();
@@ -115,7 +115,7 @@ fn is_at(case: &Case<'_>, wish: &WantedDevice, host: IpAddr) -> bool {
 }
 
 /// A certificate of another witness lets nobody in, and one for another cluster's name lets this one into that.
-pub(super) fn certificates_are_of_the_witness(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn certificates_are_of_the_witness(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut asked: BTreeSet<HostName> = BTreeSet::new();
     let mut holding = holding_before(case);
     for step in &case.steps {
@@ -151,7 +151,7 @@ pub(super) fn certificates_are_of_the_witness(case: &Case<'_>) -> Result<(), Ref
 }
 
 /// Whoever reads the key that a whole cluster has at its `QNetd` can speak for it there.
-pub(super) fn given_keys_go_to_their_owners(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn given_keys_go_to_their_owners(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let is_strangers = |(host, recipient): (&HostName, &String)| {
             let view = case.observed.hosts.get(host);
@@ -165,7 +165,7 @@ pub(super) fn given_keys_go_to_their_owners(case: &Case<'_>) -> Result<(), Refus
     Ok(())
 }
 
-fn is_asked_rightly(case: &Case<'_>, action: &Action) -> bool {
+fn is_asked_rightly(case: &GuardInput<'_>, action: &Action) -> bool {
     let Action::RequestCertificate { cluster, authority, witness, .. } = action else {
         return false;
     };
@@ -175,7 +175,7 @@ fn is_asked_rightly(case: &Case<'_>, action: &Action) -> bool {
 }
 
 /// What is sealed is the Secret's, so the plan has to be made for what that holds now.
-fn is_given_rightly(case: &Case<'_>, action: &Action) -> bool {
+fn is_given_rightly(case: &GuardInput<'_>, action: &Action) -> bool {
     let Action::ImportCertificate { cluster, authority, witness, .. } = action else {
         return false;
     };
@@ -186,13 +186,13 @@ fn is_given_rightly(case: &Case<'_>, action: &Action) -> bool {
     is_held && is_for_the_wanted(case, cluster, *witness)
 }
 
-fn is_for_the_wanted(case: &Case<'_>, cluster: &ClusterName, at: IpAddr) -> bool {
+fn is_for_the_wanted(case: &GuardInput<'_>, cluster: &ClusterName, at: IpAddr) -> bool {
     *cluster == case.desired.name && wish(case).is_some_and(|wish| is_at(case, wish, at))
 }
 
 /// Whether the stage takes the device and one of the dead off together, while its votes are cast on every node that
 /// runs, and each part that is quorate with them shares a node with each part that is quorate without both.
-pub(super) fn goes_with_the_dead(case: &Case<'_>, step: &Step<'_>) -> bool {
+pub(super) fn is_removed_with_dead_nodes(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     let Some(before) = &step.before else { return false };
     let device = before.config.quorum.device.as_ref();
     let casts = step.staying().iter().all(|id| {
@@ -209,7 +209,7 @@ pub(super) fn goes_with_the_dead(case: &Case<'_>, step: &Step<'_>) -> bool {
         && !step.dropped().is_empty()
 }
 
-fn wish<'a>(case: &Case<'a>) -> Option<&'a WantedDevice> {
+fn wish<'a>(case: &GuardInput<'a>) -> Option<&'a DesiredDevice> {
     match &case.desired.device {
         Some(DeviceWish::Present(device)) => Some(device),
         Some(DeviceWish::Absent) | None => None,
@@ -224,7 +224,7 @@ fn changes_device(step: &Step<'_>) -> bool {
 }
 
 /// The dead cast nothing, whatever was last heard of them: that nobody sees them is a guard of its own.
-fn casting_before(case: &Case<'_>) -> BTreeSet<HostName> {
+fn casting_before(case: &GuardInput<'_>) -> BTreeSet<HostName> {
     let views = case.observed.hosts.iter();
     let casts = views.filter(|(_, view)| {
         let runs = view.running_version.is_some() && view.declared_dead().is_none();
@@ -233,7 +233,7 @@ fn casting_before(case: &Case<'_>) -> BTreeSet<HostName> {
     casts.map(|(host, _)| host.clone()).collect()
 }
 
-fn holding_before(case: &Case<'_>) -> BTreeSet<HostName> {
+fn holding_before(case: &GuardInput<'_>) -> BTreeSet<HostName> {
     let views = case.observed.hosts.iter();
     let holds = views.filter(|(_, view)| {
         let issued = view.device.laid.as_ref().is_some_and(|laid| laid.request.is_none());

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use super::input::{Case, Step, Text};
 use super::authkey;
+use super::input::{GuardInput, Step, Text};
 use super::refusal::Refusal;
 use crate::change::{Action, Course};
-use crate::qdevice::{DeviceWish, Voter, WitnessView};
 use crate::ids::HostName;
+use crate::qdevice::{DeviceWish, Voter, WitnessView};
 use crate::quorum::{Votes, expected, is_quorate};
 
 /// If the remaining members are quorate, or would be as soon as they found each other, no votes have to be
 /// taken from anybody: that would only let two parts hold a majority.
-pub(super) fn is_needed(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn is_needed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some(parent) = case.parent.as_ref().filter(|_| case.recovers()) else { return Ok(()) };
     let members = authkey::members(case);
     let quorate = members.iter().find(|(_, view)| view.quorate);
@@ -25,7 +25,7 @@ pub(super) fn is_needed(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// A witness that is only not heard may be on the other side, with those who are called dead: its vote is what makes them a
 /// quorate cluster at this moment. And one that answers may be all that those who are left lack.
-pub(super) fn no_witness_votes(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn no_witness_votes(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some(parent) = case.parent.as_ref().filter(|_| case.recovers()) else { return Ok(()) };
     let Some((host, witness)) = witness(case, parent) else { return Ok(()) };
     let with_it = expected(&of_members(case, parent)) + parent.device_votes();
@@ -38,7 +38,7 @@ pub(super) fn no_witness_votes(case: &Case<'_>) -> Result<(), Refusal> {
 }
 
 /// The witness of ours that has the device of a text.
-fn witness<'a>(case: &Case<'a>, text: &Text) -> Option<(&'a HostName, &'a WitnessView)> {
+fn witness<'a>(case: &GuardInput<'a>, text: &Text) -> Option<(&'a HostName, &'a WitnessView)> {
     let address = text.config.quorum.device.as_ref()?.host.as_ref()?.parse().ok()?;
     let Some(DeviceWish::Present(wanted)) = &case.desired.device else { return None };
     let Voter::Managed { witness, address: _ } = &wanted.voter else { return None };
@@ -49,7 +49,7 @@ fn witness<'a>(case: &Case<'a>, text: &Text) -> Option<(&'a HostName, &'a Witnes
 /// A node that nobody declared dead may still run where nobody here sees it, with as many votes as the rest:
 /// two clusters with the same guests. And if one of the dead stays on the nodelist, the reload that removes
 /// the others sets the expected votes back, and quorum is lost again (corosync.md 9.2).
-pub(super) fn votes_are_taken_from_the_dead_alone(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn only_dead_nodes_lose_votes(case: &GuardInput<'_>) -> Result<(), Refusal> {
     if !case.recovers() {
         return Ok(());
     }
@@ -69,7 +69,7 @@ pub(super) fn votes_are_taken_from_the_dead_alone(case: &Case<'_>) -> Result<(),
 
 /// Every member, and nobody else, takes the votes of exactly those who are not there. That these are dead by a
 /// person's word their tombstones show (`removal`).
-fn lowers_rightly(case: &Case<'_>, step: &Step<'_>, parent: &Text) -> bool {
+fn lowers_rightly(case: &GuardInput<'_>, step: &Step<'_>, parent: &Text) -> bool {
     let wanted = u32::try_from(expected(&of_members(case, parent)))
         .ok()
         .map(|votes| vec![Action::SetExpectedVotes { votes, dead: case.stopped.clone() }]);
@@ -80,7 +80,7 @@ fn lowers_rightly(case: &Case<'_>, step: &Step<'_>, parent: &Text) -> bool {
 }
 
 /// The same ones leave the list, all at once, and the others keep what they have.
-fn drops_rightly(case: &Case<'_>, step: &Step<'_>, parent: &Text) -> bool {
+fn drops_rightly(case: &GuardInput<'_>, step: &Step<'_>, parent: &Text) -> bool {
     step.stage.course == Course::Write
         && step.lowers().next().is_none()
         && step.config.votes() == of_members(case, parent)
@@ -97,7 +97,7 @@ fn all(text: &Text) -> u64 {
     expected(&text.votes()) + text.device_votes()
 }
 
-fn of_members(case: &Case<'_>, parent: &Text) -> Votes {
+fn of_members(case: &GuardInput<'_>, parent: &Text) -> Votes {
     let mut votes = parent.votes();
     votes.retain(|id, _| case.members.contains(id));
     votes

@@ -2,22 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use super::input::{Case, Step, Text};
 use super::authkey;
+use super::input::{GuardInput, Step, Text};
 use super::refusal::Refusal;
 use super::separation::is_the_last;
 use crate::change::{Action, Course, Tombstone};
 use crate::desired::Removal;
 use crate::ids::{HostName, NodeId};
 use crate::inventory::Inventory;
-use crate::removed_nodes::{is_listed, lacks_inventory, was_dead};
 use crate::observed::HostView;
 use crate::references::Reference;
+use crate::removed_nodes::{is_listed, lacks_inventory, was_dead};
 use crate::separation::goes_along;
 
 /// A node that the spec names, or that it never named, would be thrown out with its guests. Who leaves is
 /// what the spec named once and names no more (see [`crate::removed_nodes`]).
-pub(super) fn only_those_who_leave_are_dropped(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn only_leaving_nodes_are_dropped(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let before = step.before.iter().flat_map(|before| &before.config.nodes);
         let mut goes = before.filter(|node| step.config.config.node(node.id).is_none());
@@ -31,7 +31,7 @@ pub(super) fn only_those_who_leave_are_dropped(case: &Case<'_>) -> Result<(), Re
 
 /// Two nodes that go in one plan are two votes that are missing before anybody has looked; with one that
 /// comes as well, a failure in between leaves a list that nobody has proven.
-pub(super) fn one_goes_and_nobody_comes(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn removes_one_node_and_adds_none(case: &GuardInput<'_>) -> Result<(), Refusal> {
     // All the dead go at once there, and nobody else does (see `recovery`).
     if case.recovers() {
         return Ok(());
@@ -50,7 +50,7 @@ pub(super) fn one_goes_and_nobody_comes(case: &Case<'_>) -> Result<(), Refusal> 
 
 /// A person can be wrong about a machine: one that runs, and that the others throw out, is a second cluster
 /// with the same guests.
-pub(super) fn the_dead_are_not_seen(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn dead_nodes_are_offline(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some(parent) = &case.parent else { return Ok(()) };
     let links = parent.config.links();
     for node in &parent.config.nodes {
@@ -76,7 +76,7 @@ pub(super) fn the_dead_are_not_seen(case: &Case<'_>) -> Result<(), Refusal> {
 /// A guest's configuration lies in the database that the leaving host puts away, and in a directory of
 /// /etc/pve that then belongs to no node: both sides would lose the guest. A replication job to that node
 /// could not be removed any more. A host that goes on alone keeps its guests, and a storage that is its own.
-pub(super) fn nobody_leaves_who_is_referred_to(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn leaving_nodes_are_unreferenced(case: &GuardInput<'_>) -> Result<(), Refusal> {
     // Without quorum nobody can move a guest or take a node out of a list, so that comes afterwards.
     if case.recovers() {
         return Ok(());
@@ -114,7 +114,7 @@ pub(super) fn nobody_leaves_who_is_referred_to(case: &Case<'_>) -> Result<(), Re
 
 /// A removed exit node cuts off its SDN zone. A host that is already off the nodelist only has an outdated copy
 /// of the settings.
-fn has_blocking_settings(case: &Case<'_>, host: &HostName) -> bool {
+fn has_blocking_settings(case: &GuardInput<'_>, host: &HostName) -> bool {
     let view =
         case.observed.hosts.get(host).filter(|view| is_listed(case.observed, &view.hostname));
     let separates = case.separates(host).is_some();
@@ -123,7 +123,7 @@ fn has_blocking_settings(case: &Case<'_>, host: &HostName) -> bool {
 }
 
 /// While pmxcfs restarts, a host with guests reports none. Replacing its database then would lose them.
-fn refuse_unknown_guests(case: &Case<'_>, host: &HostName) -> Result<(), Refusal> {
+fn refuse_unknown_guests(case: &GuardInput<'_>, host: &HostName) -> Result<(), Refusal> {
     if case.observed.hosts.get(host).is_some_and(|view| lacks_inventory(view, case.observed)) {
         return Err(Refusal::ViewNotSound { host: host.clone(), why: "cannot list its guests" });
     }
@@ -131,7 +131,7 @@ fn refuse_unknown_guests(case: &Case<'_>, host: &HostName) -> Result<(), Refusal
 }
 
 /// Where nodes are taken out before a stage, with their names.
-fn cleaned_before<'a>(case: &Case<'a>, stage: usize) -> BTreeSet<(&'a str, &'a Reference)> {
+fn cleaned_before<'a>(case: &GuardInput<'a>, stage: usize) -> BTreeSet<(&'a str, &'a Reference)> {
     let earlier = case.steps.iter().filter(|step| step.number < stage);
     let actions = earlier.flat_map(|step| step.stage.actions.values().flatten());
     let cleans = actions.filter_map(|action| match action {
@@ -143,7 +143,7 @@ fn cleaned_before<'a>(case: &Case<'a>, stage: usize) -> BTreeSet<(&'a str, &'a R
 
 /// A storage without any node in its list is one of all nodes, and so is a rule: what names nobody else is a
 /// person's to decide about. A member that stays needs what names it.
-pub(super) fn only_those_who_leave_are_cleaned(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn only_leaving_nodes_are_cleaned(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for (at, step) in case.steps.iter().enumerate() {
         for action in step.stage.actions.values().flatten() {
             let Action::CleanReferences { node, references } = action else { continue };
@@ -166,7 +166,7 @@ pub(super) fn only_those_who_leave_are_cleaned(case: &Case<'_>) -> Result<(), Re
 
 /// A machine that was removed and of which nobody knows is let in again when it comes back with its old
 /// files, and one removed node back can leave all the others without quorum (corosync.md 9.2).
-pub(super) fn who_goes_is_buried(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn removed_nodes_get_tombstones(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let buries = |action: &Action| matches!(action, Action::Bury(_));
         let dropped = step.dropped();
@@ -182,7 +182,7 @@ pub(super) fn who_goes_is_buried(case: &Case<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-fn tombstone(case: &Case<'_>, step: &Step<'_>, id: NodeId) -> Option<Tombstone> {
+fn tombstone(case: &GuardInput<'_>, step: &Step<'_>, id: NodeId) -> Option<Tombstone> {
     let listed = step.before.as_ref()?.config.node(id)?;
     let node = case.node(&listed.name)?;
     let (view, lives_alone) = (case.view(node)?, case.separates(&node.host).is_some());
@@ -194,7 +194,7 @@ fn tombstone(case: &Case<'_>, step: &Step<'_>, id: NodeId) -> Option<Tombstone> 
 
 /// The old machine has that number in the file on its disk: two nodes under one number, and whoever comes
 /// second is rejected, or the first one loses its links (corosync.md 9.2).
-pub(super) fn buried_numbers_stay_buried(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn removed_ids_are_not_reused(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let buried: BTreeSet<NodeId> = case.observed.tombstones().map(|t| t.node_id).collect();
     let known = case.parent.as_ref().map(Text::ids).unwrap_or_default();
     for step in &case.steps {
@@ -209,7 +209,7 @@ pub(super) fn buried_numbers_stay_buried(case: &Case<'_>) -> Result<(), Refusal>
 /// The members that saw a node leave may leave themselves, one after the other. If those who join were not
 /// told, the last such member would take the knowledge along: the node's id would be free again, and its old
 /// machine would count as a new one.
-pub(super) fn who_joins_remembers(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn joiners_receive_tombstones(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let members = authkey::members(case);
     let known: BTreeSet<&Tombstone> = members.values().flat_map(|view| &view.tombstones).collect();
     for step in &case.steps {
@@ -228,7 +228,7 @@ pub(super) fn who_joins_remembers(case: &Case<'_>) -> Result<(), Refusal> {
 
 /// The folder of a member holds its certificates and the configuration of its guests: what is moved away
 /// under it stops its web interface, and its guests are nobody's.
-pub(super) fn only_the_gone_are_swept(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn only_removed_nodes_are_cleaned_up(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut buried: BTreeSet<&Tombstone> = case.observed.tombstones().collect();
     for step in &case.steps {
         for action in step.stage.actions.values().flatten() {

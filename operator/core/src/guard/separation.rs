@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::input::{Case, Step};
+use super::input::{GuardInput, Step};
 use super::refusal::Refusal;
 use crate::change::Action;
 use crate::ids::HostName;
@@ -10,7 +10,9 @@ use crate::observed::HostView;
 
 /// No lock of Proxmox VE reaches from one cluster to another: two of them on one storage start one disk twice
 /// and give two guests one id (duties.md G31). The last host of a cluster shares with nobody.
-pub(super) fn who_goes_on_alone_shares_only_what_is_said(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn separation_shares_only_declared_storage(
+    case: &GuardInput<'_>,
+) -> Result<(), Refusal> {
     for step in &case.steps {
         for (host, said) in separating(step) {
             let known = case.observed.hosts.get(host).and_then(HostView::inventory);
@@ -44,7 +46,7 @@ fn separating<'s>(
 /// Whether a host goes on alone, and may then share exactly these storages; `None`: it does not, and puts away
 /// what it has, which with guests of its own would be the loss of them.
 pub(super) fn is_as_said(
-    case: &Case<'_>,
+    case: &GuardInput<'_>,
     host: &HostName,
     said: Option<&BTreeSet<String>>,
 ) -> bool {
@@ -56,7 +58,7 @@ pub(super) fn is_as_said(
 }
 
 /// Whether a stage lists this host and nobody else, in a cluster that is to end.
-pub(super) fn is_the_last(case: &Case<'_>, step: &Step<'_>, host: &HostName) -> bool {
+pub(super) fn is_the_last(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
     let [node] = step.config.config.nodes.as_slice() else { return false };
     case.desired.dissolves && case.node(&node.name).is_some_and(|node| node.host == *host)
 }

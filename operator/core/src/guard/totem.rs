@@ -1,6 +1,6 @@
 //! Guards on the keys of totem: encryption, the token timeout and what follows from it.
 
-use super::input::{Case, Step, Text};
+use super::input::{GuardInput, Step, Text};
 use super::refusal::Refusal;
 use crate::change::Probe;
 use crate::conf::derived_pings;
@@ -8,7 +8,7 @@ use crate::ids::LinkNumber;
 
 /// A reload applies crypto keys that vanish from a text: a cluster then goes on in the clear, with exit
 /// code 0 and quorate (corosync.md 5.6). So what encrypts stays, or becomes exactly what the spec says.
-pub(super) fn encryption_is_kept(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn encryption_is_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
         let (old, new) = (before.config.crypto(), step.config.config.crypto());
@@ -25,7 +25,7 @@ pub(super) fn encryption_is_kept(case: &Case<'_>) -> Result<(), Refusal> {
 /// corosync counts the nodes for the token timeout by their `ring0_addr`: without link 0 a cluster of 32
 /// falls from 22.5 s to 3 s (corosync.md 6.2), and every short stall from then on throws nodes out. A
 /// timeout shrinks only where the spec sets it, and never by the loss of link 0.
-pub(super) fn token_is_kept(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn token_is_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let totem = case.desired.totem;
     let managed = totem.token_millis.is_some() || totem.token_coefficient_millis.is_some();
     for step in &case.steps {
@@ -44,7 +44,7 @@ pub(super) fn token_is_kept(case: &Case<'_>) -> Result<(), Refusal> {
 /// corosync computes ping times from the token timeout one reload late (corosync.md 5.4). After a
 /// shorter timeout alone a link would be found dead only when the token is lost already: a broken
 /// cable costs a membership change instead of nothing. So another reload follows, and proves them.
-pub(super) fn pings_follow_the_token(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn pings_follow_the_token(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for (at, step) in case.steps.iter().enumerate() {
         let Some(before) = &step.before else { continue };
         let same_nodes = before.ids() == step.config.ids();

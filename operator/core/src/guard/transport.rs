@@ -1,6 +1,6 @@
 //! Guards on the transport: what runs on udp or udpu, and what everybody stops for.
 
-use super::input::{Case, Step};
+use super::input::{GuardInput, Step};
 use super::refusal::Refusal;
 use crate::change::{Action, Course};
 use crate::conf::{Config, IP_VERSION, TRANSPORT, changed_values};
@@ -9,7 +9,7 @@ use crate::ids::NodeId;
 /// On udp and udpu a reload proves nothing: there is no table of links, and what their daemons do with a change
 /// of nodes or votes was never measured. With a link more in the file no daemon starts again (corosync.md 11).
 /// So an outage is all that happens to a cluster that is not on knet, and HA is disarmed for it.
-pub(super) fn old_ones_only_move(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn old_ones_only_move(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let before = step.before.iter().map(|text| &text.config);
         let mut texts = before.chain([&step.config.config]);
@@ -28,14 +28,19 @@ pub(super) fn old_ones_only_move(case: &Case<'_>) -> Result<(), Refusal> {
 }
 
 /// Whether a member was started on another transport than knet, and has not been stopped since.
-fn runs_old(case: &Case<'_>, step: &Step<'_>) -> bool {
+fn runs_old(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     let earlier = &case.steps[..step.number - 1];
     let stopped = earlier.iter().any(|step| step.stage.course == Course::Outage);
     !stopped && step.running.iter().any(|id| runs_other(case, step, *id, (TRANSPORT, "knet")))
 }
 
 /// Whether a member is known to have been started with another value.
-fn runs_other(case: &Case<'_>, step: &Step<'_>, id: NodeId, (key, wanted): (&str, &str)) -> bool {
+fn runs_other(
+    case: &GuardInput<'_>,
+    step: &Step<'_>,
+    id: NodeId,
+    (key, wanted): (&str, &str),
+) -> bool {
     let node = step.config.config.node(id).and_then(|node| case.node(&node.name));
     let started = node.and_then(|node| case.view(node)?.started_with.get(key));
     started.is_some_and(|started| started != wanted)
@@ -43,7 +48,7 @@ fn runs_other(case: &Case<'_>, step: &Step<'_>, id: NodeId, (key, wanted): (&str
 
 /// A transport that nobody asked for would take encryption or a link from the cluster, or move it to where its
 /// network does not carry.
-pub(super) fn moves_are_asked_for(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn moves_are_asked_for(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let (Some(before), to) = (&step.before, step.config.config.transport()) else { continue };
         if before.config.transport() != to && case.desired.totem.transport != Some(to) {
@@ -57,7 +62,7 @@ pub(super) fn moves_are_asked_for(case: &Case<'_>) -> Result<(), Refusal> {
 /// that is restarted with another one is alone, or may look for its peers at other addresses than theirs. So
 /// everybody stops for it. Everybody stops for nothing else: each outage is one more during which a second fault
 /// is not survived.
-pub(super) fn stops_are_right(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn stops_are_right(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = step.before.as_ref().filter(|_| step.writes()) else { continue };
         let (stage, old, new) = (step.number, &before.config, &step.config.config);

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::input::{Case, Step, Text};
-use super::qdevice::goes_with_the_dead;
+use super::input::{GuardInput, Step, Text};
+use super::qdevice::is_removed_with_dead_nodes;
 use super::refusal::Refusal;
 use crate::change::Course;
 use crate::ids::NodeId;
@@ -11,7 +11,7 @@ use crate::quorum::{expected, is_quorate, majorities_meet};
 
 /// A QDevice, `two_node` or `expected_votes` changes what a majority is. Counting the nodelist alone
 /// would release a stage that makes the whole cluster read-only.
-pub(super) fn arithmetic_is_known(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn arithmetic_is_known(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
         let known = is_plain(before) && is_plain(&step.config);
@@ -22,7 +22,7 @@ pub(super) fn arithmetic_is_known(case: &Case<'_>) -> Result<(), Refusal> {
         let redefined = !is_same_but_device(before, &step.config);
         let goes = matches!(step.stage.course, Course::Restart | Course::Outage);
         let goes = goes || !step.stops.is_empty();
-        if redefined || (moves || goes) && !known && !goes_with_the_dead(case, step) {
+        if redefined || (moves || goes) && !known && !is_removed_with_dead_nodes(case, step) {
             return Err(Refusal::ArithmeticUnknown { stage: step.number });
         }
     }
@@ -32,7 +32,7 @@ pub(super) fn arithmetic_is_known(case: &Case<'_>) -> Result<(), Refusal> {
 /// Whether a stage takes off the dead and, with them, all that gave anybody else than a majority of the nodes quorum.
 /// Those who are left have been given it before, in a recovery, or are the other one of two with `two_node`: quorate by
 /// its own vote under both texts.
-fn rules_go_with_the_dead(case: &Case<'_>, step: &Step<'_>, before: &Text) -> bool {
+fn rules_go_with_the_dead(case: &GuardInput<'_>, step: &Step<'_>, before: &Text) -> bool {
     let dropped = step.dropped();
     let is_pair = before.config.nodes.len() == 2;
     let is_widow = is_pair && before.has_only(&[b"two_node"]) && step.staying().len() == 1;
@@ -48,7 +48,7 @@ fn rules_go_with_the_dead(case: &Case<'_>, step: &Step<'_>, before: &Text) -> bo
 /// other one of two nodes while corosync restarts on one, and to the remaining members once a leaving one has
 /// stopped. So the running nodes have to hold the majority under the stage's text and under the one that
 /// undoes it.
-pub(super) fn margin_is_kept(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn margin_is_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for text in step.texts() {
             let (votes, up) = (text.votes(), up(step, text));
@@ -93,7 +93,7 @@ fn is_plain(text: &Text) -> bool {
 /// While a text spreads, some hosts count by the old list and some by the new one. With two votes
 /// moved at once both halves of a partition can be quorate at the same time: a split brain
 /// (corosync.md 9.2).
-pub(super) fn move_by_one(case: &Case<'_>) -> Result<(), Refusal> {
+pub(super) fn move_by_one(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let moves = |step: &&Step<'_>| step.writes() || step.stage.course == Course::Start;
     for step in case.steps.iter().filter(moves) {
         let Some(before) = &step.before else { continue };

@@ -6,19 +6,19 @@
 
 use std::collections::BTreeMap;
 
-use super::builder::Draft;
-use super::baseline::{InForce, Member};
+use super::baseline::{Baseline, Member};
+use super::builder::PlanBuilder;
 use super::join::sealing_key;
 use super::report::{Blocker, Obstacle};
 use crate::change::{Action, Plan, Proposed};
 use crate::conf::{Cipher, Hash};
 use crate::desired::DesiredCluster;
 use crate::ids::HostName;
-use crate::removed_nodes::is_key_lost;
 use crate::observed::ObservedCluster;
+use crate::removed_nodes::is_key_lost;
 
 /// The generation of the key in force: a host that was given the key may not know it.
-pub(super) fn generation(ground: &InForce<'_>) -> u32 {
+pub(super) fn generation(ground: &Baseline<'_>) -> u32 {
     let keys = ground.members.values().filter_map(|member| member.view.authkey);
     keys.map(|key| key.generation).max().unwrap_or(0)
 }
@@ -28,7 +28,7 @@ pub(super) fn generation(ground: &InForce<'_>) -> u32 {
 pub(super) fn goal(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Option<u32> {
     let now = generation(ground);
     let tombstones = ground.up().flat_map(|(_, member)| &member.view.tombstones);
@@ -45,7 +45,7 @@ pub(super) fn goal(
 pub(super) fn refuse_differing(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Result<(), Obstacle> {
     let now = ground.config.crypto();
     let cipher = desired.totem.cipher.unwrap_or(now.cipher);
@@ -75,20 +75,20 @@ pub(super) fn refuse_differing(
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     generation: u32,
 ) -> Result<Plan<Proposed>, Obstacle> {
     refuse_unknown(ground)?;
-    let mut draft = Draft::new(desired, observed, ground)?;
-    lay(&mut draft, ground)?;
-    let links = draft.links().clone();
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    lay(&mut builder, ground)?;
+    let links = builder.links().clone();
     let members = super::hosts(ground.members.values().map(|member| member.node));
     let summary = format!("{members} take the new authkey together");
-    draft.exchange(summary, &links, generation)?;
-    Ok(draft.finish(format!("On {members}: exchange the authkey, generation {generation}")))
+    builder.exchange(summary, &links, generation)?;
+    Ok(builder.finish(format!("On {members}: exchange the authkey, generation {generation}")))
 }
 
-fn refuse_unknown(ground: &InForce<'_>) -> Result<(), Obstacle> {
+fn refuse_unknown(ground: &Baseline<'_>) -> Result<(), Obstacle> {
     if ground.config.key_elsewhere {
         let sentence = "corosync.conf has a `key` or a `keyfile` of its own, which is not managed";
         return Obstacle::stop(Blocker::AuthkeyElsewhere, sentence);
@@ -104,7 +104,7 @@ fn refuse_unknown(ground: &InForce<'_>) -> Result<(), Obstacle> {
 }
 
 /// The lowest host makes the key, and every other one lays what is sealed for it.
-fn lay(draft: &mut Draft<'_>, ground: &InForce<'_>) -> Result<(), Obstacle> {
+fn lay(builder: &mut PlanBuilder<'_>, ground: &Baseline<'_>) -> Result<(), Obstacle> {
     let mut members = ground.members.values();
     let Some(maker) = members.next().map(|member| member.node.host.clone()) else {
         return Ok(());
@@ -124,6 +124,6 @@ fn lay(draft: &mut Draft<'_>, ground: &InForce<'_>) -> Result<(), Obstacle> {
     let lays = receivers.keys().map(|host| (host.clone(), vec![Action::LayAuthkey {}]));
     let mut actions: BTreeMap<_, _> = lays.collect();
     actions.insert(maker, vec![Action::MakeAuthkey { receivers }]);
-    draft.local(summary, actions);
+    builder.local(summary, actions);
     Ok(())
 }

@@ -5,7 +5,7 @@
 //! that move members or votes, stop a daemon, or change what daemons need to hear each other. With a vote
 //! missing already there is no margin left for them, and a node that returns would find nobody.
 
-use super::baseline::{self, InForce, Member};
+use super::baseline::{self, Baseline, Member};
 use super::report::{Blocker, Obstacle};
 use crate::conf::TotemOptions;
 use crate::desired::{DesiredCluster, DesiredNode};
@@ -39,7 +39,7 @@ pub(super) fn member<'a>(
 
 /// Silence of the agent alone is no absence: a machine whose corosync runs votes, and reloads its own disk
 /// when the others do.
-pub(super) fn refuse_heard(ground: &InForce<'_>) -> Result<(), Obstacle> {
+pub(super) fn refuse_connected(ground: &Baseline<'_>) -> Result<(), Obstacle> {
     let heard = |id: &NodeId| Some((ground.members.get(id)?, baseline::seen(ground, *id)?));
     let Some((Member { node, view }, seen)) = ground.away.iter().find_map(heard) else {
         return Ok(());
@@ -53,7 +53,7 @@ pub(super) fn refuse_heard(ground: &InForce<'_>) -> Result<(), Obstacle> {
 }
 
 /// Whether something can be done that takes everybody.
-pub(super) fn refuse(ground: &InForce<'_>, what: &str) -> Result<(), Obstacle> {
+pub(super) fn refuse(ground: &Baseline<'_>, what: &str) -> Result<(), Obstacle> {
     let away: Vec<_> = ground.away.iter().filter_map(|id| ground.members.get(id)).collect();
     if away.is_empty() {
         return Ok(());
@@ -70,7 +70,7 @@ pub(super) fn refuse(ground: &InForce<'_>, what: &str) -> Result<(), Obstacle> {
 }
 
 /// The keys of totem that change without everybody, and those that do not, where somebody is away.
-pub(super) fn apart(goal: TotemOptions, ground: &InForce<'_>) -> (TotemOptions, TotemOptions) {
+pub(super) fn apart(goal: TotemOptions, ground: &Baseline<'_>) -> (TotemOptions, TotemOptions) {
     let none = TotemOptions::default();
     if ground.away.is_empty() {
         return (goal, none);

@@ -5,25 +5,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::current_config::KnownConfigs;
 use super::report::{Blocker, Obstacle};
-use super::current_config::Texts;
 use super::{away_nodes, is_managed, membership, recover};
 use crate::change::ConfText;
 use crate::conf::{Config, Document};
 use crate::desired::{DesiredCluster, DesiredNode};
-use crate::qdevice::WitnessView;
 use crate::drift::HostDrift;
 use crate::ids::{HostName, NodeId, NodeName};
-use crate::removed_nodes::{has_left, leaving};
 use crate::observed::{Claim, HostView, ObservedCluster};
+use crate::qdevice::WitnessView;
+use crate::removed_nodes::{has_left, leaving};
 
 /// The state to plan from.
 #[derive(Debug)]
-pub(super) enum Ground<'a> {
+pub(super) enum StartingState<'a> {
     /// No host of the spec has anything of a cluster, and every one of them was heard.
     Empty(Vec<Member<'a>>),
     /// A sound cluster.
-    Cluster(Box<InForce<'a>>),
+    Cluster(Box<Baseline<'a>>),
 }
 
 /// A wanted node with the host that speaks for it.
@@ -35,7 +35,7 @@ pub(super) struct Member<'a> {
 
 /// A sound cluster: the text in force everywhere, and its members.
 #[derive(Debug)]
-pub(super) struct InForce<'a> {
+pub(super) struct Baseline<'a> {
     pub conf: ConfText,
     pub document: Document,
     pub config: Config,
@@ -53,14 +53,14 @@ pub(super) struct InForce<'a> {
     /// Hosts that are off the list, and that have something of the cluster yet.
     pub gone: Vec<Member<'a>>,
     /// Members that differ from the text in force, and have for a while.
-    pub strays: BTreeMap<HostName, Stray>,
+    pub strays: BTreeMap<HostName, MemberDrift>,
     /// The members are without quorum, and what they lack is the votes of the dead.
     pub is_lost: bool,
 }
 
 /// In which of its places a member differs from /etc/pve.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Stray {
+pub(super) struct MemberDrift {
     /// Its disk.
     pub disk: bool,
     /// Its running daemon.
@@ -72,14 +72,14 @@ pub(super) fn look<'a>(
     desired: &'a DesiredCluster,
     leaving: &'a [DesiredNode],
     observed: &'a ObservedCluster,
-) -> Result<Ground<'a>, Obstacle> {
+) -> Result<StartingState<'a>, Obstacle> {
     let known = known(desired, leaving, observed);
     if known.iter().all(|member| member.view.is_empty()) {
         // A host that is not heard may be running the cluster that a second one would be formed beside.
         let heard = desired.nodes.iter().map(|node| present(node, observed));
-        return Ok(Ground::Empty(heard.collect::<Result<_, _>>()?));
+        return Ok(StartingState::Empty(heard.collect::<Result<_, _>>()?));
     }
-    let mut texts = Texts::read(&known);
+    let mut texts = KnownConfigs::read(&known);
     let (document, config, conf) = texts.reference(&desired.name, &known)?;
     let strange = |member: &Member<'a>| {
         texts.strange(&desired.name, member).filter(|_| counts(desired, &config, member))
@@ -100,7 +100,7 @@ pub(super) fn look<'a>(
     let stopped = leavers.iter().filter(|(_, member)| is_down(member.view));
     let stopped = stopped.map(|(id, _)| *id).collect();
     members.extend(leavers);
-    let mut ground = InForce {
+    let mut ground = Baseline {
         conf,
         document,
         config,
@@ -114,7 +114,7 @@ pub(super) fn look<'a>(
         is_lost: false,
     };
     refuse_living(&ground, observed.witness.as_ref())?;
-    away_nodes::refuse_heard(&ground)?;
+    away_nodes::refuse_connected(&ground)?;
     membership::check_reports_current(&ground)?;
     ground.up().try_for_each(|(_, member)| agrees(&ground, member))?;
     membership::check_complete(&ground)?;
@@ -122,7 +122,7 @@ pub(super) fn look<'a>(
     ground.is_lost = recover::is_due(&ground);
     let listed: BTreeSet<_> = ground.up().map(|(id, _)| *id).collect();
     ground.up().try_for_each(|(id, member)| is_healthy(&ground, (*id, member), &listed))?;
-    Ok(Ground::Cluster(Box::new(ground)))
+    Ok(StartingState::Cluster(Box::new(ground)))
 }
 
 /// The nodes of whose hosts something is known: the wanted ones, and those that leave.
@@ -151,7 +151,7 @@ pub(super) fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> V
         return Vec::new();
     }
     let known = known(desired, &leaving, observed);
-    let mut texts = Texts::read(&known);
+    let mut texts = KnownConfigs::read(&known);
     let Ok((_, config, _)) = texts.reference(&desired.name, &known) else { return Vec::new() };
     let lives = |member: &&Member<'_>| member.view.declared_dead().is_none();
     let left = known.iter().filter(lives).filter(|member| !counts(desired, &config, member));
@@ -166,7 +166,7 @@ pub(super) fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> V
     strange.map(remark).collect()
 }
 
-impl<'a> InForce<'a> {
+impl<'a> Baseline<'a> {
     /// The members that run.
     pub fn up(&self) -> impl Iterator<Item = (&NodeId, &Member<'a>)> {
         self.members.iter().filter(|(id, _)| !self.stopped.contains(id) && !self.away.contains(id))
@@ -309,7 +309,7 @@ fn leavers<'a>(
 /// Refuses to go on if a machine that was declared dead is still heard, since a person can be wrong about it.
 /// Of a machine that is off nobody hears anything: no agent, no corosync on any link, no corosync-qdevice at
 /// the witness.
-fn refuse_living(ground: &InForce<'_>, witness: Option<&WitnessView>) -> Result<(), Obstacle> {
+fn refuse_living(ground: &Baseline<'_>, witness: Option<&WitnessView>) -> Result<(), Obstacle> {
     let dead = ground.stopped.iter().filter_map(|id| Some((*id, ground.members.get(id)?)));
     for (id, Member { node, view }) in dead {
         let Some(because) = view.declared_dead() else { continue };
@@ -334,7 +334,7 @@ fn refuse_living(ground: &InForce<'_>, witness: Option<&WitnessView>) -> Result<
 }
 
 /// By which of those that run a node's corosync is heard, in words.
-pub(super) fn seen(ground: &InForce<'_>, id: NodeId) -> Option<String> {
+pub(super) fn seen(ground: &Baseline<'_>, id: NodeId) -> Option<String> {
     let links = ground.config.links();
     ground.up().find_map(|(_, Member { node, view })| {
         if view.members.contains(&id) {
@@ -365,7 +365,7 @@ fn gone<'a>(
 /// Checks that a member has the text in force in /etc/pve, on its disk and in its daemon. A member whose disk
 /// or daemon has differed for a while passes as a stray, as long as some member runs the text of /etc/pve: a
 /// text that no daemon runs is not proven.
-fn agrees(ground: &InForce<'_>, member: &Member<'_>) -> Result<(), Obstacle> {
+fn agrees(ground: &Baseline<'_>, member: &Member<'_>) -> Result<(), Obstacle> {
     let Member { node, view } = member;
     let (host, version) = (&node.host, ground.conf.version);
     // Its files are old as well, and that is not what a person has to mend.
@@ -406,14 +406,14 @@ fn agrees(ground: &InForce<'_>, member: &Member<'_>) -> Result<(), Obstacle> {
 
 const DISK: &str = "/etc/corosync";
 
-fn is_run(ground: &InForce<'_>) -> bool {
+fn is_run(ground: &Baseline<'_>) -> bool {
     let version = Some(ground.conf.version);
     ground.up().any(|(_, member)| member.view.running_version == version)
 }
 
 /// The members whose disk or daemon differs from /etc/pve. A person may make one daemon log more for a while,
 /// through its cmap alone: as long as the spec does not set that key, the difference is shown and left alone.
-fn strays_of(desired: &DesiredCluster, ground: &InForce<'_>) -> BTreeMap<HostName, Stray> {
+fn strays_of(desired: &DesiredCluster, ground: &Baseline<'_>) -> BTreeMap<HostName, MemberDrift> {
     let counts = |drift: &HostDrift| {
         drift.is_running()
             && (!drift.key.starts_with("logging.") || is_managed(desired, &drift.key))
@@ -422,7 +422,7 @@ fn strays_of(desired: &DesiredCluster, ground: &InForce<'_>) -> BTreeMap<HostNam
         let disk = view.disk_file.as_ref().map(|file| file.digest) != Some(ground.conf.digest);
         let behind = view.running_version != Some(ground.conf.version);
         let daemon = behind || view.drift.iter().any(counts);
-        (disk || daemon).then(|| (node.host.clone(), Stray { disk, daemon }))
+        (disk || daemon).then(|| (node.host.clone(), MemberDrift { disk, daemon }))
     };
     ground.up().map(|(_, member)| member).filter_map(stray).collect()
 }
@@ -430,7 +430,7 @@ fn strays_of(desired: &DesiredCluster, ground: &InForce<'_>) -> BTreeMap<HostNam
 /// A quorate member of the one whole membership that can write /etc/pve; where quorum is lost, of the one whole
 /// membership of those who are left.
 fn is_healthy(
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     (id, member): (NodeId, &Member<'_>),
     listed: &BTreeSet<NodeId>,
 ) -> Result<(), Obstacle> {

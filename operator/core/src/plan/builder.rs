@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::baseline::InForce;
+use super::baseline::Baseline;
 use super::links;
 use super::report::{Blocker, Obstacle};
 use crate::change::{
@@ -37,7 +37,7 @@ pub(super) fn first_free(observed: &ObservedCluster) -> Result<ConfigVersion, Ob
 
 /// The text as far as the stages so far have brought it.
 #[derive(Debug)]
-pub(super) struct Draft<'a> {
+pub(super) struct PlanBuilder<'a> {
     desired: &'a DesiredCluster,
     parent: Parent,
     group: BTreeMap<NodeId, HostName>,
@@ -51,12 +51,12 @@ pub(super) struct Draft<'a> {
     stages: Vec<Stage>,
 }
 
-impl<'a> Draft<'a> {
+impl<'a> PlanBuilder<'a> {
     /// Begins with the text in force.
     pub fn new(
         desired: &'a DesiredCluster,
         observed: &ObservedCluster,
-        ground: &'a InForce<'_>,
+        ground: &'a Baseline<'_>,
     ) -> Result<Self, Obstacle> {
         Ok(Self {
             desired,

@@ -8,14 +8,14 @@
 use std::collections::BTreeMap;
 
 use super::addresses::{self, Owners};
-use super::builder::first_free;
 use super::baseline::Member;
+use super::builder::first_free;
 use super::join::node_id;
 use super::preflight;
 use super::report::{Blocker, Obstacle};
 use super::transport;
 use crate::change::{Action, ConfText, Course, Plan, Probe, Proposed, Risk, Stage};
-use crate::conf::{ConfError, Formation, LinkOptions, NodeEntry, create};
+use crate::conf::{ConfError, Formation, LinkOptions, NodeEntry, form};
 use crate::desired::DesiredCluster;
 use crate::ids::{LinkNumber, NodeId};
 use crate::observed::ObservedCluster;

@@ -13,7 +13,7 @@ use crate::observed::{FileView, HostView};
 
 /// All that are known, by digest: a text may be known from one host only, the others then publish its digest alone.
 #[derive(Debug)]
-pub(super) struct Texts<'a>(BTreeMap<Digest, Known<'a>>);
+pub(super) struct KnownConfigs<'a>(BTreeMap<Digest, Known<'a>>);
 
 #[derive(Debug)]
 struct Known<'a> {
@@ -25,7 +25,7 @@ struct Known<'a> {
 /// The text in force, read.
 pub(super) type Reference = (Document, Config, ConfText);
 
-impl<'a> Texts<'a> {
+impl<'a> KnownConfigs<'a> {
     pub fn read(known: &[Member<'a>]) -> Self {
         let mut texts = BTreeMap::new();
         for file in known.iter().flat_map(|member| files(member.view)) {

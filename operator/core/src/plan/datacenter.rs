@@ -9,18 +9,18 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::builder::Draft;
-use super::baseline::{self, InForce, Member};
+use super::baseline::{self, Baseline, Member};
+use super::builder::PlanBuilder;
 use super::report::{Blocker, Obstacle};
 use crate::change::{Plan, Proposed};
 use crate::datacenter::{DatacenterView, DatacenterWrite, Lines, Traffic, TransferWish};
 use crate::desired::DesiredCluster;
-use crate::join_requirements::REPLICATION_SINCE;
 use crate::ids::HostName;
+use crate::join_requirements::REPLICATION_SINCE;
 use crate::observed::{HostView, ObservedCluster};
 
 /// The lines that some member does not have as they are wanted, or of which it has not told.
-pub(super) fn goal(desired: &DesiredCluster, ground: &InForce<'_>) -> BTreeSet<Traffic> {
+pub(super) fn goal(desired: &DesiredCluster, ground: &Baseline<'_>) -> BTreeSet<Traffic> {
     let is_so = |traffic: Traffic, wish: TransferWish, view: &HostView| {
         let line = view.datacenter.as_ref().map(|view| view.line(traffic));
         line.is_some_and(|line| line.is_ok_and(|line| wish.is_met_by(line)))
@@ -39,7 +39,7 @@ fn ignoring_version(traffic: Traffic, wish: TransferWish, view: &HostView) -> Op
 }
 
 /// A line that a member ignores must not be reported as applied.
-fn refuse_ignored(desired: &DesiredCluster, ground: &InForce<'_>) -> Result<(), Obstacle> {
+fn refuse_ignored(desired: &DesiredCluster, ground: &Baseline<'_>) -> Result<(), Obstacle> {
     let outdated = ground.up().filter_map(|(_, Member { node, view })| {
         let mut wishes = desired.datacenter.iter();
         let version = wishes.find_map(|(traffic, wish)| ignoring_version(*traffic, *wish, view))?;
@@ -67,7 +67,7 @@ pub(super) fn summary(goal: &BTreeSet<Traffic>) -> String {
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     goal: &BTreeSet<Traffic>,
 ) -> Result<Plan<Proposed>, Obstacle> {
     refuse_ignored(desired, ground)?;
@@ -96,14 +96,14 @@ pub(super) fn plan(
         return Obstacle::stop(Blocker::TransferNetworkUnfit, faults.join("; "));
     }
     let write = DatacenterWrite { parent: view.digest, lines };
-    let mut draft = Draft::new(desired, observed, ground)?;
-    draft.datacenter(format!("In datacenter.cfg: {write}"), &write);
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    builder.datacenter(format!("In datacenter.cfg: {write}"), &write);
     let members = super::hosts(ground.up().map(|(_, member)| member.node));
-    Ok(draft.finish(format!("In datacenter.cfg of {members}: {write}")))
+    Ok(builder.finish(format!("In datacenter.cfg of {members}: {write}")))
 }
 
 /// The file, if all members tell of the same one.
-fn seen_by_all<'a>(ground: &'a InForce<'_>) -> Result<&'a DatacenterView, Obstacle> {
+fn seen_by_all<'a>(ground: &'a Baseline<'_>) -> Result<&'a DatacenterView, Obstacle> {
     let mut seen: Option<(&HostName, &DatacenterView)> = None;
     for (_, Member { node, view }) in ground.up() {
         let host = &node.host;

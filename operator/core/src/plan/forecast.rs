@@ -3,14 +3,14 @@
 //!
 //! The same planner and guards that will run later run now, on what [`super::projection`] predicts.
 
-use super::baseline::InForce;
+use super::baseline::Baseline;
 use super::report::{Blocker, Class, Obstacle, Report};
 use super::{Next, decide, projection};
 use crate::change::{Action, Plan, Proposed, Stage};
 use crate::desired::DesiredCluster;
 use crate::guard::guard;
-use crate::removed_nodes::in_effect;
 use crate::observed::ObservedCluster;
+use crate::removed_nodes::in_effect;
 
 /// Bounds the loop. A cluster has at most 64 nodes, and each takes one change to leave or to join.
 const MOST_CHANGES: usize = 256;
@@ -78,7 +78,7 @@ pub(super) enum Motive {
 
 impl Motive {
     /// The motive for removing the node that leaves next.
-    pub fn of_removal(ground: &InForce<'_>) -> Self {
+    pub fn of_removal(ground: &Baseline<'_>) -> Self {
         match ground.stopped.first() {
             Some(id) if ground.is_dead(*id) => Self::Repair,
             Some(_) => Self::ResumedRemoval,

@@ -7,9 +7,9 @@
 //! while they cannot follow, and they would drop their encryption where the new transport has none
 //! (corosync.md 5.6).
 
+use super::baseline::Baseline;
+use super::builder::PlanBuilder;
 use super::qdevice;
-use super::builder::Draft;
-use super::baseline::InForce;
 use super::report::Obstacle;
 use super::{links, transport, votes};
 use crate::change::{Plan, Proposed};
@@ -59,7 +59,7 @@ impl Goal {
 
 /// What the spec wants of these keys that is not so; `None`: nothing. Encryption comes with the transport that
 /// has it.
-pub(super) fn goal(desired: &DesiredCluster, ground: &InForce<'_>) -> Option<Goal> {
+pub(super) fn goal(desired: &DesiredCluster, ground: &Baseline<'_>) -> Option<Goal> {
     // What a daemon was started with is known from its agent's first look on: before, the file's.
     let runs_other = |key: &str, wanted: String| {
         let mut started = ground.up().filter_map(|(_, m)| m.view.started_with.get(key));
@@ -96,7 +96,7 @@ fn moves_to(config: &Config, transport: Option<Transport>) -> Option<Transport> 
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     goal: Goal,
 ) -> Result<Plan<Proposed>, Obstacle> {
     // A device's daemon ends with corosync, and nobody starts it again.
@@ -106,14 +106,14 @@ pub(super) fn plan(
     if let Some(to) = moves {
         transport::refuse_unfit(desired, ground, to)?;
     }
-    let mut draft = Draft::new(desired, observed, ground)?;
-    qdevice::out_of_the_way(&mut draft, observed)?;
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    qdevice::out_of_the_way(&mut builder, observed)?;
     let members = super::hosts(ground.members.values().map(|member| member.node));
     let summary = format!("Stop corosync on {members}, then start it with {}", goal.words());
-    draft.outage(summary, |text| {
+    builder.outage(summary, |text| {
         let text = moves.map_or_else(|| Ok(text.clone()), |to| edit::set_transport(text, to))?;
         edit::set_totem(&text, &goal.to_write())
     })?;
-    qdevice::back(&mut draft, desired, observed)?;
-    Ok(draft.finish(format!("On {members}: {}", goal.summary())))
+    qdevice::back(&mut builder, desired, observed)?;
+    Ok(builder.finish(format!("On {members}: {}", goal.summary())))
 }

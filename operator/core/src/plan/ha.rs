@@ -4,7 +4,7 @@
 //! Only running members count. The last report of a dead or absent host is outdated, and a leaving host
 //! that has stopped pmxcfs cannot read the HA files.
 
-use super::baseline::{InForce, Member};
+use super::baseline::{Baseline, Member};
 use super::report::{Blocker, Obstacle};
 use crate::change::{Action, Course, Plan, Proposed, Risk, Stage};
 use crate::desired::{DesiredCluster, HighAvailability};
@@ -19,7 +19,7 @@ const DISARM_TIMEOUT_SECS: u32 = 120;
 pub(super) fn bracketed(
     plan: Plan<Proposed>,
     desired: &DesiredCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
     let risky = |stage: &Stage| stage.risk > Risk::Live;
     let range = plan.stages.iter().position(risky).zip(plan.stages.iter().rposition(risky));
@@ -64,7 +64,7 @@ pub(super) fn bracketed(
 /// Refuses a removal while a watchdog is open, unless the removal disarms HA itself.
 pub(super) fn refuse_removal(
     desired: &DesiredCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Result<(), Obstacle> {
     let Some(member) = with_watchdog(ground).filter(|_| !wanted(desired)) else { return Ok(()) };
     let could_disarm = !desired.dissolves && ground.up().all(|(_, member)| member.view.can_disarm);
@@ -77,7 +77,7 @@ pub(super) fn refuse_removal(
 }
 
 /// A running member that a loss of quorum may reset.
-fn with_watchdog<'g, 'a>(ground: &'g InForce<'a>) -> Option<&'g Member<'a>> {
+fn with_watchdog<'g, 'a>(ground: &'g Baseline<'a>) -> Option<&'g Member<'a>> {
     ground.up().map(|(_, member)| member).find(|member| member.view.ha.may_reset())
 }
 

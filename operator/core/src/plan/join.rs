@@ -7,12 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::addresses::{self, Owners};
-use super::qdevice;
-use super::builder::Draft;
-use super::baseline::{InForce, Member, present};
 use super::authkey;
+use super::baseline::{Baseline, Member, present};
+use super::builder::PlanBuilder;
 use super::links;
 use super::preflight;
+use super::qdevice;
 use super::report::{Blocker, Obstacle};
 use super::votes;
 use crate::change::{Action, Plan, Proposed, Tombstone};
@@ -26,7 +26,7 @@ use crate::quorum;
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     node: &DesiredNode,
 ) -> Result<Plan<Proposed>, Obstacle> {
     let joiner = present(node, observed)?;
@@ -35,19 +35,19 @@ pub(super) fn plan(
     links::refuse_faults(ground, &ground.config.links())?;
     votes::refuse_options(desired, ground)?;
 
-    let mut draft = Draft::new(desired, observed, ground)?;
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
     let (name, host, id) = (entry.name.clone(), node.host.clone(), entry.id);
-    qdevice::out_of_the_way(&mut draft, observed)?;
-    sweep(&mut draft, ground, node);
-    seal(&mut draft, ground, (joiner, recipient));
-    let lent = lend(&mut draft, &entry)?;
+    qdevice::out_of_the_way(&mut builder, observed)?;
+    sweep(&mut builder, ground, node);
+    seal(&mut builder, ground, (joiner, recipient));
+    let lent = lend(&mut builder, &entry)?;
     let connected = ground.config.links();
     let summary = format!("List {name} as node {id}");
-    draft.write(summary, &connected, |text| edit::add_node(text, &entry))?;
-    draft.start(format!("Start corosync and pmxcfs on {host}"), (id, host.clone()));
-    take_back(&mut draft, ground, lent)?;
-    qdevice::back(&mut draft, desired, observed)?;
-    Ok(draft.finish(format!("{host} joins the cluster {}", desired.name)))
+    builder.write(summary, &connected, |text| edit::add_node(text, &entry))?;
+    builder.start(format!("Start corosync and pmxcfs on {host}"), (id, host.clone()));
+    take_back(&mut builder, ground, lent)?;
+    qdevice::back(&mut builder, desired, observed)?;
+    Ok(builder.finish(format!("{host} joins the cluster {}", desired.name)))
 }
 
 /// Describes a join that is still to come, for the report.
@@ -59,23 +59,23 @@ pub(super) fn summary(node: &DesiredNode) -> String {
 pub(super) fn resume(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    (ground, id, joiner): (&InForce<'_>, NodeId, Member<'_>),
+    (ground, id, joiner): (&Baseline<'_>, NodeId, Member<'_>),
 ) -> Result<Plan<Proposed>, Obstacle> {
     preflight::refuse(&preflight::of_joiner(&joiner, ground.members.values()))?;
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
     links::refuse_faults(ground, &ground.config.links())?;
     votes::refuse_options(desired, ground)?;
-    let mut draft = Draft::new(desired, observed, ground)?;
-    qdevice::out_of_the_way(&mut draft, observed)?;
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    qdevice::out_of_the_way(&mut builder, observed)?;
     // The way back takes the node off the list, and no more than one vote may go at once.
-    votes::lower_to_one(&mut draft, id)?;
+    votes::lower_to_one(&mut builder, id)?;
     let host = joiner.node.host.clone();
-    seal(&mut draft, ground, (joiner, recipient));
+    seal(&mut builder, ground, (joiner, recipient));
     let summary = format!("Start corosync and pmxcfs on {host}, which is listed as node {id}");
-    draft.start_listed(summary, (id, host.clone()))?;
-    take_back(&mut draft, ground, 0)?;
-    qdevice::back(&mut draft, desired, observed)?;
-    Ok(draft.finish(format!("{host}, already listed, joins the cluster {}", desired.name)))
+    builder.start_listed(summary, (id, host.clone()))?;
+    take_back(&mut builder, ground, 0)?;
+    qdevice::back(&mut builder, desired, observed)?;
+    Ok(builder.finish(format!("{host}, already listed, joins the cluster {}", desired.name)))
 }
 
 /// The id that a node gets: the wanted one, else the lowest that nobody has or wants.
@@ -115,7 +115,7 @@ pub(super) fn sealing_key(host: &HostName, view: Option<&HostView>) -> Result<St
 /// one by one.
 fn entry(
     desired: &DesiredCluster,
-    (ground, observed): (&InForce<'_>, &ObservedCluster),
+    (ground, observed): (&Baseline<'_>, &ObservedCluster),
     joiner: Member<'_>,
 ) -> Result<NodeEntry, Obstacle> {
     let mut faults = preflight::of_joiner(&joiner, ground.members.values());
@@ -144,15 +144,19 @@ fn entry(
 /// node left: its keys would belong to another machine, and its guests would have their ids twice. A dead
 /// node is normally left a key that may only ask questions; here it is not, since the new machine would be
 /// stuck with it.
-fn sweep(draft: &mut Draft<'_>, ground: &InForce<'_>, node: &DesiredNode) {
+fn sweep(builder: &mut PlanBuilder<'_>, ground: &Baseline<'_>, node: &DesiredNode) {
     let known = ground.up().flat_map(|(_, member)| &member.view.tombstones);
     let earlier = known.filter(|gone| gone.name == node.name);
     if let Some(last) = earlier.max_by_key(|gone| gone.node_id) {
-        draft.sweep(&Tombstone { keeps_key: None, ..last.clone() });
+        builder.sweep(&Tombstone { keeps_key: None, ..last.clone() });
     }
 }
 
-fn seal(draft: &mut Draft<'_>, ground: &InForce<'_>, (joiner, recipient): (Member<'_>, String)) {
+fn seal(
+    builder: &mut PlanBuilder<'_>,
+    ground: &Baseline<'_>,
+    (joiner, recipient): (Member<'_>, String),
+) {
     let to = joiner.node.host.clone();
     let Some(sealer) = ground.members.values().next().map(|member| member.node.host.clone()) else {
         return;
@@ -162,27 +166,31 @@ fn seal(draft: &mut Draft<'_>, ground: &InForce<'_>, (joiner, recipient): (Membe
         (sealer, vec![Action::SealAuthkey { to: to.clone(), recipient }]),
         (to, vec![Action::ReceiveAuthkey { generation: authkey::generation(ground) }]),
     ]);
-    draft.local(summary, actions);
+    builder.local(summary, actions);
 }
 
 /// Lends the lowest member votes until the members keep the majority without the joiner, which is
 /// listed before it is up. Returns how many.
-fn lend(draft: &mut Draft<'_>, entry: &NodeEntry) -> Result<u32, Obstacle> {
+fn lend(builder: &mut PlanBuilder<'_>, entry: &NodeEntry) -> Result<u32, Obstacle> {
     let mut lent = 0;
     loop {
-        let now = votes::of(draft.config());
+        let now = votes::of(builder.config());
         let mut then = now.clone();
         then.insert(entry.id, entry.votes);
         if quorum::staying_are_quorate(&now, &then) {
             return Ok(lent);
         }
-        votes::step(draft, votes::lowest(&now), votes::Step::Lend)?;
+        votes::step(builder, votes::lowest(&now), votes::Step::Lend)?;
         lent += 1;
     }
 }
 
 /// Takes back what was lent here, and the vote that a first node was formed with.
-fn take_back(draft: &mut Draft<'_>, ground: &InForce<'_>, lent: u32) -> Result<(), Obstacle> {
+fn take_back(
+    builder: &mut PlanBuilder<'_>,
+    ground: &Baseline<'_>,
+    lent: u32,
+) -> Result<(), Obstacle> {
     let before = votes::of(&ground.config);
     let Some((id, member)) = ground.members.iter().next() else {
         return Ok(());
@@ -191,7 +199,7 @@ fn take_back(draft: &mut Draft<'_>, ground: &InForce<'_>, lent: u32) -> Result<(
     let at_formation =
         u32::from(ground.members.len() == 1 && had == 2 && member.node.votes.unwrap_or(1) < 2);
     for _ in 0..lent + at_formation {
-        votes::step(draft, Some(*id), votes::Step::TakeBack)?;
+        votes::step(builder, Some(*id), votes::Step::TakeBack)?;
     }
     Ok(())
 }

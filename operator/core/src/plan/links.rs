@@ -8,16 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::addresses::{self, Owners};
-use super::builder::Draft;
-use super::baseline::InForce;
-use super::migrate_link::{self, Move, Way};
+use super::baseline::Baseline;
+use super::builder::PlanBuilder;
+use super::managed_keys::{ManagedKeys, node_key};
+use super::migrate_link::{self, Fallback, Move};
 use super::report::{Blocker, Obstacle};
-use super::managed_keys::{Wishes, node_key};
 use crate::change::{Plan, Proposed};
 use crate::conf::{Config, IpVersion, LinkOptions, Node, edit};
 use crate::desired::{DesiredCluster, DesiredLink};
-use crate::link_quality::Limits;
 use crate::ids::{LinkNumber, NodeId};
+use crate::link_quality::Limits;
 use crate::observed::ObservedCluster;
 
 /// The difference between the wanted links and those in force.
@@ -79,9 +79,9 @@ impl Goal {
     }
 
     /// The keys of the file that it changes.
-    pub fn wishes(&self, ground: &InForce<'_>) -> Wishes {
+    pub fn wishes(&self, ground: &Baseline<'_>) -> ManagedKeys {
         let Self { add, options, moves, remove } = self;
-        let mut wishes = Wishes::new();
+        let mut wishes = ManagedKeys::new();
         let added = add.iter().map(|(link, new)| (*link, &new.addresses));
         let moved = moves.iter().map(|(link, to)| (*link, to.addresses()));
         for (link, addresses) in added.chain(moved) {
@@ -127,7 +127,7 @@ fn address(node: &Node, link: LinkNumber) -> String {
 }
 
 /// What the spec wants of the links that the file does not have.
-pub(super) fn goal(desired: &DesiredCluster, ground: &InForce<'_>) -> Result<Goal, Obstacle> {
+pub(super) fn goal(desired: &DesiredCluster, ground: &Baseline<'_>) -> Result<Goal, Obstacle> {
     let current = ground.config.links();
     let wanted = wanted_links(desired, &current);
     let mut goal =
@@ -153,21 +153,21 @@ pub(super) fn goal(desired: &DesiredCluster, ground: &InForce<'_>) -> Result<Goa
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     goal: Goal,
 ) -> Result<Planned, Obstacle> {
     let (now, way, later) = first(goal, ground)?;
     may_remove(&now, ground)?;
-    let mut draft = Draft::new(desired, observed, ground)?;
-    stages(desired, &now, way, &mut draft)?;
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    stages(desired, &now, way, &mut builder)?;
     let members = super::hosts(ground.up().map(|(_, member)| member.node));
-    let plan = draft.finish(format!("On {members}: {}", now.summary()));
+    let plan = builder.finish(format!("On {members}: {}", now.summary()));
     Ok(Planned { plan, later: later.phrases() })
 }
 
 /// What one plan does of a goal, by which way it moves a link, and the rest. One link is moved at a
 /// time, when every new one carries and before an old one goes: so there is most to fall back on.
-fn first(goal: Goal, ground: &InForce<'_>) -> Result<(Goal, Option<Way>, Goal), Obstacle> {
+fn first(goal: Goal, ground: &Baseline<'_>) -> Result<(Goal, Option<Fallback>, Goal), Obstacle> {
     let Goal { add, options, mut moves, remove } = goal;
     if moves.is_empty() {
         return Ok((Goal { add, options, moves, remove }, None, Goal::default()));
@@ -198,45 +198,45 @@ fn first(goal: Goal, ground: &InForce<'_>) -> Result<(Goal, Option<Way>, Goal), 
 fn stages(
     desired: &DesiredCluster,
     goal: &Goal,
-    way: Option<Way>,
-    draft: &mut Draft<'_>,
+    way: Option<Fallback>,
+    builder: &mut PlanBuilder<'_>,
 ) -> Result<(), Obstacle> {
-    let mut connected = draft.links().clone();
+    let mut connected = builder.links().clone();
     let Goal { add, options, moves, remove } = goal;
     if !add.is_empty() {
         connected.extend(add.keys());
         let summary = format!("Add {} on every node", list(add.keys()));
-        let token = draft.config().token_in_force_millis();
+        let token = builder.config().token_in_force_millis();
         // With link 0 the number of nodes counts for the token timeout (corosync.md 6.2). One that the file does not
         // set grows with it as everywhere: held, it would be too short as soon as nodes leave.
-        let is_set = draft.config().totem.token_millis.is_some();
-        draft.write(summary, &connected, |text| {
+        let is_set = builder.config().totem.token_millis.is_some();
+        builder.write(summary, &connected, |text| {
             let text = add.iter().try_fold(text.clone(), |text, (link, new)| {
                 edit::add_link(&text, *link, &new.addresses, &new.options)
             })?;
             if is_set { edit::hold_token(&text, token) } else { Ok(text) }
         })?;
-        draft.follow_token(token, &connected)?;
+        builder.follow_token(token, &connected)?;
     }
     if !options.is_empty() {
         let each = options.iter().map(|(link, options)| format!("link {link} {}", words(*options)));
         let summary = format!("Give {}", each.collect::<Vec<_>>().join(", "));
-        draft.write(summary, &connected, |text| {
+        builder.write(summary, &connected, |text| {
             options.iter().try_fold(text.clone(), |text, (link, options)| {
                 edit::set_link_options(&text, *link, options)
             })
         })?;
     }
     for ((link, to), way) in moves.iter().zip(way) {
-        migrate_link::stages((*link, to, way), draft)?;
+        migrate_link::stages((*link, to, way), builder)?;
     }
     if !remove.is_empty() {
         connected.retain(|link| !remove.contains(link));
         let summary = format!("Remove {} from every node", list(remove.iter()));
         // Without link 0 the number of nodes does not count, and the file has to say the whole.
-        let token = draft.config().token_in_force_millis();
-        let quick = migrate_link::left_quick(desired, draft.config(), remove);
-        draft.write(summary, &connected, |text| {
+        let token = builder.config().token_in_force_millis();
+        let quick = migrate_link::left_quick(desired, builder.config(), remove);
+        builder.write(summary, &connected, |text| {
             let mut links = remove.iter();
             let text =
                 links.try_fold(text.clone(), |text, link| edit::remove_link(&text, *link))?;
@@ -250,7 +250,7 @@ fn stages(
 }
 
 /// The links that are in force and connected between every pair.
-pub(super) fn connected(ground: &InForce<'_>) -> BTreeSet<LinkNumber> {
+pub(super) fn connected(ground: &Baseline<'_>) -> BTreeSet<LinkNumber> {
     let mut links = ground.config.links();
     links.retain(|link| faults(ground, *link).next().is_none());
     links
@@ -258,7 +258,7 @@ pub(super) fn connected(ground: &InForce<'_>) -> BTreeSet<LinkNumber> {
 
 /// The first link in force that is not connected everywhere, in words.
 pub(super) fn refuse_faults(
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     links: &BTreeSet<LinkNumber>,
 ) -> Result<(), Obstacle> {
     match links.iter().find_map(|link| faults(ground, *link).next()) {
@@ -267,7 +267,7 @@ pub(super) fn refuse_faults(
     }
 }
 
-fn faults<'g>(ground: &'g InForce<'_>, link: LinkNumber) -> impl Iterator<Item = String> + 'g {
+fn faults<'g>(ground: &'g Baseline<'_>, link: LinkNumber) -> impl Iterator<Item = String> + 'g {
     ground.up().flat_map(move |(_, member)| {
         let is_up = |to: &NodeId| {
             !ground.stopped.contains(to)
@@ -315,7 +315,7 @@ fn words(options: LinkOptions) -> String {
 
 fn new_addresses(
     desired: &DesiredCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     link: LinkNumber,
     owners: &mut Owners,
 ) -> Result<BTreeMap<NodeId, String>, Obstacle> {
@@ -330,7 +330,7 @@ fn new_addresses(
 
 /// What stays must carry everything before something goes. An added link proves itself in the
 /// stage that adds it.
-fn may_remove(goal: &Goal, ground: &InForce<'_>) -> Result<(), Obstacle> {
+fn may_remove(goal: &Goal, ground: &Baseline<'_>) -> Result<(), Obstacle> {
     if goal.remove.is_empty() {
         return Ok(());
     }

@@ -1,7 +1,7 @@
 //! The keys of logging, which a reload takes (corosync.md 5.6): one stage.
 
-use super::builder::Draft;
-use super::baseline::InForce;
+use super::baseline::Baseline;
+use super::builder::PlanBuilder;
 use super::report::Obstacle;
 use crate::change::{Plan, Proposed};
 use crate::conf::{LoggingOptions, edit};
@@ -9,7 +9,7 @@ use crate::desired::DesiredCluster;
 use crate::observed::ObservedCluster;
 
 /// The wanted keys that the file does not have.
-pub(super) fn goal(desired: &DesiredCluster, ground: &InForce<'_>) -> LoggingOptions {
+pub(super) fn goal(desired: &DesiredCluster, ground: &Baseline<'_>) -> LoggingOptions {
     desired.logging.beyond(ground.config.logging)
 }
 
@@ -22,12 +22,12 @@ pub(super) fn summary(goal: LoggingOptions) -> String {
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     goal: LoggingOptions,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let mut draft = Draft::new(desired, observed, ground)?;
-    let links = draft.links().clone();
-    draft.write(format!("Set logging: {goal}"), &links, |text| edit::set_logging(text, &goal))?;
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    let links = builder.links().clone();
+    builder.write(format!("Set logging: {goal}"), &links, |text| edit::set_logging(text, &goal))?;
     let members = super::hosts(ground.up().map(|(_, member)| member.node));
-    Ok(draft.finish(format!("On {members}: set logging: {goal}")))
+    Ok(builder.finish(format!("On {members}: set logging: {goal}")))
 }

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::baseline::{InForce, Member};
-use super::{qdevice, links, logging, full_restart, rolling_restart, totem, votes};
+use super::baseline::{Baseline, Member};
+use super::{full_restart, links, logging, qdevice, rolling_restart, totem, votes};
 use crate::change::ConfText;
 use crate::conf::{Config, Document, LINK_MODE};
 use crate::desired::DesiredCluster;
@@ -14,12 +14,16 @@ use crate::ids::LinkNumber;
 use crate::observed::ObservedCluster;
 
 /// Keys with the values that they should have; `None`: the key should not be there.
-pub type Wishes = BTreeMap<String, Option<String>>;
+pub type ManagedKeys = BTreeMap<String, Option<String>>;
 
 /// The keys in which a text is not as the spec wants it. Empty for a text that is not understood.
 #[must_use]
-pub fn wishes(desired: &DesiredCluster, observed: &ObservedCluster, text: &ConfText) -> Wishes {
-    let Some(ground) = on_paper(desired, observed, text) else { return Wishes::new() };
+pub fn wishes(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    text: &ConfText,
+) -> ManagedKeys {
+    let Some(ground) = on_paper(desired, observed, text) else { return ManagedKeys::new() };
     let mut wishes = nodes(desired, &ground);
     let totem = totem::goal(desired, &ground).pairs().into_iter();
     wishes.extend(totem.map(|(key, value)| (format!("totem.{key}"), value)));
@@ -79,7 +83,7 @@ fn inside<'k>(key: &'k str, section: &str) -> Option<(&'k str, &'k str)> {
 }
 
 /// Nodes that a person took out of the list or put into it.
-fn nodes(desired: &DesiredCluster, ground: &InForce<'_>) -> Wishes {
+fn nodes(desired: &DesiredCluster, ground: &Baseline<'_>) -> ManagedKeys {
     let listed: BTreeSet<&str> = ground.config.nodes.iter().map(|n| n.name.as_str()).collect();
     let wanted: BTreeSet<&str> = desired.nodes.iter().map(|node| node.name.as_str()).collect();
     let missing = wanted.difference(&listed).map(|name| (*name, Some((*name).to_owned())));
@@ -92,7 +96,7 @@ fn on_paper<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,
     conf: &ConfText,
-) -> Option<InForce<'a>> {
+) -> Option<Baseline<'a>> {
     let document = Document::parse(conf.text.as_bytes());
     let config = Config::read(&document).ok()?;
     let members = desired.nodes.iter().filter_map(|node| {
@@ -104,7 +108,7 @@ fn on_paper<'a>(
     let (unstarted, away, strays) = (None, BTreeSet::new(), BTreeMap::new());
     let conf = conf.clone();
     let is_lost = false;
-    Some(InForce {
+    Some(Baseline {
         conf,
         document,
         config,

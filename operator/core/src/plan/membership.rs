@@ -1,6 +1,6 @@
 //! Names what is wrong with the membership: a split brain, an outdated report, or a missing node.
 
-use super::baseline::{InForce, Member};
+use super::baseline::{Baseline, Member};
 use super::report::{Blocker, Obstacle};
 use crate::conf::Config;
 use crate::freshness::{Freshness, split_brain};
@@ -30,7 +30,7 @@ pub(super) fn check_split_brain(config: &Config, known: &[Member<'_>]) -> Result
 }
 
 /// Stops if a member's report is from a ring that no longer exists. Its files and versions are outdated as well.
-pub(super) fn check_reports_current(ground: &InForce<'_>) -> Result<(), Obstacle> {
+pub(super) fn check_reports_current(ground: &Baseline<'_>) -> Result<(), Obstacle> {
     let outdated = ground.up().filter(|(_, member)| !is_current(ground, member));
     let outdated = names(outdated.map(|(_, member)| member));
     if outdated.is_empty() {
@@ -43,11 +43,11 @@ pub(super) fn check_reports_current(ground: &InForce<'_>) -> Result<(), Obstacle
 }
 
 /// Stops if the cluster has quorum without one of the members that should be running.
-pub(super) fn check_complete(ground: &InForce<'_>) -> Result<(), Obstacle> {
+pub(super) fn check_complete(ground: &Baseline<'_>) -> Result<(), Obstacle> {
     missing(ground).map_or(Ok(()), |message| Obstacle::stop(Blocker::NotQuorate, message))
 }
 
-fn missing(ground: &InForce<'_>) -> Option<String> {
+fn missing(ground: &Baseline<'_>) -> Option<String> {
     let mut members = ground.up().map(|(_, member)| member);
     let quorate = members.find(|member| member.view.quorate && is_current(ground, member))?;
     let side = |inside: bool| {
@@ -62,7 +62,7 @@ fn missing(ground: &InForce<'_>) -> Option<String> {
     })
 }
 
-fn is_current(ground: &InForce<'_>, member: &Member<'_>) -> bool {
+fn is_current(ground: &Baseline<'_>, member: &Member<'_>) -> bool {
     member.view.freshness(ground.up().map(|(_, other)| other.view)) == Freshness::Current
 }
 

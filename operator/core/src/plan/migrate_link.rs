@@ -11,8 +11,8 @@ use std::fmt;
 use std::net::IpAddr;
 
 use super::addresses::{self, Owners};
-use super::builder::Draft;
-use super::baseline::{InForce, Member};
+use super::baseline::{Baseline, Member};
+use super::builder::PlanBuilder;
 use super::links;
 use super::report::Obstacle;
 use crate::conf::{Config, Document, EditError, LinkOptions, default_port, edit};
@@ -65,7 +65,7 @@ impl fmt::Display for Move {
 
 /// What carries while a link is away.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Way {
+pub(super) enum Fallback {
     /// A link under this number, at the new place.
     Helper(LinkNumber),
     /// The other links: no number is free.
@@ -75,7 +75,7 @@ pub(super) enum Way {
 /// Where the spec wants a link, if that is not where it is.
 pub(super) fn wanted(
     desired: &DesiredCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     link: LinkNumber,
     owners: &mut Owners,
 ) -> Result<Option<Move>, Obstacle> {
@@ -123,55 +123,55 @@ fn means(desired: &DesiredCluster, (link, member): (LinkNumber, Member<'_>), now
 
 /// What can carry while this link is away: a link under the lowest free number, but not link 0, which
 /// would make the token timeout depend on the number of nodes.
-pub(super) fn way(ground: &InForce<'_>, link: LinkNumber) -> Option<Way> {
+pub(super) fn way(ground: &Baseline<'_>, link: LinkNumber) -> Option<Fallback> {
     let config = &ground.config;
     let taken =
         |number: &LinkNumber| config.has_link(*number) || config.interfaces.contains_key(number);
     let free = LinkNumber::all().skip(1).find(|number| !taken(number));
     let others = || links::connected(ground).iter().any(|other| *other != link);
-    free.map(Way::Helper).or_else(|| others().then_some(Way::Others))
+    free.map(Fallback::Helper).or_else(|| others().then_some(Fallback::Others))
 }
 
 /// The stages that move a link.
 pub(super) fn stages(
-    (link, to, way): (LinkNumber, &Move, Way),
-    draft: &mut Draft<'_>,
+    (link, to, way): (LinkNumber, &Move, Fallback),
+    builder: &mut PlanBuilder<'_>,
 ) -> Result<(), Obstacle> {
-    let token = draft.config().token_in_force_millis();
+    let token = builder.config().token_in_force_millis();
     // Only link 0 counts for the token timeout (corosync.md 6.2).
     let held = |text: Result<Document, EditError>| match link {
         LinkNumber::ZERO => edit::hold_token(&text?, token),
         _other => text,
     };
-    let there = there(draft.document(), link, to);
-    let mut old = draft.links().clone();
+    let there = there(builder.document(), link, to);
+    let mut old = builder.links().clone();
     let others: BTreeSet<_> = old.iter().copied().filter(|other| *other != link).collect();
     let with = |more: &[LinkNumber]| others.iter().chain(more).copied().collect::<BTreeSet<_>>();
 
-    let Way::Helper(helper) = way else {
+    let Fallback::Helper(helper) = way else {
         let summary = format!("Remove link {link} from every node, the other links carry");
-        draft.write(summary, &others, |text| held(edit::remove_link(text, link)))?;
+        builder.write(summary, &others, |text| held(edit::remove_link(text, link)))?;
         let summary = format!("Add link {link} again, with {to}");
-        return draft.write(summary, &with(&[link]), |_| there);
+        return builder.write(summary, &with(&[link]), |_| there);
     };
-    let (interval, _) = draft.config().pings_millis(link);
+    let (interval, _) = builder.config().pings_millis(link);
     let options = LinkOptions {
-        port: helper_port(draft.config(), helper, to),
+        port: helper_port(builder.config(), helper, to),
         ping_interval_millis: Some(interval.min(QUICK_MILLIS)),
-        ..draft.config().link_options(link)
+        ..builder.config().link_options(link)
     };
     let add = |text: &Document| edit::add_link(text, helper, &to.addresses, &options);
-    let there_quickly = there.clone().and_then(|text| quickened(text, draft.config(), link));
+    let there_quickly = there.clone().and_then(|text| quickened(text, builder.config(), link));
 
     let summary = format!("Add link {helper}{}, to carry while link {link} moves", to.at());
     old.insert(helper);
-    draft.write(summary, &old, |text| held(add(text)))?;
+    builder.write(summary, &old, |text| held(add(text)))?;
     let summary = format!("Remove link {link} from every node");
-    draft.write(summary, &with(&[helper]), |text| held(edit::remove_link(text, link)))?;
+    builder.write(summary, &with(&[helper]), |text| held(edit::remove_link(text, link)))?;
     let summary = format!("Add link {link} again, with {to}");
-    draft.write(summary, &with(&[helper, link]), |_| held(add(&there_quickly?)))?;
+    builder.write(summary, &with(&[helper, link]), |_| held(add(&there_quickly?)))?;
     let summary = format!("Remove link {helper} from every node");
-    draft.write(summary, &with(&[link]), |_| there)
+    builder.write(summary, &with(&[link]), |_| there)
 }
 
 /// The text with the link at its new place and nothing else changed.

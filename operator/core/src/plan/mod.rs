@@ -24,53 +24,57 @@
 //! - stages: `draft` (how they are numbered), `ha` (what surrounds stages that may stall the cluster).
 
 mod addresses;
-mod away_nodes;
-mod datacenter;
-mod qdevice;
-mod builder;
-mod pending;
-mod forecast;
-mod create;
-mod baseline;
-mod ha;
-mod join;
 mod authkey;
+mod away_nodes;
+mod baseline;
+mod builder;
+mod create;
+mod current_config;
+mod datacenter;
+mod forecast;
+mod full_restart;
+mod ha;
+mod help;
+mod join;
 mod links;
 mod logging;
+mod managed_keys;
 mod membership;
 mod migrate_link;
 mod name_resolution;
-mod full_restart;
-mod help;
+mod pending;
 mod preflight;
 mod projection;
+mod qdevice;
 mod recover;
 mod refresh;
 mod remove;
 mod report;
 mod rolling_restart;
 mod shared_nic;
-mod current_config;
 mod totem;
 mod transport;
 mod votes;
-mod managed_keys;
 
 #[cfg(test)]
 pub(crate) mod tests;
 
 pub use forecast::{Forecast, forecast};
+pub use managed_keys::{ManagedKeys, is_managed, wishes};
 pub use name_resolution::name_warnings;
 pub use report::{Blocker, Class, Report, State};
-pub use managed_keys::{Wishes, is_managed, wishes};
 
 use crate::change::{Plan, Proposed};
 use crate::desired::{DesiredCluster, DesiredNode, Drift};
-use crate::removed_nodes::{in_effect, leaving};
 use crate::observed::ObservedCluster;
+use crate::removed_nodes::{in_effect, leaving};
+use baseline::{Baseline, StartingState};
 use forecast::Motive;
-use baseline::{Ground, InForce};
 use report::Obstacle;
+
+#[allow(deprecated)]
+#[doc(hidden)]
+pub use crate::compat::Wishes;
 
 /// The planner's answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -169,13 +173,13 @@ fn reachable(
 fn decide(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option<Next>, Obstacle> {
     let leaving = leaving(desired, observed);
     let next = match baseline::look(desired, &leaving, observed)? {
-        Ground::Empty(_) if desired.dissolves => None,
-        Ground::Empty(nodes) => {
+        StartingState::Empty(_) if desired.dissolves => None,
+        StartingState::Empty(nodes) => {
             let plan = create::plan(desired, observed, &nodes)?;
             let later = desired.nodes.iter().skip(1).map(join::summary).collect();
             Some(Next { plan, later, puts_back: false, motive: Motive::Spec })
         }
-        Ground::Cluster(ground) => {
+        StartingState::Cluster(ground) => {
             authkey::refuse_differing(desired, observed, &ground)?;
             let next = of_cluster(desired, observed, &ground)?;
             next.iter().try_for_each(|next| preflight::refuse_mixed(&ground, &next.plan))?;
@@ -193,7 +197,7 @@ fn decide(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option
 fn of_cluster(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Result<Option<Next>, Obstacle> {
     if ground.is_lost {
         let plan = recover::plan(desired, observed, ground)?;
@@ -253,7 +257,7 @@ fn of_cluster(
 fn bracketed(
     next: Option<Next>,
     desired: &DesiredCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Result<Option<Next>, Obstacle> {
     let bracketed =
         |next: Next| Ok(Next { plan: ha::bracketed(next.plan, desired, ground)?, ..next });
@@ -264,7 +268,7 @@ fn bracketed(
 fn change(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Result<Option<Next>, Obstacle> {
     let mut due = transport::first(pending::all(desired, observed, ground)?, ground)?.into_iter();
     let Some(first) = due.next() else { return Ok(None) };

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use super::baseline::{Baseline, Member};
 use super::forecast::Motive;
-use super::baseline::{InForce, Member};
 use super::report::Obstacle;
 use super::{
-    away_nodes, datacenter, qdevice, join, authkey, links, logging, full_restart, remove, rolling_restart, totem, votes,
+    authkey, away_nodes, datacenter, full_restart, join, links, logging, qdevice, remove,
+    rolling_restart, totem, votes,
 };
 use crate::change::{ConfText, Plan, Proposed};
 use crate::conf::{LoggingOptions, TotemOptions};
@@ -18,7 +19,7 @@ use crate::quorum::Votes;
 
 /// One thing that a plan of its own changes.
 #[derive(Debug)]
-pub(super) enum Due<'a> {
+pub(super) enum PendingChange<'a> {
     Links(links::Goal),
     Totem(TotemOptions),
     Logging(LoggingOptions),
@@ -38,8 +39,8 @@ pub(super) enum Due<'a> {
 pub(super) fn all<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,
-    ground: &InForce<'a>,
-) -> Result<Vec<Due<'a>>, Obstacle> {
+    ground: &Baseline<'a>,
+) -> Result<Vec<PendingChange<'a>>, Obstacle> {
     let links = links::goal(desired, ground)?;
     let (totem, crypto) = away_nodes::apart(totem::goal(desired, ground), ground);
     let logging = logging::goal(desired, ground);
@@ -51,36 +52,40 @@ pub(super) fn all<'a>(
     // corosync refuses an address of a family that `ip_version` excludes.
     let mut outage = full_restart::goal(desired, ground);
     let needs_family = links.needs_other_ip_version(ground.config.ip_version());
-    all.extend(outage.take_if(|goal| needs_family && goal.allows_both_families()).map(Due::Outage));
-    all.extend((!links.is_empty()).then_some(Due::Links(links)));
-    all.extend((totem != TotemOptions::default()).then_some(Due::Totem(totem)));
-    all.extend((logging != LoggingOptions::default()).then_some(Due::Logging(logging)));
-    all.extend((crypto != TotemOptions::default()).then_some(Due::Totem(crypto)));
-    all.extend(authkey::goal(desired, observed, ground).map(Due::Key));
-    all.extend(joiners.map(Due::Join));
-    all.extend((!votes.is_empty()).then_some(Due::Votes(votes)));
+    all.extend(
+        outage
+            .take_if(|goal| needs_family && goal.allows_both_families())
+            .map(PendingChange::Outage),
+    );
+    all.extend((!links.is_empty()).then_some(PendingChange::Links(links)));
+    all.extend((totem != TotemOptions::default()).then_some(PendingChange::Totem(totem)));
+    all.extend((logging != LoggingOptions::default()).then_some(PendingChange::Logging(logging)));
+    all.extend((crypto != TotemOptions::default()).then_some(PendingChange::Totem(crypto)));
+    all.extend(authkey::goal(desired, observed, ground).map(PendingChange::Key));
+    all.extend(joiners.map(PendingChange::Join));
+    all.extend((!votes.is_empty()).then_some(PendingChange::Votes(votes)));
     // Of the nodes that there are when all have come.
-    let comes = all.iter().any(|due| matches!(due, Due::Join(_)));
+    let comes = all.iter().any(|due| matches!(due, PendingChange::Join(_)));
     if !comes {
-        all.extend(qdevice::goal(desired, observed, ground).map(Due::Device));
+        all.extend(qdevice::goal(desired, observed, ground).map(PendingChange::Device));
     }
     let datacenter = datacenter::goal(desired, ground);
-    all.extend((!datacenter.is_empty()).then_some(Due::Datacenter(datacenter)));
-    all.extend(rolling_restart::goal(desired, ground).map(Due::Restarts));
-    all.extend(outage.map(Due::Outage));
+    all.extend((!datacenter.is_empty()).then_some(PendingChange::Datacenter(datacenter)));
+    all.extend(rolling_restart::goal(desired, ground).map(PendingChange::Restarts));
+    all.extend(outage.map(PendingChange::Outage));
     let rests = |gone: &&Member<'_>| !desired.nodes.iter().any(|node| node.host == gone.node.host);
-    all.extend(ground.gone.iter().find(rests).copied().map(Due::PutAway));
+    all.extend(ground.gone.iter().find(rests).copied().map(PendingChange::PutAway));
     // Lent votes are taken back only when nothing else is due, since a change that is tried again would lend
     // them anew. Only a device comes after that: it does not work while a node holds a lent vote.
-    if all.iter().all(|due| matches!(due, Due::Device(_))) {
-        let votes = votes::without_lent(observed, ground);
-        let lent = (!votes.is_empty()).then_some(Due::Votes(votes));
+    if all.iter().all(|due| matches!(due, PendingChange::Device(_))) {
+        let votes = votes::without_temporary_votes(observed, ground);
+        let lent = (!votes.is_empty()).then_some(PendingChange::Votes(votes));
         all = lent.into_iter().chain(all).collect();
     }
     Ok(all)
 }
 
-impl Due<'_> {
+impl PendingChange<'_> {
     /// What is said of it while it waits.
     pub fn summary(&self) -> Option<String> {
         match self {
@@ -99,7 +104,7 @@ impl Due<'_> {
     }
 
     /// Whether the spec asks for it, or it repairs what an earlier change or a failure left.
-    pub fn motive(&self, desired: &DesiredCluster, ground: &InForce<'_>) -> Motive {
+    pub fn motive(&self, desired: &DesiredCluster, ground: &Baseline<'_>) -> Motive {
         let repairs = match self {
             // A node that was declared dead still has the current key.
             Self::Key(generation) => *generation > desired.key_generation,
@@ -161,7 +166,7 @@ impl Due<'_> {
         self,
         desired: &DesiredCluster,
         observed: &ObservedCluster,
-        ground: &InForce<'_>,
+        ground: &Baseline<'_>,
     ) -> Result<(Plan<Proposed>, Vec<String>), Obstacle> {
         let plan = match self {
             Self::Links(goal) => {

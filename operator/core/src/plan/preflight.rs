@@ -3,15 +3,15 @@
 
 use std::net::IpAddr;
 
-use super::baseline::{self, InForce, Member};
+use super::baseline::{self, Baseline, Member};
 use super::name_resolution::foreign_address;
 use super::report::{Blocker, Obstacle};
 use crate::change::{Action, Course, Plan, Proposed, Risk, Stage};
 use crate::desired::DesiredCluster;
-use crate::join_requirements::{CLOCKS_DIFFER_SECS, Fitness, Package, StrayName};
 use crate::ha::HaState;
 use crate::ids::{HostName, NodeId};
 use crate::inventory::InventoryState;
+use crate::join_requirements::{CLOCKS_DIFFER_SECS, Fitness, Package, StrayName};
 use crate::observed::{HostView, ObservedCluster};
 
 /// Why a machine cannot join these members now; all that is known beforehand.
@@ -59,7 +59,7 @@ pub(super) fn of_founders(founders: &[Member<'_>]) -> Vec<Obstacle> {
 
 /// Members that are upgraded one after the other have different corosyncs for a while. No text is written then for
 /// all of them to read again, unless quorum is lost and nothing else brings it back.
-pub(super) fn refuse_mixed(ground: &InForce<'_>, plan: &Plan<Proposed>) -> Result<(), Obstacle> {
+pub(super) fn refuse_mixed(ground: &Baseline<'_>, plan: &Plan<Proposed>) -> Result<(), Obstacle> {
     let reloads = |stage: &Stage| stage.course == Course::Write && stage.risk != Risk::Recovery;
     // A member that stops before the first reload does not count, so it can be removed.
     let reloading = |id: &NodeId| {

@@ -9,11 +9,11 @@ use super::votes;
 use crate::change::{Action, ConfText, Course, Probe, Stage};
 use crate::conf::{Config, Document, values_at_start};
 use crate::datacenter::{DatacenterView, DatacenterWrite};
-use crate::qdevice::{CertificateView, DeviceView, LaidView};
 use crate::ha::HaState;
 use crate::ids::{Digest, Fingerprint, HostName, NodeId};
 use crate::inventory::InventoryState;
 use crate::observed::{FileView, HostView, KeyView, ObservedCluster};
+use crate::qdevice::{CertificateView, DeviceView, StagedCertificateView};
 
 /// Applies confirmed stages to the hosts' reports.
 pub(super) fn apply(observed: &mut ObservedCluster, stages: &[Stage]) {
@@ -168,7 +168,7 @@ fn act_on_qdevice(device: &mut DeviceView, action: &Action) {
         | Action::ImportCertificate { authority, generation, .. } => {
             let authority = Digest::of(authority.as_bytes());
             let certificate = CertificateView { authority, generation: *generation };
-            device.laid = Some(LaidView { certificate, request: None });
+            device.laid = Some(StagedCertificateView { certificate, request: None });
         }
         Action::StartDevice {} => {
             let staged = device.laid.take().map(|laid| laid.certificate);

@@ -10,21 +10,21 @@
 //! is switched on, its gate uses those keys to ask the survivors before corosync starts (ADR 0009). Otherwise
 //! several such machines together would be quorate by their old nodelist.
 
-use super::builder::Draft;
-use super::baseline::{InForce, Member};
+use super::baseline::{Baseline, Member};
+use super::builder::PlanBuilder;
 use super::report::{Blocker, Obstacle};
-use super::{qdevice, authkey, transport, votes};
+use super::{authkey, qdevice, transport, votes};
 use crate::change::{Plan, Proposed, Tombstone};
 use crate::desired::{DesiredCluster, DesiredNode};
-use crate::qdevice::{DeviceWish, Voter, WantedDevice, WitnessView};
 use crate::ids::{HostName, NodeId};
 use crate::observed::ObservedCluster;
+use crate::qdevice::{DesiredDevice, DeviceWish, Voter, WitnessView};
 use crate::quorum::{expected, is_quorate};
 
 /// Whether quorum can only be regained without the dead: the running members are not quorate, hold too few
 /// votes together, and everybody else on the nodelist is dead. Any other loss of quorum is mended by starting
 /// what does not run. A living node that is to leave keeps its vote until then.
-pub(super) fn is_due(ground: &InForce<'_>) -> bool {
+pub(super) fn is_due(ground: &Baseline<'_>) -> bool {
     let are_left = !ground.stopped.is_empty()
         && ground.stopped.iter().all(|id| ground.is_dead(*id))
         && ground.unstarted.is_none();
@@ -36,7 +36,7 @@ pub(super) fn is_due(ground: &InForce<'_>) -> bool {
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
     refuse(ground)?;
     refuse_witness(desired, observed, ground)?;
@@ -49,12 +49,12 @@ pub(super) fn plan(
         };
         return Obstacle::stop(Blocker::NoVotes, sentence);
     };
-    let mut draft = Draft::new(desired, observed, ground)?;
-    draft.lower(of_living, &ground.stopped);
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    builder.lower(of_living, &ground.stopped);
     let gone: Vec<_> = dead(ground).map(|(id, member)| tombstone(ground, id, member)).collect();
-    draft.remove_dead(&gone)?;
-    qdevice::stop_without_text(&mut draft, observed);
-    Ok(draft.finish(summary(ground)))
+    builder.remove_dead(&gone)?;
+    qdevice::stop_without_text(&mut builder, observed);
+    Ok(builder.finish(summary(ground)))
 }
 
 /// What is said of what comes next.
@@ -63,7 +63,7 @@ pub(super) fn later() -> Vec<String> {
 }
 
 /// Who would win comes first: to whom the dead would be a cluster, this is the moment to look at their plugs.
-fn summary(ground: &InForce<'_>) -> String {
+fn summary(ground: &Baseline<'_>) -> String {
     let (living, dead) =
         (living(ground), super::hosts(dead(ground).map(|(_, member)| member.node)));
     let (all, theirs, of_device) =
@@ -86,7 +86,7 @@ fn summary(ground: &InForce<'_>) -> String {
 }
 
 fn tombstone(
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     node_id: NodeId,
     Member { node, view }: Member<'_>,
 ) -> Tombstone {
@@ -100,7 +100,7 @@ fn tombstone(
 }
 
 /// What is gone with the text, and what the running daemon keeps in force beyond that.
-fn refuse(ground: &InForce<'_>) -> Result<(), Obstacle> {
+fn refuse(ground: &Baseline<'_>) -> Result<(), Obstacle> {
     let is_pair = ground.config.nodes.len() == 2;
     let goes = |name: &[u8]| name == b"device" || name == b"two_node" && is_pair;
     if let Some(option) = votes::option(ground, goes) {
@@ -132,7 +132,7 @@ fn refuse(ground: &InForce<'_>) -> Result<(), Obstacle> {
 fn refuse_witness(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Result<(), Obstacle> {
     let Some((witness, view)) = witness(desired, observed, ground) else { return Ok(()) };
     let living = living(ground);
@@ -158,10 +158,10 @@ fn refuse_witness(
 fn witness<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Option<(&'a HostName, &'a WitnessView)> {
     let address = ground.config.quorum.device.as_ref()?.host.as_ref()?.parse().ok()?;
-    let Some(DeviceWish::Present(WantedDevice { voter, .. })) = &desired.device else {
+    let Some(DeviceWish::Present(DesiredDevice { voter, .. })) = &desired.device else {
         return None;
     };
     let Voter::Managed { witness, .. } = voter else { return None };
@@ -169,22 +169,22 @@ fn witness<'a>(
     Some((witness, view?))
 }
 
-fn dead<'g>(ground: &'g InForce<'_>) -> impl Iterator<Item = (NodeId, Member<'g>)> {
+fn dead<'g>(ground: &'g Baseline<'_>) -> impl Iterator<Item = (NodeId, Member<'g>)> {
     ground.stopped.iter().filter_map(|id| Some((*id, *ground.members.get(id)?)))
 }
 
-fn living(ground: &InForce<'_>) -> String {
+fn living(ground: &Baseline<'_>) -> String {
     super::hosts(ground.up().map(|(_, member)| -> &DesiredNode { member.node }))
 }
 
 /// The votes of the dead, or of the others.
-fn held(ground: &InForce<'_>, by_dead: bool) -> u64 {
+fn held(ground: &Baseline<'_>, by_dead: bool) -> u64 {
     let mut votes = votes::of(&ground.config);
     votes.retain(|id, _| ground.stopped.contains(id) == by_dead);
     expected(&votes)
 }
 
 /// The votes that are expected, a device's included.
-fn all(ground: &InForce<'_>) -> u64 {
+fn all(ground: &Baseline<'_>) -> u64 {
     expected(&votes::of(&ground.config)) + votes::of_device(&ground.config)
 }

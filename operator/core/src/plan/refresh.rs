@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use super::builder::Draft;
-use super::baseline::{InForce, Stray};
+use super::baseline::{Baseline, MemberDrift};
+use super::builder::PlanBuilder;
 use super::report::Obstacle;
 use crate::change::{Action, Plan, Proposed};
 use crate::desired::DesiredCluster;
@@ -18,25 +18,25 @@ use crate::observed::ObservedCluster;
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let mut draft = Draft::new(desired, observed, ground)?;
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
     let version = ground.conf.version;
     let disks = named(ground, |stray| stray.disk);
     if !disks.is_empty() {
         let summary = format!("Put version {version} back on the disk of {}", list(&disks));
-        draft.local(summary, actions(&disks, &Action::RefreshStaleConfig {}));
+        builder.local(summary, actions(&disks, &Action::RefreshStaleConfig {}));
     }
     let daemons = named(ground, |stray| stray.daemon);
     if !daemons.is_empty() {
         let summary = format!("Have corosync on {} read its file again", list(&daemons));
-        draft.local(summary, actions(&daemons, &Action::Reload {}));
+        builder.local(summary, actions(&daemons, &Action::Reload {}));
     }
     let hosts: Vec<&HostName> = ground.strays.keys().collect();
-    Ok(draft.finish(format!("Put back what was changed beside /etc/pve on {}", list(&hosts))))
+    Ok(builder.finish(format!("Put back what was changed beside /etc/pve on {}", list(&hosts))))
 }
 
-fn named<'g>(ground: &'g InForce<'_>, is: impl Fn(&Stray) -> bool) -> Vec<&'g HostName> {
+fn named<'g>(ground: &'g Baseline<'_>, is: impl Fn(&MemberDrift) -> bool) -> Vec<&'g HostName> {
     ground.strays.iter().filter(|(_, stray)| is(stray)).map(|(host, _)| host).collect()
 }
 

@@ -10,30 +10,30 @@
 
 use std::collections::BTreeSet;
 
-use super::qdevice;
-use super::builder::Draft;
-use super::baseline::{InForce, Member};
-use super::ha;
 use super::authkey;
+use super::baseline::{Baseline, Member};
+use super::builder::PlanBuilder;
+use super::ha;
 use super::preflight::guests_unknown;
+use super::qdevice;
 use super::report::{Blocker, Obstacle};
 use super::votes;
 use crate::change::{Action, Plan, Proposed, Risk, Tombstone};
 use crate::desired::{DesiredCluster, Removal};
 use crate::ids::{HostName, NodeId};
-use crate::removed_nodes::{lacks_inventory, was_dead, was_removed_by_operator};
 use crate::observed::{HostView, ObservedCluster};
 use crate::references::{Reference, ReferenceKind};
+use crate::removed_nodes::{lacks_inventory, was_dead, was_removed_by_operator};
 use crate::separation::{goes_along, own_ids, separates};
 
 /// Whether a removal comes next. A join that ended between nodelist and start is finished first, because its
 /// vote is missing already. If a second vote is missing too, [`refuse`] says so.
-pub(super) fn is_due(ground: &InForce<'_>) -> bool {
+pub(super) fn is_due(ground: &Baseline<'_>) -> bool {
     !ground.leaving.is_empty() && (ground.unstarted.is_none() || !ground.stopped.is_empty())
 }
 
 /// Describes the removals that are still to come, for the report.
-pub(super) fn later(ground: &InForce<'_>, now: Option<NodeId>) -> Vec<String> {
+pub(super) fn later(ground: &Baseline<'_>, now: Option<NodeId>) -> Vec<String> {
     let others = ground.leaving.iter().rev().filter(|id| Some(**id) != now);
     let members = others.filter_map(|id| ground.members.get(id));
     members.map(|member| format!("{} leaves", member.node.host)).collect()
@@ -41,7 +41,7 @@ pub(super) fn later(ground: &InForce<'_>, now: Option<NodeId>) -> Vec<String> {
 
 /// Who goes first: one that has stopped, since it is missing already; else the highest, so that those who
 /// write and lead stay longest.
-pub(super) fn next(ground: &InForce<'_>) -> Option<NodeId> {
+pub(super) fn next(ground: &Baseline<'_>) -> Option<NodeId> {
     ground.stopped.first().or(ground.leaving.last()).copied()
 }
 
@@ -49,7 +49,7 @@ pub(super) fn next(ground: &InForce<'_>) -> Option<NodeId> {
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Result<Option<Plan<Proposed>>, Obstacle> {
     let leaver = next(ground).and_then(|id| Some((id, *ground.members.get(&id)?)));
     let Some((id, Member { node, view })) = leaver else { return Ok(None) };
@@ -66,9 +66,9 @@ pub(super) fn plan(
     refuse_settings(&node.host, view, alone.is_some())?;
     refuse_shared(&node.host, view, alone.as_ref())?;
 
-    let mut draft = Draft::new(desired, observed, ground)?;
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
     let is_dead = view.declared_dead().is_some();
-    let with_device = is_dead && qdevice::goes_with_the_dead(&draft, &node.host)?;
+    let with_device = is_dead && qdevice::is_removed_with_dead_nodes(&builder, &node.host)?;
     if with_device {
         // The device comes back after the last of the dead: what holds one of them back is said before it goes.
         let dead = ground.stopped.iter().filter_map(|id| ground.members.get(id));
@@ -77,46 +77,49 @@ pub(super) fn plan(
             refuse_settings(&node.host, view, false)?;
         }
     } else {
-        qdevice::out_of_the_way(&mut draft, observed)?;
+        qdevice::out_of_the_way(&mut builder, observed)?;
     }
     let host = &node.host;
-    votes::lower_to_one(&mut draft, id)?;
+    votes::lower_to_one(&mut builder, id)?;
     // Taken off together with what others have quorum by, it is not missing for a moment.
     let is_missed = !with_device && !votes::is_widowed_pair(ground);
-    let lent =
-        if is_missed { votes::lend_without(&mut draft, id)? } else { votes::Lent::default() };
+    let lent = if is_missed {
+        votes::lend_without(&mut builder, id)?
+    } else {
+        votes::TemporaryVotes::default()
+    };
     if !cleaned.is_empty() {
-        draft.clean((id, &node.name), cleaned);
+        builder.clean((id, &node.name), cleaned);
     }
     let acts = !view.is_empty() && view.declared_dead().is_none();
     if acts {
-        draft.stop(id, host, alone.clone());
+        builder.stop(id, host, alone.clone());
     }
     let machine_id = view.machine_id.clone();
     let keeps_key = view.declared_dead().map(|_because| authkey::generation(ground));
     let (name, lives_alone) = (node.name.clone(), alone.is_some());
     let tombstone = Tombstone { name, node_id: id, machine_id, keeps_key, lives_alone };
     if with_device {
-        draft.remove_with_device(&tombstone)?;
-        qdevice::stop_without_text(&mut draft, observed);
+        builder.remove_with_device(&tombstone)?;
+        qdevice::stop_without_text(&mut builder, observed);
     } else {
-        draft.remove(&tombstone)?;
+        builder.remove(&tombstone)?;
     }
     // Before the node itself does its part: it may never answer again, and its key would go on opening every other one.
-    draft.sweep(&tombstone);
+    builder.sweep(&tombstone);
     if acts {
-        leave(&mut draft, host, alone.as_ref());
+        leave(&mut builder, host, alone.as_ref());
     }
     // One that is left alone keeps the vote: taking it back costs it quorum for an instant (see `votes`), two
     // votes of two are as good as one of one, and the next node that joins needs it lent again.
-    if draft.config().nodes.len() > 1 {
-        votes::take_back(&mut draft, lent)?;
+    if builder.config().nodes.len() > 1 {
+        votes::take_back(&mut builder, lent)?;
     }
-    qdevice::back(&mut draft, desired, observed)?;
+    qdevice::back(&mut builder, desired, observed)?;
     // Told apart: what failed while it lived does not hold back its removal.
     let dead = if is_dead { ", declared dead," } else { "" };
     let how = alone.as_ref().map(how).unwrap_or_default();
-    let plan = draft.finish(format!("{host}{dead} leaves the cluster {}{how}", desired.name));
+    let plan = builder.finish(format!("{host}{dead} leaves the cluster {}{how}", desired.name));
     ha::bracketed(plan, desired, ground).map(Some)
 }
 
@@ -133,25 +136,25 @@ fn how(shared_storages: &BTreeSet<String>) -> String {
 fn dissolve(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     Member { node, view }: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
     if view.running_version.is_none() {
         let sentence = format!("corosync does not run on {}, the last member", node.host);
         return Obstacle::stop(Blocker::NotQuorate, sentence);
     }
-    let mut draft = Draft::new(desired, observed, ground)?;
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
     let shared = view.inventory().map(|known| known.shared_storages.clone()).unwrap_or_default();
-    leave(&mut draft, &node.host, Some(&shared));
+    leave(&mut builder, &node.host, Some(&shared));
     let sentence = format!("{} goes on alone, and the cluster {} ends", node.host, desired.name);
-    Ok(draft.finish(sentence))
+    Ok(builder.finish(sentence))
 }
 
 /// Plans what a removal left undone that ended with the list: an edit by hand, or an error on the host.
 pub(super) fn put_away(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     Member { node, view }: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
     if lacks_inventory(view, observed) {
@@ -162,14 +165,14 @@ pub(super) fn put_away(
         refuse_references(&node.host, view, &BTreeSet::new(), alone.is_some())?;
     }
     refuse_shared(&node.host, view, alone.as_ref())?;
-    let mut draft = Draft::new(desired, observed, ground)?;
-    leave(&mut draft, &node.host, alone.as_ref());
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    leave(&mut builder, &node.host, alone.as_ref());
     // The removal may have ended before it revoked the node's keys. This comes last, because a
     // failure to clean up must not keep the host from leaving.
     if let Some(tombstone) = own_tombstone(view, observed) {
-        draft.sweep(tombstone);
+        builder.sweep(tombstone);
     }
-    let mut plan = draft.finish(put_away_summary(Member { node, view }));
+    let mut plan = builder.finish(put_away_summary(Member { node, view }));
     if !was_removed_by_operator(view, observed) {
         // With this risk the stage always waits for approval: see `approval::need_of_stages`.
         for stage in &mut plan.stages {
@@ -191,7 +194,7 @@ pub(super) fn put_away_summary(gone: Member<'_>) -> String {
     format!("{}, off the list, leaves the cluster for good", gone.node.host)
 }
 
-fn leave(draft: &mut Draft<'_>, host: &HostName, alone: Option<&BTreeSet<String>>) {
+fn leave(builder: &mut PlanBuilder<'_>, host: &HostName, alone: Option<&BTreeSet<String>>) {
     let (summary, action) = match alone {
         None => (format!("{host} puts away what it has of the cluster"), Action::LeaveCluster {}),
         Some(shared_storages) => (
@@ -199,7 +202,7 @@ fn leave(draft: &mut Draft<'_>, host: &HostName, alone: Option<&BTreeSet<String>
             Action::Separate { shared_storages: shared_storages.clone() },
         ),
     };
-    draft.leave(summary, host, action);
+    builder.leave(summary, host, action);
 }
 
 /// Two clusters that write to one storage lose the disks of guests: no lock reaches over, and both give out
@@ -294,7 +297,7 @@ fn some_of(names: &[String]) -> String {
     some.join(", ")
 }
 
-fn refuse(desired: &DesiredCluster, ground: &InForce<'_>) -> Result<(), Obstacle> {
+fn refuse(desired: &DesiredCluster, ground: &Baseline<'_>) -> Result<(), Obstacle> {
     votes::refuse_options(desired, ground)?;
     if ground.leaving.len() == ground.members.len() && !desired.dissolves {
         let sentence =

@@ -4,9 +4,9 @@
 //! host: each time the others hold the majority, with votes lent where they would be left with half
 //! (pmxcfs.md 4). What a daemon was started with is what counts, not what its cmap shows.
 
+use super::baseline::Baseline;
+use super::builder::PlanBuilder;
 use super::qdevice;
-use super::builder::Draft;
-use super::baseline::InForce;
 use super::report::Obstacle;
 use super::votes;
 use crate::change::{MOST_RESTARTS, Plan, Proposed};
@@ -41,7 +41,7 @@ impl Goal {
 
 /// What the spec wants of these keys that is not so; `None`: nothing. A node that is alone takes them
 /// at its next start: nobody would keep quorum meanwhile, and it has nobody to send anything to.
-pub(super) fn goal(desired: &DesiredCluster, ground: &InForce<'_>) -> Option<Goal> {
+pub(super) fn goal(desired: &DesiredCluster, ground: &Baseline<'_>) -> Option<Goal> {
     let mode = desired.totem.link_mode?;
     let in_file = ground.config.link_mode();
     let runs_other = |started: Option<&String>| {
@@ -59,33 +59,33 @@ pub(super) fn goal(desired: &DesiredCluster, ground: &InForce<'_>) -> Option<Goa
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     goal: &Goal,
 ) -> Result<Plan<Proposed>, Obstacle> {
     if !goal.restart.is_empty() {
         votes::refuse_options(desired, ground)?;
     }
-    let mut draft = Draft::new(desired, observed, ground)?;
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
     if !goal.restart.is_empty() {
-        qdevice::out_of_the_way(&mut draft, observed)?;
+        qdevice::out_of_the_way(&mut builder, observed)?;
     }
-    let origin = draft.document().clone();
+    let origin = builder.document().clone();
     if !goal.written {
         let options = TotemOptions { link_mode: Some(goal.mode), ..TotemOptions::default() };
-        let links = draft.links().clone();
-        draft.write(format!("Set {options}"), &links, |text| edit::set_totem(text, &options))?;
+        let links = builder.links().clone();
+        builder.write(format!("Set {options}"), &links, |text| edit::set_totem(text, &options))?;
     }
     for id in goal.restart.iter().take(MOST_RESTARTS) {
-        restart(&mut draft, *id, &origin)?;
+        restart(&mut builder, *id, &origin)?;
     }
-    qdevice::back(&mut draft, desired, observed)?;
+    qdevice::back(&mut builder, desired, observed)?;
     let members = super::hosts(ground.members.values().map(|member| member.node));
-    Ok(draft.finish(format!("On {members}: {}", goal.summary())))
+    Ok(builder.finish(format!("On {members}: {}", goal.summary())))
 }
 
 /// A restart with the votes that the others need meanwhile.
-fn restart(draft: &mut Draft<'_>, id: NodeId, origin: &Document) -> Result<(), Obstacle> {
-    let lent = votes::lend_without(draft, id)?;
-    draft.restart(id, origin)?;
-    votes::take_back(draft, lent)
+fn restart(builder: &mut PlanBuilder<'_>, id: NodeId, origin: &Document) -> Result<(), Obstacle> {
+    let lent = votes::lend_without(builder, id)?;
+    builder.restart(id, origin)?;
+    votes::take_back(builder, lent)
 }

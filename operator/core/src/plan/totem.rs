@@ -3,8 +3,8 @@
 //! One reload for each of these groups, proven by what the daemon then works with; a changed token
 //! timeout takes a second one, because the ping times follow it one reload late (corosync.md 5.4).
 
-use super::builder::Draft;
-use super::baseline::InForce;
+use super::baseline::Baseline;
+use super::builder::PlanBuilder;
 use super::report::Obstacle;
 use crate::change::{Plan, Proposed};
 use crate::conf::{Config, Crypto, TotemOptions, edit, token_growth_millis};
@@ -14,7 +14,7 @@ use crate::observed::ObservedCluster;
 
 /// The wanted keys that the file does not have. The link mode is the business of `restarts`, the IP
 /// version and the transport that of `outage`, and encryption comes and goes with a transport that moves.
-pub(super) fn goal(desired: &DesiredCluster, ground: &InForce<'_>) -> TotemOptions {
+pub(super) fn goal(desired: &DesiredCluster, ground: &Baseline<'_>) -> TotemOptions {
     let config = &ground.config;
     let not_here = TotemOptions { link_mode: None, ip_version: None, ..desired.totem };
     let mut wanted = TotemOptions { transport: None, ..not_here };
@@ -52,19 +52,19 @@ pub(super) fn summary(goal: &TotemOptions) -> Option<String> {
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     goal: TotemOptions,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let mut draft = Draft::new(desired, observed, ground)?;
-    let links = draft.links().clone();
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    let links = builder.links().clone();
     for (words, group) in groups(goal) {
-        let before = draft.config().token_in_force_millis();
-        draft.write(format!("Set {words}"), &links, |text| edit::set_totem(text, &group))?;
-        draft.follow_token(before, &links)?;
+        let before = builder.config().token_in_force_millis();
+        builder.write(format!("Set {words}"), &links, |text| edit::set_totem(text, &group))?;
+        builder.follow_token(before, &links)?;
     }
     let members = super::hosts(ground.up().map(|(_, member)| member.node));
     let words = summary(&goal).unwrap_or_default();
-    Ok(draft.finish(format!("On {members}: {words}")))
+    Ok(builder.finish(format!("On {members}: {words}")))
 }
 
 /// The parts of a goal that each take a stage of their own, with their words.

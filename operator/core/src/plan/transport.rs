@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use super::pending::Due;
-use super::baseline::{InForce, Member};
+use super::baseline::{Baseline, Member};
+use super::pending::PendingChange;
 use super::remove;
 use super::report::{Blocker, Obstacle};
 use crate::conf::{Cipher, Hash, TRANSPORT, Transport};
@@ -15,7 +15,7 @@ use crate::desired::DesiredCluster;
 use crate::ids::LinkNumber;
 
 /// Whether the file has another transport than knet, or a daemon was started with one.
-pub(super) fn is_old(ground: &InForce<'_>) -> bool {
+pub(super) fn is_old(ground: &Baseline<'_>) -> bool {
     let knet = Transport::Knet.to_string();
     let mut started = ground.members.values().filter_map(|m| m.view.started_with.get(TRANSPORT));
     !ground.config.transport().is_knet() || started.any(|started| *started != knet)
@@ -24,13 +24,13 @@ pub(super) fn is_old(ground: &InForce<'_>) -> bool {
 /// Puts the move before everything else on a cluster that is not on knet. Refused where there is no such move
 /// and something else to be done.
 pub(super) fn first<'a>(
-    mut due: Vec<Due<'a>>,
-    ground: &InForce<'a>,
-) -> Result<Vec<Due<'a>>, Obstacle> {
+    mut due: Vec<PendingChange<'a>>,
+    ground: &Baseline<'a>,
+) -> Result<Vec<PendingChange<'a>>, Obstacle> {
     if !is_old(ground) {
         return Ok(due);
     }
-    let moves = |due: &Due<'_>| matches!(due, Due::Outage(goal) if goal.transport().is_some());
+    let moves = |due: &PendingChange<'_>| matches!(due, PendingChange::Outage(goal) if goal.transport().is_some());
     if let Some(at) = due.iter().position(moves) {
         if let Some(why) = absent(ground) {
             return refuse(format!("{why}: mend that by hand before the transport moves"));
@@ -39,7 +39,8 @@ pub(super) fn first<'a>(
         return Ok(due);
     }
     let leaves = || remove::later(ground, None).into_iter().next();
-    let waits = due.first().and_then(Due::summary).or_else(leaves).or_else(|| absent(ground));
+    let waits =
+        due.first().and_then(PendingChange::summary).or_else(leaves).or_else(|| absent(ground));
     let differs = ground.members.values().find_map(|member| differs(ground, member));
     match (differs, waits) {
         (Some(why), _) => refuse(why),
@@ -53,7 +54,7 @@ pub(super) fn first<'a>(
 }
 
 /// A member that would not stop and start with the others.
-fn absent(ground: &InForce<'_>) -> Option<String> {
+fn absent(ground: &Baseline<'_>) -> Option<String> {
     let down = ground.stopped.first().and_then(|id| ground.members.get(id));
     let down = down.or(ground.unstarted.as_ref().map(|(_, member)| member));
     let down = down.map(|member| format!("corosync does not run on {}", member.node.host));
@@ -61,7 +62,7 @@ fn absent(ground: &InForce<'_>) -> Option<String> {
 }
 
 /// A daemon that runs on another transport than the file says: the next start of that host leaves it alone.
-fn differs(ground: &InForce<'_>, member: &Member<'_>) -> Option<String> {
+fn differs(ground: &Baseline<'_>, member: &Member<'_>) -> Option<String> {
     let (host, written) = (&member.node.host, ground.config.transport());
     let started = member.view.started_with.get(TRANSPORT)?;
     (*started != written.to_string()).then(|| {
@@ -75,7 +76,7 @@ fn differs(ground: &InForce<'_>, member: &Member<'_>) -> Option<String> {
 /// Refuses a move that the text in force is not fit for.
 pub(super) fn refuse_unfit(
     desired: &DesiredCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     to: Transport,
 ) -> Result<(), Obstacle> {
     let (config, wanted) = (&ground.config, &desired.totem);

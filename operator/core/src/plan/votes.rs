@@ -3,9 +3,9 @@
 //! One vote per stage: while a text spreads some hosts count by the old list and some by the new
 //! one, and only lists one vote apart never give both sides the majority (see [`crate::quorum`]).
 
+use super::baseline::Baseline;
+use super::builder::PlanBuilder;
 use super::qdevice;
-use super::builder::Draft;
-use super::baseline::InForce;
 use super::report::{Blocker, Obstacle};
 use crate::change::{Plan, Proposed};
 use crate::conf::{Config, edit};
@@ -45,7 +45,7 @@ pub(super) fn lowest(votes: &Votes) -> Option<NodeId> {
 /// The wanted votes of the members whose votes differ from the spec. A node that is alone gives no vote up:
 /// corosync lowers the node's votes before the expected votes, so that for an instant it would have one vote
 /// of two (seen with 3.1.7), and a node that is alone has the majority with any number.
-pub(super) fn goal(ground: &InForce<'_>) -> Result<Votes, Obstacle> {
+pub(super) fn goal(ground: &Baseline<'_>) -> Result<Votes, Obstacle> {
     let now = of(&ground.config);
     let mut then = now.clone();
     then.extend(ground.members.iter().filter_map(|(id, member)| Some((*id, member.node.votes?))));
@@ -59,7 +59,7 @@ pub(super) fn goal(ground: &InForce<'_>) -> Result<Votes, Obstacle> {
 
 /// What members are to have whose votes the spec leaves alone, and that were lent some for a change which stopped
 /// half-way. With one vote above the others a single node may be the majority's last one.
-pub(super) fn without_lent(observed: &ObservedCluster, ground: &InForce<'_>) -> Votes {
+pub(super) fn without_temporary_votes(observed: &ObservedCluster, ground: &Baseline<'_>) -> Votes {
     let now = of(&ground.config);
     let rest = |(id, lent): (&NodeId, &u32)| {
         ground.members.get(id).filter(|member| member.node.votes.is_none())?;
@@ -73,32 +73,36 @@ pub(super) fn without_lent(observed: &ObservedCluster, ground: &InForce<'_>) -> 
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     goal: &Votes,
 ) -> Result<Plan<Proposed>, Obstacle> {
     refuse_options(desired, ground)?;
-    let mut draft = Draft::new(desired, observed, ground)?;
-    qdevice::out_of_the_way(&mut draft, observed)?;
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    qdevice::out_of_the_way(&mut builder, observed)?;
     for (up, direction) in [(true, Step::Raise), (false, Step::Lower)] {
         for (id, wanted) in goal {
-            while draft.stages() < MOST_STAGES {
-                let now = of(draft.config()).get(id).copied().unwrap_or(0);
+            while builder.stages() < MOST_STAGES {
+                let now = of(builder.config()).get(id).copied().unwrap_or(0);
                 if now == *wanted || (now < *wanted) != up {
                     break;
                 }
-                step(&mut draft, Some(*id), direction)?;
+                step(&mut builder, Some(*id), direction)?;
             }
         }
     }
-    qdevice::back(&mut draft, desired, observed)?;
+    qdevice::back(&mut builder, desired, observed)?;
     let names = goal.keys().filter_map(|id| ground.members.get(id));
     let names: Vec<_> = names.map(|member| member.node.host.to_string()).collect();
-    Ok(draft.finish(format!("Change the votes of {}", names.join(", "))))
+    Ok(builder.finish(format!("Change the votes of {}", names.join(", "))))
 }
 
 /// A stage that moves one vote of a node.
-pub(super) fn step(draft: &mut Draft<'_>, id: Option<NodeId>, step: Step) -> Result<(), Obstacle> {
-    let Some(node) = id.and_then(|id| draft.config().node(id)) else {
+pub(super) fn step(
+    builder: &mut PlanBuilder<'_>,
+    id: Option<NodeId>,
+    step: Step,
+) -> Result<(), Obstacle> {
+    let Some(node) = id.and_then(|id| builder.config().node(id)) else {
         return Obstacle::stop(Blocker::NoVotes, "there is no member to give a vote to");
     };
     let (id, name, now) = (node.id, node.name.clone(), node.votes());
@@ -108,44 +112,50 @@ pub(super) fn step(draft: &mut Draft<'_>, id: Option<NodeId>, step: Step) -> Res
         Step::Raise => (now.saturating_add(1), format!("Give {name} a vote more")),
         Step::Lower => (now.saturating_sub(1), format!("Take a vote from {name}")),
     };
-    let links = draft.links().clone();
-    draft.write(format!("{summary}: {votes}"), &links, |text| edit::set_votes(text, id, votes))
+    let links = builder.links().clone();
+    builder.write(format!("{summary}: {votes}"), &links, |text| edit::set_votes(text, id, votes))
 }
 
 /// Leaves a node that is to go one vote at most: it takes that along.
-pub(super) fn lower_to_one(draft: &mut Draft<'_>, id: NodeId) -> Result<(), Obstacle> {
-    while draft.config().node(id).is_some_and(|node| node.votes() > 1) {
-        step(draft, Some(id), Step::Lower)?;
+pub(super) fn lower_to_one(builder: &mut PlanBuilder<'_>, id: NodeId) -> Result<(), Obstacle> {
+    while builder.config().node(id).is_some_and(|node| node.votes() > 1) {
+        step(builder, Some(id), Step::Lower)?;
     }
     Ok(())
 }
 
 /// Votes that were lent to one node.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Lent {
+pub(super) struct TemporaryVotes {
     to: Option<NodeId>,
     votes: u32,
 }
 
 /// Lends the lowest other node votes until the others hold the majority without this one.
-pub(super) fn lend_without(draft: &mut Draft<'_>, without: NodeId) -> Result<Lent, Obstacle> {
-    let others = draft.config().nodes.iter().map(|node| node.id).filter(|id| *id != without);
-    let mut lent = Lent { to: others.min(), votes: 0 };
-    while !keep_quorum(draft, without) {
-        step(draft, lent.to, Step::Lend)?;
+pub(super) fn lend_without(
+    builder: &mut PlanBuilder<'_>,
+    without: NodeId,
+) -> Result<TemporaryVotes, Obstacle> {
+    let others = builder.config().nodes.iter().map(|node| node.id).filter(|id| *id != without);
+    let mut lent = TemporaryVotes { to: others.min(), votes: 0 };
+    while !keep_quorum(builder, without) {
+        step(builder, lent.to, Step::Lend)?;
         lent.votes += 1;
     }
     Ok(lent)
 }
 
 /// Takes all of it back.
-pub(super) fn take_back(draft: &mut Draft<'_>, lent: Lent) -> Result<(), Obstacle> {
-    (0..lent.votes).try_for_each(|_| step(draft, lent.to, Step::TakeBack))
+pub(super) fn take_back(
+    builder: &mut PlanBuilder<'_>,
+    lent: TemporaryVotes,
+) -> Result<(), Obstacle> {
+    (0..lent.votes).try_for_each(|_| step(builder, lent.to, Step::TakeBack))
 }
 
 /// Whether the others hold the majority without this node.
-fn keep_quorum(draft: &Draft<'_>, without: NodeId) -> bool {
-    let mut votes = of(draft.config());
+fn keep_quorum(builder: &PlanBuilder<'_>, without: NodeId) -> bool {
+    let mut votes = of(builder.config());
     let all = expected(&votes);
     votes.remove(&without);
     is_quorate(expected(&votes), all)
@@ -153,7 +163,7 @@ fn keep_quorum(draft: &Draft<'_>, without: NodeId) -> bool {
 
 /// Whether one of two nodes with `two_node` is dead. The other one has quorum by its own vote, with that option and as the
 /// only node without it, so that both go in one text.
-pub(super) fn is_widowed_pair(ground: &InForce<'_>) -> bool {
+pub(super) fn is_widowed_pair(ground: &Baseline<'_>) -> bool {
     let votes = of(&ground.config);
     ground.config.quorum.two_node
         && ground.config.quorum.device.is_none()
@@ -169,7 +179,7 @@ pub(super) fn is_widowed_pair(ground: &InForce<'_>) -> bool {
 /// leaves together with that node.
 pub(super) fn refuse_options(
     desired: &DesiredCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Result<(), Obstacle> {
     let goes = |name: &[u8]| match name {
         b"device" => desired.device.is_some(),
@@ -184,7 +194,7 @@ pub(super) fn refuse_options(
 }
 
 /// The first thing that the `quorum` section says besides the provider and what is known of it.
-pub(super) fn option(ground: &InForce<'_>, is_known: impl Fn(&[u8]) -> bool) -> Option<String> {
+pub(super) fn option(ground: &Baseline<'_>, is_known: impl Fn(&[u8]) -> bool) -> Option<String> {
     let section = ground.document.top("quorum")?;
     let key = section.keys().map(|(key, _)| key).find(|key| *key != b"provider" && !is_known(key));
     let inner = || section.all_sections().map(|inner| inner.name()).find(|name| !is_known(name));

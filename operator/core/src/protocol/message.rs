@@ -112,7 +112,7 @@ pub struct Keys {
 /// What a host says of the authkeys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct KeyWord {
+pub struct AuthkeyState {
     /// The key in force before the stage.
     pub old: Fingerprint,
     /// The key that was laid beside it.
@@ -158,7 +158,7 @@ pub struct Message {
     pub over_parent: bool,
     /// In a stage that exchanges the authkey.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub key: Option<KeyWord>,
+    pub key: Option<AuthkeyState>,
     /// What did not hold there at the last look, in words. It decides nothing: whoever undoes the stage quotes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unheld: Option<String>,

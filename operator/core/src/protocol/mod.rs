@@ -132,7 +132,11 @@ use crate::change::Course;
 use crate::ids::{HostName, NodeId};
 
 pub use machine::Machine;
-pub use message::{Attempt, Key, KeyWord, Keys, Message, Phase, Record};
+pub use message::{Attempt, AuthkeyState, Key, Keys, Message, Phase, Record};
+
+#[allow(deprecated)]
+#[doc(hidden)]
+pub use crate::compat::{InForce, KeyWord};
 
 /// All that a host has to know before it takes part.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -154,11 +158,11 @@ pub struct Setup {
     /// From the start of acting until the stage is undone, in milliseconds.
     pub confirm_timeout_ms: u64,
     /// What the file that the stage writes is now.
-    pub in_force: InForce,
+    pub in_force: WhichConfig,
     /// Where the stage exchanges the authkey: the two keys, as they lie now.
     pub keys: Option<Keys>,
     /// The text on the own disk, if this host's daemon runs it; else `Other`. Only an outage asks.
-    pub runs: InForce,
+    pub runs: WhichConfig,
     /// What the ledger holds of this very attempt.
     pub recovered: Option<Record>,
 }
@@ -172,7 +176,7 @@ impl Setup {
 
 /// Which of the texts that a stage knows its file in /etc/pve is, byte for byte: corosync.conf, or datacenter.cfg.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum InForce {
+pub enum WhichConfig {
     /// The one before the stage.
     Parent,
     /// The stage's own. In a `Start` stage, which writes none, this comes before `Parent`.
@@ -214,11 +218,11 @@ pub enum Event {
     /// One round of probes on this host: all hold, or the sentence of the first that does not.
     Probes(Result<(), String>),
     /// What is in force, after each change of /etc/pve/corosync.conf.
-    InForce(InForce),
+    InForce(WhichConfig),
     /// [`Effect::Act`] ended, or one sentence why it failed.
     Acted(Result<(), String>),
     /// [`Effect::WriteBack`] ended: what is in force now, or why the attempt failed (it is repeated).
-    WrittenBack(Result<InForce, String>),
+    WrittenBack(Result<WhichConfig, String>),
     /// [`Effect::WriteBack`] wrote nothing: by now some host has quorum only by the stage's own text.
     MustStay,
     /// [`Effect::Undo`] ended, or one sentence why it could not.
@@ -229,7 +233,7 @@ pub enum Event {
     Laid(Result<Key, String>),
     /// In an outage: the text on the own disk, if the daemon runs it; else `Other`. After each change, and
     /// after each [`Event::Started`] also without one.
-    Runs(InForce),
+    Runs(WhichConfig),
     /// [`Effect::StartWith`] ended, or one sentence why the daemon did not start.
     Started(Result<(), String>),
     /// The control plane passes on that a member has undone the stage, or that it never began, and why.
@@ -286,7 +290,7 @@ pub enum Effect {
     KeepKey(Key),
     /// Stop corosync, put this text of the stage on the own disk and start corosync with it. Answer:
     /// [`Event::Started`].
-    StartWith(InForce),
+    StartWith(WhichConfig),
     /// The outcome. The machine goes on answering late hosts: keep it until the next attempt.
     Done(Outcome),
 }

@@ -3,20 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Setup;
-use super::message::{Key, KeyWord, Message, Phase};
+use super::message::{AuthkeyState, Key, Message, Phase};
 use crate::change::Course;
 use crate::ids::NodeId;
 
 /// What one host said last.
 #[derive(Debug, Clone)]
-struct Standing {
+struct PeerState {
     phase: Phase,
     writable: bool,
     over_parent: bool,
     prepared_writable: Option<bool>,
     held: bool,
     unheld: Option<String>,
-    key: Option<KeyWord>,
+    key: Option<AuthkeyState>,
 }
 
 /// Everything heard in one attempt.
@@ -26,7 +26,7 @@ pub(super) struct Tally {
     joining: BTreeSet<NodeId>,
     /// The hosts of `joining` that are members, and prepare with the group.
     restarting: BTreeSet<NodeId>,
-    heard: BTreeMap<NodeId, Standing>,
+    heard: BTreeMap<NodeId, PeerState>,
 }
 
 impl Tally {
@@ -52,11 +52,11 @@ impl Tally {
         let held = matches!(phase, Phase::Holds | Phase::Sealed | Phase::Confirmed)
             || before.is_some_and(|standing| standing.held);
         let standing =
-            Standing { phase, writable, over_parent, prepared_writable, held, unheld, key };
+            PeerState { phase, writable, over_parent, prepared_writable, held, unheld, key };
         self.heard.insert(from, standing);
     }
 
-    fn voters(&self) -> impl Iterator<Item = (NodeId, &Standing)> {
+    fn voters(&self) -> impl Iterator<Item = (NodeId, &PeerState)> {
         self.heard.iter().filter(|(id, _)| self.group.contains(id)).map(|(id, s)| (*id, s))
     }
 
@@ -147,7 +147,7 @@ impl Tally {
     }
 
     /// What each voter said last of its authkeys, and whether it is for undoing, or never began.
-    pub(super) fn keys(&self) -> impl Iterator<Item = (NodeId, KeyWord, bool)> {
+    pub(super) fn keys(&self) -> impl Iterator<Item = (NodeId, AuthkeyState, bool)> {
         let is_back = |p: &Phase| is_against(p) || matches!(p, Phase::Unwritten { .. });
         self.voters().filter_map(move |(id, s)| Some((id, s.key?, is_back(&s.phase))))
     }

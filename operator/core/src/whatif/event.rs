@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::vote_model::Electorate;
+use super::vote_model::VoteModel;
 use crate::ids::{LinkNumber, NodeId};
 
 /// The word that stands for the QNetd of a device.
@@ -77,7 +77,7 @@ pub struct Side {
 
 impl Event {
     /// Makes sense of a question.
-    pub fn read(electorate: &Electorate, asked: &Asked) -> Result<Self, Misasked> {
+    pub fn read(electorate: &VoteModel, asked: &Asked) -> Result<Self, Misasked> {
         let mut event = Self::default();
         for name in &asked.lose {
             match find(electorate, name)? {
@@ -103,7 +103,7 @@ impl Event {
     }
 
     /// Who still hears whom.
-    pub(super) fn sides(&self, electorate: &Electorate) -> Vec<Side> {
+    pub(super) fn sides(&self, electorate: &VoteModel) -> Vec<Side> {
         let left: BTreeSet<_> = electorate.ids().difference(&self.lost).copied().collect();
         let all = Side { members: left, reaches_witness: true };
         let parts = if self.parts.is_empty() { vec![all] } else { self.parts.clone() };
@@ -122,12 +122,12 @@ impl Event {
 
     /// The event in a few words: `n1 lost`, `link 0 cut`.
     #[must_use]
-    pub fn called<'a>(&'a self, electorate: &'a Electorate) -> impl fmt::Display + 'a {
+    pub fn called<'a>(&'a self, electorate: &'a VoteModel) -> impl fmt::Display + 'a {
         Called(self, electorate)
     }
 }
 
-struct Called<'a>(&'a Event, &'a Electorate);
+struct Called<'a>(&'a Event, &'a VoteModel);
 
 impl fmt::Display for Called<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -157,7 +157,7 @@ impl fmt::Display for Called<'_> {
 
 /// Everything that can fail alone: each node, each link, the witness.
 #[must_use]
-pub fn singles(electorate: &Electorate) -> Vec<Event> {
+pub fn singles(electorate: &VoteModel) -> Vec<Event> {
     let nodes = electorate.nodes.iter().filter(|_| electorate.nodes.len() > 1);
     let nodes = nodes.map(|node| Event::lost([node.id]));
     let link = |link: &LinkNumber| Event { cut: BTreeSet::from([*link]), ..Event::default() };
@@ -168,7 +168,7 @@ pub fn singles(electorate: &Electorate) -> Vec<Event> {
 
 /// Every two nodes that can be lost together with somebody left.
 #[must_use]
-pub fn pairs(electorate: &Electorate) -> Vec<Event> {
+pub fn pairs(electorate: &VoteModel) -> Vec<Event> {
     let nodes = &electorate.nodes;
     let first = nodes.iter().enumerate().filter(|_| nodes.len() > 2);
     let pair = |(at, one): (usize, &super::Voter)| {
@@ -179,7 +179,7 @@ pub fn pairs(electorate: &Electorate) -> Vec<Event> {
 }
 
 /// Every way to fall into two parts, as far as that many can be gone through: `None` with more nodes than 16.
-pub(super) fn halves(electorate: &Electorate) -> Option<impl Iterator<Item = Event>> {
+pub(super) fn halves(electorate: &VoteModel) -> Option<impl Iterator<Item = Event>> {
     let nodes = &electorate.nodes;
     let ways = (nodes.len() <= 16).then(|| 1_u32 << nodes.len().saturating_sub(1))?;
     let side = |way: u32, wanted: u32| {
@@ -192,13 +192,13 @@ pub(super) fn halves(electorate: &Electorate) -> Option<impl Iterator<Item = Eve
 }
 
 /// The names of these nodes, by id.
-pub(super) fn names(electorate: &Electorate, ids: &BTreeSet<NodeId>) -> Vec<String> {
+pub(super) fn names(electorate: &VoteModel, ids: &BTreeSet<NodeId>) -> Vec<String> {
     let named = electorate.nodes.iter().filter(|node| ids.contains(&node.id));
     named.map(|node| node.name.clone()).collect()
 }
 
 /// The node of this name; `None`: the witness.
-fn find(electorate: &Electorate, name: &str) -> Result<Option<NodeId>, Misasked> {
+fn find(electorate: &VoteModel, name: &str) -> Result<Option<NodeId>, Misasked> {
     let node = electorate.nodes.iter().find(|node| node.name == name);
     match (node, name == WITNESS) {
         (Some(_), true) if electorate.device.is_some() => Err(Misasked::TwoWitnesses),
@@ -212,7 +212,7 @@ fn find(electorate: &Electorate, name: &str) -> Result<Option<NodeId>, Misasked>
     }
 }
 
-fn link_of(electorate: &Electorate, text: &str) -> Result<LinkNumber, Misasked> {
+fn link_of(electorate: &VoteModel, text: &str) -> Result<LinkNumber, Misasked> {
     let number = text.strip_prefix("link:").and_then(|number| number.parse::<u32>().ok());
     let link = number.and_then(|number| LinkNumber::try_from(number).ok());
     let known = || {
@@ -222,7 +222,7 @@ fn link_of(electorate: &Electorate, text: &str) -> Result<LinkNumber, Misasked> 
     link.filter(|link| electorate.links.contains(link)).ok_or_else(known)
 }
 
-fn parts(electorate: &Electorate, event: &Event, text: &str) -> Result<Vec<Side>, Misasked> {
+fn parts(electorate: &VoteModel, event: &Event, text: &str) -> Result<Vec<Side>, Misasked> {
     let (mut sides, mut seen, mut witness) = (Vec::new(), BTreeSet::new(), None);
     for (at, part) in text.split('/').enumerate() {
         let mut members = BTreeSet::new();

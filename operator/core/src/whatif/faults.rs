@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::vote_model::Electorate;
 use super::event::{Event, Side, names};
+use super::vote_model::VoteModel;
 use crate::freshness::split_brain;
 use crate::ids::{LinkNumber, NodeId};
 use crate::observed::HostView;
@@ -42,7 +42,7 @@ pub struct Faults {
 impl Faults {
     /// Reads the faults from the reports of the [`quorate_partition`].
     #[must_use]
-    pub fn of(electorate: &Electorate, partition: &[&HostView]) -> Self {
+    pub fn of(electorate: &VoteModel, partition: &[&HostView]) -> Self {
         let is_member = |id: &NodeId| partition.iter().any(|host| host.members.contains(id));
         let mut faults = Self::default();
         for node in electorate.nodes() {
@@ -66,14 +66,14 @@ impl Faults {
 
     /// Whether an event loses a node or a witness that is already lost.
     #[must_use]
-    pub fn overlaps(&self, electorate: &Electorate, event: &Event) -> bool {
+    pub fn overlaps(&self, electorate: &VoteModel, event: &Event) -> bool {
         let lacks_device = self.without_device.len() + self.offline.len() == electorate.nodes.len();
         !event.lost.is_disjoint(&self.offline) || event.witness_lost && lacks_device
     }
 
     /// The event together with these faults. The witness counts as lost if any remaining node lacks its vote.
     #[must_use]
-    pub fn added_to(&self, electorate: &Electorate, event: &Event) -> Event {
+    pub fn added_to(&self, electorate: &VoteModel, event: &Event) -> Event {
         let lost = &event.lost | &self.offline;
         let remaining = &electorate.ids() - &lost;
         let witness_lost = event.witness_lost || !self.without_device.is_disjoint(&remaining);
@@ -106,7 +106,7 @@ impl Faults {
 
     /// Describes each fault.
     #[must_use]
-    pub fn describe(&self, electorate: &Electorate) -> Vec<String> {
+    pub fn describe(&self, electorate: &VoteModel) -> Vec<String> {
         let offline = names(electorate, &self.offline).into_iter();
         let mut lines: Vec<_> = offline.map(|name| format!("{name} is offline")).collect();
         if !self.without_device.is_empty() {

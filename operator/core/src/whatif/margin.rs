@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::vote_model::Electorate;
 use super::event::Event;
 use super::outcome::Outcome;
+use super::vote_model::VoteModel;
 use crate::ids::NodeId;
 
 /// Where a cluster stands, as its quorate part counts.
@@ -35,7 +35,7 @@ impl Margin {
     /// Foretells it. `None` where the cluster does not stand as its file says it should: somebody told the daemons
     /// something else, and the file foretells nothing.
     #[must_use]
-    pub fn of(electorate: &Electorate, now: &Standing) -> Option<Self> {
+    pub fn of(electorate: &VoteModel, now: &Standing) -> Option<Self> {
         let is_lost = !now.has_device;
         if !stands(electorate, now) {
             return None;
@@ -46,7 +46,7 @@ impl Margin {
 }
 
 /// Whether the model has the votes that are counted.
-fn stands(electorate: &Electorate, now: &Standing) -> bool {
+fn stands(electorate: &VoteModel, now: &Standing) -> bool {
     let event = lost(electorate, now, &[], !now.has_device);
     let Ok(outcome) = Outcome::of(electorate, &event) else { return false };
     let same = |part: &super::Part| {
@@ -57,7 +57,7 @@ fn stands(electorate: &Electorate, now: &Standing) -> bool {
 }
 
 /// So many nodes as may be lost whichever they are.
-fn survived(electorate: &Electorate, now: &Standing, witness_lost: bool) -> usize {
+fn survived(electorate: &VoteModel, now: &Standing, witness_lost: bool) -> usize {
     let holds = |gone: &[NodeId]| {
         let event = lost(electorate, now, gone, witness_lost);
         Outcome::of(electorate, &event).is_ok_and(|outcome| outcome.is_survived())
@@ -68,7 +68,7 @@ fn survived(electorate: &Electorate, now: &Standing, witness_lost: bool) -> usiz
 
 /// The worst choices of so many that are there: those with the most votes, as they are and with each node that breaks a
 /// tie. Nothing else tells nodes apart, and to go through all choices of sixteen takes a tenth of a second.
-fn choices(electorate: &Electorate, now: &Standing, several: usize) -> Vec<Vec<NodeId>> {
+fn choices(electorate: &VoteModel, now: &Standing, several: usize) -> Vec<Vec<NodeId>> {
     let there = electorate.nodes.iter().filter(|node| now.members.contains(&node.id));
     let mut there: Vec<_> = there.map(|node| (node.votes, node.id)).collect();
     there.sort_unstable_by(|one, other| other.cmp(one));
@@ -80,7 +80,7 @@ fn choices(electorate: &Electorate, now: &Standing, several: usize) -> Vec<Vec<N
     decisive.chain([None]).map(with).collect()
 }
 
-fn lost(electorate: &Electorate, now: &Standing, gone: &[NodeId], witness_lost: bool) -> Event {
+fn lost(electorate: &VoteModel, now: &Standing, gone: &[NodeId], witness_lost: bool) -> Event {
     let absent = electorate.ids().into_iter().filter(|id| !now.members.contains(id));
     let lost = absent.chain(gone.iter().copied()).collect();
     Event { lost, witness_lost, ..Event::default() }

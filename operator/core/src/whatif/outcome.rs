@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use super::vote_model::{Electorate, TieBreaker, Unclear};
 use super::event::{Event, Side, halves, names};
+use super::vote_model::{TieBreaker, Unclear, VoteModel};
 use crate::ids::NodeId;
 use crate::quorum::needed_by;
 
@@ -54,7 +54,7 @@ pub struct Member {
 
 impl Outcome {
     /// Foretells what an event leads to.
-    pub fn of(electorate: &Electorate, event: &Event) -> Result<Self, Unclear> {
+    pub fn of(electorate: &VoteModel, event: &Event) -> Result<Self, Unclear> {
         let sides = event.sides(electorate);
         let counted = match electorate.device() {
             Some(device) => device.counted_by(electorate, &sides)?,
@@ -98,7 +98,7 @@ pub enum SplitBrain {
 impl SplitBrain {
     /// Goes through every way in which a cluster can fall in two.
     #[must_use]
-    pub fn of(electorate: &Electorate) -> Self {
+    pub fn of(electorate: &VoteModel) -> Self {
         let Some(mut halves) = halves(electorate) else { return Self::Unknown };
         // Where it is not foretold which half QNetd votes for, it is still one of them.
         let both_go_on =
@@ -114,7 +114,7 @@ impl Part {
         self.members.iter().any(|member| member.quorate)
     }
 
-    fn of(electorate: &Electorate, side: &Side, counted: &BTreeSet<NodeId>) -> Self {
+    fn of(electorate: &VoteModel, side: &Side, counted: &BTreeSet<NodeId>) -> Self {
         let votes = electorate.votes(&side.members);
         let device = electorate.device().map_or(0, |device| device.votes);
         let needed = electorate.needed_by(side.members.len());
@@ -137,7 +137,7 @@ impl Part {
 /// What a part measures its votes by.
 #[derive(Clone, Copy)]
 struct Rule<'a> {
-    electorate: &'a Electorate,
+    electorate: &'a VoteModel,
     side: &'a Side,
     expected: u64,
     needed: u64,

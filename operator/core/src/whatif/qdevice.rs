@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::vote_model::{Electorate, Unclear, has};
 use super::event::Side;
+use super::vote_model::{Unclear, VoteModel, has};
 use crate::conf::lint::Finding;
 use crate::conf::overview::QuorumView;
 use crate::ids::NodeId;
@@ -88,7 +88,7 @@ impl Device {
     /// The nodes that count the device's votes once QNetd has heard from everybody that reaches it.
     pub(super) fn counted_by(
         &self,
-        electorate: &Electorate,
+        electorate: &VoteModel,
         sides: &[Side],
     ) -> Result<BTreeSet<NodeId>, Unclear> {
         if self.never_votes.is_some() {
@@ -103,7 +103,7 @@ impl Device {
 
     /// The part with more than half of the listed nodes, else the better half: with an odd number there are no halves
     /// (`qnetd_algo_ffsplit_partition_cmp`). Heuristics are taken to pass everywhere.
-    fn of_halves(&self, all: &Electorate, heard: &[&Side]) -> Result<BTreeSet<NodeId>, Unclear> {
+    fn of_halves(&self, all: &VoteModel, heard: &[&Side]) -> Result<BTreeSet<NodeId>, Unclear> {
         let nodes = all.nodes.len();
         let has_half = |side: &&&Side| side.members.len() * 2 >= nodes + nodes % 2;
         match heard.iter().filter(has_half).copied().collect::<Vec<_>>()[..] {

@@ -81,7 +81,7 @@ pub enum TieBreaker {
 
 /// The votes and rules of a corosync.conf that all its nodes run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Electorate {
+pub struct VoteModel {
     /// By id. Never empty.
     pub(super) nodes: Vec<Voter>,
     /// The links that the nodes have addresses on.
@@ -102,7 +102,7 @@ pub struct Electorate {
     notes: Vec<String>,
 }
 
-impl Electorate {
+impl VoteModel {
     /// Reads a file of corosync 3.
     pub fn of(document: &Document) -> Result<Self, Unclear> {
         let findings = lint(document, &[Reader::Corosync3]);

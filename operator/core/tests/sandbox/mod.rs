@@ -12,15 +12,15 @@ use pvecm_core::conf::{Document, SectionPath};
 const COROSYNC: &str = "/usr/sbin/corosync";
 
 /// A directory with an authkey, gone when dropped.
-pub struct Desk(PathBuf);
+pub struct Sandbox(PathBuf);
 
-impl Drop for Desk {
+impl Drop for Sandbox {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0);
     }
 }
 
-impl Desk {
+impl Sandbox {
     /// Fails the test if corosync is not installed. Under `cargo xtask check` it returns `None` instead, and
     /// prints the line by which xtask counts the test as skipped.
     pub fn new(name: &str) -> Option<Self> {

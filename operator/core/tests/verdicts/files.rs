@@ -8,9 +8,9 @@ use std::fmt::Write as _;
 use pvecm_core::conf::keys::{Key, Kind, Number, Standing, sections};
 
 /// A stream of numbers that its seed determines (splitmix64).
-pub struct Chance(u64);
+pub struct Rng(u64);
 
-impl Chance {
+impl Rng {
     pub fn new(seed: u64) -> Self {
         Self(seed)
     }
@@ -185,12 +185,12 @@ const LINES: &[&str] = &[
 pub type Lines = Vec<Vec<u8>>;
 
 /// What the desk lends: paths that exist.
-pub struct Lent {
+pub struct SandboxPaths {
     pub key_file: String,
 }
 
 /// A file that makes sense: 1 to 5 nodes on 1 to 3 links, with options.
-pub fn sound(chance: &mut Chance, lent: &Lent) -> Lines {
+pub fn sound(chance: &mut Rng, lent: &SandboxPaths) -> Lines {
     let transport = if chance.once_in(4) { chance.one(&["udp", "udpu"]) } else { "knet" };
     let is_knet = transport == "knet";
     let nodes = 1 + chance.below(5);
@@ -267,7 +267,7 @@ const LEFT_OUT: &[&str] = &[
     "to_logfile",
 ];
 
-fn options(chance: &mut Chance, section: &str, text: &mut String) {
+fn options(chance: &mut Rng, section: &str, text: &mut String) {
     let keys = sections().filter(|known| known.path == section).flat_map(|known| known.keys);
     let keys: Vec<&Key> = keys.filter(|key| !LEFT_OUT.contains(&key.name)).collect();
     for _ in 0..chance.below(4) {
@@ -279,7 +279,7 @@ fn options(chance: &mut Chance, section: &str, text: &mut String) {
 }
 
 /// A value that the key takes, often at a bound.
-fn fitting(chance: &mut Chance, kind: &Kind) -> String {
+fn fitting(chance: &mut Rng, kind: &Kind) -> String {
     match kind {
         Kind::Number(Number { sensible, .. }) => {
             let inner = sensible.least + i128::try_from(chance.below(5000)).unwrap();
@@ -294,7 +294,7 @@ fn fitting(chance: &mut Chance, kind: &Kind) -> String {
 }
 
 /// One change to the file, for the worse more often than not.
-pub fn mutate(chance: &mut Chance, lines: &mut Lines) {
+pub fn mutate(chance: &mut Rng, lines: &mut Lines) {
     if lines.is_empty() {
         lines.push(b"totem {".to_vec());
     }
@@ -334,7 +334,7 @@ fn with_value(lines: &mut Lines, at: usize, value: &str) {
 }
 
 /// A key of the inventory, where it belongs, with a value that fits or does not.
-fn any_key(chance: &mut Chance, lines: &mut Lines) {
+fn any_key(chance: &mut Rng, lines: &mut Lines) {
     let all: Vec<_> = sections()
         .flat_map(|section| section.keys.iter().map(move |key| (section.path, key)))
         .collect();
@@ -358,7 +358,7 @@ fn any_key(chance: &mut Chance, lines: &mut Lines) {
     lines.extend(steps.iter().map(|_| b"}".to_vec()));
 }
 
-fn any_byte(chance: &mut Chance, line: &mut Vec<u8>) {
+fn any_byte(chance: &mut Rng, line: &mut Vec<u8>) {
     let at = chance.below(line.len() + 1);
     let bytes = [0, 0xa0, b'\t', b'\r', b'{', b'}', b'#', b':', 0xff, 0x0b, b' ', b'.'];
     if at < line.len() && chance.once_in(3) {
@@ -368,7 +368,7 @@ fn any_byte(chance: &mut Chance, line: &mut Vec<u8>) {
     }
 }
 
-fn odd_space(chance: &mut Chance, line: &mut Vec<u8>) {
+fn odd_space(chance: &mut Rng, line: &mut Vec<u8>) {
     let text = String::from_utf8_lossy(line).into_owned();
     let odd = match chance.below(6) {
         0 => text.replace(": ", ":"),
@@ -382,7 +382,7 @@ fn odd_space(chance: &mut Chance, line: &mut Vec<u8>) {
 }
 
 /// Takes a section out, or puts it in a second time.
-fn whole_section(chance: &mut Chance, lines: &mut Lines, at: usize) {
+fn whole_section(chance: &mut Rng, lines: &mut Lines, at: usize) {
     let Some(start) = (0..=at).rev().find(|at| lines[*at].ends_with(b"{")) else { return };
     let mut depth = 0_i32;
     let end = (start..lines.len()).find(|at| {
@@ -400,7 +400,7 @@ fn whole_section(chance: &mut Chance, lines: &mut Lines, at: usize) {
 }
 
 /// Settings that others depend on.
-fn known_setting(chance: &mut Chance, lines: &mut Lines) {
+fn known_setting(chance: &mut Rng, lines: &mut Lines) {
     let settings = [
         "transport: udp",
         "transport: udpu",
@@ -433,7 +433,7 @@ fn known_setting(chance: &mut Chance, lines: &mut Lines) {
     }
 }
 
-fn everywhere(chance: &mut Chance, lines: &mut Lines) {
+fn everywhere(chance: &mut Rng, lines: &mut Lines) {
     match chance.below(3) {
         0 => lines.iter_mut().for_each(|line| line.push(b'\r')),
         1 => lines.truncate(lines.len() - chance.below(4).min(lines.len() - 1)),
@@ -442,7 +442,7 @@ fn everywhere(chance: &mut Chance, lines: &mut Lines) {
 }
 
 /// The bytes, now and then without a line end at the last line.
-pub fn bytes(chance: &mut Chance, lines: &Lines) -> Vec<u8> {
+pub fn bytes(chance: &mut Rng, lines: &Lines) -> Vec<u8> {
     let mut bytes = lines.join(&b'\n');
     if !chance.once_in(5) {
         bytes.push(b'\n');

@@ -78,12 +78,12 @@ enum Fate {
 
 impl World {
     fn fate(&mut self) -> (u64, Fate) {
-        let slow = self.dice.chance(self.rates.api_slow);
-        let wait = if slow { self.dice.below(9_000) } else { self.dice.between(1, 25) };
-        if self.rates.api == 0 || !self.dice.chance(self.rates.api) {
+        let slow = self.rng.chance(self.rates.api_slow);
+        let wait = if slow { self.rng.below(9_000) } else { self.rng.between(1, 25) };
+        if self.rates.api == 0 || !self.rng.chance(self.rates.api) {
             return (wait, Fate::Arrives);
         }
-        let fate = match self.dice.below(6) {
+        let fate = match self.rng.below(6) {
             0 => Fate::Lost,
             1 => Fate::AnswerLost,
             2 => Fate::Twice,

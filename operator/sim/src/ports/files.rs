@@ -14,7 +14,7 @@ use pvecm_core::references::ReferenceKind;
 use pvecm_core::root_keys::RootKey;
 
 use super::{Port, wait_ms};
-use crate::world::{Mode, Shared, Stranger, World, denied};
+use crate::world::{Mode, RemovedNodeAccess, Shared, World, denied};
 
 impl ClusterFiles for Port {
     fn mounted(&self) -> bool {
@@ -104,7 +104,11 @@ impl ClusterFiles for Port {
     }
     fn sweep(&self, gone: &Tombstone, _: &[RootKey]) -> io::Result<()> {
         let name = gone.name.to_string();
-        let may = if gone.keeps_key.is_some() { Stranger::Asks } else { Stranger::Unknown };
+        let may = if gone.keeps_key.is_some() {
+            RemovedNodeAccess::Asks
+        } else {
+            RemovedNodeAccess::Unknown
+        };
         self.effect(|world| {
             let place = world.hosts.iter().position(|host| host.name == name);
             world.edit_db(self.at, |db| {
@@ -113,9 +117,9 @@ impl ClusterFiles for Port {
             })
         })
     }
-    fn put_others_away(&self, _: &BTreeSet<NodeName>, _: &[RootKey]) -> io::Result<()> {
+    fn archive_other_nodes(&self, _: &BTreeSet<NodeName>, _: &[RootKey]) -> io::Result<()> {
         self.effect(|world| {
-            world.watch_parting(self.at);
+            world.watch_separation(self.at);
             world.edit_db(self.at, |db| db.guests.retain(|_, at| *at == self.at))
         })
     }
@@ -134,7 +138,7 @@ pub async fn rename(
             world.watch_dead_left_out(at, bytes);
         }
         let slow = world.hosts[at].slow;
-        let wait = if slow { world.dice.below(25_000) } else { world.dice.between(1, 12) };
+        let wait = if slow { world.rng.below(25_000) } else { world.rng.between(1, 12) };
         (world.hosts[at].boot, wait)
     });
     wait_ms(wait).await;
@@ -162,7 +166,7 @@ pub async fn rename(
         Ok(world.land(at, text.as_ref()))
     })?;
     if reloads {
-        let pause = shared.with(|world| world.dice.between(1_000, 1_050));
+        let pause = shared.with(|world| world.rng.between(1_000, 1_050));
         wait_ms(pause).await;
         // The writer's daemon may be gone or refuse: pmxcfs only logs that.
         let _ = shared.with(

@@ -2,9 +2,9 @@
 //! may be killed: the code then unwinds from here and nothing of it goes on, but what was handed to
 //! the kernel or to systemd does.
 
-mod qdevice;
 mod files;
 mod ha;
+mod qdevice;
 mod services;
 mod view;
 
@@ -16,16 +16,16 @@ use std::time::{Duration, SystemTime};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use pvecm_agent::boot_check::Holding;
+use pvecm_agent::boot_check::BlockRecord;
 use pvecm_agent::ledger::Ledger;
 use pvecm_agent::ports::Host;
 use pvecm_agent::ports::{
-    Arrival, BootTime, CardAddress, Clock, Corosync, CorosyncError, CorosyncView, DeviceState,
-    Disk, DiskFile, LedgerStore, Machine, Network, Survey, Trust, Way, Workers,
+    Arrival, BootTime, Clock, Corosync, CorosyncError, CorosyncView, DeviceState, Disk, DiskFile,
+    InterfaceAddress, LedgerStore, Network, NetworkPath, PathSurvey, SshTrust, SystemInfo, Workers,
 };
-use pvecm_core::link_quality::{Measured, Pings};
 use pvecm_core::boot_check::Held;
 use pvecm_core::ids::{Digest, LinkNumber, NodeId};
+use pvecm_core::link_quality::{Measured, Pings};
 use pvecm_core::protocol::Attempt;
 use pvecm_core::root_keys::RootKey;
 use tokio::sync::oneshot;
@@ -72,7 +72,7 @@ impl Port {
         let (at, life) = (self.at, self.life);
         let dead = self.shared.with(|world| {
             let chance = world.rates.agent_crash;
-            if world.lives(at, life) && chance > 0 && world.dice.chance(chance) {
+            if world.lives(at, life) && chance > 0 && world.rng.chance(chance) {
                 world.outside("agent killed inside an effect", at);
                 world.kill_life(at, life);
             }
@@ -215,7 +215,7 @@ impl Disk for Port {
     }
 }
 
-impl Trust for Port {
+impl SshTrust for Port {
     fn is_shared(&self) -> bool {
         self.look(|world| {
             let host = &world.hosts[self.at];
@@ -247,10 +247,10 @@ impl Trust for Port {
     }
 }
 
-impl Machine for Port {
-    fn addresses(&self) -> Vec<CardAddress> {
+impl SystemInfo for Port {
+    fn addresses(&self) -> Vec<InterfaceAddress> {
         self.look(|world| {
-            let card = |(network, address): (&u8, &String)| CardAddress {
+            let card = |(network, address): (&u8, &String)| InterfaceAddress {
                 interface: format!("eth{network}"),
                 cidr: [address, "/24"].concat(),
             };
@@ -296,9 +296,9 @@ impl Machine for Port {
 }
 
 impl Network for Port {
-    fn survey(&self, ways: &[Way<'_>], own: &[Way<'_>]) -> Survey {
+    fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey {
         self.look(|world| {
-            let reached = |way: &Way<'_>| {
+            let reached = |way: &NetworkPath<'_>| {
                 let number = way.card.strip_prefix("eth");
                 let network = number.and_then(|number| number.parse::<u8>().ok());
                 let address = way.address.to_string();
@@ -312,7 +312,7 @@ impl Network for Port {
                 let round_trips_us = vec![100; usize::from(reached(way))];
                 Ok(Measured { sent: 1, round_trips_us, large: None })
             };
-            Survey { ways: ways.iter().map(told).collect(), claimed: vec![Ok(None); own.len()] }
+            PathSurvey { ways: ways.iter().map(told).collect(), claimed: vec![Ok(None); own.len()] }
         })
     }
     fn answers(&self, _: SocketAddr) -> BoxFuture<'_, Result<(), String>> {
@@ -348,7 +348,7 @@ impl Workers for Port {
 }
 
 /// The gate is killed where it writes, as an agent is.
-impl Holding for Port {
+impl BlockRecord for Port {
     fn reason(&self, disk: &[u8]) -> Option<Held> {
         self.look(|world| {
             let held = world.hosts[self.at].held.as_ref().filter(|(file, _)| file == disk);

@@ -6,7 +6,7 @@
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use pvecm_agent::ports::{
-    Certificates, Issuer, KeptCertificate, LyingCertificates, RequestFor, Voters,
+    Certificates, InstalledCertificates, QnetdClients, QnetdServer, RequestFor, StoredCertificate,
 };
 use pvecm_core::ids::{ClusterName, Digest};
 use pvecm_core::protocol::Attempt;
@@ -45,7 +45,7 @@ impl Port {
             let staged = &mut files.certificates.laid;
             if staged.as_ref().is_none_or(|staged| staged.generation != generation) {
                 let request = Some(format!("key {key}"));
-                *staged = Some(KeptCertificate { authority, generation, issued: None, request });
+                *staged = Some(StoredCertificate { authority, generation, issued: None, request });
             }
         });
         Ok(())
@@ -53,7 +53,7 @@ impl Port {
 }
 
 impl Certificates for Port {
-    fn lying(&self) -> LyingCertificates {
+    fn lying(&self) -> InstalledCertificates {
         self.look(|world| world.hosts[self.at].qdevice_files.certificates.clone())
     }
     fn request<'a>(
@@ -96,26 +96,26 @@ impl Certificates for Port {
         Ok(())
     }
     fn put_away(&self, _: Attempt) -> Result<(), String> {
-        if self.lying() != LyingCertificates::default() {
-            self.edit_certificates(|files| files.certificates = LyingCertificates::default());
+        if self.lying() != InstalledCertificates::default() {
+            self.edit_certificates(|files| files.certificates = InstalledCertificates::default());
         }
         Ok(())
     }
 }
 
-impl Issuer for Port {
+impl QnetdServer for Port {
     fn authority(&self) -> Option<String> {
         self.qnetd(|qnetd| qnetd.initialised.then(|| AUTHORITY.to_owned()))
     }
     fn serves(&self) -> bool {
         self.qnetd(|qnetd| Some(qnetd.running)) == Some(true)
     }
-    fn voters(&self) -> Option<Voters> {
+    fn voters(&self) -> Option<QnetdClients> {
         self.serves().then(|| {
             self.look(|world| {
                 let is_client = |(_, host): &(usize, &Host)| host.is_connected_to_qnetd();
                 let clients = world.hosts.iter().enumerate().filter(is_client);
-                let mut voters = Voters::new();
+                let mut voters = QnetdClients::new();
                 for address in clients.filter_map(|(at, _)| qnetd_network_address(at).parse().ok())
                 {
                     voters.entry(CLUSTER.to_owned()).or_default().insert(address);

@@ -16,7 +16,7 @@ impl Services for Port {
             return self.outside(boot_check::ask_again(shared, (self.clone(), at)));
         }
         self.outside(async move {
-            let pause = shared.with(|world| world.dice.between(300, 900));
+            let pause = shared.with(|world| world.rng.between(300, 900));
             wait_ms(pause).await;
             shared.with(|world| match unit {
                 Unit::Corosync => world.start_corosync(at),
@@ -36,7 +36,7 @@ impl Services for Port {
     fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
         let (shared, at) = (self.shared.clone(), self.at);
         self.outside(async move {
-            let pause = shared.with(|world| world.dice.between(300, 1_100));
+            let pause = shared.with(|world| world.rng.between(300, 1_100));
             wait_ms(pause).await;
             shared.with(|world| stop(world, at, unit));
             Ok(())
@@ -66,7 +66,7 @@ impl Services for Port {
         self.effect(|world| world.end_pmxcfs(self.at));
         async { Ok(()) }.boxed()
     }
-    fn why_idle(&self) -> Option<Idle> {
+    fn exit_reason(&self) -> Option<Idle> {
         self.look(|world| {
             let host = &world.hosts[self.at];
             let held = host.held.as_ref().filter(|_| host.is_held());

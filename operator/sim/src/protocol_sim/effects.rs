@@ -3,7 +3,7 @@
 use super::storage::{File, Text};
 use super::world::{Item, Job, Work, World};
 use pvecm_core::change::Course;
-use pvecm_core::protocol::{Effect, Event, InForce, Key, Outcome, Phase};
+use pvecm_core::protocol::{Effect, Event, Key, Outcome, Phase, WhichConfig};
 
 impl World {
     pub(super) fn job(&mut self, host: usize, delay: u64, work: Work) {
@@ -13,7 +13,7 @@ impl World {
 
     pub(super) fn effect(&mut self, at: usize, effect: Effect) {
         self.note(|| format!("{} -> {effect:?}", at + 1));
-        let delay = self.dice.below(200);
+        let delay = self.rng.below(200);
         match effect {
             Effect::RunChecks => self.job(at, delay, Work::Checks),
             Effect::Persist(record) => {
@@ -75,15 +75,15 @@ impl World {
     }
 
     /// corosync stops; the disk is written and corosync starts in a while.
-    fn stop(&mut self, at: usize, text: InForce) {
-        if text == InForce::New {
+    fn stop(&mut self, at: usize, text: WhichConfig) {
+        if text == WhichConfig::New {
             self.checks.stops(self.hosts.iter().map(|host| host.ledger.as_ref()));
         }
         let file = match text {
-            InForce::New => File::NEW,
-            InForce::Back => File::BACK,
-            InForce::Parent => File::PARENT,
-            InForce::Other => return self.checks.fail("no such text".to_owned()),
+            WhichConfig::New => File::NEW,
+            WhichConfig::Back => File::BACK,
+            WhichConfig::Parent => File::PARENT,
+            WhichConfig::Other => return self.checks.fail("no such text".to_owned()),
         };
         if self.hosts[at].disk.text == Text::Edited {
             let refused = Event::Started(Err("somebody else's file".to_owned()));
@@ -93,14 +93,14 @@ impl World {
         self.hosts[at].member = false;
         self.hosts[at].inbox.clear();
         self.leave(at, ring);
-        let delay = 500 + self.dice.below(2_000);
+        let delay = 500 + self.rng.below(2_000);
         self.job(at, delay, Work::Start(file));
     }
 
     pub(super) fn start(&mut self, at: usize, file: File) {
         self.hosts[at].disk = file;
         let broken = file.text == Text::New && self.traits.breaks == Some(at);
-        let flaky = !self.calm && self.dice.chance(50);
+        let flaky = !self.calm && self.rng.chance(50);
         let result = if broken || flaky { Err("it does not start".to_owned()) } else { Ok(()) };
         if result.is_ok() {
             self.hosts[at].started = file.text;
@@ -169,7 +169,7 @@ impl World {
         let joiner = at >= self.traits.voters;
         let late = joiner && self.traits.course == Course::Restart && !self.hosts[at].restarted;
         let holds = (text || start) && all && !lies && !late;
-        let flaky = !self.calm && self.dice.chance(200);
+        let flaky = !self.calm && self.rng.chance(200);
         let result = if holds && !flaky { Ok(()) } else { Err("not connected".to_owned()) };
         self.event(at, Event::Probes(result));
     }

@@ -8,11 +8,11 @@ use pvecm_core::protocol::{Event, Machine, View};
 impl World {
     /// One step at a random place; now and then a fault.
     pub(super) fn random_step(&mut self) {
-        let at = self.dice.index(self.hosts.len());
-        if self.dice.chance(self.traits.fault) {
+        let at = self.rng.index(self.hosts.len());
+        if self.rng.chance(self.traits.fault) {
             return self.fault(at);
         }
-        match self.dice.below(100) {
+        match self.rng.below(100) {
             0..45 => {
                 self.deliver(at);
             }
@@ -27,16 +27,16 @@ impl World {
             72..79 => self.probe(at),
             79..84 => self.event(at, Event::Tick),
             84..88 => self.reform(),
-            88..97 => self.now += self.dice.below(if self.traits.hurried { 300 } else { 60 }),
+            88..97 => self.now += self.rng.below(if self.traits.hurried { 300 } else { 60 }),
             97 => self.pass_on(),
-            _long if self.traits.hurried => self.now += self.dice.below(6_000),
-            _short => self.now += self.dice.below(30),
+            _long if self.traits.hurried => self.now += self.rng.below(6_000),
+            _short => self.now += self.rng.below(30),
         }
     }
 
     fn fault(&mut self, at: usize) {
-        match self.dice.below(11) {
-            0 => self.hosts[at].side = 1 + self.dice.below(2),
+        match self.rng.below(11) {
+            0 => self.hosts[at].side = 1 + self.rng.below(2),
             1 => self.hosts[at].side = 0,
             2 => self.hosts.iter_mut().for_each(|host| host.side = 0),
             3 => self.kill_agent(at),

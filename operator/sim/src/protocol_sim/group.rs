@@ -121,7 +121,7 @@ impl World {
                 part.iter().copied().filter(|at| self.hosts[*at].ring == *ring).collect();
             let ids: BTreeSet<NodeId> = together.iter().copied().map(id).collect();
             let delivered = together.iter().map(|at| self.hosts[*at].delivered).max().unwrap_or(0);
-            let cut = delivered + self.dice.below(self.sequence.saturating_sub(delivered) + 1);
+            let cut = delivered + self.rng.below(self.sequence.saturating_sub(delivered) + 1);
             let mut seen = BTreeSet::new();
             for at in together {
                 let (keep, late): (Vec<_>, Vec<_>) =

@@ -2,7 +2,7 @@
 
 use super::world::{Host, Lock, Work, World};
 use pvecm_core::change::Course;
-use pvecm_core::protocol::{Event, InForce, Key};
+use pvecm_core::protocol::{Event, Key, WhichConfig};
 
 /// A text of corosync.conf.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,12 +27,12 @@ impl File {
 }
 
 impl Text {
-    pub(super) const fn in_force(self) -> InForce {
+    pub(super) const fn in_force(self) -> WhichConfig {
         match self {
-            Self::Parent => InForce::Parent,
-            Self::New => InForce::New,
-            Self::Back => InForce::Back,
-            Self::Edited => InForce::Other,
+            Self::Parent => WhichConfig::Parent,
+            Self::New => WhichConfig::New,
+            Self::Back => WhichConfig::Back,
+            Self::Edited => WhichConfig::Other,
         }
     }
 }
@@ -50,10 +50,14 @@ impl World {
     }
 
     /// The text on the own disk, if the own corosync runs it and was started with what is the same in it.
-    pub(super) fn runs(&self, at: usize) -> InForce {
+    pub(super) fn runs(&self, at: usize) -> WhichConfig {
         let host = &self.hosts[at];
         let started = (host.disk.text == Text::New) == (host.started == Text::New);
-        if host.up && host.member && started { host.disk.text.in_force() } else { InForce::Other }
+        if host.up && host.member && started {
+            host.disk.text.in_force()
+        } else {
+            WhichConfig::Other
+        }
     }
 
     pub(super) fn tell_runs(&mut self, at: usize) {
@@ -182,15 +186,15 @@ impl World {
         // Who hears the others again by now tries no other key.
         let key = if reload && self.quorate(at) { self.hosts[at].key } else { key };
         let reload = reload && !self.quorate(at);
-        let fails = !self.calm && self.dice.chance(30);
-        if !fails || self.dice.chance(500) {
+        let fails = !self.calm && self.rng.chance(30);
+        if !fails || self.rng.chance(500) {
             self.hosts[at].key = key;
         }
         if reload {
             self.reload(at);
         }
         let answer = if fails { Err("disk".to_owned()) } else { Ok(key) };
-        let delay = self.dice.below(20);
+        let delay = self.rng.below(20);
         self.job(at, delay, Work::Answer(Event::Laid(answer)));
     }
 
@@ -201,7 +205,7 @@ impl World {
         if due.is_empty() {
             return false;
         }
-        let chosen = due[self.dice.index(due.len())];
+        let chosen = due[self.rng.index(due.len())];
         let job = self.jobs.swap_remove(chosen);
         let alive = self.hosts[job.host].agent.as_ref().is_some_and(|a| a.life == job.life);
         match job.work {
@@ -270,17 +274,17 @@ impl World {
     fn write_time(&mut self) -> u64 {
         // With keys none takes as long as a host waits that is alone and then lays the old one.
         let slowest = if self.traits.exchanges { 8_000 } else { 25_000 };
-        if self.traits.slow { self.dice.below(slowest) } else { 1_000 + self.dice.below(700) }
+        if self.traits.slow { self.rng.below(slowest) } else { 1_000 + self.rng.below(700) }
     }
 
     /// The answer is what is read back, whatever the errno was; the reading itself may fail too.
     fn rename(&mut self, at: usize, life: u64, (file, back): (File, bool)) {
-        let landed = self.can_write(at) && (self.calm || !self.dice.chance(100));
+        let landed = self.can_write(at) && (self.calm || !self.rng.chance(100));
         if landed {
             self.land(at, file);
         }
         let seen = self.hosts[at].sees.text;
-        let unread = !self.calm && self.dice.chance(50);
+        let unread = !self.calm && self.rng.chance(50);
         let event = if back {
             let right = !unread && landed;
             Event::WrittenBack(if right { Ok(seen.in_force()) } else { Err("io".to_owned()) })
@@ -288,7 +292,7 @@ impl World {
             let right = !unread && seen == Text::New;
             Event::Written(if right { Ok(()) } else { Err("io".to_owned()) })
         };
-        let delay = self.dice.below(50);
+        let delay = self.rng.below(50);
         self.jobs.push(super::world::Job {
             host: at,
             life,

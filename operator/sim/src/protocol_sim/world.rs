@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::checks::Checks;
 use super::storage::{File, Text};
-use crate::rng::Dice;
+use crate::rng::Rng;
 use pvecm_core::change::Course;
 use pvecm_core::ids::{ChangeNumber, Fingerprint, NodeId};
 use pvecm_core::protocol::{
-    Attempt, Effect, Event, InForce, Key, Keys, Machine, Message, Outcome, Record, Setup,
+    Attempt, Effect, Event, Key, Keys, Machine, Message, Outcome, Record, Setup, WhichConfig,
 };
 use pvecm_core::protocol::{Phase, View};
 
@@ -30,8 +30,8 @@ pub(super) struct Agent {
     pub(super) machine: Machine,
     pub(super) life: u64,
     pub(super) view: View,
-    pub(super) told_in_force: InForce,
-    pub(super) told_runs: InForce,
+    pub(super) told_in_force: WhichConfig,
+    pub(super) told_runs: WhichConfig,
     pub(super) probing: bool,
 }
 
@@ -144,7 +144,7 @@ pub(super) struct Traits {
 
 #[derive(Debug)]
 pub(super) struct World {
-    pub(super) dice: Dice,
+    pub(super) rng: Rng,
     pub(super) now: u64,
     pub(super) hosts: Vec<Host>,
     pub(super) jobs: Vec<Job>,
@@ -183,7 +183,7 @@ pub fn simulate(seed: u64, traced: bool) -> Report {
     for at in 0..world.hosts.len() {
         world.start_agent(at);
     }
-    let steps = 100 + world.dice.below(300);
+    let steps = 100 + world.rng.below(300);
     for _ in 0..steps {
         world.random_step();
         if world.checks.broken.is_some() {
@@ -203,11 +203,11 @@ pub fn simulate(seed: u64, traced: bool) -> Report {
 
 impl World {
     fn new(seed: u64, traced: bool) -> Self {
-        let mut dice = Dice::new(seed);
-        let voters = 1 + dice.index(5);
-        let outage = dice.chance(300);
-        let start = !outage && dice.chance(250);
-        let restart = start && dice.chance(400);
+        let mut rng = Rng::new(seed);
+        let voters = 1 + rng.index(5);
+        let outage = rng.chance(300);
+        let start = !outage && rng.chance(250);
+        let restart = start && rng.chance(400);
         let file = if start { File::NEW } else { File::PARENT };
         let traits = Traits {
             course: match (start, restart) {
@@ -217,29 +217,29 @@ impl World {
                 (false, _) => Course::Write,
             },
             voters,
-            has_back: !start || restart || dice.chance(700),
-            timeout: if outage { 10_000 } else { [2_000, 10_000][dice.index(2)] },
-            device: dice.chance(500),
-            cuts_off: !start && dice.chance(150),
-            parts: outage && dice.chance(700),
-            breaks: (outage && dice.chance(200)).then(|| dice.index(voters)),
-            never_holds: dice.chance(150),
-            checks_fail: dice.chance(50).then(|| dice.index(voters)),
-            joiner_broken: dice.chance(300),
-            fault: [0, 10, 30, 80][dice.index(4)],
-            crash: [0, 0, 5, 20][dice.index(4)],
-            slow: dice.chance(300),
-            hurried: dice.chance(400),
-            person: dice.chance(150),
-            exchanges: !start && !outage && dice.chance(400),
-            loses_joiner: start && !restart && dice.chance(400),
+            has_back: !start || restart || rng.chance(700),
+            timeout: if outage { 10_000 } else { [2_000, 10_000][rng.index(2)] },
+            device: rng.chance(500),
+            cuts_off: !start && rng.chance(150),
+            parts: outage && rng.chance(700),
+            breaks: (outage && rng.chance(200)).then(|| rng.index(voters)),
+            never_holds: rng.chance(150),
+            checks_fail: rng.chance(50).then(|| rng.index(voters)),
+            joiner_broken: rng.chance(300),
+            fault: [0, 10, 30, 80][rng.index(4)],
+            crash: [0, 0, 5, 20][rng.index(4)],
+            slow: rng.chance(300),
+            hurried: rng.chance(400),
+            person: rng.chance(150),
+            exchanges: !start && !outage && rng.chance(400),
+            loses_joiner: start && !restart && rng.chance(400),
         };
         let hosts =
             (0..voters + usize::from(start)).map(|at| Host::new(restart || at < voters, file));
         Self {
             hosts: hosts.collect(),
             checks: Checks::new(voters, restart),
-            dice,
+            rng,
             now: 1_000,
             jobs: Vec::new(),
             traits,
@@ -298,7 +298,7 @@ impl World {
 
     pub(super) fn carry_out(&mut self, at: usize, effects: Vec<Effect>) {
         for effect in effects {
-            if !self.calm && self.dice.chance(self.traits.crash) {
+            if !self.calm && self.rng.chance(self.traits.crash) {
                 self.kill_agent(at);
                 return;
             }

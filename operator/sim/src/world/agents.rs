@@ -71,7 +71,7 @@ impl World {
 
     /// The agent finds corosync, soon after either of them started.
     pub fn connect_agent(&mut self, at: usize) {
-        let wait = self.dice.between(1, 250);
+        let wait = self.rng.between(1, 250);
         self.later(wait, move |world| {
             if world.hosts[at].daemon.is_none() {
                 return;

@@ -145,7 +145,7 @@ impl World {
         self.note("reload", at, String::new);
         self.watch_keys(&members);
         for member in members.into_iter().filter(|member| *member != at) {
-            let wait = self.dice.between(1, 4);
+            let wait = self.rng.between(1, 4);
             let ring = self.hosts[at].daemon.as_ref().map_or(0, |daemon| daemon.ring);
             self.later(wait, move |world| {
                 let same = world.hosts[member].daemon.as_ref().is_some_and(|d| d.ring == ring);

@@ -61,7 +61,7 @@ impl World {
             let here = self.hosts[member].daemon.as_mut().filter(|daemon| daemon.ring == ring);
             if let Some(daemon) = here {
                 daemon.inbox.push_back((number, item.clone()));
-                let wait = self.dice.below(4);
+                let wait = self.rng.below(4);
                 self.later(wait, move |world| world.deliver(member, number));
             }
         }
@@ -97,7 +97,7 @@ impl World {
             let together: Vec<usize> = part.iter().copied().filter(here).collect();
             let delivered = together.iter().filter_map(|at| self.hosts[*at].daemon.as_ref());
             let delivered = delivered.map(|daemon| daemon.delivered).max().unwrap_or(0);
-            let cut = delivered + self.dice.below(self.counter.saturating_sub(delivered) + 1);
+            let cut = delivered + self.rng.below(self.counter.saturating_sub(delivered) + 1);
             let mut seen = BTreeSet::new();
             for at in &together {
                 let Some(daemon) = &mut self.hosts[*at].daemon else { continue };

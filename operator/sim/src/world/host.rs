@@ -10,7 +10,7 @@ use super::agents::AgentProcess;
 use super::corosync::Daemon;
 use super::pmxcfs::Db;
 use super::{HaDaemons, QdeviceFiles, Qnetd};
-use crate::absence::Stated;
+use crate::absence::Declaration;
 use crate::stages::StageKey;
 
 /// How pmxcfs runs.
@@ -35,7 +35,7 @@ pub struct Host {
     /// A person keeps it off.
     pub off: bool,
     /// What a person says of it.
-    pub stated: Option<Stated>,
+    pub stated: Option<Declaration>,
     /// When it was declared dead last.
     pub dead_until: u64,
     /// Counts its starts.

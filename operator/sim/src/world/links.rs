@@ -96,7 +96,7 @@ impl World {
         let token = self.next_number();
         // facts/corosync.md 5.2: a new link is connected after 1.9 to 3.1 s.
         let wait =
-            if wanted { self.dice.between(1_000, 2_600) } else { self.dice.between(700, 1_400) };
+            if wanted { self.rng.between(1_000, 2_600) } else { self.rng.between(700, 1_400) };
         self.links.insert(key, Link { wanted, token, ..link });
         if link.up == wanted {
             return;

@@ -10,12 +10,12 @@ mod ha;
 mod host;
 mod links;
 mod network;
+mod parsed_config;
 mod pmxcfs;
 mod power;
 mod qdevice;
 mod restarts;
 mod rings;
-mod parsed_config;
 mod watch;
 mod writes;
 
@@ -28,13 +28,13 @@ use tokio::runtime::Runtime;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use crate::absence::Tale;
+use crate::absence::Scenario;
 use crate::api::{Backup, Server};
 use crate::checks::Checks;
-use crate::rng::Dice;
 use crate::faults::Rates;
 use crate::features::Features;
 use crate::guests::Guests;
+use crate::rng::Rng;
 use crate::stages::Stages;
 use crate::trace::Trace;
 
@@ -44,10 +44,10 @@ pub use ha::{HaCommand, HaDaemons, HaStore};
 pub use host::{Host, Mode};
 pub use links::{Link, LinkKey};
 pub use network::Network;
-pub use pmxcfs::{Db, Lock, Stranger, denied};
+pub use parsed_config::Parsed;
+pub use pmxcfs::{Db, Lock, RemovedNodeAccess, denied};
 pub use qdevice::{Qdevice, QdeviceFiles, Qnetd, device_votes, qnetd_network_address};
 pub use rings::Reform;
-pub use parsed_config::Parsed;
 
 /// Something that happens later, at a moment of the virtual clock.
 type Later = (u64, Box<dyn FnOnce(&mut World) + Send>);
@@ -55,9 +55,9 @@ type Later = (u64, Box<dyn FnOnce(&mut World) + Send>);
 /// The state of one seed.
 pub struct World {
     /// All choices.
-    pub dice: Dice,
+    pub rng: Rng,
     /// The choices of the optional parts.
-    pub feature_dice: Dice,
+    pub feature_dice: Rng,
     /// The optional parts of this story.
     pub features: Features,
     /// How often each event of the optional parts happened.
@@ -97,7 +97,7 @@ pub struct World {
     /// How often what goes wrong.
     pub rates: Rates,
     /// What is told besides.
-    pub tale: Tale,
+    pub scenario: Scenario,
     /// The user has deleted the cluster's object.
     pub ends: bool,
     /// There is a storage that all hosts reach.
@@ -136,8 +136,8 @@ impl Shared {
     #[must_use]
     pub fn new(seed: u64, rates: Rates, trace: Trace) -> Self {
         Self(Arc::new(Mutex::new(World {
-            dice: Dice::new(seed),
-            feature_dice: Dice::second(seed),
+            rng: Rng::new(seed),
+            feature_dice: Rng::second(seed),
             features: Features::NONE,
             counts: BTreeMap::new(),
             guests: Guests::default(),
@@ -157,7 +157,7 @@ impl Shared {
             rings: 1,
             counter: 0,
             rates,
-            tale: Tale::None,
+            scenario: Scenario::None,
             ends: false,
             shares: false,
             gates: Default::default(),

@@ -21,7 +21,7 @@ pub struct Db {
     /// priv/lock/file-corosync_conf.
     pub lock: Option<Lock>,
     /// Nodes that have left and whose keys were put away.
-    pub strangers: BTreeMap<String, Stranger>,
+    pub strangers: BTreeMap<String, RemovedNodeAccess>,
     /// Guests, and the place of the machine in whose folder each is configured.
     pub guests: BTreeMap<u32, usize>,
     /// The HA files. They are written every few seconds, and have a version of their own.
@@ -30,7 +30,7 @@ pub struct Db {
 
 /// What a node that has left may still do with its keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Stranger {
+pub enum RemovedNodeAccess {
     /// Ask the gate's question.
     Asks,
     /// Nobody lets it in.
@@ -41,7 +41,7 @@ impl Db {
     /// Whether the gate of a node is answered here.
     #[must_use]
     pub fn answers(&self, node: &str) -> bool {
-        self.strangers.get(node) != Some(&Stranger::Unknown)
+        self.strangers.get(node) != Some(&RemovedNodeAccess::Unknown)
     }
 }
 
@@ -73,7 +73,7 @@ impl World {
         host.mode = if host.db.conf.is_some() { Mode::Cluster } else { Mode::Local };
         host.synchronised = 0;
         self.note("pmxcfs starts", at, String::new);
-        let wait = self.dice.between(200, 600);
+        let wait = self.rng.between(200, 600);
         self.later(wait, move |world| world.synchronise(at));
     }
 
@@ -212,7 +212,7 @@ impl World {
     fn arrive_late(&mut self, at: usize, write: (u64, Option<Vec<u8>>)) {
         self.outside("a write arrives late", at);
         self.hosts[at].behind += 1;
-        let wait = self.dice.between(300, 4_000);
+        let wait = self.rng.between(300, 4_000);
         self.later(wait, move |world| {
             world.hosts[at].behind -= 1;
             if world.hosts[at].mode == Mode::Cluster {

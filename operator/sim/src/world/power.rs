@@ -6,7 +6,7 @@ impl World {
     /// Everything that runs on a machine ends; it starts again some seconds later.
     pub fn power_cut(&mut self, at: usize) {
         if self.goes_off("power cut", at) {
-            let wait = self.dice.between(5_000, 40_000);
+            let wait = self.rng.between(5_000, 40_000);
             self.later(wait, move |world| {
                 if !world.hosts[at].off {
                     world.boot(at);

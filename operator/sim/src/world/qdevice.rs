@@ -7,7 +7,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use pvecm_agent::ports::{DeviceState, KeptCertificate, LyingCertificates};
+use pvecm_agent::ports::{DeviceState, InstalledCertificates, StoredCertificate};
 use pvecm_core::conf::{Config, Node};
 use pvecm_core::protocol::Attempt;
 
@@ -36,9 +36,9 @@ pub struct QdeviceFiles {
     /// The unit is enabled.
     pub enabled: bool,
     /// The active and the staged certificate.
-    pub certificates: LyingCertificates,
+    pub certificates: InstalledCertificates,
     /// The attempt that last activated a certificate, and the certificate that it replaced.
-    pub replaced: Option<(Attempt, Option<KeptCertificate>)>,
+    pub replaced: Option<(Attempt, Option<StoredCertificate>)>,
 }
 
 /// A running corosync-qdevice. It ends together with corosync.

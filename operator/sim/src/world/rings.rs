@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use pvecm_core::conf::{Config, Node};
 use pvecm_core::boot_check::Idle;
+use pvecm_core::conf::{Config, Node};
 use pvecm_core::ids::NodeId;
 
 use super::{World, device_votes};
@@ -101,11 +101,11 @@ impl World {
         });
         let token = TOKEN_MS + 125 * (self.hosts.len() as u64).saturating_sub(2);
         if lost || crashed {
-            2 * token + self.dice.below(token)
+            2 * token + self.rng.below(token)
         } else if left {
-            self.dice.between(300, 400)
+            self.rng.between(300, 400)
         } else {
-            self.dice.between(800, 1_700)
+            self.rng.between(800, 1_700)
         }
     }
 
@@ -144,7 +144,7 @@ impl World {
             daemon.representative = lowest;
             daemon.members.clone_from(&members);
             daemon.cmap.form_ring(&versions);
-            let wait = self.dice.between(200, 800);
+            let wait = self.rng.between(200, 800);
             let at = *at;
             self.later(wait, move |world| world.synchronise(at));
         }

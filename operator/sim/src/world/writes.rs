@@ -27,7 +27,7 @@ impl World {
         if let Err(why) = self.checks.written(at, (bytes, &parsed), (place, over)) {
             self.broken(why);
         }
-        self.watch_graves(bytes);
+        self.watch_tombstones(bytes);
         if is_disk {
             return;
         }

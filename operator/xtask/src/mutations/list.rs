@@ -126,7 +126,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a host that restored never takes the cluster's file, and nobody refreshes it",
         edits: &[
-            (MACHINE, "self.restored && self.setup.in_force != InForce::Back", "false"),
+            (MACHINE, "self.restored && self.setup.in_force != WhichConfig::Back", "false"),
             (
                 GROUND,
                 "!view.drift.is_empty() && is_run(ground) && ground.unstarted.is_none()",
@@ -153,8 +153,8 @@ pub const BUGS: &[Bug] = &[
         name: "the stage is not kept in the ledger",
         edits: &[(
             RUN,
-            "book.change(|ledger| ledger.pending = Some(pending))",
-            "{ let _ = (book, pending); Ok(()) }",
+            "ledger_file.change(|ledger| ledger.pending = Some(pending))",
+            "{ let _ = (ledger_file, pending); Ok(()) }",
         )],
     },
     Bug {
@@ -170,7 +170,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "writes without looking at the parent first",
-        edits: &[(RUN, "parent_in_force(expects, &seen)?", "()")],
+        edits: &[(RUN, "parent_is_active(expects, &seen)?", "()")],
     },
     Bug {
         name: "nobody looks at what runs",
@@ -191,7 +191,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a daemon that missed a reload goes on so, and nobody refreshes it",
         edits: &[
-            (STALE, "paused || !self.seen.missed_a_reload()", "true"),
+            (STALE, "paused || !self.observed.missed_a_reload()", "true"),
             (
                 GROUND,
                 "!view.drift.is_empty() && is_run(ground) && ground.unstarted.is_none()",
@@ -205,7 +205,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "who comes late gets no answer from an agent that was started since",
-        edits: &[(LATE, "self.book.ledger().ended.clone()", "None")],
+        edits: &[(LATE, "self.ledger_file.ledger().ended.clone()", "None")],
     },
     Bug {
         name: "a joiner keeps its own database",
@@ -230,7 +230,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "no vote is lent, and no guard counts",
         edits: &[
-            (JOIN, "let lent = «lend(&mut draft, &entry)?»", "0"),
+            (JOIN, "let lent = «lend(&mut builder, &entry)?»", "0"),
             (
                 GUARD,
                 "is_plain(text) && !case.is_before_recovery(text) && !is_quorate(present, expected)",
@@ -314,7 +314,7 @@ pub const BUGS: &[Bug] = &[
             (GUARD_HOSTS, "view.members != case.members", "!case.members.is_subset(&view.members)"),
             (
                 GUARD_REMOVAL,
-                "dead.connected || votes || keys::members(case).into_values().any(sees)",
+                "dead.connected || votes || authkey::members(case).into_values().any(sees)",
                 "{ let _ = sees; false }",
             ),
             (STAGE_LEAVE, "is_seen(corosync, gone.node_id)", "false"),
@@ -358,7 +358,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "votes that were lowered for nothing stay lowered",
-        edits: &[(AGENT, "self.keep_expected()?", "()")],
+        edits: &[(AGENT, "self.restore_expected_votes()?", "()")],
     },
     Bug {
         name: "who goes on alone loses its database",
@@ -372,7 +372,7 @@ pub const BUGS: &[Bug] = &[
         name: "who goes on alone keeps the guests of the others",
         edits: &[(
             SEPARATE,
-            "files.put_others_away(&peers, &task.pending.claim.root_keys)",
+            "files.archive_other_nodes(&peers, &task.pending.claim.root_keys)",
             "{ let _ = (&peers, task); Ok::<(), std::io::Error>(()) }",
         )],
     },

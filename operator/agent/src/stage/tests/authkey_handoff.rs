@@ -15,7 +15,7 @@ fn no_secret_is_sealed_when_another_file_than_the_plans_is_in_force() {
         })
     };
     assert!(seal_on(FakeHost::member(&text(1))).is_ok());
-    assert!(matches!(seal_on(FakeHost::member(&text(7))), Err(Undone::NotBegun(_))));
+    assert!(matches!(seal_on(FakeHost::member(&text(7))), Err(ActionError::NotStarted(_))));
 }
 
 /// One that is not listed was never a member, or has left: another machine may have its name by now.
@@ -35,7 +35,10 @@ fn no_secret_is_sealed_to_another_key_than_before_for_a_host_that_is_listed() {
             block_on(run_actions(&fake.host(), &task, &seal))
         })
     };
-    assert!(matches!(seal_for("n2", &[2]), Err(Undone::NotBegun(_))));
+    assert!(matches!(seal_for("n2", &[2]), Err(ActionError::NotStarted(_))));
     assert!(seal_for("n9", &[2]).is_ok());
-    assert!(matches!(seal_for("n9", &[]), Err(Undone::NotBegun(_))), "node n2 may be PveHost n9");
+    assert!(
+        matches!(seal_for("n9", &[]), Err(ActionError::NotStarted(_))),
+        "node n2 may be PveHost n9"
+    );
 }

@@ -23,8 +23,8 @@ fn ready() -> (FakeHost, Vec<u8>) {
     (fake, new)
 }
 
-fn start(fake: FakeHost, store: Arc<MemoryStore>) -> Lone {
-    Lone::begin(fake, store, exchange_stage())
+fn start(fake: FakeHost, store: Arc<MemoryStore>) -> SingleMemberGroup {
+    SingleMemberGroup::begin(fake, store, exchange_stage())
 }
 
 fn key(fake: &FakeHost) -> Vec<u8> {
@@ -67,7 +67,7 @@ fn no_new_key_is_made_for_a_host_whose_sealing_key_is_another_one_than_before() 
         let task = Task { pinned: &pinned, ..*task };
         let make = [Action::MakeAuthkey { receivers }];
         let result = block_on(run_actions(&fake.host(), &task, &make));
-        assert!(matches!(result, Err(Undone::NotBegun(_))));
+        assert!(matches!(result, Err(ActionError::NotStarted(_))));
     });
     assert!(copies(&fake).is_empty());
 }

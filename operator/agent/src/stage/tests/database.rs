@@ -31,7 +31,7 @@ fn a_removed_node_keeps_a_database_with_guests_whether_or_not_pmxcfs_runs() {
         let fake = member();
         fake.world().guests.insert(100);
         fake.world().pmxcfs_runs = runs;
-        let Err(Undone::NotBegun(why)) = put_away(&fake) else { panic!("it was replaced") };
+        let Err(ActionError::NotStarted(why)) = put_away(&fake) else { panic!("it was replaced") };
         assert!(why.contains("guest 100"), "{why}");
         assert_database_kept(&fake);
         assert!(fake.world().pmxcfs_runs, "the guest needs /etc/pve");
@@ -49,7 +49,7 @@ fn a_database_that_cannot_be_checked_is_kept() {
         for fake in [&leaver, &joiner] {
             fault(&mut fake.world());
         }
-        assert!(matches!(put_away(&leaver), Err(Undone::NotBegun(_))));
+        assert!(matches!(put_away(&leaver), Err(ActionError::NotStarted(_))));
         assert!(run_join(&joiner).is_err());
         assert_database_kept(&leaver);
         assert_database_kept(&joiner);
@@ -136,7 +136,7 @@ fn an_unreadable_guest_list_is_reported_and_stops_joins_and_removals() {
         );
     }
     assert!(may_join(&joiner.host(), &stage(Course::Start)).is_err());
-    assert!(matches!(leaving::stop(&leaver), Err(Undone::NotBegun(_))));
+    assert!(matches!(leaving::stop(&leaver), Err(ActionError::NotStarted(_))));
     assert!(leaver.world().corosync_runs);
 }
 
@@ -147,6 +147,6 @@ fn an_exit_node_is_reported_and_does_not_stop() {
     fake.world().settings.insert(SettingKind::SdnExitNode, zones);
     let reported = status(&Observation::take(&fake.host()), &Identity::default(), None);
     assert_eq!(json!(reported.node_settings), json!([{"kind": "SdnExitNode", "name": "wan"}]));
-    let Err(Undone::NotBegun(why)) = leaving::stop(&fake) else { panic!("it stopped") };
+    let Err(ActionError::NotStarted(why)) = leaving::stop(&fake) else { panic!("it stopped") };
     assert!(why.contains("SDN zone wan") && fake.world().corosync_runs, "{why}");
 }

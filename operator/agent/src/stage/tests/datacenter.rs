@@ -4,7 +4,7 @@ use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer, TransferType};
 use pvecm_core::ids::Digest;
 
 use super::*;
-use crate::ports::CardAddress;
+use crate::ports::InterfaceAddress;
 use crate::stage::datacenter::{checks, which, write, write_back};
 
 const OLD: &str = "# ours\r\nkeyboard: de\r\nodd line\nmigration: insecure\r\n";
@@ -29,8 +29,8 @@ fn member() -> FakeHost {
     fake
 }
 
-fn card(cidr: &str) -> CardAddress {
-    CardAddress { interface: "eth1".to_owned(), cidr: cidr.to_owned() }
+fn card(cidr: &str) -> InterfaceAddress {
+    InterfaceAddress { interface: "eth1".to_owned(), cidr: cidr.to_owned() }
 }
 
 fn file(fake: &FakeHost) -> String {
@@ -47,7 +47,7 @@ fn checked(fake: &FakeHost, pending: &Pending) -> Result<(), String> {
 
 #[test]
 fn a_stage_is_confirmed_when_the_new_file_is_read_and_every_other_byte_is_as_it_was() {
-    let mut lone = Lone::begin(member(), Arc::default(), changing(OLD));
+    let mut lone = SingleMemberGroup::begin(member(), Arc::default(), changing(OLD));
     assert_eq!(lone.result(), StageResult::Confirmed);
     assert_eq!(file(&lone.fake), NEW);
     assert_eq!(lone.fake.world().reloads, 0, "no daemon is touched");
@@ -59,14 +59,14 @@ fn an_agent_that_is_killed_at_any_moment_leaves_one_of_the_two_files() {
     let mut ends = BTreeMap::new();
     for turns in 0..40 {
         let store: Arc<MemoryStore> = Arc::default();
-        let mut lone = Lone::begin(member(), store.clone(), changing(OLD));
+        let mut lone = SingleMemberGroup::begin(member(), store.clone(), changing(OLD));
         for _ in 0..turns {
             lone.turn();
         }
         let fake = lone.fake.clone();
         drop(lone);
         fake.world().sent.clear();
-        let mut again = Lone::begin(fake, store, changing(OLD));
+        let mut again = SingleMemberGroup::begin(fake, store, changing(OLD));
         let result = again.result();
         let wanted = if result == StageResult::Confirmed { NEW } else { OLD };
         assert_eq!(file(&again.fake), wanted, "{turns}: {result:?}");
@@ -86,7 +86,7 @@ fn what_a_person_writes_while_the_lock_is_waited_for_stays() {
     assert_eq!(file(&fake), BY_HAND);
     fake.world().datacenter = NEW.into();
     fake.world().datacenter_meanwhile = Some(BY_HAND.into());
-    assert_eq!(block_on(write_back(&fake.host(), &pending)), Ok(InForce::Other));
+    assert_eq!(block_on(write_back(&fake.host(), &pending)), Ok(WhichConfig::Other));
     assert_eq!(file(&fake), BY_HAND);
 }
 
@@ -99,7 +99,7 @@ fn the_old_bytes_go_back_over_the_new_ones_and_a_second_time_there_is_nothing_to
         assert_eq!(file(&fake), NEW);
     }
     for _ in 0..2 {
-        assert_eq!(block_on(write_back(&fake.host(), &pending)), Ok(InForce::Back));
+        assert_eq!(block_on(write_back(&fake.host(), &pending)), Ok(WhichConfig::Back));
         assert_eq!(file(&fake), OLD);
     }
 }
@@ -138,10 +138,10 @@ fn a_host_with_another_file_than_the_plan_starts_from_does_not_vote_for_it() {
     assert!(checked(&fake, &before).unwrap_err().contains("changed just before the stage"));
     let after = ready(&fake);
     assert!(checked(&fake, &after).unwrap_err().contains("another file than the one"));
-    assert_eq!(which(&after, Some(BY_HAND.as_bytes())), Some(InForce::Other));
+    assert_eq!(which(&after, Some(BY_HAND.as_bytes())), Some(WhichConfig::Other));
     let unread = Pending { datacenter: None, ..ready(&fake) };
     assert!(checked(&fake, &unread).unwrap_err().contains("cannot be read"));
-    let mut lone = Lone::begin(fake, Arc::default(), changing(OLD));
+    let mut lone = SingleMemberGroup::begin(fake, Arc::default(), changing(OLD));
     assert_eq!(lone.result(), StageResult::Refused);
     assert_eq!(file(&lone.fake), BY_HAND);
 }

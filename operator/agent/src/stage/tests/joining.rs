@@ -15,7 +15,7 @@ fn a_host_joins_with_the_key_that_was_sealed_for_it_and_leaves_again_when_undone
         block_on(join(&fake.host(), task)).unwrap();
     });
     assert_eq!(fake.world().pmxcfs_conf.as_deref(), Some(text(2).as_bytes()));
-    block_on(undo_join(&fake.host(), pending.attempt)).unwrap();
+    block_on(roll_back_join(&fake.host(), pending.attempt)).unwrap();
     assert_eq!(fake.world().pmxcfs_conf, None);
     assert!(fake.world().disk.is_empty());
     assert!(!fake.world().corosync_runs && fake.world().pmxcfs_runs);
@@ -39,7 +39,10 @@ fn a_join_is_undone_again_where_a_daemon_does_not_end_in_time() {
     let attempt = pending(&fake, stage(Course::Start), None).attempt;
     fake.world().corosync_hangs = true;
     let begun = fake.now().millis;
-    assert_eq!(block_on(undo_join(&fake.host(), attempt)).unwrap_err(), "corosync does not end");
+    assert_eq!(
+        block_on(roll_back_join(&fake.host(), attempt)).unwrap_err(),
+        "corosync does not end"
+    );
     assert_eq!(fake.now().millis - begun, 4_000, "twice more, with a pause before each");
 }
 
@@ -60,7 +63,7 @@ fn a_join_ends_with_a_sentence_when_corosync_ends_long_before_the_deadline() {
 fn a_join_that_waits_for_quorum_gives_way_to_its_undoing() {
     let fake = FakeHost::fresh();
     fake.world().votes = Some(Votes { expected: 4, total: 1, needed: 3 });
-    let (turns, pending) = (Turns::default(), pending(&fake, stage(Course::Start), None));
+    let (turns, pending) = (DaemonLock::default(), pending(&fake, stage(Course::Start), None));
     let turn = turns.next();
     let _undoing = turns.next();
     with_task(&fake, &pending, |task| {

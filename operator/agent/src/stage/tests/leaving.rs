@@ -7,7 +7,7 @@ use pvecm_core::references::ReferenceKind;
 
 use super::*;
 use crate::ports::Arrival;
-use crate::stage::leave::{the_gone_are_not_needed, the_gone_have_stopped};
+use crate::stage::leave::{check_removed_nodes_not_needed, check_removed_nodes_stopped};
 use crate::stage::write::{write, write_back};
 
 pub(super) fn listing(version: u64, nodes: &[u32]) -> ConfText {
@@ -34,7 +34,7 @@ pub(super) fn member() -> FakeHost {
     fake
 }
 
-fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), Undone> {
+fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), ActionError> {
     let ConfText { version, digest, text: _ } = listing(1, &[1, 2]);
     let stage = Stage { config, ..stage(Course::Local) };
     with_task(fake, &pending(fake, stage, Some(Parent { version, digest })), |task| {
@@ -42,11 +42,11 @@ fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), Undone> 
     })
 }
 
-pub(super) fn stop(fake: &FakeHost) -> Result<(), Undone> {
+pub(super) fn stop(fake: &FakeHost) -> Result<(), ActionError> {
     act(fake, listing(1, &[1, 2]), Action::StopCorosync {})
 }
 
-pub(super) fn put_away(fake: &FakeHost) -> Result<(), Undone> {
+pub(super) fn put_away(fake: &FakeHost) -> Result<(), ActionError> {
     act(fake, listing(2, &[2]), Action::LeaveCluster {})
 }
 
@@ -75,12 +75,12 @@ fn a_host_stops_and_stopping_again_is_fine() {
 fn a_host_goes_on_while_another_member_is_missing_or_the_file_is_another_one() {
     let fake = member();
     fake.world().others.clear();
-    let Err(Undone::NotBegun(why)) = stop(&fake) else { panic!("it stopped") };
+    let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
     assert!(why.starts_with("node 2 is not in the membership"), "{why}");
     assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
     let fake = member();
     fake.world().pmxcfs_conf = Some(listing(5, &[1, 2]).text.into());
-    assert!(matches!(stop(&fake), Err(Undone::NotBegun(_))));
+    assert!(matches!(stop(&fake), Err(ActionError::NotStarted(_))));
     assert!(fake.world().corosync_runs);
 }
 
@@ -88,7 +88,7 @@ fn a_host_goes_on_while_another_member_is_missing_or_the_file_is_another_one() {
 fn a_host_with_a_guest_goes_on() {
     let fake = member();
     fake.world().guests.insert(100);
-    assert!(matches!(stop(&fake), Err(Undone::NotBegun(_))));
+    assert!(matches!(stop(&fake), Err(ActionError::NotStarted(_))));
     assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
 }
 
@@ -98,7 +98,7 @@ fn a_host_that_something_in_the_cluster_names_goes_on() {
     for (text, said) in [(Some(job), "100-0"), (None, "replication.cfg is not readable")] {
         let fake = member();
         fake.world().naming.insert(ReferenceKind::ReplicationJob, text);
-        let Err(Undone::NotBegun(why)) = stop(&fake) else { panic!("it stopped") };
+        let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
         assert!(why.contains("replication jobs") && why.contains(said), "{why}");
         assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
     }
@@ -113,7 +113,7 @@ fn a_host_that_has_data_of_ceph_goes_on() {
     let fake = member();
     fake.world().ceph_services.insert("osd.3".to_owned());
     fake.world().naming.insert(ReferenceKind::CephService, Some("[global]\n".to_owned()));
-    let Err(Undone::NotBegun(why)) = stop(&fake) else { panic!("it stopped") };
+    let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
     assert!(why.contains("Ceph services") && why.contains("osd.3"), "{why}");
     fake.world().naming.clear();
     assert_eq!(stop(&fake), Ok(()), "what is left of a Ceph that is no more");
@@ -123,7 +123,7 @@ fn a_host_that_has_data_of_ceph_goes_on() {
 fn a_host_that_cannot_stop_goes_on_as_a_member() {
     let fake = member();
     fake.world().corosync_hangs = true;
-    assert_eq!(stop(&fake), Err(Undone::PutBack("corosync does not end".to_owned())));
+    assert_eq!(stop(&fake), Err(ActionError::RolledBack("corosync does not end".to_owned())));
     assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
 }
 
@@ -150,7 +150,7 @@ fn a_host_that_was_started_again_in_between_is_stopped_before_its_files_go() {
 fn a_host_that_the_cluster_still_lists_keeps_its_files() {
     let fake = member();
     let kept = act(&fake, listing(2, &[1, 2]), Action::LeaveCluster {});
-    assert!(matches!(kept, Err(Undone::NotBegun(_))), "{kept:?}");
+    assert!(matches!(kept, Err(ActionError::NotStarted(_))), "{kept:?}");
     assert!(fake.world().corosync_runs && !fake.world().disk.is_empty());
 }
 
@@ -170,10 +170,10 @@ fn bury() -> Stage {
 #[test]
 fn a_node_that_still_runs_is_not_taken_off_the_list() {
     let fake = member();
-    let refused = the_gone_have_stopped(&bury(), fake.host().corosync.view().as_ref());
+    let refused = check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref());
     assert_eq!(refused, Err("n2 is to be taken off the list and still runs".to_owned()));
     fake.world().others.clear();
-    assert_eq!(the_gone_have_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
+    assert_eq!(check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
 }
 
 /// It was switched on after the vote, while the writer waited for the lock.
@@ -193,14 +193,14 @@ fn a_dead_node_whose_link_is_connected_is_not_taken_off_the_list() {
     let fake = member();
     fake.world().others.clear();
     fake.world().links = [((node(2), 0.try_into().unwrap()), true)].into();
-    assert_eq!(the_gone_have_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
+    assert_eq!(check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
     let mut dead = bury();
     for action in dead.actions.values_mut().flatten() {
         if let Action::Bury(gone) = action {
             gone.keeps_key = Some(0);
         }
     }
-    let refused = the_gone_have_stopped(&dead, fake.host().corosync.view().as_ref());
+    let refused = check_removed_nodes_stopped(&dead, fake.host().corosync.view().as_ref());
     assert_eq!(refused, Err("n2 is to be taken off the list and still runs".to_owned()));
 }
 
@@ -209,7 +209,7 @@ fn a_dead_node_whose_link_is_connected_is_not_taken_off_the_list() {
 fn a_recovery_drops_nodes_that_something_refers_to_and_nothing_else_does() {
     let fake = member();
     fake.world().other_guests.insert(100, "n2".to_owned());
-    let needed = |risk| the_gone_are_not_needed(&fake.host(), &Stage { risk, ..bury() });
+    let needed = |risk| check_removed_nodes_not_needed(&fake.host(), &Stage { risk, ..bury() });
     assert_eq!(needed(Risk::Recovery), Ok(()));
     assert!(needed(Risk::NodeRestart).is_err());
 }
@@ -234,7 +234,7 @@ fn the_ledger_notes_before_a_stage_begins_that_it_lowers_the_expected_votes() {
 #[test]
 fn a_node_that_the_members_see_something_refer_to_is_not_taken_off_the_list() {
     let fake = member();
-    let needed = || the_gone_are_not_needed(&fake.host(), &bury());
+    let needed = || check_removed_nodes_not_needed(&fake.host(), &bury());
     assert_eq!(needed(), Ok(()));
     fake.world().other_guests.insert(100, "n2".to_owned());
     let refused = needed().unwrap_err();
@@ -254,16 +254,17 @@ fn a_node_that_the_members_see_something_refer_to_is_not_taken_off_the_list() {
 fn who_has_left_is_remembered_once_that_is_in_force_and_forgotten_by_one_that_leaves_itself() {
     let fake = member();
     let me: HostName = "n1".parse().unwrap();
-    let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();
-    book.change(|ledger| ledger.ended = Some(pending(&fake, bury(), None))).unwrap();
+    let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
+    ledger_file.change(|ledger| ledger.ended = Some(pending(&fake, bury(), None))).unwrap();
     let mut noted = |stage: Stage, result, stays| {
         let pending = pending(&fake, stage, None);
-        book.change(|ledger| {
-            ledger.pending = Some(pending);
-            ledger.note_departures(&me, result, stays);
-        })
-        .unwrap();
-        book.ledger().tombstones.iter().map(|stone| stone.node_id).collect::<Vec<_>>()
+        ledger_file
+            .change(|ledger| {
+                ledger.pending = Some(pending);
+                ledger.note_departures(&me, result, stays);
+            })
+            .unwrap();
+        ledger_file.ledger().tombstones.iter().map(|stone| stone.node_id).collect::<Vec<_>>()
     };
     assert_eq!(noted(bury(), StageResult::RolledBack, false), []);
     assert_eq!(noted(bury(), StageResult::Failed, false), []);
@@ -280,7 +281,7 @@ fn who_has_left_is_remembered_once_that_is_in_force_and_forgotten_by_one_that_le
     leaves.actions.insert("n1".parse().unwrap(), vec![Action::LeaveCluster {}]);
     assert_eq!(noted(leaves.clone(), StageResult::Failed, true), [node(2)]);
     assert_eq!(noted(leaves, StageResult::Confirmed, false), []);
-    assert!(book.ledger().ended.is_none(), "nobody of that cluster is answered any more");
+    assert!(ledger_file.ledger().ended.is_none(), "nobody of that cluster is answered any more");
 }
 
 #[test]
@@ -294,18 +295,20 @@ fn a_host_that_joined_remembers_who_had_left_before_and_of_no_other_cluster() {
         keeps_key: None,
         lives_alone: false,
     };
-    let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();
-    book.change(|ledger| _ = ledger.tombstones.insert(stone(9))).unwrap();
+    let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
+    ledger_file.change(|ledger| _ = ledger.tombstones.insert(stone(9))).unwrap();
     let mut starts = stage(Course::Start);
     starts.actions.insert(me.clone(), vec![Action::Join { tombstones: [stone(7)].into() }]);
     for (result, wanted) in [(StageResult::RolledBack, 9), (StageResult::Confirmed, 7)] {
         let pending = pending(&fake, starts.clone(), None);
-        book.change(|ledger| {
-            ledger.pending = Some(pending);
-            ledger.note_departures(&me, result, false);
-        })
-        .unwrap();
-        let known: Vec<_> = book.ledger().tombstones.iter().map(|gone| gone.node_id).collect();
+        ledger_file
+            .change(|ledger| {
+                ledger.pending = Some(pending);
+                ledger.note_departures(&me, result, false);
+            })
+            .unwrap();
+        let known: Vec<_> =
+            ledger_file.ledger().tombstones.iter().map(|gone| gone.node_id).collect();
         assert_eq!(known, [node(wanted)], "{result:?}");
     }
 }
@@ -337,7 +340,7 @@ fn the_ledger_notes_before_a_stage_begins_that_it_brings_a_key() {
     let noted = |action: Action| {
         let actions = [(me.clone(), vec![action])].into();
         let mut ledger = crate::ledger::Ledger::default();
-        ledger.note_laying(&me, change, &Stage { actions, ..stage(Course::Local) });
+        ledger.record_staged_key(&me, change, &Stage { actions, ..stage(Course::Local) });
         (ledger.laid, ledger.received)
     };
     assert_eq!(noted(Action::LayAuthkey {}), (Some(change), None));
@@ -355,15 +358,15 @@ fn one_that_has_left_is_not_listed_again_at_the_cost_of_quorum() {
         let stage = Stage { config, back, risk, ..stage(Course::Write) };
         block_on(write_back(&fake.host(), &stage, None, (true, None)))
     };
-    assert_eq!(undone(&[2], Risk::Live), Ok(InForce::New));
-    assert_eq!(undone(&[2, 3], Risk::Live), Ok(InForce::Back));
-    assert_eq!(undone(&[2], Risk::Recovery), Ok(InForce::Back));
+    assert_eq!(undone(&[2], Risk::Live), Ok(WhichConfig::New));
+    assert_eq!(undone(&[2, 3], Risk::Live), Ok(WhichConfig::Back));
+    assert_eq!(undone(&[2], Risk::Recovery), Ok(WhichConfig::Back));
 }
 
 /// The outage: the old network fails while a new link is added, and undoing takes the only one that carries.
 #[test]
 fn a_new_link_stays_that_has_become_the_last_one_to_a_member() {
-    for (old_carries, left) in [(true, InForce::Back), (false, InForce::New)] {
+    for (old_carries, left) in [(true, WhichConfig::Back), (false, WhichConfig::New)] {
         let (config, back) = (listing(2, &[1, 2]), Some(listing(3, &[1, 2])));
         let fake = FakeHost::member(&config.text);
         fake.world().others = [node(2)].into();
@@ -378,7 +381,7 @@ fn a_new_link_stays_that_has_become_the_last_one_to_a_member() {
 /// The outage: n3 has stopped to leave and n2 dies. With the device n1 has two votes of three, and undoing would make them four.
 #[test]
 fn the_votes_of_a_device_count_when_a_text_has_to_stay() {
-    for (casts, left) in [(true, InForce::New), (false, InForce::Back)] {
+    for (casts, left) in [(true, WhichConfig::New), (false, WhichConfig::Back)] {
         let (config, back) = (listing(2, &[1, 2]), Some(listing(3, &[1, 2, 3])));
         let fake = FakeHost::member(&config.text);
         fake.world().others.clear();
@@ -419,11 +422,11 @@ fn a_host_that_cannot_stop_stays_a_member_with_its_ha_daemons_as_they_were() {
     for (lrm_mode, runs) in [("disarm", true), ("restart", false)] {
         let fake = disarmed_master(lrm_mode);
         fake.world().corosync_hangs = true;
-        assert!(matches!(stop(&fake), Err(Undone::PutBack(_))));
+        assert!(matches!(stop(&fake), Err(ActionError::RolledBack(_))));
         assert_eq!(fake.world().ha.lrm_runs(), runs);
     }
     let fake = disarmed_master("disarm");
     fake.world().ha_daemons_hang = true;
-    assert!(matches!(stop(&fake), Err(Undone::PutBack(_))));
+    assert!(matches!(stop(&fake), Err(ActionError::RolledBack(_))));
     assert!(fake.world().corosync_runs);
 }

@@ -7,7 +7,7 @@ use super::leaving::{listing, member, node};
 use super::*;
 
 /// n1 does this while this text is in force.
-fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), Undone> {
+fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), ActionError> {
     let expects = Some(Parent { version: config.version, digest: config.digest });
     let stage = Stage { config, ..stage(Course::Local) };
     with_task(fake, &pending(fake, stage, expects), |task| {
@@ -15,7 +15,7 @@ fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), Undone> 
     })
 }
 
-fn clean(fake: &FakeHost, what: &[(ReferenceKind, &str)]) -> Result<(), Undone> {
+fn clean(fake: &FakeHost, what: &[(ReferenceKind, &str)]) -> Result<(), ActionError> {
     let reference = |(kind, name): &(ReferenceKind, &str)| Reference {
         kind: *kind,
         name: (*name).to_owned(),
@@ -60,13 +60,13 @@ fn a_node_is_taken_out_of_the_lists_that_are_named_under_the_lock_of_each_file()
 #[test]
 fn a_list_is_never_left_without_a_node_and_nothing_is_written_behind_a_foreign_lock() {
     let fake = with_files();
-    let Err(Undone::NotBegun(why)) = clean(&fake, &[(ReferenceKind::Storage, "own")]) else {
+    let Err(ActionError::NotStarted(why)) = clean(&fake, &[(ReferenceKind::Storage, "own")]) else {
         panic!("it was cleaned")
     };
     assert_eq!(why, "own in storage.cfg names nobody but n2");
     fake.world().foreign_lock = true;
     let held = clean(&fake, &[(ReferenceKind::Storage, "fast")]);
-    assert!(matches!(held, Err(Undone::NotBegun(_))), "{held:?}");
+    assert!(matches!(held, Err(ActionError::NotStarted(_))), "{held:?}");
     assert_eq!(text(&fake, ReferenceKind::Storage), STORAGES);
 }
 
@@ -75,11 +75,11 @@ fn what_cannot_be_read_or_written_is_said_and_whether_anything_was_done_before()
     let both = [(ReferenceKind::Storage, "fast"), (ReferenceKind::HaRule, "near")];
     let fake = with_files();
     fake.world().naming.insert(ReferenceKind::HaRule, None);
-    assert!(matches!(clean(&fake, &both), Err(Undone::NotBegun(_))));
+    assert!(matches!(clean(&fake, &both), Err(ActionError::NotStarted(_))));
     assert_eq!(text(&fake, ReferenceKind::Storage), STORAGES);
     let fake = with_files();
     fake.world().refuses_naming = Some(ReferenceKind::Storage);
-    let Err(Undone::Stuck(why)) = clean(&fake, &both) else { panic!("it was cleaned") };
+    let Err(ActionError::Failed(why)) = clean(&fake, &both) else { panic!("it was cleaned") };
     assert_eq!(why, "cannot write storage.cfg: no quorum");
 }
 
@@ -87,11 +87,14 @@ fn what_cannot_be_read_or_written_is_said_and_whether_anything_was_done_before()
 fn nothing_is_cleaned_or_swept_in_another_state_than_the_plan_s() {
     let fake = with_files();
     fake.world().pmxcfs_conf = Some(listing(5, &[1, 2]).text.into());
-    assert!(matches!(clean(&fake, &[(ReferenceKind::Storage, "fast")]), Err(Undone::NotBegun(_))));
+    assert!(matches!(
+        clean(&fake, &[(ReferenceKind::Storage, "fast")]),
+        Err(ActionError::NotStarted(_))
+    ));
     assert_eq!(text(&fake, ReferenceKind::Storage), STORAGES);
     let fake = FakeHost::member(&listing(3, &[1]).text);
     let refused = act(&fake, listing(2, &[1]), Action::Sweep(gone("n2")));
-    assert!(matches!(refused, Err(Undone::NotBegun(_))), "{refused:?}");
+    assert!(matches!(refused, Err(ActionError::NotStarted(_))), "{refused:?}");
     assert_eq!(fake.world().swept, []);
 }
 
@@ -111,7 +114,7 @@ fn what_is_kept_of_a_node_is_put_away_once_it_is_off_the_list() {
 #[test]
 fn nothing_of_a_member_or_of_one_with_guests_is_put_away() {
     let refused = |fake: &FakeHost, text: ConfText, name: &str| {
-        let Err(Undone::NotBegun(why)) = act(fake, text, Action::Sweep(gone(name))) else {
+        let Err(ActionError::NotStarted(why)) = act(fake, text, Action::Sweep(gone(name))) else {
             panic!("it was swept")
         };
         assert_eq!(fake.world().swept, []);

@@ -1,7 +1,7 @@
 //! A host that was off, and comes back with a stage of long ago in its ledger.
 
 use pvecm_core::boot_check::Held;
-use pvecm_core::protocol::InForce;
+use pvecm_core::protocol::WhichConfig;
 
 use super::*;
 use crate::stage::write::{take_cluster_file, write_back};
@@ -17,7 +17,8 @@ fn the_file_with_which_corosync_is_held_stays_on_the_disk() {
     let refused = block_on(restore_own_disk(&fake.host(), &stage(Course::Write), None));
     assert_eq!(refused, Err("corosync is held: version 9 does not list n1".to_owned()));
     assert!(take_cluster_file(&fake.host(), &stage(Course::Write)).is_err());
-    let started = block_on(start_with(&fake.host(), &stage(Course::Outage), None, InForce::Back));
+    let started =
+        block_on(start_with(&fake.host(), &stage(Course::Outage), None, WhichConfig::Back));
     assert_eq!(started, refused);
     assert!(!fake.world().corosync_runs);
     assert_eq!(on_disk(&fake), text(2));
@@ -34,8 +35,8 @@ fn a_newer_file_on_the_disk_ends_the_undoing_of_an_older_stage() {
         let done = block_on(write_back(&fake.host(), &stage, Some(&parent), (false, None)));
         (done, fake.world().pmxcfs_conf.clone())
     };
-    assert_eq!(written(9), (Ok(InForce::Other), Some(text(2).into())));
-    assert_eq!(written(2), (Ok(InForce::Back), Some(text(3).into())));
+    assert_eq!(written(9), (Ok(WhichConfig::Other), Some(text(2).into())));
+    assert_eq!(written(2), (Ok(WhichConfig::Back), Some(text(3).into())));
 }
 
 /// Once they have moved a link it would run alone with that text, and never learn that it is behind.

@@ -4,7 +4,7 @@ use pvecm_core::ids::Digest;
 
 use super::*;
 use crate::fake::{Device, certificate};
-use crate::ports::{Certificates, KeptCertificate, Unit};
+use crate::ports::{Certificates, StoredCertificate, Unit};
 
 /// A member of a cluster whose corosync runs with a device.
 fn member() -> FakeHost {
@@ -14,13 +14,13 @@ fn member() -> FakeHost {
     fake
 }
 
-fn act(fake: &FakeHost, action: Action) -> Result<(), Undone> {
+fn act(fake: &FakeHost, action: Action) -> Result<(), ActionError> {
     with_task(fake, &pending(fake, stage(Course::Local), Some(parent())), |task| {
         block_on(run_actions(&fake.host(), task, &[action])).map(|_| ())
     })
 }
 
-fn request(fake: &FakeHost) -> Result<(), Undone> {
+fn request(fake: &FakeHost) -> Result<(), ActionError> {
     act(
         fake,
         Action::RequestCertificate {
@@ -32,16 +32,16 @@ fn request(fake: &FakeHost) -> Result<(), Undone> {
     )
 }
 
-fn start(fake: &FakeHost) -> Result<(), Undone> {
+fn start(fake: &FakeHost) -> Result<(), ActionError> {
     act(fake, Action::StartDevice {})
 }
 
-fn stop(fake: &FakeHost) -> Result<(), Undone> {
+fn stop(fake: &FakeHost) -> Result<(), ActionError> {
     act(fake, Action::StopDevice {})
 }
 
-fn refusal(done: Result<(), Undone>) -> String {
-    let Err(Undone::NotBegun(why)) = done else { panic!("not refused: {done:?}") };
+fn refusal(done: Result<(), ActionError>) -> String {
+    let Err(ActionError::NotStarted(why)) = done else { panic!("not refused: {done:?}") };
     why
 }
 
@@ -49,7 +49,7 @@ fn refusal(done: Result<(), Undone>) -> String {
 fn a_node_asks_takes_what_was_issued_and_starts_with_it() {
     let fake = member();
     assert_eq!(request(&fake), Ok(()));
-    let asked = KeptCertificate {
+    let asked = StoredCertificate {
         authority: Digest::of(b"authority"),
         generation: 2,
         issued: None,
@@ -99,7 +99,7 @@ fn where_another_text_is_in_force_nothing_is_done_to_the_device() {
     assert!(refusal(request(&fake)).contains("/etc/pve/corosync.conf"));
 }
 
-fn import(task: &Task<'_>, fake: &FakeHost) -> Result<(), Undone> {
+fn import(task: &Task<'_>, fake: &FakeHost) -> Result<(), ActionError> {
     let import = Action::ImportCertificate {
         cluster: "prod".parse().unwrap(),
         authority: "authority".to_owned(),
@@ -115,7 +115,7 @@ fn a_node_takes_the_key_of_its_cluster_that_was_sealed_for_it_and_starts_with_it
     let fake = member();
     let pending = pending(&fake, stage(Course::Local), Some(parent()));
     assert_eq!(with_task(&fake, &pending, |task| import(task, &fake)), Ok(()));
-    let taken = KeptCertificate { authority: Digest::of(b"authority"), ..certificate(2) };
+    let taken = StoredCertificate { authority: Digest::of(b"authority"), ..certificate(2) };
     assert_eq!(fake.lying().laid, Some(taken.clone()));
     assert_eq!(start(&fake), Ok(()));
     assert_eq!(fake.lying().in_use, Some(taken));
@@ -195,7 +195,7 @@ fn a_daemon_that_gets_no_vote_in_time_is_taken_back_with_its_certificate() {
         fake.world().device.lying.laid = Some(certificate(2));
         fails(&mut fake.world().device);
         let ended = start(&fake);
-        assert!(matches!(ended, Err(Undone::PutBack(_))), "{ended:?}");
+        assert!(matches!(ended, Err(ActionError::RolledBack(_))), "{ended:?}");
         let world = fake.world();
         assert!(!world.device.runs && world.device.enabled.is_empty());
         assert_eq!(world.device.lying.in_use, Some(certificate(1)));
@@ -210,7 +210,7 @@ fn a_daemon_that_had_a_vote_goes_on_with_its_old_certificate() {
     fake.world().device = Device { is_alone: true, ..Device::voting() };
     fake.world().device.lying.laid = Some(certificate(2));
     let ended = start(&fake);
-    assert!(matches!(ended, Err(Undone::PutBack(_))), "{ended:?}");
+    assert!(matches!(ended, Err(ActionError::RolledBack(_))), "{ended:?}");
     let world = fake.world();
     assert!(world.device.runs && world.device.enabled.contains(&Unit::Qdevice));
     assert_eq!(world.device.lying.in_use, Some(certificate(1)));
@@ -228,7 +228,7 @@ fn a_daemon_has_stopped_when_its_votes_are_counted_no_more() {
     fake.world().device = Device { lingers: true, ..Device::voting() };
     let ended = stop(&fake);
     assert!(
-        matches!(&ended, Err(Undone::PutBack(why)) if why.contains("still counts")),
+        matches!(&ended, Err(ActionError::RolledBack(why)) if why.contains("still counts")),
         "{ended:?}"
     );
     assert!(fake.world().device.runs && fake.world().device.enabled.contains(&Unit::Qdevice));
@@ -256,7 +256,7 @@ fn whoever_leaves_puts_its_device_away() {
     let joined = member();
     joined.world().device = Device::voting();
     let pending = pending(&joined, stage(Course::Start), Some(parent()));
-    block_on(undo_join(&joined.host(), pending.attempt)).unwrap();
+    block_on(roll_back_join(&joined.host(), pending.attempt)).unwrap();
     for fake in [fake, alone, joined] {
         let world = fake.world();
         assert!(world.device.enabled.is_empty() && !world.device.runs);

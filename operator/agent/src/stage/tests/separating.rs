@@ -8,9 +8,9 @@ use pvecm_core::references::ReferenceKind;
 
 use super::leaving::{listing, member, node};
 use super::*;
-use crate::stage::leave::the_gone_are_not_needed;
+use crate::stage::leave::check_removed_nodes_not_needed;
 
-fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), Undone> {
+fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), ActionError> {
     let ConfText { version, digest, text: _ } = listing(1, &[1, 2]);
     let stage = Stage { config, ..stage(Course::Local) };
     with_task(fake, &pending(fake, stage, Some(Parent { version, digest })), |task| {
@@ -22,12 +22,12 @@ fn may_share(names: &[&str]) -> BTreeSet<String> {
     names.iter().map(ToString::to_string).collect()
 }
 
-fn stop(fake: &FakeHost, shared: &[&str]) -> Result<(), Undone> {
+fn stop(fake: &FakeHost, shared: &[&str]) -> Result<(), ActionError> {
     let shared_storages = may_share(shared);
     act(fake, listing(1, &[1, 2]), Action::StopToSeparate { shared_storages })
 }
 
-pub(super) fn separate(fake: &FakeHost) -> Result<(), Undone> {
+pub(super) fn separate(fake: &FakeHost) -> Result<(), ActionError> {
     let shared_storages = may_share(&["san"]);
     act(fake, listing(2, &[2]), Action::Separate { shared_storages })
 }
@@ -84,11 +84,11 @@ fn a_pmxcfs_that_an_earlier_life_left_is_ended_first() {
 #[test]
 fn a_host_goes_on_as_a_member_while_a_storage_is_shared_of_which_nobody_spoke() {
     let fake = with_guest();
-    let Err(Undone::NotBegun(why)) = stop(&fake, &[]) else { panic!("it stopped") };
+    let Err(ActionError::NotStarted(why)) = stop(&fake, &[]) else { panic!("it stopped") };
     assert!(why.contains("the storage san is shared"), "{why}");
     assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
     fake.world().naming.insert(ReferenceKind::Storage, None);
-    let Err(Undone::NotBegun(why)) = stop(&fake, &["san"]) else { panic!("it stopped") };
+    let Err(ActionError::NotStarted(why)) = stop(&fake, &["san"]) else { panic!("it stopped") };
     assert!(why.contains("storage.cfg is not readable"), "{why}");
 }
 
@@ -97,7 +97,7 @@ fn a_host_goes_on_as_a_member_while_the_cluster_looks_after_one_of_its_guests() 
     let fake = with_guest();
     let resources = "vm: 100\n\tstate started\n".to_owned();
     fake.world().naming.insert(ReferenceKind::HaResource, Some(resources));
-    let Err(Undone::NotBegun(why)) = stop(&fake, &["san"]) else { panic!("it stopped") };
+    let Err(ActionError::NotStarted(why)) = stop(&fake, &["san"]) else { panic!("it stopped") };
     assert!(why.contains("HA resources") && why.contains("vm:100"), "{why}");
     let other = "vm: 200\n\tstate started\n".to_owned();
     fake.world().naming.insert(ReferenceKind::HaResource, Some(other));
@@ -121,7 +121,7 @@ fn a_host_whose_pmxcfs_does_not_come_up_alone_gets_its_database_back() {
         let fake = with_guest();
         stop(&fake, &["san"]).unwrap();
         spoil(&fake);
-        let Err(Undone::PutBack(why)) = separate(&fake) else { panic!("it went on alone") };
+        let Err(ActionError::RolledBack(why)) = separate(&fake) else { panic!("it went on alone") };
         assert!(why.contains(said), "{why}");
         let world = fake.world();
         assert_eq!(world.pmxcfs_conf, Some(listing(1, &[1, 2]).text.into_bytes()));
@@ -137,7 +137,7 @@ fn a_host_that_is_listed_beside_others_keeps_everything_and_the_last_one_needs_n
         let action = Action::Separate { shared_storages: may_share(&["san"]) };
         act(&fake, listing(2, nodes), action)
     };
-    assert!(matches!(separate(&[1, 2]), Err(Undone::NotBegun(_))));
+    assert!(matches!(separate(&[1, 2]), Err(ActionError::NotStarted(_))));
     assert!(fake.world().corosync_runs && !fake.world().disk.is_empty());
     assert_eq!(separate(&[1]), Ok(()));
     assert!(!fake.world().corosync_runs);
@@ -160,7 +160,7 @@ fn bury() -> Stage {
 fn the_guests_of_one_that_goes_on_alone_do_not_hold_it_and_the_clusters_word_for_them_does() {
     let fake = member();
     fake.world().other_guests.insert(100, "n2".to_owned());
-    let needed = || the_gone_are_not_needed(&fake.host(), &bury());
+    let needed = || check_removed_nodes_not_needed(&fake.host(), &bury());
     assert_eq!(needed(), Ok(()));
     let resources = "vm: 100\n\tstate started\n".to_owned();
     fake.world().naming.insert(ReferenceKind::HaResource, Some(resources));
@@ -185,7 +185,7 @@ fn what_the_cluster_keeps_of_its_guests_is_put_away_with_the_rest_of_it() {
         })
     };
     let stayed = sweep(Tombstone { lives_alone: false, ..gone() });
-    assert!(matches!(stayed, Err(Undone::NotBegun(_))), "{stayed:?}");
+    assert!(matches!(stayed, Err(ActionError::NotStarted(_))), "{stayed:?}");
     assert_eq!(sweep(gone()), Ok(()));
     assert_eq!(fake.world().swept, [gone()]);
 }
@@ -194,19 +194,20 @@ fn what_the_cluster_keeps_of_its_guests_is_put_away_with_the_rest_of_it() {
 fn one_that_went_on_alone_forgets_the_cluster_and_its_key_is_forgotten_there() {
     let me: HostName = "n1".parse().unwrap();
     let fake = member();
-    let mut book = Book::open(Arc::new(MemoryStore::default())).unwrap();
+    let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
     let mut noted = |stage: Stage| {
         let pending = pending(&fake, stage, None);
-        book.change(|ledger| {
-            for host in ["n1", "n2"] {
-                ledger.pinned.insert(host.parse().unwrap(), "age1".to_owned());
-            }
-            ledger.pending = Some(pending);
-            ledger.note_departures(&me, StageResult::Confirmed, false);
-        })
-        .unwrap();
-        let pinned: Vec<_> = book.ledger().pinned.keys().map(ToString::to_string).collect();
-        (book.ledger().tombstones.len(), pinned)
+        ledger_file
+            .change(|ledger| {
+                for host in ["n1", "n2"] {
+                    ledger.pinned.insert(host.parse().unwrap(), "age1".to_owned());
+                }
+                ledger.pending = Some(pending);
+                ledger.note_departures(&me, StageResult::Confirmed, false);
+            })
+            .unwrap();
+        let pinned: Vec<_> = ledger_file.ledger().pinned.keys().map(ToString::to_string).collect();
+        (ledger_file.ledger().tombstones.len(), pinned)
     };
     assert_eq!(noted(bury()), (1, vec!["n1".to_owned()]));
     let mut goes = stage(Course::Local);

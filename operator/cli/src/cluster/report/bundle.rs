@@ -11,8 +11,8 @@ use pvecm_crds::yaml;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::super::read::Picture;
-use super::super::{plan_output, explain, plan, status};
+use super::super::read::ClusterSnapshot;
+use super::super::{explain, plan, plan_output, status};
 
 /// Begins what is encrypted or is a key, wherever it may stand.
 const SECRETS: [&str; 2] = ["BEGIN AGE ENCRYPTED FILE", "PRIVATE KEY"];
@@ -31,7 +31,7 @@ pub struct Log {
 /// All that was gathered.
 #[derive(Debug)]
 pub struct Bundle {
-    pub picture: Picture,
+    pub snapshot: ClusterSnapshot,
     /// The warning that no operator is running.
     pub outage: Option<String>,
     /// Version of the API server.
@@ -46,7 +46,7 @@ pub struct Bundle {
 impl Bundle {
     /// One line for people.
     pub fn summary(&self) -> String {
-        let Picture { hosts, changes, .. } = &self.picture;
+        let ClusterSnapshot { hosts, changes, .. } = &self.snapshot;
         let mut said = format!("{} hosts, {} changes", hosts.len(), changes.len());
         if !self.missing.is_empty() {
             said.push_str(&format!("; without {}", self.missing.join("; without ")));
@@ -72,7 +72,7 @@ impl Bundle {
 
     /// Path and text of each file.
     fn files(&self) -> anyhow::Result<Vec<(String, String)>> {
-        let Picture { cluster, hosts, witness, changes } = &self.picture;
+        let ClusterSnapshot { cluster, hosts, witness, changes } = &self.snapshot;
         let mut files = vec![
             ("versions.txt".to_owned(), self.versions()),
             (
@@ -108,7 +108,7 @@ impl Bundle {
 
     /// What the planner says of it now; why it says nothing is worth reading as well.
     fn plan(&self) -> String {
-        match plan::of_cluster(&self.picture) {
+        match plan::of_cluster(&self.snapshot) {
             Ok(answer) => plan_output::shown(&answer, true),
             Err(error) => format!("{error:#}\n"),
         }
@@ -117,7 +117,7 @@ impl Bundle {
     /// Whether an event is about this cluster, a change or a host of it.
     fn is_about(&self, event: &Event) -> bool {
         let of = &event.involved_object;
-        let Picture { cluster, hosts, changes, .. } = &self.picture;
+        let ClusterSnapshot { cluster, hosts, changes, .. } = &self.snapshot;
         let name = of.name.as_deref().unwrap_or_default();
         match of.kind.as_deref() {
             Some("PveCluster") => name == cluster.name_any(),
@@ -208,7 +208,7 @@ mod tests {
         let of = |value| serde_json::from_value(value).unwrap();
         Bundle {
             outage: None,
-            picture: Picture {
+            snapshot: ClusterSnapshot {
                 cluster: of(cluster),
                 hosts: BTreeMap::from([(
                     "n1".parse().unwrap(),

@@ -8,7 +8,7 @@ use ipnet::IpNet;
 use pvecm_core::conf::edit::{
     add_link, add_node, remove_link, remove_node, set, set_priority, unset,
 };
-use pvecm_core::conf::{Config, Document, LinkOptions, NodeEntry, derive_addresses};
+use pvecm_core::conf::{Config, Document, LinkOptions, NodeEntry, carried};
 use pvecm_core::ids::{NodeId, NodeName};
 
 use super::flags::{Key, NewLink, NewNode, Priority, Setting, Step, Steps};

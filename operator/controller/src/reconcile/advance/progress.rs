@@ -40,19 +40,19 @@ pub(super) fn progress(
     let others = others.filter(|host| !stage.joining.values().any(|joiner| joiner == *host));
     for host in stage.joining.values().chain(others) {
         match word(change, stage, (host, hosts.get(host))) {
-            Word::Seen => {}
-            Word::Unseen(_) if past => {}
-            Word::Working(_) if is_left_behind(change, stage, host, hosts) => {}
-            Word::Unseen(why) | Word::Working(why) => {
+            HostResult::Seen => {}
+            HostResult::Unseen(_) if past => {}
+            HostResult::Working(_) if is_left_behind(change, stage, host, hosts) => {}
+            HostResult::Unseen(why) | HostResult::Working(why) => {
                 running.get_or_insert(why);
             }
-            Word::Silent(why) => {
+            HostResult::Silent(why) => {
                 silent.get_or_insert(why);
             }
-            Word::Gone(why) => {
+            HostResult::Gone(why) => {
                 gone.get_or_insert(why);
             }
-            Word::Ended(ending, why) => {
+            HostResult::Ended(ending, why) => {
                 if ended.as_ref().is_none_or(|(so_far, _)| ending.is_worse_than(*so_far)) {
                     ended = Some((ending, why));
                 }
@@ -62,7 +62,7 @@ pub(super) fn progress(
     // An end is written only when no host that is heard is still at work: the next plan must not
     // meet a host that is about to write.
     match (ended, running, silent, gone) {
-        (_, Some(_), _, Some(gone)) if lacks_the_dead(stage, hosts) => {
+        (_, Some(_), _, Some(gone)) if blocked_by_dead_nodes(stage, hosts) => {
             Progress::Ended(Ending::Failed, format!("{gone}, and the others are too few to decide"))
         }
         (_, Some(busy), _, _) => Progress::Running(busy),
@@ -95,7 +95,7 @@ fn is_left_behind(
 
 /// Whether those who are left decide nothing any more, and the dead are why: nobody has quorum, or most of the hosts that
 /// vote on the stage are dead. A recovery or a removal can begin only when this stage has ended.
-fn lacks_the_dead(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> bool {
+fn blocked_by_dead_nodes(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> bool {
     let views = || stage.group.values().filter_map(|host| hosts.get(host));
     let is_dead = |view: &HostView| !view.connected && view.declared_dead().is_some();
     let dead = views().filter(|view| is_dead(view)).count();
@@ -133,7 +133,7 @@ pub fn given_up<'a>(
 }
 
 /// What one host's word on the released stage comes to.
-enum Word {
+enum HostResult {
     /// Confirmed, and it shows.
     Seen,
     /// Confirmed, and this does not show yet.
@@ -145,20 +145,26 @@ enum Word {
     Ended(Ending, String),
 }
 
-fn word(change: &OpenChange, stage: &Stage, (host, view): (&HostName, Option<&HostView>)) -> Word {
-    let Some(view) = view else { return gone(host, None).map_or(Word::Seen, Word::Gone) };
+fn word(
+    change: &OpenChange,
+    stage: &Stage,
+    (host, view): (&HostName, Option<&HostView>),
+) -> HostResult {
+    let Some(view) = view else {
+        return gone(host, None).map_or(HostResult::Seen, HostResult::Gone);
+    };
     let ending = match result(change, view) {
         Some(StageResult::Confirmed) => {
-            return unseen(host, stage, view).map_or(Word::Seen, Word::Unseen);
+            return unseen(host, stage, view).map_or(HostResult::Seen, HostResult::Unseen);
         }
         Some(StageResult::Prepared | StageResult::Acting) if view.connected => {
-            return Word::Working(format!("{host} is working on it"));
+            return HostResult::Working(format!("{host} is working on it"));
         }
         Some(StageResult::Prepared | StageResult::Acting) | None => {
             return match (outgrown(change, host, view), gone(host, Some(view))) {
-                (Some(why), _) => Word::Ended(Ending::Superseded, why),
-                (None, Some(why)) => Word::Gone(why),
-                (None, None) => Word::Silent(silence(host, view)),
+                (Some(why), _) => HostResult::Ended(Ending::Superseded, why),
+                (None, Some(why)) => HostResult::Gone(why),
+                (None, None) => HostResult::Silent(silence(host, view)),
             };
         }
         Some(StageResult::RolledBack | StageResult::Refused) => Ending::RolledBack,
@@ -167,7 +173,7 @@ fn word(change: &OpenChange, stage: &Stage, (host, view): (&HostName, Option<&Ho
     let said = view.applied.as_ref().map_or("", |applied| applied.message.as_str());
     // What the group ended together names the host that it is about.
     let named = stage.hosts().any(|host| said.starts_with(host.as_str()));
-    Word::Ended(ending, if named { said.to_owned() } else { format!("{host}: {said}") })
+    HostResult::Ended(ending, if named { said.to_owned() } else { format!("{host}: {said}") })
 }
 
 /// That a host has obeyed a newer change, or another one under this number: it never goes back, and this

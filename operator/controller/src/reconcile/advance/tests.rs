@@ -1,10 +1,10 @@
 use pvecm_core::change::{Action, ConfText, StageResult, Tombstone};
-use pvecm_core::qdevice::DeviceView;
 use pvecm_core::drift::HostDrift;
-use pvecm_core::join_requirements::Fitness;
 use pvecm_core::ids::{ConfigVersion, NodeId};
 use pvecm_core::inventory::InventoryState;
+use pvecm_core::join_requirements::Fitness;
 use pvecm_core::observed::{Absence, AppliedStage, FileView};
+use pvecm_core::qdevice::DeviceView;
 
 use super::*;
 
@@ -110,8 +110,8 @@ fn hosts(version: u64, applied: impl Into<Option<AppliedStage>>) -> Hosts {
 }
 
 /// The spec is the one that the change was made for, and holds nothing back.
-fn usual(hosts: &Hosts) -> Surroundings<'_> {
-    Surroundings {
+fn usual(hosts: &Hosts) -> AdvanceContext<'_> {
+    AdvanceContext {
         hosts,
         generation: Some(3),
         paused: false,
@@ -214,7 +214,7 @@ fn a_host_whose_object_is_deleted_is_not_waited_for() {
 #[test]
 fn a_changed_spec_supersedes_only_what_has_not_begun() {
     let hosts4 = hosts(4, None);
-    let around = |hosts| Surroundings { generation: Some(4), ..usual(hosts) };
+    let around = |hosts| AdvanceContext { generation: Some(4), ..usual(hosts) };
     ends(&drive(&change(0), around(&hosts4)), Ending::Superseded);
     let hosts5 = hosts(5, Some(applied(1, StageResult::Confirmed)));
     assert_eq!(drive(&change(1), around(&hosts5)), Next::Release(2));
@@ -222,7 +222,7 @@ fn a_changed_spec_supersedes_only_what_has_not_begun() {
 
 fn asking(change: &OpenChange, hosts: &Hosts) -> Next {
     let need = Some(Need::Manual);
-    drive(change, Surroundings { need, ..usual(hosts) })
+    drive(change, AdvanceContext { need, ..usual(hosts) })
 }
 
 #[test]
@@ -259,7 +259,7 @@ fn a_waiting_formation_is_superseded_when_the_host_got_a_cluster_meanwhile() {
 
 #[test]
 fn a_pause_holds_the_next_stage_and_no_outcome() {
-    let around = |hosts| Surroundings { paused: true, ..usual(hosts) };
+    let around = |hosts| AdvanceContext { paused: true, ..usual(hosts) };
     let held = hosts(5, Some(applied(1, StageResult::Confirmed)));
     waits_for(&drive(&change(1), around(&held)), "paused");
     let done = hosts(7, Some(applied(2, StageResult::Confirmed)));
@@ -275,7 +275,7 @@ fn nobody_rests_where_a_vote_is_missing_and_a_change_that_has_not_begun_waits_al
             0 => hosts(4, None),
             _later => hosts(5, Some(applied(1, StageResult::Confirmed))),
         };
-        let around = Surroundings { paused: true, ..usual(&hosts) };
+        let around = AdvanceContext { paused: true, ..usual(&hosts) };
         drive(&change, around)
     };
     let gone = Tombstone {
@@ -486,7 +486,7 @@ fn without_n3(is_dead: bool, mut hosts: Hosts) -> Hosts {
 fn a_change_that_waits_for_approval_ends_when_one_of_its_hosts_is_dead() {
     let asks = |hosts: &Hosts| {
         let need = Some(Need::Always);
-        let around = Surroundings { need, ..usual(hosts) };
+        let around = AdvanceContext { need, ..usual(hosts) };
         drive(&change(0), around)
     };
     let mut hosts = hosts(4, None);
@@ -511,7 +511,7 @@ fn a_change_that_has_not_begun_ends_when_quorum_is_lost_with_dead_machines() {
     }
     let asks = |change: &OpenChange, hosts: &Hosts| {
         let need = Some(Need::Always);
-        drive(change, Surroundings { need, ..usual(hosts) })
+        drive(change, AdvanceContext { need, ..usual(hosts) })
     };
     assert!(matches!(asks(&removes, &all), Next::Ask(_)), "nobody is dead");
     let n3 = all.get_mut(&host("n3")).unwrap();

@@ -11,8 +11,8 @@ use pvecm_crds::host::{AbsenceKind, LinkClass};
 use pvecm_crds::{PveCluster, limited};
 
 use super::quorate::quorate;
-use super::{Observation, Stand, Verdict};
-use crate::heartbeat::Heard;
+use super::{Observation, Status, Verdict};
+use crate::heartbeat::Liveness;
 
 /// What the conditions are made from.
 #[derive(Debug, Clone, Copy)]
@@ -111,7 +111,7 @@ fn ready(
     (nodes, links): (&[NodeStatus], &[LinkFault]),
     device: Option<&str>,
 ) -> Claim {
-    if verdict.stand != Stand::Settled {
+    if verdict.stand != Status::Settled {
         return Claim::new(kind::READY, "False", &verdict.reason, &verdict.sentence);
     }
     let (absent, here): (Vec<_>, Vec<_>) =
@@ -160,10 +160,10 @@ fn ready(
 
 fn reconciling(verdict: &Verdict) -> Claim {
     match verdict.stand {
-        Stand::Working | Stand::Waiting => {
+        Status::Working | Status::Waiting => {
             Claim::new(kind::RECONCILING, "True", &verdict.reason, &verdict.sentence)
         }
-        Stand::Settled | Stand::Paused | Stand::Stalled => {
+        Status::Settled | Status::Paused | Status::Stalled => {
             Claim::new(kind::RECONCILING, "False", &verdict.reason, "nothing is being changed")
         }
     }
@@ -171,8 +171,8 @@ fn reconciling(verdict: &Verdict) -> Claim {
 
 fn stalled(verdict: &Verdict) -> Claim {
     match verdict.stand {
-        Stand::Stalled => Claim::new(kind::STALLED, "True", &verdict.reason, &verdict.sentence),
-        Stand::Settled | Stand::Working | Stand::Waiting | Stand::Paused => {
+        Status::Stalled => Claim::new(kind::STALLED, "True", &verdict.reason, &verdict.sentence),
+        Status::Settled | Status::Working | Status::Waiting | Status::Paused => {
             Claim::new(kind::STALLED, "False", reason::AS_WANTED, "nobody has to act")
         }
     }
@@ -193,15 +193,16 @@ fn unreadable_hosts(seen: &Observation) -> Option<Claim> {
 }
 
 fn hosts_connected(seen: &Observation) -> Claim {
-    let named = |wanted: Heard| {
+    let named = |wanted: Liveness| {
         let found = seen.heard.iter().filter(move |(_, heard)| **heard == wanted);
         found.map(|(name, _)| name.to_string()).collect::<Vec<_>>().join(", ")
     };
-    let (silent, unknown) = (named(Heard::Silent), named(Heard::Unknown));
+    let (silent, unknown) = (named(Liveness::Silent), named(Liveness::Unknown));
     let is_known = |name: &&HostName| {
         seen.view.hosts.get(*name).is_some_and(|view| view.declared_away().is_some())
     };
-    let mut all = seen.heard.iter().filter(|(_, heard)| **heard == Heard::Silent).map(|(n, _)| n);
+    let mut all =
+        seen.heard.iter().filter(|(_, heard)| **heard == Liveness::Silent).map(|(n, _)| n);
     if !silent.is_empty() && all.all(|name| is_known(&name)) {
         let sentence = format!("not heard, and known to be away: {silent}");
         let reason = Blocker::HostAway.reason();
@@ -300,7 +301,7 @@ mod tests {
     /// A person who looks why the cluster is not ready is told what is left to do.
     #[test]
     fn a_cluster_without_one_of_its_nodes_is_not_ready_and_says_what_becomes_of_that_one() {
-        let settled = Verdict::new(Stand::Settled, reason::AS_WANTED, "as wanted");
+        let settled = Verdict::new(Status::Settled, reason::AS_WANTED, "as wanted");
         let here = NodeStatus { name: "n1".to_owned(), online: true, ..NodeStatus::default() };
         let fault = |to: &str| LinkFault {
             from: "n1".to_owned(),
@@ -332,7 +333,7 @@ mod tests {
     /// A cluster that is believed to survive a failure more than it does.
     #[test]
     fn a_cluster_whose_device_does_not_vote_is_not_ready_once_all_else_is_well() {
-        let settled = Verdict::new(Stand::Settled, reason::AS_WANTED, "as wanted");
+        let settled = Verdict::new(Status::Settled, reason::AS_WANTED, "as wanted");
         let here = NodeStatus { name: "n1".to_owned(), online: true, ..NodeStatus::default() };
         let device = Some("n1 does not count the votes of the device");
         let Claim { status, reason, message, .. } =
@@ -341,7 +342,7 @@ mod tests {
         assert_eq!(Some(message.as_str()), device);
         let sick = NodeStatus { message: Some("not quorate".to_owned()), ..here };
         assert_eq!(ready(&settled, (&[sick], &[]), device).reason, "NodeUnhealthy");
-        let working = Verdict::new(Stand::Working, reason::CHANGE_IN_PROGRESS, "...");
+        let working = Verdict::new(Status::Working, reason::CHANGE_IN_PROGRESS, "...");
         assert_eq!(ready(&working, (&[], &[]), device).reason, "ChangeInProgress");
     }
 }

@@ -4,16 +4,16 @@
 use pvecm_core::conf::{Document, Overview};
 use pvecm_core::ids::Digest;
 use pvecm_core::observed::HostView;
-use pvecm_core::whatif::{Electorate, Margin, Standing};
+use pvecm_core::whatif::{Margin, Standing, VoteModel};
 use pvecm_crds::cluster::{NodeStatus, QuorumStatus};
 use pvecm_crds::host::HostQuorum;
 
-use super::{InForce, Observation};
+use super::{CurrentConfig, Observation};
 use crate::context::Margins;
 
 /// What a file foretells of a cluster that stands so.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Foretold {
+pub struct Prediction {
     /// The file's device.
     pub device: Option<Device>,
     /// How many further nodes may fail; `None`: it is not foretold.
@@ -38,12 +38,12 @@ pub struct Question {
     standing: Standing,
 }
 
-impl Foretold {
+impl Prediction {
     /// Reads it from a file.
-    fn of(InForce { text, config, .. }: &InForce<'_>, standing: &Standing) -> Self {
+    fn of(CurrentConfig { text, config, .. }: &CurrentConfig<'_>, standing: &Standing) -> Self {
         let document = Document::parse(text.as_bytes());
-        let electorate = Electorate::of(&document).ok();
-        let model = electorate.as_ref().and_then(Electorate::device);
+        let electorate = VoteModel::of(&document).ok();
+        let model = electorate.as_ref().and_then(VoteModel::device);
         let device = config.quorum.device.as_ref().and_then(|device| {
             Some(Device {
                 votes: Overview::of(&document).quorum.votes.device_votes?.value,
@@ -58,7 +58,7 @@ impl Foretold {
 
 /// The votes as the quorate part counts them, and what is to be said of a device that does not vote.
 pub fn quorum(
-    (seen, in_force): (&Observation, Option<&InForce<'_>>),
+    (seen, in_force): (&Observation, Option<&CurrentConfig<'_>>),
     nodes: &[NodeStatus],
     margins: &Margins,
 ) -> (Option<QuorumStatus>, Option<String>) {
@@ -67,9 +67,9 @@ pub fn quorum(
     let has_device = standing.has_device;
     let foretold = in_force.map(|in_force| {
         let question = Question { digest: in_force.digest, standing };
-        margins.of(&seen.key, question, |question| Foretold::of(in_force, &question.standing))
+        margins.of(&seen.key, question, |question| Prediction::of(in_force, &question.standing))
     });
-    let Foretold { device, margin } = foretold.unwrap_or_default();
+    let Prediction { device, margin } = foretold.unwrap_or_default();
     let silent = device.iter().flat_map(|_| silent(seen, in_force)).collect::<Vec<_>>();
     let fault = device.as_ref().and_then(|device| fault(device, &silent, seen));
     let votes = device.map(|device| i64::try_from(device.votes).unwrap_or(i64::MAX));
@@ -119,7 +119,7 @@ fn standing(view: &HostView, counts: &HostQuorum) -> Standing {
 /// The members that run the file with the device and cannot rely on its votes.
 fn silent<'a>(
     seen: &'a Observation,
-    in_force: Option<&'a InForce<'_>>,
+    in_force: Option<&'a CurrentConfig<'_>>,
 ) -> impl Iterator<Item = String> + 'a {
     let version = in_force.map(|in_force| in_force.config.version);
     let runs =
@@ -177,7 +177,7 @@ mod tests {
             let question = Question { digest: Digest::of(b"text"), standing };
             margins.of(&key, question, |_| {
                 asked.set(asked.get() + 1);
-                Foretold::default()
+                Prediction::default()
             });
         };
         [true, true, false, false].into_iter().for_each(look);

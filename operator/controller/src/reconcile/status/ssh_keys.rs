@@ -5,7 +5,7 @@ use pvecm_crds::cluster::{NodeStatus, PveClusterSpec};
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::limited;
 
-use super::{Observation, Stand, Verdict};
+use super::{Observation, Status, Verdict};
 
 /// A member whose agent reports `KeysShared: False`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,11 +46,11 @@ pub fn mark(nodes: &mut [NodeStatus], unshared: &[Unshared]) {
 pub fn verdict(planned: &Verdict, unshared: &[Unshared]) -> Option<Verdict> {
     let worst = unshared.iter().min_by_key(|unshared| !unshared.has_failed);
     let Unshared { node, has_failed, message } =
-        worst.filter(|_| planned.stand == Stand::Settled)?;
+        worst.filter(|_| planned.stand == Status::Settled)?;
     let message = limited(&format!("{node}: {message}"));
     Some(if *has_failed {
-        Verdict::new(Stand::Stalled, reason::KEY_SHARING_FAILED, message)
+        Verdict::new(Status::Stalled, reason::KEY_SHARING_FAILED, message)
     } else {
-        Verdict::new(Stand::Waiting, reason::KEYS_NOT_SHARED, message)
+        Verdict::new(Status::Waiting, reason::KEYS_NOT_SHARED, message)
     })
 }

@@ -67,7 +67,7 @@ async fn verdict(server: &Shared, is_heard: bool) -> Verdict {
     if !is_heard {
         context.beats.forget(&HostKey::new("pve", "w1"));
     }
-    decide(&observe(&ClusterKey::new("pve", "prod"), Sight::Live, &context).await.unwrap())
+    decide(&observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap())
 }
 
 /// What a verdict ends the change with.
@@ -85,7 +85,7 @@ async fn a_stage_that_takes_certificates_begins_once_the_witness_has_signed_for_
     let waits = verdict(&server, true).await;
     assert!(waits.effect.is_none());
     assert_eq!(waits.sentence, "stage 2 waits: w1 has not signed the certificates of n1 yet");
-    assert_eq!((waits.stand, waits.reason.as_str()), (Stand::Waiting, "WaitingForHost"));
+    assert_eq!((waits.stand, waits.reason.as_str()), (Status::Waiting, "WaitingForHost"));
     signed(&server, "an earlier request of n1");
     pass(&server).await;
     assert_eq!((change(&server).released_stage, change(&server).certificates), (1, vec![]));
@@ -104,7 +104,7 @@ async fn who_keeps_a_certificate_from_being_signed_is_named() {
     let silent = verdict(&server, false).await;
     let not_heard = "the agent on w1 is not heard, which has to sign the certificates of n1";
     assert_eq!(silent.sentence, format!("stage 2 waits: {not_heard}"));
-    assert_eq!((silent.stand, silent.reason.as_str()), (Stand::Stalled, "HostNotConnected"));
+    assert_eq!((silent.stand, silent.reason.as_str()), (Status::Stalled, "HostNotConnected"));
     edit(&server, "pvehosts/w1", |host| host["spec"]["paused"] = json!(true));
     let paused = verdict(&server, true).await.sentence;
     assert!(paused.contains("w1 is paused, which has to sign"), "{paused}");

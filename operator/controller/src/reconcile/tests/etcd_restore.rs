@@ -11,9 +11,10 @@ async fn a_change_that_has_moved_since_it_was_read_keeps_its_finalizer() {
         pass(&server).await;
     }
     let context = context(&server, Leadership::always());
-    let seen = observe(&ClusterKey::new("pve", "prod"), Sight::Live, &context).await.unwrap();
+    let seen = observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
     edit(&server, "pvechanges/prod-42", |it| it["metadata"]["resourceVersion"] = json!("900"));
-    let _conflict = dispatch(Effect::Unhold("prod-42".to_owned()), &seen, &context.access).await;
+    let _conflict =
+        dispatch(Effect::RemoveFinalizer("prod-42".to_owned()), &seen, &context.access).await;
     let change: PveChange = object(&server, "pvechanges/prod-42").unwrap();
     assert_eq!(change.metadata.finalizers.unwrap(), [IN_FLIGHT]);
 }

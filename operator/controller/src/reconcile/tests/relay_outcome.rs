@@ -94,7 +94,8 @@ async fn the_release_of_a_join_has_a_deadline_by_the_clock_of_the_joining_host()
         let (server, _) = undone(course, "Acting");
         edit(&server, "pvechanges/prod-42", |change| change["status"] = json!({}));
         let context = context(&server, Leadership::always());
-        let seen = observe(&ClusterKey::new("pve", "prod"), Sight::Live, &context).await.unwrap();
+        let seen =
+            observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
         dispatch(Effect::Release(1), &seen, &context.access).await.unwrap();
         assert_eq!(json!(first(&server).status.unwrap().join_deadline), deadline, "{course}");
     }

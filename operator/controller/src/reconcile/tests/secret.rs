@@ -36,7 +36,7 @@ fn put(server: &Shared, bundle: &[u8]) {
 
 async fn seen(server: &Shared) -> Observation {
     let context = context(server, Leadership::always());
-    observe(&ClusterKey::new("pve", "prod"), Sight::Live, &context).await.unwrap()
+    observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap()
 }
 
 #[tokio::test]
@@ -156,7 +156,7 @@ async fn a_stage_that_takes_it_waits_for_a_secret_and_ends_where_that_has_become
     server.lock().unwrap().objects.remove(SECRET);
     let waits = decide(&seen(&server).await);
     assert!(waits.effect.is_none());
-    assert_eq!((waits.stand, waits.reason.as_str()), (Stand::Stalled, "SecretUnusable"));
+    assert_eq!((waits.stand, waits.reason.as_str()), (Status::Stalled, "SecretUnusable"));
     assert!(
         waits.sentence.starts_with("stage 2 waits: there is no Secret qnetd"),
         "{}",

@@ -123,7 +123,7 @@ async fn an_entry_is_written_only_at_a_witness_that_is_still_as_it_was_read() {
     let server = voting();
     let seen = observe(
         &ClusterKey::new("pve", "prod"),
-        Sight::Live,
+        ReadFrom::Live,
         &context(&server, Leadership::always()),
     )
     .await
@@ -132,7 +132,7 @@ async fn an_entry_is_written_only_at_a_witness_that_is_still_as_it_was_read() {
     edit(&server, "pvehosts/w1", |host| host["metadata"]["resourceVersion"] = json!("8"));
     let due = witness_registration::due(&seen).unwrap();
     let access = &context(&server, Leadership::always()).access;
-    assert!(dispatch(decide::Effect::Serve(due), &seen, access).await.is_err());
+    assert!(dispatch(decide::Effect::RegisterAtWitness(due), &seen, access).await.is_err());
     assert_eq!(served(&server, "w1"), [entry("prod", "u-2", &[])]);
 }
 
@@ -346,7 +346,8 @@ async fn a_dead_node_that_waits_to_be_taken_off_is_refused_as_soon_as_the_others
         if !is_heard {
             context.beats.forget(&HostKey::new("pve", "n2"));
         }
-        let seen = observe(&ClusterKey::new("pve", "prod"), Sight::Live, &context).await.unwrap();
+        let seen =
+            observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap();
         witness_registration::due(&seen).unwrap().entry.unwrap().refused
     };
     assert_eq!(refused("", false).await, ["n2's own"]);

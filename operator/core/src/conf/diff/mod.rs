@@ -5,9 +5,9 @@
 //! change stops all others, and one that is put off does not (corosync.md 5.6). Never looks at
 //! running nodes; what it says holds when the old file is in force everywhere.
 
+mod display;
 mod effect;
 mod find;
-mod display;
 
 #[cfg(test)]
 mod tests;

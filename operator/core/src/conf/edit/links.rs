@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{EditError, applied, check_free, node_views, remove_key, top};
 use crate::conf::config::Config;
-use crate::conf::document::{Document, SectionView};
 use crate::conf::create::{address_key, interface_pairs};
+use crate::conf::document::{Document, SectionView};
 use crate::conf::options::LinkOptions;
 use crate::conf::patch::Patch;
 use crate::conf::reader::Mark;

@@ -5,23 +5,23 @@
 //! document as a [`Config`]: what is not understood is not edited. None of them raises the
 //! version; that is [`bump`] or [`set_version`], once per text.
 
-mod qdevice;
 mod links;
+mod qdevice;
 mod transport;
 
-pub use qdevice::{count_nodes_alone, remove_device, set_device};
 pub use links::{
     add_link, remove_link, set_addresses, set_link_options, set_priority, unset_ping_interval,
 };
+pub use qdevice::{count_nodes_alone, remove_device, set_device};
 pub use transport::set_transport;
 
 use super::config::{Config, Node};
 use super::convert::ConvertError;
-use super::document::{Document, SectionPath, SectionView};
 use super::create::{NodeEntry, address_key};
+use super::document::{Document, SectionPath, SectionView};
+use super::duplicate_addresses::{taken, twice};
 use super::logging::{self, LoggingOptions};
 use super::options::TotemOptions;
-use super::duplicate_addresses::{taken, twice};
 use super::patch::Patch;
 use super::values::{ConfError, bad_value, check_writable, plain_number};
 use crate::ids::{ConfigVersion, LinkNumber, NodeId};

@@ -7,9 +7,9 @@
 
 use std::collections::BTreeSet;
 
+use super::corosync3::cmap::Cmap;
 use super::corosync3::dialect::Dialect;
 use super::corosync3::nodes::{Host, IpVersion, Node, interface_links};
-use super::corosync3::cmap::Stored;
 use super::corosync3::{Facts, Transport, nodelist, quorum, text, timers, values};
 use super::report::{Report, quoted};
 use super::{Code, Finding, Reader, syntax};
@@ -140,7 +140,7 @@ pub(super) fn findings(document: &Document) -> Vec<Finding> {
         );
         report.misreads(&LINE_PASSED_OVER, Some(problem.line), message);
     }
-    let stored = Stored::read(document, Dialect::Two, &mut report);
+    let stored = Cmap::read(document, Dialect::Two, &mut report);
     let facts = Facts::read(document, Dialect::Two, &stored);
     values::judge_version(&stored, &mut report);
     judge_transport(&facts, &mut report);

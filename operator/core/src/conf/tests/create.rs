@@ -3,7 +3,7 @@
 use super::{as_text, entry, formed, link, three_nodes};
 use crate::conf::{
     Cipher, ConfError, Config, Formation, Hash, IpVersion, LinkMode, LinkOptions, TotemOptions,
-    create,
+    form,
 };
 
 #[test]

@@ -1,7 +1,7 @@
 //! Which addresses nodes get on a new network, and where none are made.
 
 use super::{entry, formed, link, node_id, three_nodes};
-use crate::conf::{Config, derive_addresses};
+use crate::conf::{Config, carried};
 
 /// The nodes n1, n2, ... with these addresses on link 0.
 fn nodes(addresses: &[&str]) -> Config {

@@ -1,13 +1,13 @@
 //! Tests of the document model.
 
+mod create;
 mod derive_addresses;
-mod qdevice;
 mod documents;
 mod edits;
-mod create;
 mod logging;
 mod overview;
 mod properties;
+mod qdevice;
 mod reading;
 mod running;
 mod transports;

@@ -69,11 +69,11 @@ macro_rules! refuses {
     };
 }
 
+mod authkey;
 mod away_nodes;
 mod datacenter;
-mod qdevice;
 mod ha;
-mod authkey;
+mod qdevice;
 mod recovery;
 mod removal;
 mod separation;

@@ -4,15 +4,15 @@ use super::{edited, proposed, verdict};
 use crate::change::{Action, ConfText, Course, Parent, Plan, Proposed, Stage};
 use crate::conf::edit::{remove_device, remove_node, set, set_device, set_version};
 use crate::conf::{Document, LinkMode, QuorumDevice, SectionPath};
-use crate::qdevice::{AlgorithmWish, DeviceWish, SecretView, Voter};
-use crate::guard::input::Case;
-use crate::guard::qdevice::{nobody_casts_meanwhile, nodes_have_quorum_alone};
+use crate::guard::input::GuardInput;
+use crate::guard::qdevice::{nodes_have_quorum_alone, qdevice_does_not_vote_during_change};
 use crate::guard::votes::arithmetic_is_known;
 use crate::guard::{Refusal, guard};
-use crate::removed_nodes::{in_effect, leaving};
 use crate::plan::plan;
 use crate::plan::tests::qdevice::widowed;
 use crate::plan::tests::world::{World, host, id, read};
+use crate::qdevice::{AlgorithmWish, DeviceWish, SecretView, Voter};
+use crate::removed_nodes::{in_effect, leaving};
 
 /// Two nodes that are to have a device: request, take, write, start.
 fn coming() -> World {
@@ -84,7 +84,7 @@ fn a_device_by_whose_votes_alone_there_is_quorum_is_not_stopped() {
     let alone = |world: &World, plan: &Plan<Proposed>| {
         let desired = in_effect(&world.desired, &world.observed);
         let leaving = leaving(&desired, &world.observed);
-        let case = Case::read(plan, (&desired, &leaving), &world.observed).unwrap();
+        let case = GuardInput::read(plan, (&desired, &leaving), &world.observed).unwrap();
         nodes_have_quorum_alone(&case)
     };
     for (algorithm, expected) in [(AlgorithmWish::FfSplit, 5), (AlgorithmWish::Lms, 7)] {
@@ -99,7 +99,7 @@ fn a_device_by_whose_votes_alone_there_is_quorum_is_not_stopped() {
 }
 
 /// A node and its device taken off in one text.
-fn goes_with_the_dead(world: &World, number: u32) -> Result<(), Refusal> {
+fn is_removed_with_dead_nodes(world: &World, number: u32) -> Result<(), Refusal> {
     taken_off(world, |text| remove_node(&remove_device(text).unwrap(), id(number)).unwrap())
 }
 
@@ -125,25 +125,25 @@ fn taken_off(world: &World, edit: impl FnOnce(&Document) -> Document) -> Result<
     let plan = Plan::proposed(Some(start), 1, String::new(), vec![stage]);
     let desired = in_effect(&world.desired, &world.observed);
     let leaving = leaving(&desired, &world.observed);
-    let case = Case::read(&plan, (&desired, &leaving), &world.observed).unwrap();
+    let case = GuardInput::read(&plan, (&desired, &leaving), &world.observed).unwrap();
     arithmetic_is_known(&case)?;
-    nobody_casts_meanwhile(&case).and_then(|()| nodes_have_quorum_alone(&case))
+    qdevice_does_not_vote_during_change(&case).and_then(|()| nodes_have_quorum_alone(&case))
 }
 
 #[test]
 fn a_dead_node_goes_together_with_votes_that_two_parts_cannot_both_have() {
-    assert_eq!(goes_with_the_dead(&widowed(2, &[2], AlgorithmWish::Auto), 2), Ok(()));
+    assert_eq!(is_removed_with_dead_nodes(&widowed(2, &[2], AlgorithmWish::Auto), 2), Ok(()));
     // Of four with three votes of the device, one node with them and two without could both be quorate.
     let unknown = Err(Refusal::ArithmeticUnknown { stage: 1 });
     let lms = World::running(4, &[0]).voting(AlgorithmWish::Lms).without(&[4]);
-    assert_eq!(goes_with_the_dead(&lms, 4), unknown);
+    assert_eq!(is_removed_with_dead_nodes(&lms, 4), unknown);
     // Nor where the node may be alive, the votes are not cast, or they stay.
     let mut lives = widowed(2, &[2], AlgorithmWish::Auto);
     lives.host(2).absence = None;
-    assert_eq!(goes_with_the_dead(&lives, 2), unknown);
+    assert_eq!(is_removed_with_dead_nodes(&lives, 2), unknown);
     let mut silent = widowed(2, &[2], AlgorithmWish::Auto);
     silent.host(1).device.casts = false;
-    assert_eq!(goes_with_the_dead(&silent, 2), unknown);
+    assert_eq!(is_removed_with_dead_nodes(&silent, 2), unknown);
     let stays = |text: &Document| remove_node(text, id(2)).unwrap();
     assert_eq!(taken_off(&widowed(2, &[2], AlgorithmWish::Auto), stays), unknown);
     // A device that goes alone is stopped before, whatever its votes.

@@ -3,11 +3,11 @@
 use super::{proposed, verdict};
 use crate::change::{Action, ConfText, Course, Parent, Risk, Stage};
 use crate::conf::{Document, SectionPath, edit};
-use crate::qdevice::AlgorithmWish;
 use crate::guard::{Refusal, guard};
 use crate::ids::ConfigVersion;
 use crate::plan::tests::recovery::{bereft, waiting};
 use crate::plan::tests::world::{World, host, id};
+use crate::qdevice::AlgorithmWish;
 
 /// Two of five are left, and hold 2 of 5 votes.
 fn lost() -> World {

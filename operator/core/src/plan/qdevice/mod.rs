@@ -11,20 +11,20 @@ mod source;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::builder::Draft;
-use super::baseline::InForce;
+use super::baseline::Baseline;
+use super::builder::PlanBuilder;
 use super::join::sealing_key;
+use super::managed_keys::ManagedKeys;
 use super::report::{Blocker, Obstacle};
 use super::votes;
-use super::managed_keys::Wishes;
 use crate::change::{Action, Plan, Proposed};
 use crate::conf::{Config, Node, QuorumDevice, edit};
 use crate::desired::DesiredCluster;
-use crate::qdevice::{
-    AlgorithmWish, Authority, CertificateView, DeviceView, DeviceWish, Voter, WantedDevice,
-};
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
+use crate::qdevice::{
+    AlgorithmWish, Authority, CertificateView, DesiredDevice, DeviceView, DeviceWish, Voter,
+};
 use crate::quorum::{expected, is_quorate, parts_meet};
 use source::Source;
 
@@ -34,14 +34,14 @@ pub(super) enum Goal<'a> {
     /// There is to be none.
     Off,
     /// It is to be this one.
-    On(Box<Wanted<'a>>),
+    On(Box<DesiredQdevice<'a>>),
     /// What is to be cannot be said. What is due before it does not wait for that.
     Unclear(Obstacle),
 }
 
 /// A device, and who is behind it.
 #[derive(Debug)]
-pub(super) struct Wanted<'a> {
+pub(super) struct DesiredQdevice<'a> {
     source: Source<'a>,
     address: IpAddr,
     entry: QuorumDevice,
@@ -52,7 +52,7 @@ pub(super) struct Wanted<'a> {
 pub(super) fn goal<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
 ) -> Option<Goal<'a>> {
     let wish = desired.device.as_ref()?;
     let wanted = match wanted(wish, desired, (observed, &ground.config)) {
@@ -65,8 +65,9 @@ pub(super) fn goal<'a>(
         }
         Ok(Some(wanted)) => wanted,
     };
-    let is_so =
-        |device: &DeviceView| wanted.certificate_of(device) == Held::InUse && device.enabled;
+    let is_so = |device: &DeviceView| {
+        wanted.certificate_of(device) == CertificateProgress::InUse && device.enabled
+    };
     let all = ground.up().all(|(_, member)| is_so(&member.view.device));
     let is_written = ground.config.quorum.device.as_ref() == Some(&wanted.entry);
     (!all || !is_written).then(|| Goal::On(Box::new(wanted)))
@@ -74,7 +75,7 @@ pub(super) fn goal<'a>(
 
 impl Goal<'_> {
     /// Whether it brings back a QDevice that was set up before and is disabled on some member now.
-    pub fn restores_votes(&self, ground: &InForce<'_>) -> bool {
+    pub fn restores_votes(&self, ground: &Baseline<'_>) -> bool {
         let is_disabled = |device: &DeviceView| device.certificate.is_some() && !device.enabled;
         matches!(self, Self::On(_))
             && ground.up().any(|(_, member)| is_disabled(&member.view.device))
@@ -96,11 +97,11 @@ impl Goal<'_> {
 pub(super) fn wishes(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
-) -> Wishes {
-    let Some(wish) = &desired.device else { return Wishes::new() };
+    ground: &Baseline<'_>,
+) -> ManagedKeys {
+    let Some(wish) = &desired.device else { return ManagedKeys::new() };
     let Ok(wanted) = wanted(wish, desired, (observed, &ground.config)) else {
-        return Wishes::new();
+        return ManagedKeys::new();
     };
     let pairs = |device: Option<&QuorumDevice>| {
         let pairs = device.into_iter().flat_map(QuorumDevice::pairs);
@@ -117,51 +118,54 @@ pub(super) fn wishes(
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &InForce<'_>,
+    ground: &Baseline<'_>,
     goal: &Goal<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
     votes::refuse_options(desired, ground)?;
-    let mut draft = Draft::new(desired, observed, ground)?;
+    let mut builder = PlanBuilder::new(desired, observed, ground)?;
     match goal {
         Goal::Off => {
-            take_off(&mut draft, observed)?;
-            put_away(&mut draft, desired, observed);
+            take_off(&mut builder, observed)?;
+            put_away(&mut builder, desired, observed);
         }
-        Goal::On(wanted) => put_on(&mut draft, wanted, observed)?,
+        Goal::On(wanted) => put_on(&mut builder, wanted, observed)?,
         Goal::Unclear(obstacle) => return Err(obstacle.clone()),
     }
     let members = super::hosts(ground.up().map(|(_, member)| member.node));
-    Ok(draft.finish(format!("On {members}: {}", goal.summary())))
+    Ok(builder.finish(format!("On {members}: {}", goal.summary())))
 }
 
 /// The stages after which a plan that moves members or votes has to do with nodes alone.
 pub(super) fn out_of_the_way(
-    draft: &mut Draft<'_>,
+    builder: &mut PlanBuilder<'_>,
     observed: &ObservedCluster,
 ) -> Result<(), Obstacle> {
-    if draft.config().quorum.device.is_none() {
+    if builder.config().quorum.device.is_none() {
         return Ok(());
     }
-    if !nodes_are_enough(draft) {
+    if !nodes_are_enough(builder) {
         let sentence = "the members that run have quorum by the vote of the QDevice alone, and what is due takes \
                         it away for a while: start the others first; one that was installed anew is powered off, and \
                         joins again by `kubectl pvecm host replace`";
         return Obstacle::stop(Blocker::NotQuorate, sentence);
     }
-    take_off(draft, observed)
+    take_off(builder, observed)
 }
 
 /// Whether a dead node can only be taken off together with the device: the remaining nodes are quorate only
 /// by the device's votes, and by their own once neither the dead node nor the device is expected. While that
 /// text spreads, a part that still counts the device's votes and a part that no longer does must not both be
 /// quorate.
-pub(super) fn goes_with_the_dead(draft: &Draft<'_>, dead: &HostName) -> Result<bool, Obstacle> {
-    let Some(device) = &draft.config().quorum.device else { return Ok(false) };
-    if nodes_are_enough(draft) {
+pub(super) fn is_removed_with_dead_nodes(
+    builder: &PlanBuilder<'_>,
+    dead: &HostName,
+) -> Result<bool, Obstacle> {
+    let Some(device) = &builder.config().quorum.device else { return Ok(false) };
+    if nodes_are_enough(builder) {
         return Ok(false);
     }
-    let of_nodes = expected(&votes::of(draft.config()));
-    let running = u64::try_from(draft.group().len()).unwrap_or(u64::MAX);
+    let of_nodes = expected(&votes::of(builder.config()));
+    let running = u64::try_from(builder.group().len()).unwrap_or(u64::MAX);
     let left = of_nodes.saturating_sub(1);
     if !parts_meet((of_nodes, device.votes_of(of_nodes)), left, running) {
         let sentence = format!(
@@ -182,31 +186,31 @@ pub(super) fn goes_with_the_dead(draft: &Draft<'_>, dead: &HostName) -> Result<b
 }
 
 /// Whether the nodes that run have quorum with the device's votes expected and not cast.
-fn nodes_are_enough(draft: &Draft<'_>) -> bool {
-    let votes = votes::of(draft.config());
-    let up = votes.iter().filter(|(id, _)| draft.group().contains_key(id));
+fn nodes_are_enough(builder: &PlanBuilder<'_>) -> bool {
+    let votes = votes::of(builder.config());
+    let up = votes.iter().filter(|(id, _)| builder.group().contains_key(id));
     let present = up.map(|(_, votes)| u64::from(*votes)).sum();
-    is_quorate(present, expected(&votes) + votes::of_device(draft.config()))
+    is_quorate(present, expected(&votes) + votes::of_device(builder.config()))
 }
 
 /// Adds the stages that bring the device back at the end of such a plan, if the spec wants one. A later plan
 /// does it if the witness cannot do its part now, or if other nodes are still to join or leave.
 pub(super) fn back(
-    draft: &mut Draft<'_>,
+    builder: &mut PlanBuilder<'_>,
     desired: &DesiredCluster,
     observed: &ObservedCluster,
 ) -> Result<(), Obstacle> {
     let Some(wish) = &desired.device else { return Ok(()) };
-    let listed: BTreeSet<_> = draft.config().nodes.iter().map(|node| &node.name).collect();
-    let is_missing = |node: &Node| !draft.group().contains_key(&node.id);
+    let listed: BTreeSet<_> = builder.config().nodes.iter().map(|node| &node.name).collect();
+    let is_missing = |node: &Node| !builder.group().contains_key(&node.id);
     if listed != desired.nodes.iter().map(|node| &node.name).collect()
-        || draft.config().nodes.iter().any(is_missing)
+        || builder.config().nodes.iter().any(is_missing)
     {
         return Ok(());
     }
-    match wanted(wish, desired, (observed, draft.config())) {
-        Ok(Some(wanted)) if wanted.is_at_hand(draft, observed).is_ok() => {
-            put_on(draft, &wanted, observed)
+    match wanted(wish, desired, (observed, builder.config())) {
+        Ok(Some(wanted)) if wanted.is_at_hand(builder, observed).is_ok() => {
+            put_on(builder, &wanted, observed)
         }
         Ok(_) | Err(_) => Ok(()),
     }
@@ -214,7 +218,7 @@ pub(super) fn back(
 
 /// What is to be said of a device that is as it is wanted.
 pub(super) fn remarks(desired: &DesiredCluster) -> Vec<String> {
-    let Some(DeviceWish::Present(WantedDevice { voter, algorithm, .. })) = &desired.device else {
+    let Some(DeviceWish::Present(DesiredDevice { voter, algorithm, .. })) = &desired.device else {
         return Vec::new();
     };
     let voter = match voter {
@@ -242,12 +246,12 @@ fn wanted<'a>(
     wish: &'a DeviceWish,
     desired: &DesiredCluster,
     (observed, config): (&'a ObservedCluster, &Config),
-) -> Result<Option<Wanted<'a>>, Obstacle> {
+) -> Result<Option<DesiredQdevice<'a>>, Obstacle> {
     let DeviceWish::Present(device) = wish else { return Ok(None) };
     let Some(entry) = entry(device.algorithm, desired, config)? else { return Ok(None) };
     let (source, address) = Source::of(&device.voter, desired, observed)?;
     let entry = QuorumDevice { host: Some(address.to_string()), ..entry };
-    Ok(Some(Wanted { source, address, entry, generation: device.generation }))
+    Ok(Some(DesiredQdevice { source, address, entry, generation: device.generation }))
 }
 
 /// How a device votes for these nodes; `None`: none is wanted of them. Each daemon ends at its start where a node
@@ -295,7 +299,7 @@ fn entry(
 
 /// How far a node is with its certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Held {
+enum CertificateProgress {
     /// The daemon starts with it.
     InUse,
     /// It lies beside and is issued.
@@ -304,19 +308,20 @@ enum Held {
     Not,
 }
 
-impl Wanted<'_> {
+impl DesiredQdevice<'_> {
     /// Whether it votes once it is on the list. Nobody looks into a Secret for nodes that vote by it already: it may be
     /// deleted when all have their certificates.
     fn is_at_hand(
         &self,
-        draft: &Draft<'_>,
+        builder: &PlanBuilder<'_>,
         observed: &ObservedCluster,
     ) -> Result<Option<&Authority>, Obstacle> {
         let is_same = |before: &QuorumDevice| before.host == self.entry.host;
-        let has_one = |device: &DeviceView| self.certificate_of(device) == Held::InUse;
+        let has_one =
+            |device: &DeviceView| self.certificate_of(device) == CertificateProgress::InUse;
         let goes_on = matches!(self.source, Source::Secret { .. })
-            && draft.device_before().is_some_and(is_same)
-            && members(draft, observed).iter().all(|(_, device)| has_one(device));
+            && builder.device_before().is_some_and(is_same)
+            && members(builder, observed).iter().all(|(_, device)| has_one(device));
         match self.source.is_ready() {
             Ok(authority) => Ok(Some(authority)),
             Err(_) if goes_on => Ok(None),
@@ -324,7 +329,7 @@ impl Wanted<'_> {
         }
     }
 
-    fn certificate_of(&self, device: &DeviceView) -> Held {
+    fn certificate_of(&self, device: &DeviceView) -> CertificateProgress {
         let authority = self.source.authority();
         // A witness that says nothing of its own certificate has not said that it has another one.
         let fits = |held: &CertificateView| {
@@ -333,71 +338,75 @@ impl Wanted<'_> {
         };
         let laid = device.laid.as_ref().filter(|laid| fits(&laid.certificate));
         if device.certificate.as_ref().is_some_and(fits) {
-            Held::InUse
+            CertificateProgress::InUse
         } else if laid.is_some_and(|laid| laid.request.is_none()) {
-            Held::Laid
+            CertificateProgress::Laid
         } else {
-            Held::Not
+            CertificateProgress::Not
         }
     }
 }
 
 /// The stages that put it on, whatever is there now.
 fn put_on(
-    draft: &mut Draft<'_>,
-    wanted: &Wanted<'_>,
+    builder: &mut PlanBuilder<'_>,
+    wanted: &DesiredQdevice<'_>,
     observed: &ObservedCluster,
 ) -> Result<(), Obstacle> {
-    let authority = wanted.is_at_hand(draft, observed)?;
-    let members = members(draft, observed);
-    let held = |want: Held| {
+    let authority = wanted.is_at_hand(builder, observed)?;
+    let members = members(builder, observed);
+    let held = |want: CertificateProgress| {
         let those = members.iter().filter(|(_, device)| wanted.certificate_of(device) == want);
         those.map(|(host, _)| host.clone()).collect::<Vec<_>>()
     };
     // Who asks for a certificate tries the address first. So a wrong one is found while the old device still votes.
-    let moves = draft.device_before().is_some_and(|before| before.host != wanted.entry.host);
-    let asking = if moves { draft.group().values().cloned().collect() } else { held(Held::Not) };
+    let moves = builder.device_before().is_some_and(|before| before.host != wanted.entry.host);
+    let asking = if moves {
+        builder.group().values().cloned().collect()
+    } else {
+        held(CertificateProgress::Not)
+    };
     if let Some(authority) = authority.filter(|_| !asking.is_empty()) {
-        certify(draft, (wanted, authority), (&asking, observed))?;
+        certify(builder, (wanted, authority), (&asking, observed))?;
     }
-    let written = draft.config().quorum.device.as_ref() == Some(&wanted.entry);
+    let written = builder.config().quorum.device.as_ref() == Some(&wanted.entry);
     let starting: Vec<_> = if written {
-        let laid = [asking, held(Held::Laid)].concat();
+        let laid = [asking, held(CertificateProgress::Laid)].concat();
         let off = members.iter().filter(|(_, device)| !device.enabled).map(|(host, _)| host);
         let starts = |host: &&HostName| laid.contains(host) || off.clone().any(|off| off == *host);
         members.iter().map(|(host, _)| host).filter(starts).cloned().collect()
     } else {
-        stop(draft, observed);
-        let links = draft.links().clone();
+        stop(builder, observed);
+        let links = builder.links().clone();
         let summary = format!("Add the QDevice at {}: {}", wanted.address, words(&wanted.entry));
-        draft.write(summary, &links, |text| edit::set_device(text, &wanted.entry))?;
+        builder.write(summary, &links, |text| edit::set_device(text, &wanted.entry))?;
         members.iter().map(|(host, _)| host.clone()).collect()
     };
     if !starting.is_empty() {
         let summary =
             format!("Start corosync-qdevice on {}, until its votes count", list(&starting));
-        draft.local(summary, each(&starting, &Action::StartDevice {}));
+        builder.local(summary, each(&starting, &Action::StartDevice {}));
     }
     Ok(())
 }
 
 /// The stages in which these hosts get a certificate each.
 fn certify(
-    draft: &mut Draft<'_>,
-    (wanted, authority): (&Wanted<'_>, &Authority),
+    builder: &mut PlanBuilder<'_>,
+    (wanted, authority): (&DesiredQdevice<'_>, &Authority),
     (asking, observed): (&[HostName], &ObservedCluster),
 ) -> Result<(), Obstacle> {
-    let Wanted { source, address, entry: _, generation } = wanted;
-    let cluster = draft.config().cluster_name.clone();
+    let DesiredQdevice { source, address, entry: _, generation } = wanted;
+    let cluster = builder.config().cluster_name.clone();
     let (witness, generation) = (*address, *generation);
     let (hosts, authority) = (list(asking), authority.certificate.clone());
     match source {
         Source::Witness(name, _) => {
             let request = Action::RequestCertificate { cluster, authority, witness, generation };
             let summary = format!("Make keys on {hosts} and ask {name} for certificates");
-            draft.local(summary, each(asking, &request));
+            builder.local(summary, each(asking, &request));
             let summary = format!("Take the certificates that {name} issued on {hosts}");
-            draft.local(summary, each(asking, &Action::TakeCertificate {}));
+            builder.local(summary, each(asking, &Action::TakeCertificate {}));
         }
         Source::Secret { name, .. } => {
             let import = |host: &HostName| {
@@ -415,7 +424,7 @@ fn certify(
             let actions = asking.iter().map(import).collect::<Result<_, Obstacle>>()?;
             let summary =
                 format!("Take the certificate for {source} from the Secret {name} on {hosts}");
-            draft.local(summary, actions);
+            builder.local(summary, actions);
         }
     }
     Ok(())
@@ -426,45 +435,45 @@ fn words(entry: &QuorumDevice) -> String {
 }
 
 /// The stages that take it off, whatever is there now.
-fn take_off(draft: &mut Draft<'_>, observed: &ObservedCluster) -> Result<(), Obstacle> {
-    stop(draft, observed);
-    if draft.config().quorum.device.is_some() {
-        let links = draft.links().clone();
-        draft.write("Take the QDevice out".to_owned(), &links, edit::remove_device)?;
+fn take_off(builder: &mut PlanBuilder<'_>, observed: &ObservedCluster) -> Result<(), Obstacle> {
+    stop(builder, observed);
+    if builder.config().quorum.device.is_some() {
+        let links = builder.links().clone();
+        builder.write("Take the QDevice out".to_owned(), &links, edit::remove_device)?;
     }
     Ok(())
 }
 
 /// Daemons whose device the text has no more.
-pub(super) fn stop_without_text(draft: &mut Draft<'_>, observed: &ObservedCluster) {
-    stop(draft, observed);
+pub(super) fn stop_without_text(builder: &mut PlanBuilder<'_>, observed: &ObservedCluster) {
+    stop(builder, observed);
 }
 
 /// Nobody stops twice in one plan: what was stopped before the text lost its device is off.
-fn stop(draft: &mut Draft<'_>, observed: &ObservedCluster) {
-    if draft.has_action(&Action::StopDevice {}) {
+fn stop(builder: &mut PlanBuilder<'_>, observed: &ObservedCluster) {
+    if builder.has_action(&Action::StopDevice {}) {
         return;
     }
-    let members = members(draft, observed);
+    let members = members(builder, observed);
     let running = members.iter().filter(|(_, device)| is_there(device));
     let running: Vec<_> = running.map(|(host, _)| host.clone()).collect();
     if !running.is_empty() {
         let summary = format!("Stop corosync-qdevice on {}", list(&running));
-        draft.local(summary, each(&running, &Action::StopDevice {}));
+        builder.local(summary, each(&running, &Action::StopDevice {}));
     }
 }
 
 /// Keys and certificates go only where no device is wanted at all.
-fn put_away(draft: &mut Draft<'_>, desired: &DesiredCluster, observed: &ObservedCluster) {
+fn put_away(builder: &mut PlanBuilder<'_>, desired: &DesiredCluster, observed: &ObservedCluster) {
     if !desired.device.as_ref().is_some_and(forgets) {
         return;
     }
-    let members = members(draft, observed);
+    let members = members(builder, observed);
     let holding = members.iter().filter(|(_, device)| has_any(device));
     let holding: Vec<_> = holding.map(|(host, _)| host.clone()).collect();
     if !holding.is_empty() {
         let summary = format!("Put the certificates of the QDevice away on {}", list(&holding));
-        draft.local(summary, each(&holding, &Action::PutDeviceAway {}));
+        builder.local(summary, each(&holding, &Action::PutDeviceAway {}));
     }
 }
 
@@ -484,9 +493,9 @@ const fn has_any(device: &DeviceView) -> bool {
 }
 
 /// The members of the draft, with what they say of the device.
-fn members(draft: &Draft<'_>, observed: &ObservedCluster) -> Vec<(HostName, DeviceView)> {
+fn members(builder: &PlanBuilder<'_>, observed: &ObservedCluster) -> Vec<(HostName, DeviceView)> {
     let device = |host: &HostName| observed.hosts.get(host).map(|view| view.device.clone());
-    let members = draft.group().values();
+    let members = builder.group().values();
     members.map(|host| (host.clone(), device(host).unwrap_or_default())).collect()
 }
 

@@ -5,9 +5,9 @@ use std::net::IpAddr;
 
 use super::super::report::{Blocker, Obstacle};
 use crate::desired::DesiredCluster;
-use crate::qdevice::{Authority, SecretView, Voter, WitnessView};
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
+use crate::qdevice::{Authority, SecretView, Voter, WitnessView};
 
 /// Who votes, and where certificates for it come from.
 #[derive(Debug)]

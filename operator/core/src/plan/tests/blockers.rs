@@ -2,9 +2,9 @@
 
 use super::world::{World, host, id, link, wanted_link};
 use crate::conf::{Cipher, Hash, TotemOptions};
-use crate::join_requirements::StrayName;
 use crate::ha::HaState;
 use crate::ids::{ConfigVersion, Fingerprint};
+use crate::join_requirements::StrayName;
 use crate::observed::{Claim, FileView};
 use crate::plan::{Blocker, State, plan};
 

@@ -8,7 +8,7 @@ use crate::desired::Drift;
 use crate::drift::HostDrift;
 use crate::guard::{Refusal, guard};
 use crate::ids::{ConfigVersion, Digest};
-use crate::observed::Met;
+use crate::observed::LastSynced;
 use crate::plan::{Blocker, State, plan};
 
 fn drift(key: &str, values: [&str; 3]) -> HostDrift {
@@ -153,7 +153,7 @@ fn with_report_a_cluster_that_was_only_adopted_keeps_what_a_person_edits() {
     world.observed.left = None;
     world.desired.rollout.drift = Drift::Report;
     let digest = world.observed.file_in_force().unwrap().digest;
-    world.observed.met = Some(Met { generation: 1, digest });
+    world.observed.met = Some(LastSynced { generation: 1, digest });
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
     world.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Reported);

@@ -4,9 +4,9 @@ use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host, link, wanted_link};
 use crate::change::Risk;
 use crate::conf::{IpVersion, LinkMode};
-use crate::qdevice::AlgorithmWish;
 use crate::guard::{Refusal, guard};
 use crate::plan::{Blocker, State, forecast, plan};
+use crate::qdevice::AlgorithmWish;
 
 /// n1 to n3 run. The spec names n4 in place of n3.
 fn replacing() -> World {

@@ -8,8 +8,8 @@ use crate::conf::{
     Cipher, Compression, Debugging, Hash, IP_VERSION, IpVersion, LINK_MODE, LinkMode,
     LoggingOptions, Priority, Switch, TotemOptions,
 };
-use crate::link_quality::Limits;
 use crate::guard::guard;
+use crate::link_quality::Limits;
 use crate::plan::{Blocker, State, plan};
 
 /// Everything of a plan that somebody may want to review.

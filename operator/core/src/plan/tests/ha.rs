@@ -5,7 +5,7 @@ use crate::change::{Action, Plan, Proposed, Risk, Stage};
 use crate::desired::HighAvailability;
 use crate::guard::guard;
 use crate::ha::HaState;
-use crate::plan::baseline::{Ground, look};
+use crate::plan::baseline::{StartingState, look};
 use crate::plan::report::Obstacle;
 use crate::plan::{Blocker, ha, plan};
 
@@ -27,7 +27,7 @@ fn bracketed(world: &World, risks: [Risk; 2]) -> Result<Plan<Proposed>, Obstacle
     for (stage, risk) in plain.stages.iter_mut().zip(risks) {
         stage.risk = risk;
     }
-    let Ok(Ground::Cluster(ground)) = look(&world.desired, &[], &world.observed) else {
+    let Ok(StartingState::Cluster(ground)) = look(&world.desired, &[], &world.observed) else {
         panic!("no cluster")
     };
     ha::bracketed(plain, &world.desired, &ground)

@@ -4,8 +4,8 @@ use super::goldens::{blocks, proven};
 use super::world::{World, link, moved, wanted_link};
 use crate::adopt::adopt;
 use crate::datacenter::{DatacenterView, Traffic, TransferType, TransferWish};
-use crate::join_requirements::root_login_refusal;
 use crate::guard::guard;
+use crate::join_requirements::root_login_refusal;
 use crate::plan::{Blocker, State, plan};
 
 /// A cluster of n1 and n2 that n3 is to join.

@@ -6,12 +6,12 @@ use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, Course, Plan, Proposed, Stage};
 use crate::conf::{Config, LinkMode};
-use crate::qdevice::{
-    AlgorithmWish, Authority, CertificateView, DeviceView, DeviceWish, LaidView, SecretView, Voter,
-    WantedDevice, WitnessView,
-};
 use crate::ids::Digest;
-use crate::plan::{Blocker, is_managed, plan, managed_keys};
+use crate::plan::{Blocker, is_managed, plan, wishes};
+use crate::qdevice::{
+    AlgorithmWish, Authority, CertificateView, DesiredDevice, DeviceView, DeviceWish, SecretView,
+    StagedCertificateView, Voter, WitnessView,
+};
 
 /// The votes that a text expects of a device.
 pub(crate) fn device_votes(config: &Config) -> u64 {
@@ -29,7 +29,7 @@ impl World {
     pub fn witnessed(mut self, algorithm: AlgorithmWish) -> Self {
         let voter = Voter::Managed { witness: "w1".parse().unwrap(), address: None };
         self.desired.device =
-            Some(DeviceWish::Present(WantedDevice { voter, algorithm, generation: 0 }));
+            Some(DeviceWish::Present(DesiredDevice { voter, algorithm, generation: 0 }));
         self.observed.witness = Some(WitnessView {
             connected: true,
             unreadable: None,
@@ -58,7 +58,7 @@ impl World {
         self.observed.witness.as_mut().unwrap()
     }
 
-    pub fn wanted(&mut self) -> &mut WantedDevice {
+    pub fn wanted(&mut self) -> &mut DesiredDevice {
         match self.desired.device.as_mut() {
             Some(DeviceWish::Present(device)) => device,
             Some(DeviceWish::Absent) | None => panic!("no device is wanted"),
@@ -83,14 +83,16 @@ impl World {
                     Action::RequestCertificate { authority, generation, .. } => {
                         let authority = Digest::of(authority.as_bytes());
                         let certificate = CertificateView { authority, generation: *generation };
-                        device.laid =
-                            Some(LaidView { certificate, request: Some("asks".to_owned()) });
+                        device.laid = Some(StagedCertificateView {
+                            certificate,
+                            request: Some("asks".to_owned()),
+                        });
                     }
                     Action::TakeCertificate {} => device.laid.as_mut().unwrap().request = None,
                     Action::ImportCertificate { authority, generation, .. } => {
                         let authority = Digest::of(authority.as_bytes());
                         let certificate = CertificateView { authority, generation: *generation };
-                        device.laid = Some(LaidView { certificate, request: None });
+                        device.laid = Some(StagedCertificateView { certificate, request: None });
                     }
                     Action::StartDevice {} => {
                         if let Some(laid) = device.laid.take() {
@@ -340,8 +342,9 @@ fn what_lies_there_already_is_not_asked_for_again() {
     let mut world = of_two().witnessed(AlgorithmWish::Auto);
     let certificate =
         CertificateView { authority: authority("w1's own").fingerprint, generation: 0 };
-    world.host(1).device.laid = Some(LaidView { certificate, request: None });
-    world.host(2).device.laid = Some(LaidView { certificate, request: Some("asks".to_owned()) });
+    world.host(1).device.laid = Some(StagedCertificateView { certificate, request: None });
+    world.host(2).device.laid =
+        Some(StagedCertificateView { certificate, request: Some("asks".to_owned()) });
     let planned = proven(&world);
     assert_eq!(planned.stages[0].actions.keys().collect::<Vec<_>>(), [&host(2)]);
     round(&mut world);

@@ -10,10 +10,10 @@ use crate::guard::{Refusal, guard};
 use crate::ha::HaState;
 use crate::ids::Digest;
 use crate::inventory::InventoryState;
-use crate::removed_nodes::is_listed;
 use crate::observed::{Absence, Claim, FileView};
 use crate::plan::{Blocker, State, plan};
 use crate::references::{Reference, ReferenceKind};
+use crate::removed_nodes::is_listed;
 
 /// A cluster of so many nodes, and a spec of the first of them.
 fn shrinking(from: u32, to: usize) -> World {

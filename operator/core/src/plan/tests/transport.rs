@@ -4,7 +4,7 @@ use super::goldens::{round, settles};
 use super::world::{World, host, id, link, wanted_link};
 use crate::conf::{Cipher, Config, Document, Hash, IP_VERSION, IpVersion, TRANSPORT, Transport};
 use crate::ids::Digest;
-use crate::plan::{Blocker, State, plan, managed_keys};
+use crate::plan::{Blocker, State, plan, wishes};
 
 /// Three nodes on udpu, with what corosync 2 left in their file, and a spec that says so.
 pub(crate) fn on_udpu(nodes: u32) -> World {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{Action, ConfText, Course, Plan, Risk, Stage};
 use crate::conf::{
-    Config, Document, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, create,
+    Config, Document, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form,
     values_at_start,
 };
 use crate::datacenter::{DatacenterView, Traffic};
@@ -12,13 +12,13 @@ use crate::desired::{
     Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, MaxRisk, Removal,
     Rollout,
 };
-use crate::qdevice::DeviceView;
-use crate::join_requirements::Fitness;
 use crate::ha::HaState;
 use crate::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};
 use crate::inventory::InventoryState;
+use crate::join_requirements::Fitness;
 use crate::observed::{Absence, Claim, FileView, HostView, KeyView, ObservedCluster};
 use crate::plan::tests::qdevice::device_votes;
+use crate::qdevice::DeviceView;
 use crate::quorum::{expected, is_quorate, needed_by};
 
 /// A spec and the hosts that it speaks of.

@@ -1,7 +1,7 @@
 //! The exchange of the authkey: when a host lays which key, and what nobody may do before all have.
 
-use super::super::message::{Key, KeyWord, Keys, Phase};
-use super::super::{Effect, InForce};
+use super::super::message::{AuthkeyState, Key, Keys, Phase};
+use super::super::{Effect, WhichConfig};
 use super::{ALONE_MS, Machine, RETRY_MS};
 use crate::ids::NodeId;
 
@@ -39,7 +39,7 @@ pub(super) struct Exchange {
     /// Since when the old key lies here again.
     back_at: Option<u64>,
     /// What was said last.
-    said: Option<KeyWord>,
+    said: Option<AuthkeyState>,
 }
 
 impl Exchange {
@@ -61,7 +61,7 @@ impl Exchange {
 
 impl Machine {
     /// What this host says of its keys.
-    pub(super) fn key_word(&mut self) -> Option<KeyWord> {
+    pub(super) fn authkey_state(&mut self) -> Option<AuthkeyState> {
         let word = self.key_word_now();
         if let Some(exchange) = &mut self.exchange {
             exchange.said = word;
@@ -69,9 +69,9 @@ impl Machine {
         word
     }
 
-    fn key_word_now(&self) -> Option<KeyWord> {
+    fn key_word_now(&self) -> Option<AuthkeyState> {
         let Keys { old, new, .. } = self.exchange.as_ref()?.keys;
-        Some(KeyWord { old, new, lies: self.lies(), asks: self.asks() })
+        Some(AuthkeyState { old, new, lies: self.lies(), asks: self.asks() })
     }
 
     /// The key that lies here for sure.
@@ -183,7 +183,7 @@ impl Machine {
     /// The writer, from the moment that all went until it has written.
     fn waits_for_keys(&self) -> bool {
         let writes = self.writer == Some(self.setup.me) && !self.wrote;
-        writes && self.setup.in_force == InForce::Parent && self.tally.all_went()
+        writes && self.setup.in_force == WhichConfig::Parent && self.tally.all_went()
     }
 
     /// Notices a host that does not lay the new key.
@@ -202,7 +202,7 @@ impl Machine {
     }
 
     /// Lays the new key, and says whether it lies everywhere. The text is written only then.
-    pub(super) fn new_key_lies(&mut self) -> bool {
+    pub(super) fn new_key_is_on_disk(&mut self) -> bool {
         if self.exchange.is_none() {
             return true;
         }
@@ -217,14 +217,14 @@ impl Machine {
 
     /// Lays the old key, and says whether it lies everywhere where a daemon can be asked to read it. What
     /// undoes the stage is written only then.
-    pub(super) fn old_key_lies(&mut self, over_parent: bool) -> bool {
+    pub(super) fn old_key_is_on_disk(&mut self, over_parent: bool) -> bool {
         if self.exchange.is_none() {
             return true;
         }
-        let unwritten = !over_parent && self.setup.in_force == InForce::Parent;
+        let unwritten = !over_parent && self.setup.in_force == WhichConfig::Parent;
         // Either nothing was written, or somebody has asked before.
         let others = self.tally.any(|p| matches!(p, Phase::RolledBack { .. }));
-        let is_back = |(id, word, against): (NodeId, KeyWord, bool)| {
+        let is_back = |(id, word, against): (NodeId, AuthkeyState, bool)| {
             id != self.setup.me && against && word.lies == Some(Key::Old) && self.is_member(id)
         };
         let under_way = self.tally.keys().any(is_back);
@@ -248,7 +248,7 @@ impl Machine {
     /// Whether the stage's text has been replaced since, by the text that undoes the stage or by a person's: all
     /// daemons read their files and keys with that write.
     fn was_read_since(&self) -> bool {
-        matches!(self.setup.in_force, InForce::Back | InForce::Other)
+        matches!(self.setup.in_force, WhichConfig::Back | WhichConfig::Other)
     }
 
     /// Whoever holds the lock keeps it until all members have laid the old key, also one whose agent starts
@@ -284,7 +284,7 @@ impl Machine {
     }
 
     fn members_without_old(&self) -> impl Iterator<Item = NodeId> {
-        let without = |(id, word, _): &(NodeId, KeyWord, bool)| {
+        let without = |(id, word, _): &(NodeId, AuthkeyState, bool)| {
             word.lies != Some(Key::Old) && self.is_member(*id)
         };
         self.tally.keys().filter(without).map(|(id, ..)| id)
@@ -337,7 +337,7 @@ impl Machine {
         let key = self.final_key();
         let Some(exchange) = &mut self.exchange else { return };
         // The stage's text brought the new key, and no text has followed with which the old one was read.
-        exchange.late |= key == Key::Old && self.setup.in_force == InForce::New;
+        exchange.late |= key == Key::Old && self.setup.in_force == WhichConfig::New;
         if exchange.lies != Some(key) {
             exchange.late = true;
             exchange.laying = true;

@@ -2,7 +2,7 @@
 
 use super::super::message::Phase;
 use super::super::tally::{has_gone, is_against};
-use super::super::{Effect, InForce};
+use super::super::{Effect, WhichConfig};
 use super::{ALONE_MS, LEADER_SILENT_MS, Machine, PREPARE_MS};
 use crate::change::Course;
 
@@ -33,7 +33,7 @@ impl Machine {
             Some(Phase::Prepared { .. }) => self.step_prepared(),
             Some(Phase::GaveUp { .. }) if self.tally.begins() || self.was_written() => self.go(),
             Some(Phase::Going | Phase::Holds) => self.step_acting(),
-            Some(Phase::RollingBack { .. }) => self.step_undoing(),
+            Some(Phase::RollingBack { .. }) => self.step_rollback(),
             Some(Phase::Sealed) => self.try_keys(),
             Some(_) | None => {}
         }
@@ -53,7 +53,7 @@ impl Machine {
             let sentence = self.tally.reason(failed).unwrap_or_default().to_owned();
             self.finish(&Phase::Failed { sentence });
         } else if self.tally.undone() && !self.phase.as_ref().is_some_and(is_against) {
-            self.follow_undo();
+            self.follow_rollback();
         } else {
             return false;
         }
@@ -105,7 +105,7 @@ impl Machine {
     /// Somebody wrote, so the vote to begin was won, even where this host slept through it.
     fn was_written(&self) -> bool {
         let writes = matches!(self.setup.course, Course::Write | Course::Datacenter);
-        writes && self.setup.in_force == InForce::New
+        writes && self.setup.in_force == WhichConfig::New
     }
 
     /// Whether a text goes into /etc/pve in this stage.
@@ -121,15 +121,15 @@ impl Machine {
         self.notice_late_keys();
         self.stop_if_all_went();
         if self.tally.any(is_against) {
-            self.follow_undo();
+            self.follow_rollback();
         } else if let Some(why) = self.reason_to_undo() {
-            self.vote_undo(why);
+            self.vote_rollback(why);
         } else if matches!(self.phase, Some(Phase::Holds))
             && self.view.quorate
             && self.tally.unheld().is_none()
         {
             self.enter(Phase::Sealed);
-        } else if self.new_key_lies() {
+        } else if self.new_key_is_on_disk() {
             self.write_if_due();
         }
     }
@@ -161,7 +161,7 @@ impl Machine {
         let due = self.writes_text()
             && self.may_write_text()
             && !self.wrote
-            && self.setup.in_force == InForce::Parent
+            && self.setup.in_force == WhichConfig::Parent
             && self.tally.begins()
             && self.may_begin();
         if due {

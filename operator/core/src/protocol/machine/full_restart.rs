@@ -1,7 +1,7 @@
 //! A stage for which everybody stops: with which text this host starts its daemon, and when.
 
 use super::super::message::Phase;
-use super::super::{Effect, InForce};
+use super::super::{Effect, WhichConfig};
 use super::{LEADER_SILENT_MS, Machine};
 
 /// How long a host that is alone tries one text: 32 nodes need 38 s to find each other (facts/corosync.md 3).
@@ -14,7 +14,7 @@ const START_AGAIN_MS: u64 = 5_000;
 
 /// What this host does with its daemon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Hand {
+enum DaemonAction {
     Free,
     Starts,
     /// The outcome is told: the daemon is the affair of whoever stops or starts it.
@@ -23,29 +23,29 @@ enum Hand {
 
 /// This host's part in an outage.
 #[derive(Debug, Clone)]
-pub(super) struct Outage {
+pub(super) struct FullRestart {
     /// Everybody has voted to begin: this host stopped, or is about to.
     pub stopped: bool,
     /// The text on the own disk, if the daemon runs it; nobody knows while and after it is started, until
     /// the next look.
-    runs: InForce,
+    runs: WhichConfig,
     /// Everything but /etc/pve was as it should be at the last look.
     fits: bool,
-    hand: Hand,
+    hand: DaemonAction,
     /// The text of the last start, and when the same may be tried again.
-    started: Option<InForce>,
+    started: Option<WhichConfig>,
     start_again_at: u64,
     /// The outcome, told once the daemon runs what belongs to it.
     untold: Option<Phase>,
 }
 
-impl Outage {
-    pub(super) fn new(runs: InForce, stopped: bool) -> Self {
+impl FullRestart {
+    pub(super) fn new(runs: WhichConfig, stopped: bool) -> Self {
         Self {
             stopped,
             runs,
             fits: false,
-            hand: Hand::Free,
+            hand: DaemonAction::Free,
             started: None,
             start_again_at: 0,
             untold: None,
@@ -64,7 +64,7 @@ impl Machine {
         self.outage.as_ref().is_some_and(|outage| outage.stopped)
     }
 
-    pub(super) fn daemon_runs(&mut self, text: InForce) {
+    pub(super) fn daemon_runs(&mut self, text: WhichConfig) {
         if let Some(outage) = &mut self.outage {
             outage.runs = text;
         }
@@ -72,9 +72,9 @@ impl Machine {
 
     pub(super) fn daemon_started(&mut self, result: &Result<(), String>) {
         let again_at = self.now + START_AGAIN_MS;
-        let starts = |outage: &&mut Outage| outage.hand == Hand::Starts;
+        let starts = |outage: &&mut FullRestart| outage.hand == DaemonAction::Starts;
         let Some(outage) = self.outage.as_mut().filter(starts) else { return };
-        (outage.hand, outage.start_again_at) = (Hand::Free, again_at);
+        (outage.hand, outage.start_again_at) = (DaemonAction::Free, again_at);
         if let Err(why) = result {
             self.unheld = Some(why.clone());
         }
@@ -96,8 +96,9 @@ impl Machine {
     pub(super) fn own_disk_is_back(&self) -> bool {
         let untouched = !self.restored && !self.has_stopped();
         // Over what a person wrote meanwhile nothing is written, and that is to be said.
-        let edited = self.setup.in_force == InForce::Other;
-        let is_back = |outage: &Outage| untouched || edited || outage.runs == InForce::Back;
+        let edited = self.setup.in_force == WhichConfig::Other;
+        let is_back =
+            |outage: &FullRestart| untouched || edited || outage.runs == WhichConfig::Back;
         self.outage.as_ref().is_none_or(is_back)
     }
 
@@ -109,7 +110,7 @@ impl Machine {
         let Some(outage) = self.outage.as_mut().filter(|outage| due && !outage.stopped) else {
             return;
         };
-        if self.setup.in_force == InForce::Parent {
+        if self.setup.in_force == WhichConfig::Parent {
             outage.stopped = true;
             self.out.push(Effect::Persist(self.record()));
             self.say();
@@ -123,10 +124,12 @@ impl Machine {
     pub(super) fn steer(&mut self) {
         let wanted = self.wanted_text();
         let now = self.now;
-        let Some(outage) = self.outage.as_mut().filter(|o| o.hand == Hand::Free) else { return };
+        let Some(outage) = self.outage.as_mut().filter(|o| o.hand == DaemonAction::Free) else {
+            return;
+        };
         let Some(text) = wanted.filter(|text| *text != outage.runs) else {
             if let Some(outcome) = outage.untold.take() {
-                outage.hand = Hand::Off;
+                outage.hand = DaemonAction::Off;
                 self.report(&outcome);
             }
             return;
@@ -134,9 +137,9 @@ impl Machine {
         if outage.started == Some(text) && now < outage.start_again_at {
             return;
         }
-        (outage.hand, outage.started) = (Hand::Starts, Some(text));
-        (outage.runs, outage.fits) = (InForce::Other, false);
-        if text == InForce::Back && !self.restored {
+        (outage.hand, outage.started) = (DaemonAction::Starts, Some(text));
+        (outage.runs, outage.fits) = (WhichConfig::Other, false);
+        if text == WhichConfig::Back && !self.restored {
             self.restored = true;
             self.out.push(Effect::Persist(self.record()));
             self.say();
@@ -145,28 +148,32 @@ impl Machine {
     }
 
     /// The text that the own daemon is to run; `None`: whatever it runs.
-    fn wanted_text(&self) -> Option<InForce> {
+    fn wanted_text(&self) -> Option<WhichConfig> {
         let outage = self.outage.as_ref()?;
         let touched = outage.stopped || self.restored;
         match self.phase.as_ref()? {
-            Phase::Going | Phase::Holds => outage.stopped.then_some(InForce::New),
-            Phase::Sealed if self.alone_too_long() => Some(self.turn(InForce::New, InForce::Back)),
-            Phase::Sealed | Phase::Confirmed => Some(InForce::New),
+            Phase::Going | Phase::Holds => outage.stopped.then_some(WhichConfig::New),
+            Phase::Sealed if self.alone_too_long() => {
+                Some(self.turn(WhichConfig::New, WhichConfig::Back))
+            }
+            Phase::Sealed | Phase::Confirmed => Some(WhichConfig::New),
             // Whoever never stopped held nothing, so nobody waits for it under the new text.
             Phase::RollingBack { .. } if self.alone_too_long() && !touched => {
-                (outage.runs != InForce::Parent).then_some(InForce::Back)
+                (outage.runs != WhichConfig::Parent).then_some(WhichConfig::Back)
             }
             Phase::RollingBack { .. } if self.alone_too_long() => {
-                Some(self.turn(InForce::Back, InForce::New))
+                Some(self.turn(WhichConfig::Back, WhichConfig::New))
             }
-            Phase::RollingBack { .. } if self.tally.undone() => touched.then_some(InForce::Back),
-            Phase::RolledBack { .. } => touched.then_some(InForce::Back),
+            Phase::RollingBack { .. } if self.tally.undone() => {
+                touched.then_some(WhichConfig::Back)
+            }
+            Phase::RolledBack { .. } => touched.then_some(WhichConfig::Back),
             // It began here alone, and nobody else has left the text before it.
-            Phase::Unwritten { .. } => {
-                (self.restored && self.setup.in_force == InForce::Parent).then_some(InForce::Parent)
-            }
+            Phase::Unwritten { .. } => (self.restored
+                && self.setup.in_force == WhichConfig::Parent)
+                .then_some(WhichConfig::Parent),
             // What a person put there meanwhile stays.
-            Phase::Failed { .. } if outage.runs == InForce::New => Some(InForce::Back),
+            Phase::Failed { .. } if outage.runs == WhichConfig::New => Some(WhichConfig::Back),
             Phase::Failed { .. }
             | Phase::RollingBack { .. }
             | Phase::Prepared { .. }
@@ -176,7 +183,7 @@ impl Machine {
 
     /// Alone for long: hosts with different texts do not hear each other, so what the others decided has
     /// to be found out under both. Mostly the text that this host voted for.
-    fn turn(&self, own: InForce, other: InForce) -> InForce {
+    fn turn(&self, own: WhichConfig, other: WhichConfig) -> WhichConfig {
         let since = self.deadline.unwrap_or(self.now) + LEADER_SILENT_MS;
         let length = TURN_MS + SKEW_MS * u64::from(self.setup.me.get() % 8);
         let turn = self.now.saturating_sub(since) / length;
@@ -186,7 +193,7 @@ impl Machine {
     /// The daemon is nobody's affair here any more.
     pub(super) fn hands_off(&mut self) {
         if let Some(outage) = &mut self.outage {
-            outage.hand = Hand::Off;
+            outage.hand = DaemonAction::Off;
         }
     }
 

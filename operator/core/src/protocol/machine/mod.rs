@@ -2,17 +2,17 @@
 
 use super::message::{Message, Phase, Record};
 use super::tally::{Tally, has_gone};
-use super::{Effect, Event, InForce, Outcome, Setup, View};
+use super::{Effect, Event, Outcome, Setup, View, WhichConfig};
 use crate::change::Course;
 use crate::ids::NodeId;
 
 mod authkey;
-mod full_restart;
 mod forward;
+mod full_restart;
 mod rollback;
 
 use authkey::Exchange;
-use full_restart::Outage;
+use full_restart::FullRestart;
 
 /// How long a prepared host waits for the others.
 const PREPARE_MS: u64 = 10_000;
@@ -70,7 +70,7 @@ pub struct Machine {
     /// Where the stage exchanges the authkey.
     exchange: Option<Exchange>,
     /// Where everybody stops.
-    outage: Option<Outage>,
+    outage: Option<FullRestart>,
     out: Vec<Effect>,
 }
 
@@ -114,7 +114,7 @@ impl Machine {
             given_up: None,
             to_take_file: false,
             exchange: setup.keys.map(Exchange::new),
-            outage: stops.then(|| Outage::new(setup.runs, stopped)),
+            outage: stops.then(|| FullRestart::new(setup.runs, stopped)),
             out: Vec::new(),
             setup,
         }
@@ -264,7 +264,7 @@ impl Machine {
         self.writing = false;
         self.unlock();
         match result {
-            Ok(()) => self.setup.in_force = InForce::New,
+            Ok(()) => self.setup.in_force = WhichConfig::New,
             Err(why) => {
                 self.own_loss = true;
                 self.lost = Some(format!("{} could not write: {why}", self.me()));
@@ -295,19 +295,19 @@ impl Machine {
     fn probed(&mut self, result: &Result<(), String>) {
         self.unheld = result.as_ref().err().cloned();
         self.found_fit(result.is_ok());
-        let written = !self.is_outage() || self.setup.in_force == InForce::New;
+        let written = !self.is_outage() || self.setup.in_force == WhichConfig::New;
         let holds = result.is_ok() && self.view.quorate && written;
         if matches!(self.phase, Some(Phase::Going)) && holds {
             self.enter(Phase::Holds);
         }
     }
 
-    fn written_back(&mut self, result: &Result<InForce, String>) {
+    fn written_back(&mut self, result: &Result<WhichConfig, String>) {
         self.writing_back = false;
         self.write_back_again_at = self.now + RETRY_MS;
         let Ok(what) = *result else { return self.leave_to_others() };
         self.setup.in_force = what;
-        if what == InForce::Other && self.unfinished() {
+        if what == WhichConfig::Other && self.unfinished() {
             self.note_late();
             self.finish(&Phase::Failed {
                 sentence: "the file was changed by somebody else while the stage was undone"
@@ -358,7 +358,7 @@ impl Machine {
     fn say(&mut self) {
         self.said_at = self.now;
         if let Some(phase) = self.phase.clone() {
-            let key = self.key_word();
+            let key = self.authkey_state();
             self.out.push(Effect::Send(Message {
                 attempt: self.setup.attempt,
                 from: self.setup.me,
@@ -379,7 +379,8 @@ impl Machine {
 
     fn conclude(&mut self, outcome: &Phase) {
         self.keep_key();
-        let restored = self.restored && self.setup.in_force != InForce::Back && !self.is_outage();
+        let restored =
+            self.restored && self.setup.in_force != WhichConfig::Back && !self.is_outage();
         self.to_take_file = restored || self.is_late();
         self.take_file();
         self.report_when_running(outcome);

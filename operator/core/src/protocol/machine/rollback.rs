@@ -2,18 +2,18 @@
 
 use super::super::message::Phase;
 use super::super::tally::is_against;
-use super::super::{Effect, InForce};
+use super::super::{Effect, WhichConfig};
 use super::{ALONE_MS, LEADER_SILENT_MS, Machine};
 use crate::change::Course;
 
 impl Machine {
-    pub(super) fn follow_undo(&mut self) {
+    pub(super) fn follow_rollback(&mut self) {
         let why = self.tally.reason(is_against).unwrap_or_default().to_owned();
-        self.vote_undo(why);
+        self.vote_rollback(why);
     }
 
     /// The writer's vote says that it has no write in flight, so it waits for that.
-    pub(super) fn vote_undo(&mut self, sentence: String) {
+    pub(super) fn vote_rollback(&mut self, sentence: String) {
         if !self.writing {
             // A host that never went has no deadline yet, and may be cut off by the new text all the
             // same: its way back to its own disk begins now.
@@ -22,7 +22,7 @@ impl Machine {
         }
     }
 
-    pub(super) fn step_undoing(&mut self) {
+    pub(super) fn step_rollback(&mut self) {
         let restores = !self.restored && self.lies_on_disks() && !self.is_outage();
         if self.alone_too_long() && restores {
             self.restored = true;
@@ -35,7 +35,7 @@ impl Machine {
             return;
         }
         let over_parent = self.over_parent();
-        if !self.old_key_lies(over_parent) {
+        if !self.old_key_is_on_disk(over_parent) {
             return;
         }
         if self.settled(over_parent) {
@@ -74,12 +74,12 @@ impl Machine {
     pub(super) fn settled(&self, over_parent: bool) -> bool {
         let others = self.tally.any(|p| matches!(p, Phase::RolledBack { .. }));
         match self.setup.in_force {
-            InForce::Back => true,
+            WhichConfig::Back => true,
             // A host that stopped has to go on with a text above both, so somebody writes it.
-            InForce::Parent => !over_parent || (others && !self.is_outage()),
+            WhichConfig::Parent => !over_parent || (others && !self.is_outage()),
             // Others undid it, and what is there now came later.
-            InForce::Other => !self.setup.has_back || others,
-            InForce::New => !self.setup.has_back,
+            WhichConfig::Other => !self.setup.has_back || others,
+            WhichConfig::New => !self.setup.has_back,
         }
     }
 
@@ -129,7 +129,7 @@ impl Machine {
             self.finish(&Phase::Confirmed);
         } else if undoing || self.phase.is_none() {
         } else if no {
-            self.follow_undo();
+            self.follow_rollback();
             self.undo();
         } else if matches!(self.phase, Some(Phase::Going)) && self.past(0) && !member {
             let sentence = "not a quorate member in time".to_owned();

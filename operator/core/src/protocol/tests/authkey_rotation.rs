@@ -1,15 +1,15 @@
 //! One test per rule of the exchange of the authkey, on one machine of three.
 
-use super::harness::{Bench, keys, recovered, setup, undo, view};
+use super::harness::{Harness, keys, recovered, setup, undo, view};
 use crate::ids::Fingerprint;
-use crate::protocol::{Effect, Event, InForce, Key, KeyWord, Keys, Outcome, Phase, Setup};
+use crate::protocol::{AuthkeyState, Effect, Event, Key, Keys, Outcome, Phase, Setup, WhichConfig};
 
 const READY: Phase = Phase::Prepared { writable: true };
 const WRITE_BACK: Effect = Effect::WriteBack { over_parent: true };
 
-fn word(lies: Key, asks: Option<Key>) -> KeyWord {
+fn word(lies: Key, asks: Option<Key>) -> AuthkeyState {
     let Keys { old, new, lies } = keys(lies);
-    KeyWord { old, new, lies, asks }
+    AuthkeyState { old, new, lies, asks }
 }
 
 fn exchange(me: u32) -> Setup {
@@ -17,15 +17,15 @@ fn exchange(me: u32) -> Setup {
 }
 
 /// All are prepared.
-fn prepared(me: u32) -> Bench {
-    let mut bench = Bench::start(exchange(me));
+fn prepared(me: u32) -> Harness {
+    let mut bench = Harness::start(exchange(me));
     bench.on(Event::Checks(Ok(())));
     (1..=3).for_each(|from| bench.hear_key(from, READY, word(Key::Old, None)));
     bench
 }
 
 /// All went, and the writer, which is host 1, asks for the new key.
-fn gone(me: u32) -> Bench {
+fn gone(me: u32) -> Harness {
     let mut bench = prepared(me);
     if me == 1 {
         bench.on(Event::Locked(Ok(())));
@@ -36,7 +36,7 @@ fn gone(me: u32) -> Bench {
 }
 
 /// The new key lies everywhere, and the text is being written.
-fn writing() -> Bench {
+fn writing() -> Harness {
     let mut bench = gone(1);
     bench.on(Event::Laid(Ok(Key::New)));
     bench.hear_itself();
@@ -47,7 +47,7 @@ fn writing() -> Bench {
 }
 
 /// The text was written and is to be undone; who has voted for it so far says which key lies there.
-fn undoing(others: &[(u32, Key)]) -> Bench {
+fn undoing(others: &[(u32, Key)]) -> Harness {
     let mut bench = writing();
     bench.on(Event::Written(Ok(())));
     bench.on(Event::View(view([1, 2], true)));
@@ -83,12 +83,12 @@ fn hosts_that_do_not_have_the_same_two_keys_do_not_begin() {
     let other = Fingerprint::of(b"other");
     let plain = word(Key::Old, None);
     let pairs = [
-        (KeyWord { old: other, ..plain }, "another authkey"),
-        (KeyWord { new: other, ..plain }, "another new authkey"),
+        (AuthkeyState { old: other, ..plain }, "another authkey"),
+        (AuthkeyState { new: other, ..plain }, "another new authkey"),
     ];
     for (strange, what) in pairs {
         for me in 1..=3 {
-            let mut bench = Bench::start(exchange(me));
+            let mut bench = Harness::start(exchange(me));
             bench.on(Event::Checks(Ok(())));
             bench.hear_key(3, READY, strange);
             (1..=2).for_each(|from| bench.hear_key(from, READY, word(Key::Old, None)));
@@ -155,7 +155,7 @@ fn a_host_whose_disk_takes_no_key_ends_the_stage() {
 
 #[test]
 fn nobody_says_which_key_lies_while_one_is_laid_or_after_that_failed() {
-    let says = |bench: &Bench| {
+    let says = |bench: &Harness| {
         bench.done.iter().rev().find_map(|effect| match effect {
             Effect::Send(message) => message.key,
             _other => None,
@@ -236,7 +236,7 @@ fn the_text_that_undoes_is_written_only_when_the_old_key_lies_on_every_member() 
     assert!(!bench.did(&WRITE_BACK));
     bench.hear_key(3, undo(), word(Key::Old, None));
     assert!(bench.did(&WRITE_BACK));
-    bench.on(Event::WrittenBack(Ok(InForce::Back)));
+    bench.on(Event::WrittenBack(Ok(WhichConfig::Back)));
     assert!(matches!(bench.outcome(), Some(Outcome::RolledBack(_))));
     assert!(bench.did(&Effect::KeepKey(Key::Old)) && bench.did(&Effect::Unlock));
 }
@@ -246,7 +246,7 @@ fn a_host_that_does_not_lead_lays_the_old_key_when_the_leader_asks_or_others_hav
     for word_of_leader in [word(Key::New, Some(Key::Old)), word(Key::Old, None)] {
         let mut bench = gone(2);
         bench.on(Event::Laid(Ok(Key::New)));
-        bench.on(Event::InForce(InForce::New));
+        bench.on(Event::InForce(WhichConfig::New));
         bench.hear_key(1, undo(), word(Key::New, None));
         bench.hear_key(3, undo(), word(Key::New, None));
         bench.hear_itself();
@@ -260,7 +260,7 @@ fn a_host_that_does_not_lead_lays_the_old_key_when_the_leader_asks_or_others_hav
 fn a_host_that_was_away_lays_the_key_that_the_others_ended_with() {
     let back = Phase::RolledBack { sentence: "late".to_owned() };
     let before = Setup { keys: Some(keys(Key::New)), ..recovered(3, 3, Phase::Going) };
-    let mut bench = Bench::start(Setup { in_force: InForce::Back, ..before });
+    let mut bench = Harness::start(Setup { in_force: WhichConfig::Back, ..before });
     bench.hear_key(1, back, word(Key::Old, None));
     assert!(bench.did(&Effect::Lay(Key::Old)));
     bench.on(Event::Laid(Ok(Key::Old)));
@@ -270,7 +270,7 @@ fn a_host_that_was_away_lays_the_key_that_the_others_ended_with() {
     bench.hear_key(2, undo(), word(Key::Old, None));
     assert!(bench.did(&Effect::TakeClusterFile), "its daemon has yet to read the key");
 
-    let mut bench = Bench::start(Setup { in_force: InForce::New, ..exchange(3) });
+    let mut bench = Harness::start(Setup { in_force: WhichConfig::New, ..exchange(3) });
     bench.hear_key(1, Phase::Confirmed, word(Key::New, None));
     assert!(bench.did(&Effect::KeepKey(Key::New)));
 }
@@ -311,7 +311,7 @@ fn a_host_that_is_alone_tries_both_keys_in_turn() {
 #[test]
 fn a_writer_that_was_killed_takes_the_lock_again_before_anybody_lays_a_key() {
     let before = Setup { keys: Some(keys(Key::Old)), ..recovered(1, 3, Phase::Going) };
-    let mut bench = Bench::start(before);
+    let mut bench = Harness::start(before);
     bench.hear_itself();
     (2..=3).for_each(|from| bench.hear_key(from, Phase::Going, word(Key::New, None)));
     assert!(bench.did(&Effect::Lock) && !bench.did(&Effect::Lay(Key::New)));
@@ -327,7 +327,7 @@ fn a_writer_that_was_killed_takes_the_lock_again_before_anybody_lays_a_key() {
 fn a_daemon_that_tried_the_old_key_reads_the_new_one_when_the_stage_stays_after_all() {
     let mut bench = gone(2);
     bench.on(Event::Laid(Ok(Key::New)));
-    bench.on(Event::InForce(InForce::New));
+    bench.on(Event::InForce(WhichConfig::New));
     bench.on(Event::Probes(Ok(())));
     (1..=3).for_each(|from| bench.hear_key(from, Phase::Holds, word(Key::New, None)));
     bench.on(Event::View(view([2], false)));
@@ -350,7 +350,7 @@ fn a_daemon_that_tried_the_old_key_reads_the_new_one_when_the_stage_stays_after_
 fn a_key_that_is_none_of_the_two_is_laid_over_before_the_text_that_undoes_is_written() {
     let strange = Keys { lies: None, ..keys(Key::Old) };
     let before = Setup { keys: Some(strange), ..recovered(1, 3, undo()) };
-    let mut bench = Bench::start(Setup { in_force: InForce::New, ..before });
+    let mut bench = Harness::start(Setup { in_force: WhichConfig::New, ..before });
     bench.hear_itself();
     (2..=3).for_each(|from| bench.hear_key(from, undo(), word(Key::Old, None)));
     assert!(bench.did(&Effect::Lay(Key::Old)) && !bench.did(&WRITE_BACK));
@@ -359,9 +359,9 @@ fn a_key_that_is_none_of_the_two_is_laid_over_before_the_text_that_undoes_is_wri
 /// The others boot with the old key, which they had laid as well, and would never hear this host.
 #[test]
 fn the_old_key_is_read_where_the_exchange_ends_before_the_text_that_undoes_it() {
-    for (in_force, reloads) in [(InForce::New, true), (InForce::Parent, false)] {
+    for (in_force, reloads) in [(WhichConfig::New, true), (WhichConfig::Parent, false)] {
         let before = Setup { keys: Some(keys(Key::Old)), ..recovered(2, 3, undo()) };
-        let mut bench = Bench::start(Setup { in_force, ..before });
+        let mut bench = Harness::start(Setup { in_force, ..before });
         bench.on(Event::View(view([2], false)));
         bench.on(Event::GivenUp("host 3 is dead".to_owned()));
         bench.tick_at(60_000);

@@ -4,13 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::Course;
 use crate::ids::{ChangeNumber, Fingerprint, NodeId};
-use crate::protocol::{Attempt, Effect, Event, InForce, Key, KeyWord, Keys, Machine, Message};
+use crate::protocol::{
+    Attempt, AuthkeyState, Effect, Event, Key, Keys, Machine, Message, WhichConfig,
+};
 use crate::protocol::{Outcome, Phase};
 use crate::protocol::{Record, Setup, View};
 
 const ATTEMPT: Attempt = Attempt { change: ChangeNumber(3), stage: 2, attempt: 1 };
 
-pub(super) struct Bench {
+pub(super) struct Harness {
     machine: Machine,
     pub(super) now: u64,
     /// Everything since the last `forget`.
@@ -36,9 +38,9 @@ pub(super) fn setup(me: u32, hosts: u32) -> Setup {
         names: BTreeMap::new(),
         has_back: true,
         confirm_timeout_ms: 30_000,
-        in_force: InForce::Parent,
+        in_force: WhichConfig::Parent,
         keys: None,
-        runs: InForce::Parent,
+        runs: WhichConfig::Parent,
         recovered: None,
     }
 }
@@ -74,7 +76,7 @@ pub(super) fn without_agents(hosts: u32) -> View {
     View { agents: ids([1]), ..view(1..=hosts, true) }
 }
 
-impl Bench {
+impl Harness {
     /// Starts with everybody present and quorate.
     pub(super) fn start(setup: Setup) -> Self {
         let present: Vec<u32> = setup.group.iter().map(|id| id.get()).collect();
@@ -115,7 +117,12 @@ impl Bench {
     }
 
     /// The same in a stage that exchanges the authkey.
-    pub(super) fn hear_key(&mut self, from: u32, phase: Phase, key: impl Into<Option<KeyWord>>) {
+    pub(super) fn hear_key(
+        &mut self,
+        from: u32,
+        phase: Phase,
+        key: impl Into<Option<AuthkeyState>>,
+    ) {
         let writer = (!matches!(phase, Phase::Prepared { .. })).then(|| id(1));
         let bare = Message::bare(ATTEMPT, id(from), phase);
         let message = Message { writable: true, writer, key: key.into(), ..bare };

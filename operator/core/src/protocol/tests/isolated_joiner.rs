@@ -1,15 +1,15 @@
 //! A joiner that held, was cut off, and cannot hear any more what became of the stage.
 
-use super::harness::{Bench, ids, recovered, setup, undo, view};
+use super::harness::{Harness, ids, recovered, setup, undo, view};
 use crate::change::Course;
-use crate::protocol::{Effect, Event, InForce, Outcome, Phase, Setup};
+use crate::protocol::{Effect, Event, Outcome, Phase, Setup, WhichConfig};
 
 const WHY: &str = "host 3 left the membership";
 
 /// Host 3 of a stage that starts it, which held and has lost the others since.
-fn cut_off(course: Course) -> Bench {
-    let setup = Setup { course, joining: ids([3]), in_force: InForce::New, ..setup(3, 2) };
-    let mut bench = Bench::start(setup);
+fn cut_off(course: Course) -> Harness {
+    let setup = Setup { course, joining: ids([3]), in_force: WhichConfig::New, ..setup(3, 2) };
+    let mut bench = Harness::start(setup);
     bench.on(Event::View(view(1..=3, true)));
     bench.on(Event::Checks(Ok(())));
     (1..=2).for_each(|from| bench.hear(from, Phase::Prepared { writable: true }));
@@ -49,7 +49,7 @@ fn a_member_that_was_to_restart_has_failed_when_the_others_went_on_without_it() 
     for phase in [Phase::Prepared { writable: true }, Phase::Going, Phase::Holds] {
         let recovered = recovered(3, 2, phase.clone()).recovered;
         let setup = Setup { course: Course::Restart, joining: ids([3]), recovered, ..setup(3, 2) };
-        let mut bench = Bench::start(setup);
+        let mut bench = Harness::start(setup);
         bench.on(Event::View(view([3], false)));
         bench.on(given_up());
         bench.tick_at(60_000);
@@ -96,7 +96,7 @@ fn what_it_is_told_after_the_outcome_moves_nothing() {
 #[test]
 fn a_member_that_restarted_and_one_of_the_group_wait_for_the_group() {
     let mut restarted = cut_off(Course::Restart);
-    let mut member = Bench::start(recovered(2, 3, Phase::Sealed));
+    let mut member = Harness::start(recovered(2, 3, Phase::Sealed));
     member.on(Event::View(view([2], false)));
     for bench in [&mut restarted, &mut member] {
         bench.forget();
@@ -112,7 +112,7 @@ fn a_member_that_restarted_and_one_of_the_group_wait_for_the_group() {
 #[test]
 fn the_last_one_of_a_group_gives_up_when_the_change_has_ended_and_takes_the_clusters_file() {
     for phase in [Phase::Prepared { writable: true }, Phase::Going, undo(), Phase::Sealed] {
-        let mut bench = Bench::start(recovered(1, 3, phase.clone()));
+        let mut bench = Harness::start(recovered(1, 3, phase.clone()));
         bench.on(given_up());
         bench.tick_at(60_000);
         assert_eq!(
@@ -123,7 +123,7 @@ fn the_last_one_of_a_group_gives_up_when_the_change_has_ended_and_takes_the_clus
         bench.on(Event::View(view([1], false)));
         assert_eq!(bench.outcome(), Some(Outcome::Failed(WHY.to_owned())), "{phase:?}");
     }
-    let mut restored = Bench::gone(2, 3);
+    let mut restored = Harness::gone(2, 3);
     restored.on(Event::View(view([2], false)));
     restored.tick_at(50_000);
     assert!(restored.did(&Effect::RestoreOwnDisk));
@@ -134,7 +134,7 @@ fn the_last_one_of_a_group_gives_up_when_the_change_has_ended_and_takes_the_clus
 /// It has three of corosync's five votes, and one of the three that decide a stage.
 #[test]
 fn the_last_one_gives_up_as_well_where_it_has_kept_quorum() {
-    let mut bench = Bench::start(recovered(1, 3, undo()));
+    let mut bench = Harness::start(recovered(1, 3, undo()));
     bench.on(Event::View(view([1], true)));
     bench.tick_at(60_000);
     assert_eq!(bench.outcome(), None, "the others may come back");
@@ -147,7 +147,7 @@ fn the_last_one_gives_up_as_well_where_it_has_kept_quorum() {
 #[test]
 fn the_survivor_of_a_dead_majority_cannot_know_whether_the_stage_was_kept() {
     let verified = |me: u32| {
-        let mut bench = Bench::gone(me, 3);
+        let mut bench = Harness::gone(me, 3);
         bench.on(Event::Written(Ok(())));
         bench.on(Event::Probes(Ok(())));
         (2..=3).for_each(|from| bench.hear(from, Phase::Holds));

@@ -1,13 +1,13 @@
-mod harness;
-mod isolated_joiner;
 mod authkey_rotation;
 mod full_restart;
+mod harness;
+mod isolated_joiner;
 mod recovery;
 mod rules;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::{Attempt, Effect, Event, InForce, Machine, Outcome, Setup, View};
+use super::{Attempt, Effect, Event, Machine, Outcome, Setup, View, WhichConfig};
 use crate::change::Course;
 use crate::ids::{ChangeNumber, NodeId};
 
@@ -30,9 +30,9 @@ fn run(hosts: u32, holds: bool) -> Vec<Outcome> {
                 names: BTreeMap::new(),
                 has_back: true,
                 confirm_timeout_ms: 30_000,
-                in_force: InForce::Parent,
+                in_force: WhichConfig::Parent,
                 keys: None,
-                runs: InForce::Parent,
+                runs: WhichConfig::Parent,
                 recovered: None,
             },
             0,
@@ -53,13 +53,13 @@ fn run(hosts: u32, holds: bool) -> Vec<Outcome> {
                     }
                     Effect::Write => {
                         todo.push_back((at, Event::Written(Ok(()))));
-                        todo.extend(all.clone().map(|to| (to, Event::InForce(InForce::New))));
+                        todo.extend(all.clone().map(|to| (to, Event::InForce(WhichConfig::New))));
                         let result = if holds { Ok(()) } else { Err("link 1".to_owned()) };
                         todo.extend(all.clone().map(|to| (to, Event::Probes(result.clone()))));
                     }
                     Effect::WriteBack { .. } => {
-                        todo.push_back((at, Event::WrittenBack(Ok(InForce::Back))));
-                        todo.extend(all.clone().map(|to| (to, Event::InForce(InForce::Back))));
+                        todo.push_back((at, Event::WrittenBack(Ok(WhichConfig::Back))));
+                        todo.extend(all.clone().map(|to| (to, Event::InForce(WhichConfig::Back))));
                     }
                     Effect::Done(outcome) => outcomes.push(outcome),
                     _other => {}

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use super::harness::{Bench, id, ids, recovered, setup, undo, view, without_agents};
+use super::harness::{Harness, id, ids, recovered, setup, undo, view, without_agents};
 use crate::change::Course;
-use crate::protocol::{Effect, Event, InForce, Outcome, Phase, Setup};
+use crate::protocol::{Effect, Event, Outcome, Phase, Setup, WhichConfig};
 
 const OVER_BOTH: Effect = Effect::WriteBack { over_parent: true };
 const OVER_NEW: Effect = Effect::WriteBack { over_parent: false };
 
-fn written(hosts: u32) -> Bench {
-    let mut bench = Bench::gone(1, hosts);
+fn written(hosts: u32) -> Harness {
+    let mut bench = Harness::gone(1, hosts);
     bench.on(Event::Written(Ok(())));
     bench.forget();
     bench
@@ -18,7 +18,7 @@ fn written(hosts: u32) -> Bench {
 
 #[test]
 fn a_host_gives_up_when_another_is_not_prepared_in_ten_seconds() {
-    let mut bench = Bench::start(setup(1, 3));
+    let mut bench = Harness::start(setup(1, 3));
     bench.on(Event::Checks(Ok(())));
     bench.hear(1, Phase::Prepared { writable: true });
     bench.hear(2, Phase::Prepared { writable: true });
@@ -35,7 +35,7 @@ fn a_host_gives_up_when_another_is_not_prepared_in_ten_seconds() {
 
 #[test]
 fn a_host_that_gave_up_goes_when_the_others_have_won_the_vote() {
-    let mut bench = Bench::start(setup(3, 3));
+    let mut bench = Harness::start(setup(3, 3));
     bench.on(Event::Checks(Ok(())));
     bench.tick_at(10_000);
     assert!(matches!(bench.phase(), Phase::GaveUp { .. }));
@@ -58,7 +58,7 @@ fn what_is_undone_at_the_deadline_says_on_whom_everybody_waited() {
 
 #[test]
 fn what_another_host_missed_is_quoted_when_the_stage_is_undone() {
-    let mut other = Bench::start(setup(2, 3));
+    let mut other = Harness::start(setup(2, 3));
     other.on(Event::Checks(Ok(())));
     other.on(Event::Probes(Err("link 1 is down".to_owned())));
     other.tick_at(2_000);
@@ -73,12 +73,12 @@ fn what_another_host_missed_is_quoted_when_the_stage_is_undone() {
 
 #[test]
 fn failed_checks_on_one_host_end_the_stage_for_all() {
-    let mut bench = Bench::start(setup(2, 3));
+    let mut bench = Harness::start(setup(2, 3));
     bench.on(Event::Checks(Err("no such address".to_owned())));
     let refused = Outcome::Refused("host 2: no such address".to_owned());
     assert_eq!(bench.outcome(), Some(refused));
 
-    let mut other = Bench::start(setup(1, 3));
+    let mut other = Harness::start(setup(1, 3));
     other.on(Event::Checks(Ok(())));
     other.hear(2, Phase::Unwritten { sentence: "host 2: no such address".to_owned() });
     assert!(matches!(other.outcome(), Some(Outcome::Refused(_))));
@@ -87,19 +87,19 @@ fn failed_checks_on_one_host_end_the_stage_for_all() {
 
 #[test]
 fn only_the_lowest_writable_host_writes_and_only_when_the_vote_is_won() {
-    let mut bench = Bench::start(setup(1, 3));
+    let mut bench = Harness::start(setup(1, 3));
     bench.on(Event::Checks(Ok(())));
     (1..=3).for_each(|from| bench.hear(from, Phase::Prepared { writable: true }));
     bench.hear(1, Phase::Going);
     assert!(!bench.did(&Effect::Write));
     bench.hear(2, Phase::Going);
     assert!(bench.did(&Effect::Write));
-    assert!(!Bench::gone(2, 3).did(&Effect::Write));
+    assert!(!Harness::gone(2, 3).did(&Effect::Write));
 }
 
 #[test]
 fn a_failed_write_is_undone_over_the_parent_too() {
-    let mut bench = Bench::gone(1, 3);
+    let mut bench = Harness::gone(1, 3);
     bench.on(Event::Written(Err("io".to_owned())));
     assert!(matches!(bench.phase(), Phase::RollingBack { .. }));
     bench.hear_itself();
@@ -108,13 +108,13 @@ fn a_failed_write_is_undone_over_the_parent_too() {
     bench.hear(2, undo());
     assert!(bench.did(&OVER_BOTH));
     assert_eq!(bench.outcome(), None, "an error says nothing of the rename");
-    bench.on(Event::WrittenBack(Ok(InForce::Back)));
+    bench.on(Event::WrittenBack(Ok(WhichConfig::Back)));
     assert!(matches!(bench.outcome(), Some(Outcome::RolledBack(_))));
 }
 
 #[test]
 fn the_writer_votes_to_undo_only_with_no_write_in_flight() {
-    let mut bench = Bench::gone(1, 3);
+    let mut bench = Harness::gone(1, 3);
     bench.on(Event::View(view([1, 2], true)));
     assert_eq!(bench.phase(), Phase::Going);
     bench.on(Event::Written(Ok(())));
@@ -131,7 +131,7 @@ fn the_leader_undoes_at_once_when_a_member_is_lost() {
 
 #[test]
 fn another_host_leaves_a_lost_member_to_the_leader_until_the_leader_is_silent() {
-    let mut bench = Bench::gone(2, 3);
+    let mut bench = Harness::gone(2, 3);
     bench.on(Event::View(view([1, 2], true)));
     bench.tick_at(31_999);
     assert_eq!(bench.phase(), Phase::Going);
@@ -141,8 +141,8 @@ fn another_host_leaves_a_lost_member_to_the_leader_until_the_leader_is_silent() 
 
 #[test]
 fn a_host_without_quorum_restores_its_own_disk_ten_seconds_after_the_deadline() {
-    let mut bench = Bench::gone(2, 3);
-    bench.on(Event::InForce(InForce::New));
+    let mut bench = Harness::gone(2, 3);
+    bench.on(Event::InForce(WhichConfig::New));
     bench.on(Event::View(view([2], false)));
     bench.tick_at(39_999);
     assert_eq!(bench.phase(), Phase::Going);
@@ -155,7 +155,7 @@ fn a_host_without_quorum_restores_its_own_disk_ten_seconds_after_the_deadline() 
 
 #[test]
 fn a_host_that_sealed_never_restores_its_own_disk() {
-    let mut bench = Bench::gone(2, 3);
+    let mut bench = Harness::gone(2, 3);
     bench.on(Event::Probes(Ok(())));
     (1..=3).for_each(|from| bench.hear(from, Phase::Holds));
     assert_eq!(bench.phase(), Phase::Sealed);
@@ -167,8 +167,8 @@ fn a_host_that_sealed_never_restores_its_own_disk() {
 
 #[test]
 fn a_host_that_restored_alone_takes_the_cluster_file_when_the_others_kept_the_stage() {
-    let mut bench = Bench::gone(3, 3);
-    bench.on(Event::InForce(InForce::New));
+    let mut bench = Harness::gone(3, 3);
+    bench.on(Event::InForce(WhichConfig::New));
     bench.on(Event::View(view([3], false)));
     bench.tick_at(40_000);
     bench.hear(1, Phase::Sealed);
@@ -184,10 +184,10 @@ fn the_attempt_failed_when_a_person_was_faster_than_the_back_text() {
     bench.hear_itself();
     bench.hear(2, undo());
     assert!(bench.did(&OVER_BOTH));
-    bench.on(Event::WrittenBack(Ok(InForce::Other)));
+    bench.on(Event::WrittenBack(Ok(WhichConfig::Other)));
     assert!(matches!(bench.outcome(), Some(Outcome::Failed(_))));
 
-    let mut other = Bench::gone(2, 3);
+    let mut other = Harness::gone(2, 3);
     other.hear(1, bench.phase());
     assert!(matches!(other.outcome(), Some(Outcome::Failed(_))));
 }
@@ -227,13 +227,13 @@ fn who_cannot_write_back_leaves_it_to_the_others() {
 
 fn start_stage(me: u32) -> Setup {
     let joining = ids([3]);
-    let in_force = InForce::New;
+    let in_force = WhichConfig::New;
     Setup { course: Course::Start, joining, in_force, ..setup(me, 2) }
 }
 
 #[test]
 fn a_stage_with_a_joiner_that_never_comes_is_undone() {
-    let mut bench = Bench::start(start_stage(1));
+    let mut bench = Harness::start(start_stage(1));
     bench.on(Event::Checks(Ok(())));
     (1..=2).for_each(|from| bench.hear(from, Phase::Prepared { writable: true }));
     (1..=2).for_each(|from| bench.hear(from, Phase::Holds));
@@ -247,7 +247,7 @@ fn a_stage_with_a_joiner_that_never_comes_is_undone() {
 
 #[test]
 fn a_stage_with_a_joiner_that_comes_is_confirmed() {
-    let mut bench = Bench::start(start_stage(1));
+    let mut bench = Harness::start(start_stage(1));
     bench.on(Event::Checks(Ok(())));
     (1..=2).for_each(|from| bench.hear(from, Phase::Prepared { writable: true }));
     (1..=3).for_each(|from| bench.hear(from, Phase::Holds));
@@ -261,7 +261,7 @@ fn a_stage_with_a_joiner_that_comes_is_confirmed() {
 
 #[test]
 fn a_joiner_acts_at_once_and_undoes_that_when_it_is_no_member_in_time() {
-    let mut bench = Bench::start(start_stage(3));
+    let mut bench = Harness::start(start_stage(3));
     bench.on(Event::View(view([], false)));
     bench.on(Event::Checks(Ok(())));
     assert!(bench.did(&Effect::Act));
@@ -273,7 +273,7 @@ fn a_joiner_acts_at_once_and_undoes_that_when_it_is_no_member_in_time() {
 
 #[test]
 fn a_joiner_whose_start_fails_undoes_it_at_once_and_says_why() {
-    let mut bench = Bench::start(start_stage(3));
+    let mut bench = Harness::start(start_stage(3));
     bench.on(Event::View(view([], false)));
     bench.on(Event::Checks(Ok(())));
     bench.on(Event::Acted(Err("corosync: failed".to_owned())));
@@ -285,7 +285,7 @@ fn a_joiner_whose_start_fails_undoes_it_at_once_and_says_why() {
 
 #[test]
 fn a_joiner_that_holds_is_not_moved_by_a_start_that_ends_late_with_an_error() {
-    let mut bench = Bench::start(start_stage(3));
+    let mut bench = Harness::start(start_stage(3));
     bench.on(Event::Checks(Ok(())));
     bench.on(Event::View(view(1..=3, true)));
     bench.on(Event::Probes(Ok(())));
@@ -296,7 +296,7 @@ fn a_joiner_that_holds_is_not_moved_by_a_start_that_ends_late_with_an_error() {
 
 #[test]
 fn the_group_does_not_wait_for_a_joiner_that_gave_up() {
-    let mut bench = Bench::start(start_stage(1));
+    let mut bench = Harness::start(start_stage(1));
     bench.on(Event::Checks(Ok(())));
     (1..=2).for_each(|from| bench.hear(from, Phase::Prepared { writable: true }));
     let sentence = "host 3: pmxcfs: failed".to_owned();
@@ -306,7 +306,7 @@ fn the_group_does_not_wait_for_a_joiner_that_gave_up() {
 
 #[test]
 fn a_joiner_that_holds_is_confirmed_by_the_votes_of_the_group() {
-    let mut bench = Bench::start(start_stage(3));
+    let mut bench = Harness::start(start_stage(3));
     bench.on(Event::Checks(Ok(())));
     bench.on(Event::View(view(1..=3, true)));
     bench.on(Event::Probes(Ok(())));
@@ -323,7 +323,7 @@ fn restart_stage(me: u32) -> Setup {
 
 #[test]
 fn a_member_restarts_only_when_the_group_has_voted_to_be_without_it() {
-    let mut bench = Bench::start(restart_stage(3));
+    let mut bench = Harness::start(restart_stage(3));
     bench.on(Event::View(view(1..=3, true)));
     bench.on(Event::Checks(Ok(())));
     assert_eq!(bench.phase(), Phase::Prepared { writable: true });
@@ -337,7 +337,7 @@ fn a_member_restarts_only_when_the_group_has_voted_to_be_without_it() {
 
 #[test]
 fn the_group_does_not_begin_before_the_member_that_restarts_is_prepared() {
-    let mut bench = Bench::start(restart_stage(1));
+    let mut bench = Harness::start(restart_stage(1));
     bench.on(Event::Checks(Ok(())));
     (1..=2).for_each(|from| bench.hear(from, Phase::Prepared { writable: true }));
     assert_eq!(bench.phase(), Phase::Prepared { writable: true });
@@ -347,7 +347,7 @@ fn the_group_does_not_begin_before_the_member_that_restarts_is_prepared() {
 
 #[test]
 fn a_member_that_cannot_restart_ends_the_stage_before_anybody_begins() {
-    let mut bench = Bench::start(restart_stage(1));
+    let mut bench = Harness::start(restart_stage(1));
     bench.on(Event::Checks(Ok(())));
     (1..=2).for_each(|from| bench.hear(from, Phase::Prepared { writable: true }));
     let sentence = "host 3: another file".to_owned();
@@ -357,7 +357,7 @@ fn a_member_that_cannot_restart_ends_the_stage_before_anybody_begins() {
 
 #[test]
 fn a_member_that_restarts_is_no_loss_and_another_one_that_goes_is() {
-    let mut bench = Bench::start(restart_stage(1));
+    let mut bench = Harness::start(restart_stage(1));
     bench.on(Event::View(view(1..=3, true)));
     bench.on(Event::Checks(Ok(())));
     (1..=3).for_each(|from| bench.hear(from, Phase::Prepared { writable: true }));
@@ -370,7 +370,7 @@ fn a_member_that_restarts_is_no_loss_and_another_one_that_goes_is() {
 #[test]
 fn a_member_whose_group_gave_up_or_went_back_does_not_restart() {
     for no in [Phase::GaveUp { sentence: "late".to_owned() }, undo()] {
-        let mut bench = Bench::start(restart_stage(3));
+        let mut bench = Harness::start(restart_stage(3));
         bench.on(Event::View(view(1..=3, true)));
         bench.on(Event::Checks(Ok(())));
         bench.hear(1, no.clone());
@@ -382,20 +382,20 @@ fn a_member_whose_group_gave_up_or_went_back_does_not_restart() {
 
 #[test]
 fn words_of_a_stranger_and_of_another_attempt_count_for_nothing() {
-    let mut bench = Bench::start(Setup { group: BTreeSet::from([id(1), id(2)]), ..setup(1, 2) });
+    let mut bench = Harness::start(Setup { group: BTreeSet::from([id(1), id(2)]), ..setup(1, 2) });
     bench.on(Event::Checks(Ok(())));
     bench.hear(9, Phase::Confirmed);
     assert_eq!(bench.outcome(), None);
     let mut later = recovered(1, 2, Phase::Holds);
     later.attempt.attempt = 2;
-    let mut later = Bench::start(later);
+    let mut later = Harness::start(later);
     later.hear(2, Phase::Confirmed);
     assert_eq!(later.outcome(), None);
 }
 
 /// A host that is about to change datacenter.cfg, or another one of three, when all have voted to begin.
-fn datacenter(me: u32) -> Bench {
-    let mut bench = Bench::start(Setup { course: Course::Datacenter, ..setup(me, 3) });
+fn datacenter(me: u32) -> Harness {
+    let mut bench = Harness::start(Setup { course: Course::Datacenter, ..setup(me, 3) });
     bench.on(Event::Checks(Ok(())));
     (1..=3).for_each(|from| bench.hear(from, Phase::Prepared { writable: true }));
     (1..=3).for_each(|from| bench.hear(from, Phase::Going));
@@ -425,16 +425,16 @@ fn datacenter_cfg_that_is_not_confirmed_is_written_back_by_the_leader_and_seen_b
     leader.hear_itself();
     leader.hear(2, undo());
     assert!(leader.did(&OVER_BOTH));
-    leader.on(Event::InForce(InForce::Parent));
-    leader.on(Event::WrittenBack(Ok(InForce::Back)));
+    leader.on(Event::InForce(WhichConfig::Parent));
+    leader.on(Event::WrittenBack(Ok(WhichConfig::Back)));
     assert!(matches!(leader.outcome(), Some(Outcome::RolledBack(_))));
 
     let mut other = datacenter(2);
-    other.on(Event::InForce(InForce::New));
+    other.on(Event::InForce(WhichConfig::New));
     other.hear(1, undo());
     other.hear_itself();
     assert_eq!(other.outcome(), None);
-    other.on(Event::InForce(InForce::Parent));
+    other.on(Event::InForce(WhichConfig::Parent));
     assert!(matches!(other.outcome(), Some(Outcome::RolledBack(_))));
 }
 
@@ -443,7 +443,7 @@ fn datacenter_cfg_that_is_not_confirmed_is_written_back_by_the_leader_and_seen_b
 #[test]
 fn a_host_without_quorum_restores_no_disk_for_datacenter_cfg() {
     let mut bench = datacenter(2);
-    bench.on(Event::InForce(InForce::New));
+    bench.on(Event::InForce(WhichConfig::New));
     bench.on(Event::View(view([2], false)));
     bench.tick_at(60_000);
     assert!(matches!(bench.phase(), Phase::RollingBack { .. }));
@@ -456,7 +456,7 @@ fn a_person_who_was_faster_in_datacenter_cfg_is_not_written_over() {
     bench.on(Event::Written(Err("changed by somebody else".to_owned())));
     bench.hear_itself();
     bench.hear(2, undo());
-    bench.on(Event::WrittenBack(Ok(InForce::Other)));
+    bench.on(Event::WrittenBack(Ok(WhichConfig::Other)));
     assert!(matches!(bench.outcome(), Some(Outcome::Failed(_))));
 }
 

@@ -8,7 +8,7 @@ mod reading;
 
 use std::collections::BTreeMap;
 
-use super::{Asked, Electorate, Event, Outcome, SplitBrain, Unclear};
+use super::{Asked, Event, Outcome, SplitBrain, Unclear, VoteModel};
 use crate::conf::Document;
 
 const FFSPLIT: &str = "device { model: net; votes: 1; net { host: w; } }";
@@ -31,11 +31,11 @@ fn conf(votes: &[u64], quorum: &str) -> String {
     )
 }
 
-fn read(votes: &[u64], quorum: &str) -> Result<Electorate, Unclear> {
-    Electorate::of(&Document::parse(conf(votes, quorum).as_bytes()))
+fn read(votes: &[u64], quorum: &str) -> Result<VoteModel, Unclear> {
+    VoteModel::of(&Document::parse(conf(votes, quorum).as_bytes()))
 }
 
-fn electorate(votes: &[u64], quorum: &str) -> Electorate {
+fn electorate(votes: &[u64], quorum: &str) -> VoteModel {
     read(votes, quorum).unwrap_or_else(|why| panic!("{why}\n{}", conf(votes, quorum)))
 }
 
@@ -47,7 +47,7 @@ fn apart(parts: &str) -> Asked {
     Asked { partition: Some(parts.to_owned()), ..Asked::default() }
 }
 
-fn outcome(electorate: &Electorate, asked: &Asked) -> Outcome {
+fn outcome(electorate: &VoteModel, asked: &Asked) -> Outcome {
     Outcome::of(electorate, &Event::read(electorate, asked).unwrap()).unwrap()
 }
 

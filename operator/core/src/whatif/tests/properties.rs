@@ -52,7 +52,7 @@ fn partitions(nodes: u32) -> Vec<Vec<BTreeSet<NodeId>>> {
 }
 
 /// Every outcome of every partition, with each part once as the only one that reaches the witness.
-fn outcomes(electorate: &Electorate) -> Vec<Outcome> {
+fn outcomes(electorate: &VoteModel) -> Vec<Outcome> {
     let nodes = u32::try_from(electorate.nodes().len()).unwrap();
     let events = partitions(nodes).into_iter().flat_map(|parts| {
         let reach = (0..=parts.len()).map(move |only| {

@@ -3,7 +3,7 @@
 use super::super::{Misasked, pairs, singles};
 use super::*;
 
-fn called(electorate: &Electorate, events: &[Event]) -> Vec<String> {
+fn called(electorate: &VoteModel, events: &[Event]) -> Vec<String> {
     events.iter().map(|event| event.called(electorate).to_string()).collect()
 }
 
@@ -57,7 +57,7 @@ fn a_question_that_makes_no_sense_is_refused() {
 fn a_node_that_is_called_witness_is_no_witness() {
     let named = |quorum: &str| {
         let text = conf(&ONES[..2], quorum).replace("name: n2", "name: witness");
-        Electorate::of(&Document::parse(text.as_bytes())).unwrap()
+        VoteModel::of(&Document::parse(text.as_bytes())).unwrap()
     };
     assert_eq!(Event::read(&named(FFSPLIT), &lose("witness")), Err(Misasked::TwoWitnesses));
     let plain = named("");

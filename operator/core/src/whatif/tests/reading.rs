@@ -54,7 +54,7 @@ fn a_cluster_that_never_had_quorum_has_none_to_lose() {
 #[test]
 fn a_file_without_votes_or_names_is_refused() {
     let text = conf(&ONES[..2], "");
-    let of = |text: &str| Electorate::of(&Document::parse(text.as_bytes())).unwrap_err();
+    let of = |text: &str| VoteModel::of(&Document::parse(text.as_bytes())).unwrap_err();
     assert_eq!(of(&text.replace("provider: corosync_votequorum\n", "")), Unclear::NoProvider);
     let one_link = text.replace("ring1_addr", "other");
     assert_eq!(of(&one_link.replace("name: n2\n", "")), Unclear::Nameless(2));

@@ -22,7 +22,7 @@ fn a_change_does_not_rest_between_a_device_and_its_daemons() {
         let mut votes = change(1);
         votes.stages[at].actions.insert(host("n1"), vec![action]);
         for (generation, paused) in [(Some(3), true), (None, false)] {
-            let around = Surroundings { generation, paused, ..usual(&hosts) };
+            let around = AdvanceContext { generation, paused, ..usual(&hosts) };
             assert_eq!(drive(&votes, around), Next::Release(2), "{at} {generation:?}");
         }
     }
@@ -36,7 +36,7 @@ fn a_change_that_would_wait_for_a_watchdog_makes_room_for_one_that_disarms_it() 
         let mut restarts = change(released);
         restarts.stages[1].risk = Risk::NodeRestart;
         let next = |change: &OpenChange, hosts: &Hosts| {
-            drive(change, Surroundings { disarms: true, ..usual(hosts) })
+            drive(change, AdvanceContext { disarms: true, ..usual(hosts) })
         };
         assert_eq!(next(&restarts, &hosts), Next::Release(released + 1));
         hosts.get_mut(&host("n2")).unwrap().ha = HaState::Active;
@@ -87,5 +87,5 @@ fn a_removal_that_meets_a_watchdog_after_the_stop_is_planned_again_with_disarmin
     let mut removal = change(1);
     removal.stages[1].risk = Risk::NodeRestart;
     removal.stages[1].actions.insert(host("n1"), vec![Action::Bury(removed)]);
-    ends(&drive(&removal, Surroundings { disarms: true, ..usual(&hosts) }), Ending::Superseded);
+    ends(&drive(&removal, AdvanceContext { disarms: true, ..usual(&hosts) }), Ending::Superseded);
 }

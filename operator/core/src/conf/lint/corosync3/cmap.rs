@@ -73,13 +73,13 @@ pub(in super::super) fn is_abort(code: &Code) -> bool {
 
 /// All that corosync keeps.
 #[derive(Debug, Default)]
-pub(in super::super) struct Stored<'a> {
+pub(in super::super) struct Cmap<'a> {
     entries: BTreeMap<String, Entry<'a>>,
     /// The lines that open the nodes, by place.
     node_lines: BTreeMap<u32, usize>,
 }
 
-impl<'a> Stored<'a> {
+impl<'a> Cmap<'a> {
     /// Walks a document. Of one with problems of syntax only what aborts before the first of them
     /// is worth anything.
     pub(in super::super) fn read(
@@ -158,7 +158,7 @@ impl Place {
 }
 
 struct Walk<'a, 'r> {
-    stored: Stored<'a>,
+    stored: Cmap<'a>,
     dialect: Dialect,
     report: &'r mut Report,
     /// The place of the node that is read or comes next.

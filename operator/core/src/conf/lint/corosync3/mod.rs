@@ -5,6 +5,7 @@
 //! key file, log files, users) is not in the text and not judged; that it agrees on all else is
 //! measured (`operator/core/tests/verdicts.rs`). Where 3.1.10 differs, the code's page says so.
 
+pub(super) mod cmap;
 mod crypto;
 pub(super) mod dialect;
 mod double_free;
@@ -12,24 +13,29 @@ mod links;
 pub(super) mod nodelist;
 pub(super) mod nodes;
 pub(super) mod quorum;
-pub(super) mod cmap;
 pub(super) mod text;
 pub(super) mod timers;
 pub(super) mod values;
 
 use std::collections::BTreeSet;
 
+use self::cmap::Cmap;
 use self::dialect::Dialect;
 use self::nodes::{Host, IpVersion, Nodes};
-use self::cmap::Stored;
 use super::report::{Report, quoted};
 use super::{Code, Finding, Reader, syntax};
 use crate::conf::{Document, SectionPath};
 
 /// Every code of this reader.
 pub(super) fn codes() -> impl Iterator<Item = &'static Code> {
-    let all =
-        [cmap::CODES, double_free::CODES, values::CODES, nodelist::CODES, links::CODES, crypto::CODES];
+    let all = [
+        cmap::CODES,
+        double_free::CODES,
+        values::CODES,
+        nodelist::CODES,
+        links::CODES,
+        crypto::CODES,
+    ];
     let more = [timers::CODES, quorum::CODES, text::CODES];
     all.into_iter().chain(more).flatten().copied()
 }
@@ -41,13 +47,13 @@ pub(super) fn findings(document: &Document) -> Vec<Finding> {
     syntax::judge(document, &mut report);
     if let Some(first) = document.problems().first() {
         let mut walked = Report::new(Reader::Corosync3);
-        Stored::read(document, Dialect::Three, &mut walked);
+        Cmap::read(document, Dialect::Three, &mut walked);
         let before = |found: &Finding| found.line.is_some_and(|line| line < first.line);
         let aborts = walked.into_findings().into_iter();
         let aborts = aborts.filter(|found| cmap::is_abort(found.code) && before(found));
         return report.into_findings().into_iter().chain(aborts).collect();
     }
-    let stored = Stored::read(document, Dialect::Three, &mut report);
+    let stored = Cmap::read(document, Dialect::Three, &mut report);
     let facts = Facts::read(document, Dialect::Three, &stored);
     values::judge(&stored, &mut report);
     nodelist::judge(&facts, &mut report);
@@ -89,7 +95,7 @@ impl Transport {
 /// What several rules ask of the file.
 pub(super) struct Facts<'a, 's> {
     pub(super) dialect: Dialect,
-    pub(super) stored: &'s Stored<'a>,
+    pub(super) stored: &'s Cmap<'a>,
     pub(super) nodes: Nodes<'a>,
     pub(super) transport: Transport,
     pub(super) ip_version: IpVersion,
@@ -100,7 +106,7 @@ pub(super) struct Facts<'a, 's> {
 }
 
 impl<'a, 's> Facts<'a, 's> {
-    pub(super) fn read(document: &Document, dialect: Dialect, stored: &'s Stored<'a>) -> Self {
+    pub(super) fn read(document: &Document, dialect: Dialect, stored: &'s Cmap<'a>) -> Self {
         let transport = Transport::read(stored.text("totem.transport"), dialect);
         let line = |path: &SectionPath| document.section(path).map(|section| section.line());
         Self {

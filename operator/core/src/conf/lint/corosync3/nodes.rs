@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use super::cmap::{Entry, Stored};
+use super::cmap::{Cmap, Entry};
 
 /// The number of links that corosync has room for.
 pub(in super::super) const LINKS: u32 = 8;
@@ -49,7 +49,7 @@ pub(in super::super) struct Nodes<'a> {
 }
 
 impl<'a> Nodes<'a> {
-    pub(in super::super) fn read(stored: &Stored<'a>) -> Self {
+    pub(in super::super) fn read(stored: &Cmap<'a>) -> Self {
         let mut nodes: BTreeMap<u32, Node<'a>> = BTreeMap::new();
         for (rest, entry) in stored.below("nodelist.node.") {
             let Some((place, key)) = rest.split_once('.') else { continue };
@@ -190,7 +190,7 @@ fn historic_part(part: &str) -> Option<u32> {
 
 /// The links that some `totem.interface` entry configures, as corosync scans their names; with
 /// udp only those with a `bindnetaddr` (`exec/totemconfig.c:get_interface_params`).
-pub(in super::super) fn interface_links(stored: &Stored<'_>, is_udp: bool) -> BTreeSet<u32> {
+pub(in super::super) fn interface_links(stored: &Cmap<'_>, is_udp: bool) -> BTreeSet<u32> {
     let link = |(rest, _): (&str, &Entry<'_>)| {
         let (link, key) = rest.split_once('.')?;
         let counts = !link.is_empty() && !key.is_empty() && (!is_udp || key == "bindnetaddr");

@@ -2,7 +2,7 @@
 //!
 //! Owns the judgement of one value by itself, by the table in [`keys`]. Never compares two keys.
 
-use super::cmap::Stored;
+use super::cmap::Cmap;
 use crate::conf::document::Value;
 use crate::conf::keys::{self, Bounds, Key, Kind, Number, Width};
 use crate::conf::lint::Code;
@@ -136,7 +136,7 @@ pub(super) fn refuse_word(name: &str, words: &[&str], value: Value<'_>, report: 
 }
 
 /// Everything stored, value by value.
-pub(super) fn judge(stored: &Stored<'_>, report: &mut Report) {
+pub(super) fn judge(stored: &Cmap<'_>, report: &mut Report) {
     judge_version(stored, report);
     for (name, entry) in stored.below("").filter(|(_, entry)| !entry.faulty) {
         let Some((section, key)) = known(name) else { continue };
@@ -188,7 +188,7 @@ fn is_taken(key: &str, words: &[&str], value: &[u8]) -> bool {
         .any(|word| if any_case { word.eq_ignore_ascii_case(value) } else { word == value })
 }
 
-pub(in super::super) fn judge_version(stored: &Stored<'_>, report: &mut Report) {
+pub(in super::super) fn judge_version(stored: &Cmap<'_>, report: &mut Report) {
     let version = stored.get("totem.version");
     let faulty = version.is_some_and(|entry| entry.faulty);
     if faulty || version.and_then(|entry| entry.number) == Some(2) {

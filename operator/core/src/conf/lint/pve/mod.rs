@@ -5,9 +5,9 @@
 //! were compared with the original parser of pve-cluster 9.1.6.
 
 mod codes;
-mod parser_mismatch;
-mod parser;
 mod fatal_errors;
+mod parser;
+mod parser_mismatch;
 mod rewrite;
 mod verify;
 
