@@ -135,6 +135,38 @@ pub mod reason {
             means: "corosync ended by itself, because it was started with a lower `config_version` than the other members run. It exits with code 0 and leaves only one line in its journal.",
             act: "Nothing: the agent asks the other members for their file and starts corosync with it. It tries again each minute. If the problem stays, the agent reached nobody: check the network, and run `pvecm-agent gate` on that host to see what it says."
         }
+        NOT_READY = "NotReady" {
+            means: "On a member, /etc/pve is not mounted or not writable, or corosync has no \
+                    quorum. On a witness, corosync-qnetd is not running or a certificate could \
+                    not be issued. The message says which.",
+            act: "On a member, check `systemctl status pve-cluster corosync` and `pvecm status`. \
+                  On a witness, check `systemctl status corosync-qnetd` and the agent's log."
+        }
+        DOES_NOT_ANSWER = "DoesNotAnswer" {
+            means: "The agent has waited more than 10 seconds for /etc/pve or corosync to \
+                    respond. The rest of the host's status is from before that.",
+            act: "Check `journalctl -u pve-cluster -u corosync` on that host. If /etc/pve stays \
+                  blocked while corosync has quorum, run `systemctl restart pve-cluster`. The \
+                  agent continues without a restart."
+        }
+        LINK_FAULTS = "LinkFaults" {
+            means: "A corosync link from this host to another member is not connected.",
+            act: "`kubectl pvecm status CLUSTER --links` names the link and the peer. Check that \
+                  the peer is running, then the cables, the switches and the firewall rules for \
+                  the link's UDP port."
+        }
+        CHANGE_REFUSED = "ChangeRefused" {
+            means: "The agent does not accept a PveChange, for example because it cannot read or \
+                    verify the plan. The stage has not started on this host.",
+            act: "The condition's message gives the cause. Run `pvecm-agent doctor` on that host, \
+                  and upgrade the agent if it is older than the operator."
+        }
+        REFUSED = "Refused" {
+            means: "A check before the last stage failed, so the stage did not start and changed \
+                    nothing on this host.",
+            act: "Fix the cause that the condition's message names. `kubectl pvecm explain \
+                  CLUSTER` shows whether the operator retries the change."
+        }
         NOT_FORMED = "NotFormed" {
             means: "There is no cluster yet.",
             act: "Nothing unless the cluster is stalled as well: then that reason says what is missing."

@@ -364,9 +364,10 @@ fn links_fact(faults: &[HostLinkFault]) -> ConditionUpdate {
     let broken = faults.iter().filter(|fault| fault.class == LinkClass::Broken).count();
     let (reason, message) = match faults.first() {
         None => (reason::AS_WANTED, String::new()),
-        Some(_) if broken > 0 => {
-            ("LinkFaults", format!("{broken} configured links to other members are not connected"))
-        }
+        Some(_) if broken > 0 => (
+            reason::LINK_FAULTS,
+            format!("{broken} configured links to other members are not connected"),
+        ),
         Some(HostLinkFault { link, node_id, class, .. }) => {
             (reason::LINKS_DEGRADED, format!("link {link} to node {node_id} is {class:?}"))
         }
@@ -422,8 +423,13 @@ pub fn facts(
     let drifted = !drift.is_empty();
     let drift: Vec<String> = drift.iter().map(HostDrift::to_string).collect();
     let mut facts = vec![
-        (kind::READY, ready, because(ready, "NotReady"), said(ready, why_not)),
-        (kind::QUORATE, quorate, because(quorate, "NotQuorate"), said(quorate, no_quorum)),
+        (kind::READY, ready, because(ready, reason::NOT_READY), said(ready, why_not)),
+        (
+            kind::QUORATE,
+            quorate,
+            because(quorate, Blocker::NotQuorate.reason()),
+            said(quorate, no_quorum),
+        ),
         links_fact(faults),
         (kind::DRIFTED, drifted, because(!drifted, reason::EDITED_ELSEWHERE), drift.join("; ")),
     ];

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use pvecm_crds::condition::kind;
+use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::host::PveHostStatus;
 use tokio::sync::watch;
 
@@ -65,7 +65,7 @@ fn not_ready(status: &mut PveHostStatus) -> bool {
     let ready = status.conditions.iter_mut().find(|condition| condition.type_ == kind::READY);
     let Some(ready) = ready.filter(|ready| ready.status == "True") else { return false };
     "False".clone_into(&mut ready.status);
-    "DoesNotAnswer".clone_into(&mut ready.reason);
+    reason::DOES_NOT_ANSWER.clone_into(&mut ready.reason);
     "/etc/pve or corosync does not answer".clone_into(&mut ready.message);
     ready.last_transition_time = Time(jiff::Timestamp::now());
     true

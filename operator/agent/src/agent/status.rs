@@ -200,7 +200,7 @@ fn sort(value: &mut Value) {
 
 fn applied_fact(applied: Option<&AppliedStage>, refusal: Option<&str>) -> ConditionUpdate {
     if let Some(refusal) = refusal {
-        return (kind::APPLIED, false, "ChangeRefused", refusal.to_owned());
+        return (kind::APPLIED, false, reason::CHANGE_REFUSED, refusal.to_owned());
     }
     let Some(applied) = applied else {
         return (kind::APPLIED, true, reason::AS_WANTED, String::new());
@@ -212,7 +212,7 @@ fn applied_fact(applied: Option<&AppliedStage>, refusal: Option<&str>) -> Condit
             (kind::APPLIED, false, reason::CHANGE_IN_PROGRESS, message)
         }
         StageResult::RolledBack => (kind::APPLIED, false, reason::ROLLED_BACK, message),
-        StageResult::Refused => (kind::APPLIED, false, "Refused", message),
+        StageResult::Refused => (kind::APPLIED, false, reason::REFUSED, message),
         StageResult::Failed => (kind::APPLIED, false, reason::FAILED, message),
     }
 }

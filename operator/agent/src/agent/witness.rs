@@ -183,7 +183,7 @@ impl Agent {
         let silent = "corosync-qnetd does not run here: see that its package is installed; the log of \
             pvecm-agent says what it tried";
         let why = if self.serves() { undone } else { Some(silent.to_owned()) };
-        let reason = if why.is_none() { reason::AS_WANTED } else { "NotReady" };
+        let reason = if why.is_none() { reason::AS_WANTED } else { reason::NOT_READY };
         vec![(kind::READY, why.is_none(), reason, why.unwrap_or_default())]
     }
 }
