@@ -82,11 +82,11 @@ async fn of_cluster(client: &Client, namespace: &str, args: &Args) -> anyhow::Re
     let changes = api.list(&ListParams::default()).await.context("cannot read the PveChanges")?;
     let all = hosts.iter().map(|(name, host)| (name, host, read::heard(host)));
     let uid = there.as_ref().and_then(PveCluster::uid).unwrap_or_default();
-    let observed = convert::observed(
+    let observed = convert::observed_with_unreadable(
         all,
         &changes.items.iter().collect::<Vec<_>>(),
         (&uid, Timestamp::now()),
-    )?;
+    );
     let hosts = chosen(observed.hosts, args)?;
     let mut import = Import::of(&args.name, Some(namespace), (&hosts, adopt(&hosts)))?;
     if there.is_some() {
@@ -382,6 +382,26 @@ mod tests {
         assert!(two.report.iter().any(|l| l.starts_with("- node n3 has no PveHost")));
         let none = online(&online_hosts(), &args("grown", &["n9"])).await.map(drop).unwrap_err();
         assert_eq!(none.to_string(), "there is no PveHost n9");
+    }
+
+    #[tokio::test]
+    async fn an_unreadable_member_is_named_and_an_unrelated_host_is_ignored() {
+        let mut objects = online_hosts();
+        let mut unrelated = objects[0].clone();
+        unrelated["metadata"]["name"] = json!("m1");
+        unrelated["status"]["hostname"] = json!("m1");
+        unrelated["status"]["addresses"][0]["cidr"] = json!("nonsense");
+        objects.push(unrelated);
+        assert!(online(&objects, &args("grown", &[])).await.unwrap().object.is_some());
+
+        objects[0]["status"]["addresses"][0]["cidr"] = json!("nonsense");
+        let import = online(&objects, &args("grown", &[])).await.unwrap();
+        assert_eq!(import.object, None);
+        let about_n1 = |line: &&String| line.starts_with("- ") && line.contains("n1");
+        let findings: Vec<_> = import.report.iter().filter(about_n1).collect();
+        let [finding] = findings[..] else { panic!("{:#?}", import.report) };
+        assert!(finding.contains("the status of PveHost n1 cannot be read"), "{finding}");
+        assert!(finding.contains("run `pvecm-agent doctor` on that host"), "{finding}");
     }
 
     #[test]

@@ -66,6 +66,9 @@ struct WhatIfOutput {
     /// A way to fall apart with which two parts are quorate, whether it was asked about or not.
     #[serde(skip_serializing_if = "Option::is_none")]
     split_brain_when: Option<String>,
+    /// There are too many splits to check them all for a split brain.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    split_brain_unchecked: bool,
     /// What the file says and corosync does not do.
     notes: Vec<String>,
     /// What was taken for granted.
@@ -123,7 +126,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     };
     let answer = answer(&cluster, args)?;
     print(args.output, &answer, || shown(&answer).into_bytes())?;
-    let is_safe = answer.split_brain_when.is_none();
+    let is_safe = answer.split_brain_when.is_none() && !answer.split_brain_unchecked;
     Ok(Verdict::when(is_safe && answer.failures.iter().all(|failure| failure.survived)))
 }
 
@@ -178,25 +181,22 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<WhatIfOutput> {
     };
     let events = events(&electorate, faults, args)?;
     let failures = events.iter().map(failure).collect::<Result<Vec<_>, _>>()?;
-    let mut assumed = assumed.clone();
-    let split_brain_when = match SplitBrain::of(&electorate) {
-        SplitBrain::Impossible => None,
+    let split_brain = SplitBrain::of(&electorate);
+    let split_brain_when = match &split_brain {
         SplitBrain::Possible(event) => Some(event.called(&electorate).to_string()),
-        SplitBrain::Unknown => {
-            assumed.push(
-                "no way to fall in two leaves both parts quorate: there are too many".to_owned(),
-            );
-            None
-        }
+        SplitBrain::Impossible | SplitBrain::Unknown => electorate
+            .splits_at_start()
+            .then(|| "corosync restarted during a network partition".to_owned()),
     };
     Ok(WhatIfOutput {
         cluster: name.clone(),
         verdict: verdict(&failures, args.all_pairs),
         failures,
         current_faults: faults.describe(&electorate),
+        split_brain_unchecked: split_brain == SplitBrain::Unknown && split_brain_when.is_none(),
         split_brain_when,
         notes: electorate.notes().to_vec(),
-        assumed,
+        assumed: assumed.clone(),
     })
 }
 
@@ -245,6 +245,7 @@ fn shown(answer: &WhatIfOutput) -> String {
         split_brain_when,
         notes,
         assumed,
+        ..
     } = answer;
     let mut out = format!("{cluster}: {verdict}\n");
     for fault in current_faults {
@@ -265,6 +266,12 @@ fn shown(answer: &WhatIfOutput) -> String {
             "SPLIT BRAIN is possible: with {when} two parts keep quorum, and each starts the guests of the \
              other\n"
         ));
+    }
+    if answer.split_brain_unchecked {
+        out.push_str(
+            "NOT CHECKED: whether a split brain is possible. The nodes have too many different \
+             vote counts.\nCheck the splits that matter with --partition.\n",
+        );
     }
     for note in notes {
         out.push_str(&format!("Note: {note}\n"));

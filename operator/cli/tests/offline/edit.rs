@@ -119,12 +119,18 @@ fn a_node_comes_with_the_lowest_free_id_and_goes_by_its_name() {
 }
 
 #[test]
-fn a_finding_that_the_file_has_already_is_told_apart() {
+fn an_existing_finding_refuses_an_edit_only_if_it_is_fatal() {
     let sandbox = Sandbox::new();
     let text = sandbox.read("corosync.conf").replace("secauth: on", "secauth: on # c");
     sandbox.write("commented.conf", &text);
     let ended = sandbox.conf("edit commented.conf --set totem.token=5000");
-    assert_refused(&ended, "the file has it already: commented.conf:40: corosync3 misreads");
+    assert_eq!(ended.code, 0, "{}", ended.stderr);
+    assert!(ended.stderr.contains("has it already: commented.conf:40: corosync3 misreads"));
+    let ended = sandbox.conf("edit expected-votes-one.conf --set totem.token=5000");
+    assert_refused(&ended, "the file has it already: expected-votes-one.conf:23: corosync3 breaks");
+    sandbox.write("typo.conf", &sandbox.read("corosync.conf").replace("link_mode", "linkmode"));
+    let ended = sandbox.conf("edit typo.conf --unset totem.linkmode --set totem.tokn=5000");
+    assert_refused(&ended, "`tokn` is unknown");
     let ended = sandbox.conf("edit commented.conf --set totem.secauth=on --set totem.token=5000");
     assert_eq!(ended.code, 0, "an edit that mends it is taken: {}", ended.stderr);
 }

@@ -28,6 +28,7 @@ pub fn choose(hosts: BTreeMap<HostName, HostView>, name: &str) -> BTreeMap<HostN
     let names: BTreeSet<String> = nodes.filter_map(|node| node.name.clone()).collect();
     let wanted = |view: &HostView| {
         names.contains(&view.hostname)
+            || view.unreadable.is_some() && texts.is_empty()
             || files(view).any(|file| ours.contains_key(&file.digest))
             || files(view).next().is_some() && !files(view).any(|f| texts.contains_key(&f.digest))
     };

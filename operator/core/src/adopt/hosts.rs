@@ -44,13 +44,28 @@ pub(super) fn look<'a>(
         found.add(Kind::Refusal, sentence);
     }
     let all: BTreeSet<NodeId> = config.nodes.iter().map(|node| node.id).collect();
-    for member in &members {
+    refuse_unreadable(hosts, found);
+    let readable = members.iter().copied().filter(|member| member.view.unreadable.is_none());
+    let readable: Vec<_> = readable.collect();
+    for member in &readable {
         may_obey(member, found);
         agrees(member, conf, found);
         is_healthy(member, &all, found);
     }
-    together(&members, config, found);
+    together(&readable, config, found);
     members
+}
+
+/// Names the hosts with an invalid status. Nothing else is known about them.
+pub(super) fn refuse_unreadable(hosts: &BTreeMap<HostName, HostView>, found: &mut Findings) {
+    for (host, view) in hosts {
+        let Some(error) = &view.unreadable else { continue };
+        let message = format!(
+            "the status of PveHost {host} cannot be read ({error}); run `pvecm-agent doctor` on \
+             that host, upgrade or restart its agent, and import again"
+        );
+        found.add(Kind::Refusal, message);
+    }
 }
 
 /// A host that the list has not under its name. Says which missing node it may be under another one:
@@ -139,6 +154,9 @@ fn agrees(Member { host, view, .. }: &Member<'_>, conf: &ConfText, found: &mut F
 /// What a host has in its three places, in words.
 #[must_use]
 pub fn places(view: &HostView) -> String {
+    if view.unreadable.is_some() {
+        return "unknown, because its status cannot be read".to_owned();
+    }
     let file = |file: &Option<FileView>| file.as_ref().map_or("none".to_owned(), named);
     let running = view.running_version.map_or("nothing".to_owned(), |v| format!("version {v}"));
     let (pmxcfs, disk) = (file(&view.pmxcfs_file), file(&view.disk_file));

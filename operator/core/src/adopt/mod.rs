@@ -7,6 +7,7 @@
 //! differ), `spec` (from the file to a spec), `risks`.
 
 mod choose;
+mod cluster_name;
 mod hosts;
 mod risks;
 mod spec;
@@ -21,7 +22,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::change::ConfText;
-use crate::conf::lint::{Reader, lint};
+use crate::conf::lint::{Effect, Reader, lint};
 use crate::conf::{Config, Dialect, Document, objections};
 use crate::desired::DesiredCluster;
 use crate::ids::{Digest, HostName};
@@ -124,7 +125,10 @@ impl Findings {
 pub fn adopt(hosts: &BTreeMap<HostName, HostView>) -> Adoption {
     let Some(text) = reference(hosts) else {
         let mut found = Findings::default();
-        found.add(Kind::Refusal, unknown(hosts));
+        hosts::refuse_unreadable(hosts, &mut found);
+        if !found.refuses() {
+            found.add(Kind::Refusal, unknown(hosts));
+        }
         return Adoption { desired: None, findings: found.sorted() };
     };
     let (document, mut found) = judged(text);
@@ -154,14 +158,23 @@ fn judged(text: &str) -> (Document, Findings) {
     for why in objections(&document) {
         found.add(Kind::Refusal, format!("corosync.conf is not understood: {why}"));
     }
-    if Dialect::of(&document) != Dialect::Knet && found.refuses() {
+    let rename = cluster_name::how_to_rename(&document);
+    let has_other_objections = found.0.len() > usize::from(rename.is_some());
+    if Dialect::of(&document) != Dialect::Knet && has_other_objections {
         found.add(Kind::Refusal, way_out(&document));
     }
+    if let Some(steps) = rename {
+        found.add(Kind::Refusal, steps);
+    }
+    let is_understood = !found.refuses();
     for finding in lint(&document, &Reader::TODAY) {
+        let stops_corosync =
+            finding.reader == Reader::Corosync3 && finding.effect == Effect::Refuses;
         let line = finding.line.map(|line| format!("line {line}: ")).unwrap_or_default();
         let (reader, effect, code) = (finding.reader, finding.effect, finding.code);
         let sentence = format!("{line}{reader} {effect}: {} [{code}]", finding.message);
-        found.add(Kind::Trap, sentence);
+        let kind = if stops_corosync && is_understood { Kind::Refusal } else { Kind::Trap };
+        found.add(kind, sentence);
     }
     (document, found)
 }

@@ -13,7 +13,25 @@ pub(super) fn look(config: &Config, members: &[Member<'_>], found: &mut Findings
     links(config, found);
     votes(config, found);
     addresses(members, found);
+    qnetd_on_member(config, members, found);
     watchdog(config, members, found);
+}
+
+/// Lint finds QNetd on a ring address. Only the hosts know their other addresses.
+fn qnetd_on_member(config: &Config, members: &[Member<'_>], found: &mut Findings) {
+    let qnetd = config.quorum.device.as_ref().and_then(|device| device.host.as_ref());
+    let Some(qnetd) = qnetd else { return };
+    let is_there = |member: &&Member<'_>| {
+        member.view.addresses.iter().any(|net| qnetd.parse() == Ok(net.addr()))
+            && !member.node.addresses.values().any(|address| address == qnetd)
+    };
+    if let Some(Member { host, .. }) = members.iter().find(is_there) {
+        let message = format!(
+            "the QNetd host {qnetd} is the member {host}, so the QDevice's vote is lost when that \
+             node fails; run corosync-qnetd on a machine outside the cluster"
+        );
+        found.add(Kind::Risk, message);
+    }
 }
 
 /// Lint reports long timers in any file. Only the hosts show whether HA makes them a risk.

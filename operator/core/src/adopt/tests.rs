@@ -188,10 +188,11 @@ fn a_token_is_given_back_as_the_spec_means_it_without_link_0() {
     let (desired, _) = adopted(&later);
     assert_eq!(desired.totem.token_millis, Some(4875), "125 ms for the third node");
     let mut short = World::running(3, &[1, 2]);
-    short.rewrite(|text| text.replace("  version: 2", "  token: 125\n  version: 2"));
+    let timers = "token_coefficient: 1000\n  token: 1000";
+    short.rewrite(|text| text.replace("token_coefficient: 125", timers));
     let (desired, adoption) = adopted(&short);
     assert_eq!(desired.totem.token_millis, None);
-    assert!(told(&adoption).contains("Unmanaged: `token: 125`"), "{}", told(&adoption));
+    assert!(told(&adoption).contains("Unmanaged: `token: 1000`"), "{}", told(&adoption));
 }
 
 #[test]
@@ -393,4 +394,15 @@ fn timers_that_outlast_the_watchdog_are_a_risk_where_ha_is_in_use() {
     assert!(!warns(&world));
     world.host(2).ha = crate::ha::HaState::Active;
     assert!(warns(&world));
+}
+
+#[test]
+fn qnetd_on_another_address_of_a_member_is_a_risk() {
+    let mut world = World::running(2, &[0]);
+    let device = "  device {\n model: net\n votes: 1\n net {\n host: 192.0.2.9\n }\n }\n  provider";
+    world.rewrite(|text| text.replace("  provider", device));
+    let n2 = world.observed.hosts.get_mut(&host(2)).unwrap();
+    n2.addresses.insert("192.0.2.9/24".parse().unwrap());
+    let findings = told(&adopt(&world.observed.hosts));
+    assert!(findings.contains("Risk: the QNetd host 192.0.2.9 is the member n2"), "{findings}");
 }

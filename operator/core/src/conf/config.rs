@@ -324,7 +324,8 @@ pub(super) fn read_interface(
     is_knet: bool,
 ) -> Result<(LinkNumber, Interface), ConfError> {
     let ring = section.value("ringnumber");
-    if is_knet && ring.is_some_and(|ring| plain_number(ring.bytes) != Some(0)) {
+    let is_other_ring = ring.is_some_and(|ring| plain_number(ring.bytes) != Some(0));
+    if is_knet && is_other_ring && section.value("linknumber").is_none() {
         refuse_key(section, "ringnumber", "corosync 3 puts every such section on link 0")?;
     }
     refuse_key(section, "knet_transport", "knet is only managed over its default, udp")?;

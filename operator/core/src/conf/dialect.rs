@@ -8,6 +8,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::document::{Document, SectionView};
+use super::lint::{Effect, Reader, lint};
 
 /// A dialect of corosync.conf (pve.md 2.4).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
@@ -53,6 +54,23 @@ impl Dialect {
         let is_2 = totem.iter().any(|totem| has(totem, &TOTEM_2))
             || interfaces().any(|section| has(&section, &INTERFACE_2));
         if is_2 && !is_3 { Self::Corosync2 } else { Self::of_corosync3(document) }
+    }
+
+    /// The dialect in which a running cluster reads the file.
+    ///
+    /// An upgrade from Proxmox VE 5 leaves corosync.conf as it is, and corosync 3 applies its own
+    /// defaults to it. Only a file that corosync 3 refuses must belong to corosync 2.
+    pub(super) fn at_runtime(document: &Document) -> Self {
+        let written_for = Self::of(document);
+        let is_refused = || {
+            let findings = lint(document, &[Reader::Corosync3]);
+            findings.iter().any(|finding| finding.effect == Effect::Refuses)
+        };
+        if written_for == Self::Corosync2 && !is_refused() {
+            Self::of_corosync3(document)
+        } else {
+            written_for
+        }
     }
 
     /// What corosync 3 takes a file for.

@@ -20,7 +20,7 @@ use crate::ids::LinkNumber;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Overview {
-    /// Which corosync it was written for.
+    /// The dialect in which it is read: that of corosync 2 only if corosync 3 refuses the file.
     pub dialect: Dialect,
     /// `totem.cluster_name`.
     pub cluster_name: Option<String>,
@@ -143,7 +143,7 @@ impl Overview {
     /// over.
     #[must_use]
     pub fn of(document: &Document) -> Self {
-        let settings = Settings::of(document);
+        let settings = Settings::at_runtime(document);
         let timers = Timers::of(&settings);
         Self {
             dialect: settings.dialect,

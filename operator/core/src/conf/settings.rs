@@ -61,8 +61,17 @@ pub(super) struct Settings {
 }
 
 impl Settings {
+    /// Reads the file in the dialect that it was written for.
     pub(super) fn of(document: &Document) -> Self {
-        let dialect = Dialect::of(document);
+        Self::read(document, Dialect::of(document))
+    }
+
+    /// Reads the file as a running cluster does.
+    pub(super) fn at_runtime(document: &Document) -> Self {
+        Self::read(document, Dialect::at_runtime(document))
+    }
+
+    fn read(document: &Document, dialect: Dialect) -> Self {
         let (nodes, interfaces, others) = <(Vec<_>, BTreeMap<_, _>, BTreeMap<_, _>)>::default();
         let mut settings = Self { dialect, nodes, interfaces, others };
         settings.take(document);

@@ -117,7 +117,13 @@ impl Event {
                 None => vec![Side { reaches_witness, ..side }],
             }
         };
-        parts.into_iter().flat_map(reach).collect()
+        let mut sides: Vec<Side> = parts.into_iter().flat_map(reach).collect();
+        if let Some(member) = electorate.qnetd_member {
+            for side in &mut sides {
+                side.reaches_witness &= side.members.contains(&member);
+            }
+        }
+        sides
     }
 
     /// The event in a few words: `n1 lost`, `link 0 cut`.
@@ -176,19 +182,6 @@ pub fn pairs(electorate: &VoteModel) -> Vec<Event> {
         nodes[at + 1..].iter().map(move |other| Event::lost([one, other.id]))
     };
     first.flat_map(pair).collect()
-}
-
-/// Every way to fall into two parts, as far as that many can be gone through: `None` with more nodes than 16.
-pub(super) fn halves(electorate: &VoteModel) -> Option<impl Iterator<Item = Event>> {
-    let nodes = &electorate.nodes;
-    let ways = (nodes.len() <= 16).then(|| 1_u32 << nodes.len().saturating_sub(1))?;
-    let side = |way: u32, wanted: u32| {
-        let part = nodes.iter().zip(0..).filter(move |(_, at)| way >> at & 1 == wanted);
-        Side { members: part.map(|(node, _)| node.id).collect(), reaches_witness: true }
-    };
-    // The node of the highest id is always in the other part: every way once.
-    let parts = (1..ways).map(move |way| vec![side(way, 1), side(way, 0)]);
-    Some(parts.map(|parts| Event { parts, ..Event::default() }))
 }
 
 /// The names of these nodes, by id.

@@ -76,7 +76,7 @@ fn choices(electorate: &VoteModel, now: &Standing, several: usize) -> Vec<Vec<No
         let others = there.iter().map(|(_, id)| *id).filter(|id| Some(*id) != first);
         first.into_iter().chain(others).take(several).collect()
     };
-    let decisive = electorate.tie_breakers().filter(|id| now.members.contains(id)).map(Some);
+    let decisive = electorate.decisive_nodes().filter(|id| now.members.contains(id)).map(Some);
     decisive.chain([None]).map(with).collect()
 }
 

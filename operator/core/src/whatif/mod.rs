@@ -16,6 +16,7 @@ mod event;
 mod faults;
 mod margin;
 mod outcome;
+mod partitions;
 mod qdevice;
 mod vote_model;
 

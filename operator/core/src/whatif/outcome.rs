@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use super::event::{Event, Side, halves, names};
+use super::event::{Event, Side, names};
+use super::partitions::two_way_splits;
 use super::vote_model::{TieBreaker, Unclear, VoteModel};
 use crate::ids::NodeId;
 use crate::quorum::needed_by;
@@ -91,7 +92,7 @@ pub enum SplitBrain {
     Impossible,
     /// When it falls apart like this.
     Possible(Event),
-    /// There are too many nodes to go through all ways.
+    /// The nodes have so many different vote counts that the splits cannot all be checked.
     Unknown,
 }
 
@@ -99,11 +100,11 @@ impl SplitBrain {
     /// Goes through every way in which a cluster can fall in two.
     #[must_use]
     pub fn of(electorate: &VoteModel) -> Self {
-        let Some(mut halves) = halves(electorate) else { return Self::Unknown };
+        let Some(mut splits) = two_way_splits(electorate) else { return Self::Unknown };
         // Where it is not foretold which half QNetd votes for, it is still one of them.
         let both_go_on =
             |event: &Event| Outcome::of(electorate, event).is_ok_and(|told| told.is_split_brain());
-        halves.find(both_go_on).map_or(Self::Impossible, Self::Possible)
+        splits.find(both_go_on).map_or(Self::Impossible, Self::Possible)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::qdevice::Device;
+use super::qdevice::{Device, Preferred};
 use crate::conf::lint::{Effect, Finding, Reader, lint};
 use crate::conf::overview::{NodeView, QuorumView, Row};
 use crate::conf::{Document, Overview};
@@ -98,6 +98,10 @@ pub struct VoteModel {
     pub(super) last_man_standing: Option<u64>,
     /// `auto_tie_breaker`, where nothing turns it off.
     pub(super) tie_breaker: Option<TieBreaker>,
+    /// The member that also runs QNetd.
+    pub(super) qnetd_member: Option<NodeId>,
+    /// `expected_votes` is so low that partitions which start separately can both be quorate.
+    splits_at_start: bool,
     /// What the file says and corosync does not do.
     notes: Vec<String>,
 }
@@ -139,6 +143,8 @@ impl VoteModel {
             wait_for_all: quorum.wait_for_all.value,
             last_man_standing: last_man_standing(overview, &nodes),
             tie_breaker: written.filter(|_| !has(findings, "tie-breaker-off")),
+            qnetd_member: qnetd_member(overview),
+            splits_at_start: has(findings, "expected-votes-too-low"),
             notes: notes(findings),
             nodes,
         })
@@ -162,6 +168,14 @@ impl VoteModel {
         &self.notes
     }
 
+    /// Whether two partitions can be quorate if corosync starts while they are separated.
+    ///
+    /// [`super::Outcome`] does not cover this, because it starts from a complete running cluster.
+    #[must_use]
+    pub const fn splits_at_start(&self) -> bool {
+        self.splits_at_start
+    }
+
     /// The votes of these nodes.
     pub(super) fn votes(&self, ids: &BTreeSet<NodeId>) -> u64 {
         self.nodes.iter().filter(|node| ids.contains(&node.id)).map(|node| node.votes).sum()
@@ -171,15 +185,21 @@ impl VoteModel {
         self.nodes.iter().map(|node| node.id).collect()
     }
 
-    /// The nodes that may decide where votes are even, whatever the file says of it.
-    pub(super) fn tie_breakers(&self) -> impl Iterator<Item = NodeId> {
-        let listed = |id: &NodeId| match &self.tie_breaker {
+    /// The nodes that can matter beyond their votes: possible tie breakers, and the host of QNetd.
+    pub(super) fn decisive_nodes(&self) -> impl Iterator<Item = NodeId> {
+        let listed = |id: NodeId| match &self.tie_breaker {
             Some(TieBreaker::List(list)) => list.contains(&id.get()),
             Some(TieBreaker::Lowest | TieBreaker::Highest) | None => false,
         };
+        let preferred = self.device.as_ref().map(|device| device.preferred);
+        let is_named = move |id: NodeId| {
+            listed(id)
+                || preferred == Some(Preferred::Node(id.get()))
+                || self.qnetd_member == Some(id)
+        };
         let last = self.nodes.len() - 1;
         let ids = self.nodes.iter().map(|node| node.id).enumerate();
-        ids.filter(move |(at, id)| *at == 0 || *at == last || listed(id)).map(|(_, id)| id)
+        ids.filter(move |(at, id)| *at == 0 || *at == last || is_named(*id)).map(|(_, id)| id)
     }
 
     /// What a part of so many nodes needs, before any window has passed.
@@ -231,6 +251,15 @@ fn voters(nodes: &[NodeView]) -> Result<Vec<Voter>, Unclear> {
     if voters.is_empty() { Err(Unclear::NoNodes) } else { Ok(voters) }
 }
 
+fn qnetd_member(overview: &Overview) -> Option<NodeId> {
+    let mut rows = overview.quorum.device.iter().filter(|row| row.line.is_some());
+    let host = &rows.find(|row| row.key == "quorum.device.net.host")?.value;
+    let is_host = |node: &&NodeView| {
+        node.addresses.values().chain(&node.name).any(|own| own.eq_ignore_ascii_case(host))
+    };
+    NodeId::try_from(overview.nodes.iter().find(is_host)?.id?).ok()
+}
+
 fn links(overview: &Overview) -> BTreeSet<LinkNumber> {
     let used = overview.links.iter().filter(|link| link.nodes > 0);
     used.filter_map(|link| LinkNumber::try_from(link.number).ok()).collect()
@@ -264,7 +293,7 @@ fn tie_breaker(overview: &Overview) -> Option<TieBreaker> {
 
 /// The findings about votes that explain an outcome which the file does not promise.
 fn notes(findings: &[Finding]) -> Vec<String> {
-    const CODES: [&str; 8] = [
+    const CODES: [&str; 10] = [
         "tie-breaker-off",
         "two-node-ignored",
         "two-node-splits",
@@ -273,6 +302,8 @@ fn notes(findings: &[Finding]) -> Vec<String> {
         "ffsplit-votes",
         "ffsplit-node-votes",
         "expected-votes-too-high",
+        "expected-votes-too-low",
+        "device-on-member",
     ];
     let told = findings.iter().filter(|found| CODES.contains(&found.code.name));
     told.map(|found| found.message.clone()).collect()

@@ -217,9 +217,6 @@ fn key(text: &str) -> Result<Key, String> {
     if name.is_empty() {
         return Err(missing());
     }
-    if path == SectionPath::top("totem") && name == "config_version" {
-        return Err("every edit raises config_version by one, and nothing else sets it".to_owned());
-    }
     Ok(Key { path, name: name.to_owned() })
 }
 

@@ -1,29 +1,32 @@
 //! `conf edit`: changes of a file, judged as a whole before anything is written.
 
 mod flags;
+mod review;
 mod steps;
 mod write;
 
 use super::Verdict;
 use super::input::Input;
-use super::lint::{is_harm, line};
+use super::lint::line;
 use super::output::{self, Format};
 use crate::diff::unified_bytes;
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, bail, ensure};
 use clap::Args as ClapArgs;
 use flags::Steps;
 use pvecm_core::conf::Document;
 use pvecm_core::conf::edit::bump;
-use pvecm_core::conf::lint::{Finding, Reader, lint};
+use pvecm_core::conf::lint::Finding;
 use pvecm_core::ids::ConfigVersion;
+use review::Review;
 use serde::Serialize;
 
 /// Change a file, and nothing in it but the lines that must change.
 ///
 /// The changes are made in the order in which they are typed; together they raise `config_version` by
 /// one. Prints the new text, or with `--diff` what changes in it, or with `--write` replaces the file.
-/// A result that `conf lint` finds fault with for corosync3, pve or pmxcfs is refused with the
-/// findings, and so is a change that is not possible; both end with exit code 1 and write nothing.
+/// An edit is refused if it is not possible, if it adds a finding of `conf lint` other than advice,
+/// or if the result has a `refuses` or `breaks` finding. The exit code is then 1, and nothing is
+/// written. A change that a reload does not apply is made, with a warning.
 #[derive(Debug, ClapArgs)]
 pub struct Edit {
     /// The file, or `-` for standard input.
@@ -58,6 +61,8 @@ struct Report {
     findings: Vec<Finding>,
     /// What was filled in that the command line does not say.
     notes: Vec<String>,
+    /// Changes that a reload does not apply, with their consequences.
+    warnings: Vec<String>,
     /// What changes, as a unified diff.
     diff: String,
     /// The text: the new one, or the old one when the edit is refused.
@@ -69,7 +74,7 @@ struct Edited {
     old: Document,
     new: Document,
     refused: Option<String>,
-    findings: Vec<Finding>,
+    review: Review,
     notes: Vec<String>,
 }
 
@@ -78,7 +83,12 @@ impl Edit {
         if self.write && self.file.path().is_none() {
             bail!("`--write` needs a file to replace; standard input is none");
         }
-        let edited = self.edited(Document::parse(&self.file.read()?));
+        let old = Document::parse(&self.file.read()?);
+        ensure!(
+            !(self.steps.touch_version() && has_version(&old)),
+            "every edit raises config_version by one; it can only be set in a file that has none"
+        );
+        let edited = self.edited(old);
         let taken = edited.is_taken();
         self.tell(&edited);
         if let Some(path) = self.file.path().filter(|_| self.write && taken && edited.changed()) {
@@ -96,9 +106,8 @@ impl Edit {
                 Ok(new) => (new, None),
                 Err(error) => (old.clone(), Some(format!("{error:#}"))),
             };
-        let findings = if refused.is_some() { Vec::new() } else { lint(&new, &Reader::TODAY) };
-        let findings = findings.into_iter().filter(is_harm).collect();
-        Edited { old, new, refused, findings, notes }
+        let review = if refused.is_some() { Review::default() } else { Review::of(&old, &new) };
+        Edited { old, new, refused, review, notes }
     }
 
     /// What people want to know and programs read in the report.
@@ -112,12 +121,16 @@ impl Edit {
         if let Some(refused) = &edited.refused {
             eprintln!("refused, nothing is changed: {}: {refused}", self.file);
         }
-        if !edited.findings.is_empty() {
+        let Review { blocking, existing, warnings } = &edited.review;
+        if !blocking.is_empty() {
             eprintln!("refused, nothing is changed; the new text would have:");
         }
-        for finding in &edited.findings {
-            let before = if edited.had(finding) { "the file has it already: " } else { "" };
+        for finding in if blocking.is_empty() { existing } else { blocking } {
+            let before = if existing.contains(finding) { "the file has it already: " } else { "" };
             eprint!("{before}{}", line(&self.file, finding, false));
+        }
+        for warning in warnings {
+            eprintln!("warning: {warning}");
         }
         if edited.is_taken() && !edited.changed() {
             eprintln!("note: {} says so already; config_version stays", self.file);
@@ -131,7 +144,8 @@ impl Edit {
                 changed: edited.is_taken() && edited.changed(),
                 config_version: edited.result().version(),
                 refused: edited.refused.clone(),
-                findings: edited.findings.clone(),
+                findings: edited.review.blocking.clone(),
+                warnings: edited.review.warnings.clone(),
                 notes: edited.notes.clone(),
                 diff: String::from_utf8_lossy(&diff()).into_owned(),
                 text: String::from_utf8_lossy(edited.result().as_bytes()).into_owned(),
@@ -148,7 +162,7 @@ impl Edit {
 
 impl Edited {
     fn is_taken(&self) -> bool {
-        self.refused.is_none() && self.findings.is_empty()
+        self.refused.is_none() && self.review.blocking.is_empty()
     }
 
     fn changed(&self) -> bool {
@@ -158,17 +172,25 @@ impl Edited {
     fn result(&self) -> &Document {
         if self.is_taken() { &self.new } else { &self.old }
     }
-
-    /// Whether the file had the finding before the edit.
-    fn had(&self, finding: &Finding) -> bool {
-        let mut before = lint(&self.old, &[finding.reader]).into_iter();
-        before.any(|other| other.code == finding.code && other.effect == finding.effect)
-    }
 }
 
-/// The next version, unless nothing changed: a version never names two texts, and no text needs two.
+fn has_version(document: &Document) -> bool {
+    document.root().sections("totem").any(|totem| totem.value("config_version").is_some())
+}
+
+/// Increments `config_version`, unless the edit changes nothing or adds that key.
+///
+/// A missing version is not guessed: pmxcfs ignores a file whose version is not above the current one.
 fn raised(old: &Document, new: Document) -> Result<Document> {
-    Ok(if *old == new { new } else { bump(&new)? })
+    if has_version(old) {
+        return Ok(if *old == new { new } else { bump(&new)? });
+    }
+    ensure!(
+        has_version(&new) || !new.problems().is_empty(),
+        "the file has no config_version; add `--set totem.config_version=N`, with N above the \
+         version that the nodes run (`corosync-cmapctl -g totem.config_version`)"
+    );
+    Ok(new)
 }
 
 /// The change as `diff -u` has it, byte for byte.

@@ -8,12 +8,23 @@ use ipnet::IpNet;
 use pvecm_core::conf::edit::{
     add_link, add_node, remove_link, remove_node, set, set_priority, unset,
 };
-use pvecm_core::conf::{Config, Document, LinkOptions, NodeEntry, carried};
+use pvecm_core::conf::{Config, Document, LinkOptions, NodeEntry, SectionPath, carried};
 use pvecm_core::ids::{NodeId, NodeName};
 
 use super::flags::{Key, NewLink, NewNode, Priority, Setting, Step, Steps};
 
 impl Steps {
+    /// Whether a step sets or removes `totem.config_version`.
+    pub(super) fn touch_version(&self) -> bool {
+        self.0.iter().any(|step| {
+            matches!(
+                step,
+                Step::Set(Setting { key, .. }) | Step::Unset(key)
+                    if key.path == SectionPath::top("totem") && key.name == "config_version"
+            )
+        })
+    }
+
     /// The document after all changes. What was filled in on the way goes to the notes.
     pub(super) fn make(&self, document: &Document, notes: &mut Vec<String>) -> Result<Document> {
         let start = document.clone();

@@ -144,7 +144,7 @@ pub enum Reload {
 /// Compares two files.
 #[must_use]
 pub fn diff(old: &Document, new: &Document) -> Diff {
-    let sides = Sides { old: &Settings::of(old), new: &Settings::of(new) };
+    let sides = Sides { old: &Settings::at_runtime(old), new: &Settings::at_runtime(new) };
     let mut changes = find::changes(&sides);
     if has_other_comments(old, new) || (changes.is_empty() && old != new) {
         changes.push(effect::text_only());

@@ -256,9 +256,12 @@ fn files_that_lose_the_cluster_are_said_to() {
 
 #[test]
 fn a_ring_of_corosync_2_waits_for_restarts_and_its_conversion_for_a_full_stop() {
-    let rings = include_bytes!("../../../tests/corpus/pve5-two-rings.conf");
-    let own = include_bytes!("../../../tests/corpus/pve5-own-network.conf");
-    let (one, two) = (Document::parse(own), Document::parse(rings));
+    let rings = include_str!("../../../tests/corpus/pve5-two-rings.conf");
+    let own = include_str!("../../../tests/corpus/pve5-own-network.conf");
+    // corosync 3 refuses udp with encryption, so only corosync 2 can run these files.
+    let [one, two] = [own, rings].map(|text| {
+        Document::parse(text.replace("totem {", "totem {\n  transport: udp").as_bytes())
+    });
     let ring = diff(&one, &two);
     let first = summaries(&ring)[0];
     let words = "link 1 added: due at 10.10.20.2, tre at 10.10.20.3, uno at 10.10.20.1";
@@ -267,6 +270,14 @@ fn a_ring_of_corosync_2_waits_for_restarts_and_its_conversion_for_a_full_stop() 
     let found = summaries(&knet);
     let words = ("transport: udp of corosync 2 -> knet", TakesEffect::FullStop);
     assert!(found.contains(&words), "{found:?}");
+}
+
+#[test]
+fn a_file_of_an_upgraded_cluster_is_compared_as_corosync_3_reads_it() {
+    let old = Document::parse(include_bytes!("../../../tests/corpus/pve5-own-network.conf"));
+    let converted = diff(&old, &convert(&old).unwrap().document);
+    let found = summaries(&converted);
+    assert!(found.iter().all(|(_, effect)| *effect != TakesEffect::FullStop), "{found:?}");
 }
 
 #[test]

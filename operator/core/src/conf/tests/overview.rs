@@ -14,13 +14,14 @@ macro_rules! overview {
 }
 
 #[test]
-fn every_file_of_the_corpus_is_of_the_dialect_that_its_keys_are_of() {
+fn a_file_is_shown_as_corosync_3_reads_it_unless_corosync_3_refuses_it() {
     let dialects = [
-        (overview!("pve5-host-names"), Dialect::Corosync2),
-        (overview!("pve5-two-rings"), Dialect::Corosync2),
+        (overview!("pve5-host-names"), Dialect::Knet),
+        (overview!("pve5-two-rings"), Dialect::Knet),
+        (overview!("pve5-four-nodes-two-rings"), Dialect::Corosync2),
         (overview!("corosync2-multicast"), Dialect::Corosync2),
         (overview!("corosync2-members"), Dialect::Corosync2),
-        (overview!("corosync3-udpu"), Dialect::Corosync2),
+        (overview!("corosync3-udpu"), Dialect::Udpu),
         (overview!("corosync3-udp"), Dialect::Udp),
         (overview!("corosync3-ring-numbers"), Dialect::Knet),
         (overview!("pve6-two-links"), Dialect::Knet),
@@ -44,7 +45,8 @@ fn timers_are_those_that_corosync_works_out() {
     let timers = Overview::of(&formed(&three_nodes())).totem.timers;
     assert!(!timers.token_coefficient_millis.is_default);
     assert_eq!((timers.token_effective_millis, timers.consensus_millis.value), (3125, 3750));
-    assert_eq!(overview!("pve5-two-rings").totem.timers.token_effective_millis, 1650);
+    assert_eq!(overview!("pve5-two-rings").totem.timers.token_effective_millis, 3650);
+    assert_eq!(overview!("corosync2-multicast").totem.timers.token_millis.value, 1000);
     let four = overview!("pve5-four-nodes-two-rings").totem.timers;
     assert_eq!((four.token_effective_millis, four.token_millis.is_default), (5300, false));
 }
@@ -78,7 +80,7 @@ fn links_show_what_is_written_and_what_knet_makes_of_the_rest() {
     let collapsed = overview!("corosync3-ring-numbers").links;
     let priorities: Vec<u64> = collapsed.iter().map(|l| l.knet.unwrap().priority.value).collect();
     assert_eq!(priorities, [9, 1], "the last section won on link 0");
-    let rings = overview!("pve5-two-rings").links;
+    let rings = overview!("pve5-four-nodes-two-rings").links;
     assert!(rings.iter().all(|ring| ring.knet.is_none() && ring.port.value == 5405));
 }
 

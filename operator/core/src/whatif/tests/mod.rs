@@ -215,5 +215,17 @@ fn rules_that_allow_two_quorate_parts_are_found_by_going_through_all_of_them() {
         assert_eq!(found(&ONES[..4], quorum), "never", "{quorum}");
     }
     assert_eq!(found(&ONES[..1], ""), "never");
-    assert_eq!(found(&[1; 17], ""), "unknown");
+    for quorum in ["", "auto_tie_breaker: 1;", FFSPLIT, LMS] {
+        assert_eq!(found(&[1; 64], quorum), "never", "{quorum}");
+    }
+    assert!(found(&[1; 17], "two_node: 1;").ends_with(" apart"));
+    assert_eq!(found(&(1..=20).collect::<Vec<_>>(), ""), "unknown");
+}
+
+#[test]
+fn qnetd_on_a_member_is_lost_with_that_member() {
+    let on_n2 = FFSPLIT.replace("host: w", "host: 10.0.1.2");
+    assert_eq!(quorate(&ONES[..2], &on_n2, &lose("n1")), "n2");
+    assert_eq!(quorate(&ONES[..2], &on_n2, &lose("n2")), "");
+    assert_eq!(quorate(&ONES[..2], &on_n2, &apart("n1/n2")), "n2");
 }

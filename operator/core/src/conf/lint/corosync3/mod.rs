@@ -12,6 +12,7 @@ mod double_free;
 mod links;
 pub(super) mod nodelist;
 pub(super) mod nodes;
+mod qnetd_host;
 pub(super) mod quorum;
 pub(super) mod text;
 pub(super) mod timers;
@@ -36,7 +37,7 @@ pub(super) fn codes() -> impl Iterator<Item = &'static Code> {
         links::CODES,
         crypto::CODES,
     ];
-    let more = [timers::CODES, quorum::CODES, text::CODES];
+    let more = [timers::CODES, quorum::CODES, qnetd_host::CODES, text::CODES];
     all.into_iter().chain(more).flatten().copied()
 }
 

@@ -107,7 +107,8 @@ static ADDRESS_UNUSABLE: Code = Code {
     title: "An address is neither an address nor a host name",
     explanation: "corosync says `failed to parse node address 'A'` (or `bindnet address`) and \
                   refuses the file. That holds for an address of the family that `ip_version` \
-                  excludes, and for a value with a comment behind it.",
+                  excludes, for a mistyped address such as 192.0.2.300, and for a value with a \
+                  comment behind it.",
     source: "measured on corosync 3.1.7",
 };
 static FAMILIES_MIXED: Code = Code {

@@ -153,12 +153,16 @@ pub(in super::super) enum IpVersion {
     Both,
 }
 
-/// Letters, digits, dots, dashes and underscores, and an interface behind `%`.
+/// Letters, digits, dots, dashes and underscores, optionally followed by `%` and an interface.
+///
+/// The last label of a host name is never numeric (RFC 1123, section 2.1), so `192.0.2.300` is a
+/// mistyped address and not a name.
 fn is_name(text: &str) -> bool {
     let taken = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
     let name = text.split_once('%').map_or(text, |(name, _)| name);
-    !name.is_empty()
-        && (name.bytes().all(taken) || (name != text && name.parse::<Ipv6Addr>().is_ok()))
+    let last_label = name.trim_end_matches('.').rsplit('.').next().unwrap_or_default();
+    let is_numeric = last_label.bytes().all(|byte| byte.is_ascii_digit());
+    (!is_numeric && name.bytes().all(taken)) || (name != text && name.parse::<Ipv6Addr>().is_ok())
 }
 
 /// The forms of `inet_aton`: 1 to 4 parts, decimal, octal or hexadecimal, the last one filling

@@ -3,7 +3,8 @@
 //! Owns what corosync refuses only when it starts for real, which `corosync -t` does not look at,
 //! and what it takes although votes are then missing.
 
-use super::{Facts, quoted};
+use super::nodes::Node;
+use super::{Facts, qnetd_host, quoted};
 use crate::conf::lint::Code;
 use crate::conf::lint::report::Report;
 
@@ -76,6 +77,16 @@ static EXPECTED_TOO_HIGH: Code = Code {
                   node, and reports success.",
     source: "measured on corosync 3.1.7",
 };
+static EXPECTED_TOO_LOW: Code = Code {
+    name: "expected-votes-too-low",
+    title: "`expected_votes` allows a split brain",
+    explanation: "corosync starts with `expected_votes` and raises it only to the votes that it \
+                  has seen. If corosync starts while the network is partitioned, each partition \
+                  needs only a majority of the low number. Two partitions can then be quorate, \
+                  write /etc/pve and start the same guests. Remove the key. Two nodes need a \
+                  QDevice to survive a failure.",
+    source: "measured on corosync 3.1.7; exec/votequorum.c:recalculate_quorum",
+};
 static EXPECTED_WRITTEN: Code = Code {
     name: "expected-votes-written",
     title: "`expected_votes` overrides the nodelist",
@@ -115,13 +126,6 @@ static DEVICE_WITHOUT_MODEL: Code = Code {
                   says `Can't read quorum.device.model cmap key.` and ends.",
     source: "exec/votequorum.c:votequorum_qdevice_is_configured",
 };
-static DEVICE_WITHOUT_HOST: Code = Code {
-    name: "device-without-host",
-    title: "A network device without a host",
-    explanation: "corosync counts the device's votes; corosync-qdevice does not start without \
-                  `net.host`, so they are never cast.",
-    source: "corosync-qdevice(8), not measured",
-};
 static DEVICE_ON_ODD: Code = Code {
     name: "device-on-odd",
     title: "A quorum device on an odd number of nodes",
@@ -140,12 +144,12 @@ pub(in super::super) static CODES: &[&Code] = &[
     &TWO_NODE_SPLITS,
     &TIE_BREAKER_OFF,
     &EXPECTED_TOO_HIGH,
+    &EXPECTED_TOO_LOW,
     &EXPECTED_WRITTEN,
     &VOTES_ALL_ZERO,
     &FFSPLIT_VOTES,
     &FFSPLIT_NODE_VOTES,
     &DEVICE_WITHOUT_MODEL,
-    &DEVICE_WITHOUT_HOST,
     &DEVICE_ON_ODD,
 ];
 
@@ -299,14 +303,7 @@ fn judge_device(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
         );
         report.breaks(&FFSPLIT_NODE_VOTES, node.votes.map(|votes| votes.line), message);
     }
-    let is_net = facts.stored.text("quorum.device.model") == Some(b"net");
-    let host = facts.stored.text("quorum.device.net.host").filter(|host| !host.is_empty());
-    if is_net && host.is_none() {
-        let message = "a network device without `net { host: ... }`: its votes are expected, and \
-                       corosync-qdevice does not start; write the host"
-            .to_owned();
-        report.breaks(&DEVICE_WITHOUT_HOST, facts.device_line, message);
-    }
+    qnetd_host::judge(facts, report);
     if votes.nodes % 2 == 1 {
         let message = format!(
             "a quorum device beside {} nodes, an odd number: with lms its host is a single point \
@@ -368,6 +365,13 @@ fn judge_tie_breaker(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) 
     }
 }
 
+/// Whether `total` votes are enough for two partitions that have never seen each other.
+fn allows_split_at_start(expected: i128, total: i128, facts: &Facts<'_, '_>) -> bool {
+    let needed = if is_on(facts, "wait_for_all") { expected } else { expected / 2 + 1 };
+    let largest = facts.nodes.all.iter().map(Node::votes).max().unwrap_or(0);
+    2 * needed <= total && needed <= total - largest
+}
+
 fn judge_expected(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
     // Without a nodelist, in corosync 2, nothing else says how many votes there are.
     if votes.expected == 0 || votes.nodes == 0 {
@@ -383,6 +387,14 @@ fn judge_expected(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
             votes.expected
         );
         report.breaks(&EXPECTED_TOO_HIGH, line, message);
+    } else if allows_split_at_start(votes.expected, there, facts) {
+        let message = format!(
+            "`expected_votes: {}` is lower than the cluster's {there} votes; if corosync starts \
+             while the network is partitioned, two partitions can be quorate (split brain); \
+             remove the key",
+            votes.expected
+        );
+        report.breaks(&EXPECTED_TOO_LOW, line, message);
     } else {
         let message = format!(
             "`expected_votes: {}` overrides the nodelist's {}; it goes stale with the next node; \

@@ -61,9 +61,9 @@ static INTERFACE_WITHOUT_LINK: Code = Code {
 static RINGNUMBER_IGNORED: Code = Code {
     name: "ringnumber-ignored",
     title: "`ringnumber` is not read as `linknumber`",
-    explanation: "corosync 3 does not know `ringnumber`: every such interface section is one of \
-                  link 0, and what was meant for ring 1 lands there. Proxmox VE shows it under \
-                  ring 1.",
+    explanation: "corosync 3 ignores `ringnumber` and applies an interface section without \
+                  `linknumber` to link 0. That is harmless for ring 0. Settings for ring 1 also \
+                  end up on link 0, while Proxmox VE shows them under ring 1.",
     source: "measured on corosync 3.1.7",
 };
 static LINK_ADDR_IGNORED: Code = Code {
@@ -267,11 +267,9 @@ impl Walk<'_, '_, '_, '_> {
             );
             return self.report.misreads(&NOT_IN_COROSYNC_2, Some(value.line), message);
         }
+        // `interfaces` checks this key, because its effect depends on the rest of the section.
         if name == "ringnumber" && self.facts.dialect == Dialect::Three {
-            let message = "`ringnumber` means nothing to corosync 3: this section speaks of link \
-                           0; write `linknumber`"
-                .to_owned();
-            return self.report.misreads(&RINGNUMBER_IGNORED, Some(value.line), message);
+            return;
         }
         self.comment(path, name, (key, value));
         let is_left = match key.standing {
@@ -326,6 +324,26 @@ impl Walk<'_, '_, '_, '_> {
         self.report.misreads(&UNKNOWN_KEY, Some(value.line), message);
     }
 
+    /// corosync 3 ignores `ringnumber`. That only matters if the section ends up on another link.
+    fn ring_number(&mut self, section: &SectionView<'_>) {
+        let ring = section.value("ringnumber").filter(|_| self.facts.dialect == Dialect::Three);
+        let Some(ring) = ring else { return };
+        let line = Some(ring.line);
+        if section.value("linknumber").is_some() {
+            let message = "corosync 3 ignores `ringnumber` and uses `linknumber`; the key can be \
+                           removed";
+            self.report.advises(&RINGNUMBER_IGNORED, line, message.to_owned());
+        } else if ring.bytes == b"0" {
+            let message = "corosync 3 ignores `ringnumber`, but applies this section to link 0 \
+                           anyway; the current key is `linknumber`";
+            self.report.advises(&RINGNUMBER_IGNORED, line, message.to_owned());
+        } else {
+            let message = "corosync 3 ignores `ringnumber` and applies this section to link 0; \
+                           write `linknumber`";
+            self.report.misreads(&RINGNUMBER_IGNORED, line, message.to_owned());
+        }
+    }
+
     fn interfaces(&mut self, totem: &SectionView<'_>) {
         let mut first: BTreeMap<i128, usize> = BTreeMap::new();
         for section in totem.sections("interface") {
@@ -338,6 +356,7 @@ impl Walk<'_, '_, '_, '_> {
                 );
                 self.report.advises(&INTERFACE_WITHOUT_LINK, Some(section.line()), message);
             }
+            self.ring_number(&section);
             let number = link.and_then(|link| keys::Width::U8.read(link.bytes)).unwrap_or(0);
             if let Some(line) = first.insert(number, section.line()) {
                 let message = format!(

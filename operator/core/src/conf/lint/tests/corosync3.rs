@@ -186,6 +186,8 @@ pub(super) const CASES: &[Case] = &[
     case("linknumber: 1", "ringnumber: 1", ("interface-twice", Misreads), 9),
     case("    linknumber: 0\n", "", ("interface-without-link", Advice), 6),
     case("linknumber: 1", "ringnumber: 1", ("ringnumber-ignored", Misreads), 10),
+    case("linknumber: 0", "ringnumber: 0", ("ringnumber-ignored", Advice), 7),
+    case("linknumber: 1", "linknumber: 1\nringnumber: 1", ("ringnumber-ignored", Advice), 11),
     case("secauth: on", "tokn: 10000", ("unknown-key", Misreads), 5),
     case("", "qourum {\n}\n", ("unknown-section", Misreads), 39),
     case("", "token: 10000\n", ("stray-key", Misreads), 39),

@@ -8,6 +8,30 @@ const PROVIDER: &str = "  provider: corosync_votequorum\n";
 
 pub(super) const CASES: &[Case] = &[
     case(PROVIDER, "", ("no-quorum-provider", Breaks), 0),
+    case(
+        PROVIDER,
+        "  provider: corosync_votequorum\n expected_votes: 1\n",
+        ("expected-votes-too-low", Breaks),
+        35,
+    ),
+    case(
+        PROVIDER,
+        "  provider: corosync_votequorum\n expected_votes: 2\n",
+        ("expected-votes-written", Advice),
+        35,
+    ),
+    case(
+        PROVIDER,
+        "  provider: corosync_votequorum\n device {\n model: net\n net {\n host: 10.1.0.2\n }\n }\n",
+        ("device-on-member", Advice),
+        38,
+    ),
+    case(
+        PROVIDER,
+        "  provider: corosync_votequorum\n device {\n model: net\n net {\n host: 10.1.0.256\n }\n }\n",
+        ("device-without-host", Breaks),
+        38,
+    ),
     case("corosync_votequorum", "votequorum", ("provider-unknown", Refuses), 34),
     case("", "system {\n priority: high\n}\n", ("system-priority", Refuses), 40),
     case(
