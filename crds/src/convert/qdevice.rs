@@ -95,6 +95,7 @@ pub fn witness_view(
         names,
         voters: own_voters.into_iter().flat_map(addresses_of).collect(),
         certificates: certificates.collect::<Result<_, ConvertError>>()?,
+        revoked: status.clusters.iter().flat_map(|served| served.refused.clone()).collect(),
     })
 }
 

@@ -130,6 +130,8 @@ pub struct WitnessView {
     pub voters: BTreeSet<IpAddr>,
     /// The certificates that it issued, in PEM, by the digest of the request.
     pub certificates: BTreeMap<Digest, String>,
+    /// The certificates that it refuses because their nodes were declared dead, in PEM.
+    pub revoked: BTreeSet<String>,
 }
 
 impl WitnessView {

@@ -336,7 +336,9 @@ fn refuse_living(ground: &Baseline<'_>, witness: Option<&WitnessView>) -> Result
 /// By which of those that run a node's corosync is heard, in words.
 pub(super) fn seen(ground: &Baseline<'_>, id: NodeId) -> Option<String> {
     let links = ground.config.links();
-    ground.up().find_map(|(_, Member { node, view })| {
+    // A host without a running corosync reports no link faults, which does not mean "connected".
+    let mut running = ground.up().filter(|(_, member)| member.view.running_version.is_some());
+    running.find_map(|(_, Member { node, view })| {
         if view.members.contains(&id) {
             return Some(format!("{} has it in the membership", node.host));
         }

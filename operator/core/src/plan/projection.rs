@@ -171,8 +171,9 @@ fn act_on_qdevice(device: &mut DeviceView, action: &Action) {
             device.laid = Some(StagedCertificateView { certificate, request: None });
         }
         Action::StartDevice {} => {
-            let staged = device.laid.take().map(|laid| laid.certificate);
-            device.certificate = staged.or(device.certificate);
+            if let Some(staged) = device.laid.take() {
+                (device.certificate, device.issued) = (Some(staged.certificate), None);
+            }
             (device.enabled, device.alive, device.casts) = (true, true, true);
         }
         Action::StopDevice {} => {

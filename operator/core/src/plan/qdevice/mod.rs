@@ -337,7 +337,7 @@ impl DesiredQdevice<'_> {
                 && authority.is_none_or(|authority| authority.fingerprint == held.authority)
         };
         let laid = device.laid.as_ref().filter(|laid| fits(&laid.certificate));
-        if device.certificate.as_ref().is_some_and(fits) {
+        if device.certificate.as_ref().is_some_and(fits) && !self.source.has_revoked(device) {
             CertificateProgress::InUse
         } else if laid.is_some_and(|laid| laid.request.is_none()) {
             CertificateProgress::Laid

@@ -7,7 +7,7 @@ use super::super::report::{Blocker, Obstacle};
 use crate::desired::DesiredCluster;
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
-use crate::qdevice::{Authority, SecretView, Voter, WitnessView};
+use crate::qdevice::{Authority, DeviceView, SecretView, Voter, WitnessView};
 
 /// Who votes, and where certificates for it come from.
 #[derive(Debug)]
@@ -65,6 +65,13 @@ impl<'a> Source<'a> {
             Self::Secret { view: Some(SecretView::Usable(authority)), .. } => Some(authority),
             Self::Secret { view: Some(SecretView::Unusable(_)) | None, .. } => None,
         }
+    }
+
+    /// Whether the witness refuses the certificate that a node uses. This happens to a node that
+    /// was declared dead and came back before its removal finished.
+    pub fn has_revoked(&self, device: &DeviceView) -> bool {
+        let Self::Witness(_, view) = self else { return false };
+        device.issued.as_ref().is_some_and(|issued| view.revoked.contains(issued))
     }
 
     /// Whether nodes get certificates, and are let in with them.

@@ -42,6 +42,7 @@ impl World {
             names: BTreeMap::new(),
             voters: BTreeSet::new(),
             certificates: BTreeMap::new(),
+            revoked: BTreeSet::new(),
         });
         self
     }
@@ -98,6 +99,7 @@ impl World {
                         if let Some(laid) = device.laid.take() {
                             assert_eq!(laid.request, None);
                             device.certificate = Some(laid.certificate);
+                            device.issued = None;
                         }
                         assert!(device.certificate.is_some(), "{host} has no certificate");
                         (device.enabled, device.alive, device.casts) = (true, true, true);
@@ -547,4 +549,20 @@ fn a_device_that_the_spec_does_not_speak_of_stays_and_keeps_members_where_they_a
     world.desired.nodes.truncate(1);
     let sentence = blocks(&world, Blocker::QuorumOptionsNotSupported);
     assert!(sentence.contains("quorum.device"), "{sentence}");
+}
+
+#[test]
+fn a_node_with_a_revoked_certificate_gets_a_new_one() {
+    let mut world = of_two().voting(AlgorithmWish::Auto);
+    world.host(1).device.issued = Some("certificate of n1".to_owned());
+    world.host(2).device.issued = Some("certificate of n2".to_owned());
+    settles(&world);
+    world.witness().revoked.insert("certificate of n1".to_owned());
+    let plan = proven(&world);
+    let is_request = |action: &Action| matches!(action, Action::RequestCertificate { .. });
+    let actions = plan.stages.iter().flat_map(|stage| &stage.actions);
+    let requesting = actions.filter(|(_, actions)| actions.iter().any(is_request));
+    assert_eq!(requesting.map(|(host, _)| host.as_str()).collect::<Vec<_>>(), ["n1"]);
+    round(&mut world);
+    settles(&world);
 }

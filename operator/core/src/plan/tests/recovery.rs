@@ -335,3 +335,13 @@ fn where_all_are_dead_that_is_said() {
     assert_eq!(found, Blocker::NoVotes, "{said}");
     assert!(said.contains("every member is declared dead"), "{said}");
 }
+
+#[test]
+fn a_stopped_corosync_is_not_evidence_that_a_dead_node_runs() {
+    let mut world = lost();
+    let survivor = world.host(1);
+    survivor.running_version = None;
+    survivor.members.clear();
+    survivor.link_faults.clear();
+    assert_eq!(blocker(&world).0, Blocker::NotQuorate);
+}
