@@ -6,7 +6,6 @@
 
 use std::time::Duration;
 
-use pvecm_agent::ports::DiskFile;
 use serde_json::{Value, json};
 
 use crate::api::{Kind, Write};
@@ -175,9 +174,10 @@ async fn come_back(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
         let is_slow = world.features.has(Feature::Ha) && world.feature_dice.chance(500);
         (first, may_stay_off && (world.rng.chance(250) || is_slow))
     });
-    // The last survivor may have left the cluster just before the others died. Without them, no spec can be reached.
-    let has_cluster_files = |host: &Host| !host.off && host.disk.contains_key(&DiskFile::Conf);
-    if for_good && shared.with(|world| world.hosts.iter().any(has_cluster_files)) {
+    // The last survivor may have stopped to leave the cluster just before the others died. No spec
+    // can be reached without them.
+    let runs_corosync = |host: &Host| host.daemon.is_some();
+    if for_good && shared.with(|world| world.hosts.iter().any(runs_corosync)) {
         return;
     }
     if first {
