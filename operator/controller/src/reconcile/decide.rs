@@ -14,7 +14,7 @@ use pvecm_core::guard::{Refusal, guard};
 use pvecm_core::ha::HaState;
 use pvecm_core::ids::HostName;
 use pvecm_core::observed::{Claim, HostView};
-use pvecm_core::plan::{Blocker, Class, Planned, Report, State, plan};
+use pvecm_core::plan::{Blocker, Class, Planned, Report, State};
 use pvecm_core::removed_nodes::is_listed;
 use pvecm_crds::PveChange;
 use pvecm_crds::change::Outcome;
@@ -172,7 +172,7 @@ fn reported(seen: &Observation, report: Report) -> Verdict {
 
 /// What the planner says, and what the guards say of it.
 fn next_change(seen: &Observation, desired: &DesiredCluster) -> Verdict {
-    let Planned { report, plan: proposed } = plan(desired, &seen.view);
+    let Planned { report, plan: proposed } = seen.planned(desired).clone();
     let verdict = reported(seen, report);
     let unclaimed = unclaimed(seen);
     if !unclaimed.is_empty() && !desired.rollout.paused {
@@ -297,15 +297,25 @@ fn begin(
     let again = Plan::proposed(*parent, *generation, summary, stages.clone());
     match guard(again, desired, &seen.view) {
         // The guards only judge this change. The planner also checks the ones that follow it.
-        Ok(_) => match plan(desired, &seen.view).report {
-            report @ Report { state: State::Blocked(_), .. } => reported(seen, report),
+        Ok(_) => match &seen.planned(desired).report {
+            report @ Report { state: State::Blocked(_), .. } => reported(seen, report.clone()),
             Report { .. } => release(change, 1),
         },
-        Err(refusal) if refusal.may_pass() => refused(&refusal),
+        Err(refusal) if refusal.may_pass() && !has_alternative(seen, desired) => refused(&refusal),
         Err(refusal) => {
             let why = format!("no longer safe when it was to begin: {refusal}");
             working(why.clone()).with(Effect::Finish(Ending::Superseded, why))
         }
+    }
+}
+
+/// Whether the cluster no longer needs a change that the guards refuse: it matches its spec, or
+/// another plan passes the guards. Waiting would then block that plan forever.
+fn has_alternative(seen: &Observation, desired: &DesiredCluster) -> bool {
+    let Planned { report, plan } = seen.planned(desired);
+    match plan {
+        Some(proposed) => guard(proposed.clone(), desired, &seen.view).is_ok(),
+        None => matches!(report.state, State::Settled | State::Reported),
     }
 }
 

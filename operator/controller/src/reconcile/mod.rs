@@ -139,7 +139,9 @@ async fn step(key: &ClusterKey, context: &Context) -> Result<Done, Error> {
         mark(&seen);
         return Ok(Done { seen, verdict, sent: Applied::Nothing });
     }
-    let seen = observe(key, ReadFrom::Live, context).await?;
+    let cached = seen;
+    let mut seen = observe(key, ReadFrom::Live, context).await?;
+    seen.reuse_plan_of(cached);
     mark(&seen);
     let mut verdict = decide(&seen);
     let sent = match verdict.effect.take() {

@@ -3,7 +3,7 @@
 //! Owns the way from objects to the planner's view. Decides nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::try_join_all;
@@ -11,8 +11,10 @@ use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use pvecm_core::change::{Course, Stage};
+use pvecm_core::desired::DesiredCluster;
 use pvecm_core::ids::{ChangeNumber, HostName};
 use pvecm_core::observed::ObservedCluster;
+use pvecm_core::plan::{Planned, plan};
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
 
 use super::advance::{OpenChange, next_stage};
@@ -78,6 +80,26 @@ pub struct Observation {
     pub known_digest: Option<String>,
     /// How long ago this process first saw the last outcome.
     pub outcome_age: Duration,
+    /// The planner's result, once it was needed.
+    planned: OnceLock<Planned>,
+}
+
+impl Observation {
+    /// Returns the planner's result for `desired`, which is the spec of [`Self::cluster`].
+    pub fn planned(&self, desired: &DesiredCluster) -> &Planned {
+        self.planned.get_or_init(|| plan(desired, &self.view))
+    }
+
+    /// Takes over the planner's result of an earlier observation if its inputs were the same.
+    /// Planning a spec to its end is the most expensive part of a reconcile.
+    pub fn reuse_plan_of(&mut self, earlier: Self) {
+        let revision = |cluster: &Arc<PveCluster>| cluster.metadata.resource_version.clone();
+        let is_same_spec =
+            self.cluster.as_ref().map(revision) == earlier.cluster.as_ref().map(revision);
+        if is_same_spec && self.view == earlier.view {
+            self.planned = earlier.planned;
+        }
+    }
 }
 
 /// Looks at one cluster.
@@ -146,6 +168,7 @@ pub async fn observe(
         view,
         known_digest,
         outcome_age,
+        planned: OnceLock::new(),
     })
 }
 
