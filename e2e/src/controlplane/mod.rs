@@ -2,6 +2,7 @@
 //! network, with RBAC, bound service-account tokens and an admin token for the lab itself; or a
 //! relay to somebody else's API server in its place.
 
+mod conda;
 mod external;
 pub mod tools;
 

@@ -1,5 +1,5 @@
-//! The control plane's programs, built from the pinned Go modules in `e2e/controlplane/` and
-//! cached outside the tree per version and `go.sum`, so that only the first run pays.
+//! Finds the control plane's binaries, or builds them from the Go modules in `e2e/controlplane/`.
+//! Built binaries are cached outside the tree, keyed by version and `go.sum`.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -9,6 +9,7 @@ use std::thread;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 
+use super::conda;
 use crate::cache::{Cache, tag};
 use crate::command;
 
@@ -81,14 +82,18 @@ const GITOPS: Module = Module {
     programs: &[(Tool::GitOps, ".")],
 };
 
-/// The path of a program: from `KUBEBUILDER_ASSETS` where that has it, else from the cache, built
-/// first where it is missing.
+/// Returns the path of a binary. The sources are, in order: `KUBEBUILDER_ASSETS`, conda-forge if
+/// `micromamba` is installed, and the Go modules.
 pub fn path(tool: Tool) -> Result<PathBuf> {
     let assets = std::env::var_os("KUBEBUILDER_ASSETS").map(PathBuf::from);
-    match assets.and_then(|directory| given(&directory, tool)) {
-        Some(given) => Ok(given),
-        None => built(&Cache::open()?, tool),
+    if let Some(path) = assets.and_then(|directory| given(&directory, tool)) {
+        return Ok(path);
     }
+    let cache = Cache::open()?;
+    if tool != Tool::GitOps && conda::is_selected() {
+        return Ok(conda::binaries(&cache)?.join(tool.name()));
+    }
+    built(&cache, tool)
 }
 
 /// Builds whatever is missing. Kubernetes takes longest, and leaves a core idle while it is fetched and linked: the

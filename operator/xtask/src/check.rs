@@ -70,16 +70,17 @@ fn chart_tests(count: &mut Count) -> Result<()> {
     }
     let list = stdout_of(tests.arg("--list"))?;
     for test in list.lines().filter_map(|line| line.strip_suffix(": test")) {
-        println!("skipped: {test} needs Go, or a helm in KUBEBUILDER_ASSETS");
+        println!("skipped: {test} needs micromamba, Go, or a helm in KUBEBUILDER_ASSETS");
         count.not_started += 1;
     }
     Ok(())
 }
 
-/// The lab takes helm from `KUBEBUILDER_ASSETS`, or builds it once with Go.
+/// The lab takes helm from `KUBEBUILDER_ASSETS`, installs it with micromamba, or builds it with Go.
 fn has_helm() -> bool {
     let assets = std::env::var_os("KUBEBUILDER_ASSETS");
     assets.is_some_and(|assets| Path::new(&assets).join("helm").is_file())
+        || packages::has_micromamba()
         || stdout_of(Command::new("go").arg("version")).is_ok()
 }
 

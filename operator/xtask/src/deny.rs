@@ -1,17 +1,44 @@
-//! Licences, bans and sources of all dependencies, by cargo-deny.
+//! Checks the licences, bans and sources of all dependencies with cargo-deny.
 
-use anyhow::Result;
+use std::path::PathBuf;
+use std::process::Command;
 
-use crate::cargo;
+use anyhow::{Context as _, Result, ensure};
+
 use crate::step::step;
+use crate::{cargo, packages};
 
-/// Advisories are left out: their database is no package and cannot be fetched everywhere.
-const CHECKS: [&str; 6] = ["deny", "--log-level=error", "check", "bans", "licenses", "sources"];
+const BINARY: &str = "cargo-deny";
 
-/// Installs cargo-deny when it is missing, and runs the checks.
+/// Advisories are left out, because their database cannot be fetched on every machine.
+const CHECKS: [&str; 5] = ["--log-level=error", "check", "bans", "licenses", "sources"];
+
+/// Installs cargo-deny if it is missing, and runs the checks.
 pub fn check() -> Result<()> {
-    // It has a second of work, and takes minutes to optimise.
-    let quickly = ["--debug", "--config=profile.dev.debug=false", "cargo-deny"];
-    cargo::ensure_installed("cargo-deny", &quickly)?;
-    step("licences, bans and sources of dependencies", || cargo::run(&CHECKS))
+    let mut deny = Command::new(install()?);
+    deny.current_dir(cargo::root()).args(CHECKS);
+    step("licences, bans and sources of dependencies", || {
+        let status = deny.status().context("cannot start cargo-deny")?;
+        ensure!(status.success(), "cargo-deny found the problems above");
+        Ok(())
+    })
+}
+
+/// Returns the path of cargo-deny. A prebuilt binary saves several minutes of compiling.
+fn install() -> Result<PathBuf> {
+    if !packages::has_micromamba() {
+        // It runs for a second, so optimising it is not worth the time.
+        cargo::ensure_installed(BINARY, &["--debug", "--config=profile.dev.debug=false", BINARY])?;
+        return Ok(BINARY.into());
+    }
+    let prefix = cargo::target().join("tools").join(BINARY);
+    let binary = prefix.join("bin").join(BINARY);
+    if !binary.is_file() {
+        let mut create = Command::new("micromamba");
+        create.args(["create", "--quiet", "--yes", "--override-channels", "--channel=conda-forge"]);
+        create.arg("--prefix").arg(&prefix).arg("cargo-deny=0.19.0");
+        let status = create.status().context("cannot start micromamba")?;
+        ensure!(status.success(), "micromamba could not install cargo-deny");
+    }
+    Ok(binary)
 }

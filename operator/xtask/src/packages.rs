@@ -67,6 +67,11 @@ pub fn install(packages: &[&str]) -> Result<()> {
     })
 }
 
+/// Whether prebuilt binaries from conda-forge can be installed.
+pub fn has_micromamba() -> bool {
+    Command::new("micromamba").arg("--version").output().is_ok_and(|done| done.status.success())
+}
+
 fn is_installed(package: &str) -> bool {
     Command::new("dpkg-query")
         .args(["--show", "--showformat=${db:Status-Status}", package])

@@ -1,0 +1,44 @@
+//! Prebuilt control plane binaries from conda-forge. They install in seconds, while compiling them
+//! takes several minutes.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use anyhow::{Context, Result};
+
+use crate::cache::{Cache, tag};
+use crate::command;
+
+/// Kubernetes is pinned to the oldest supported minor version. The Go modules pin the newest.
+const PACKAGES: [&str; 4] = [
+    "kubernetes-server=1.33.4",
+    "kubernetes-client=1.33.4",
+    "etcd=3.4.16",
+    "kubernetes-helm=3.19.0",
+];
+
+/// Set to compile the binaries from the Go modules although `micromamba` is installed.
+const FROM_SOURCE: &str = "PVECM_TOOLS_FROM_SOURCE";
+
+/// Whether the lab uses the prebuilt binaries on this machine.
+pub(super) fn is_selected() -> bool {
+    std::env::var_os(FROM_SOURCE).is_none()
+        && command::run(Command::new("micromamba").arg("--version")).is_ok()
+}
+
+/// Returns the directory with the binaries, and installs them first if they are not cached.
+pub(super) fn binaries(cache: &Cache) -> Result<PathBuf> {
+    let name = format!("conda-forge-{}", tag(&PACKAGES.join(" ")));
+    let prefix = cache.once(&name, |prefix| {
+        let mut create = Command::new("micromamba");
+        create.args(["create", "--quiet", "--yes", "--override-channels", "--channel=conda-forge"]);
+        command::run(create.arg("--prefix").arg(prefix).args(PACKAGES)).map(drop).with_context(
+            || {
+                format!(
+                    "could not install {PACKAGES:?}; set {FROM_SOURCE}=1 to compile them with Go"
+                )
+            },
+        )
+    })?;
+    Ok(prefix.join("bin"))
+}
