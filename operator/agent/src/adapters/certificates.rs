@@ -1,8 +1,8 @@
-//! The folder from which corosync-qdevice takes its key and certificate, and one beside it for the next start.
+//! Manages corosync-qdevice's NSS database, and a staged one for its next start.
 //!
-//! A folder is made under a name that nobody looks for and renamed when it is whole. It is what corosync's own tools
-//! make, names and rights included, so that they go on working on it. A key is made by NSS in the folder, or brought
-//! into it, and never leaves it.
+//! A database is built in a temporary directory and renamed when it is complete. Its file names and
+//! permissions match those of corosync's own tools, so that they keep working. The private key is
+//! generated in the database or imported into it, and is never exported.
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read};
@@ -25,21 +25,21 @@ use crate::certificate::{answers, asks_for, fingerprint, is_for, to_der, to_pem}
 use crate::ports::{Certificates, InstalledCertificates, RequestFor, StoredCertificate};
 
 const HOME: &str = "/etc/corosync/qdevice/net";
-/// What the daemon starts with, what it is to start with, and what it started with before.
+/// The active, the staged and the previous database.
 const IN_USE: &str = "nssdb";
-const LAID: &str = "nssdb.new";
-const BEFORE: &str = "nssdb.old";
+const STAGED: &str = "nssdb.new";
+const PREVIOUS: &str = "nssdb.old";
 
 const AUTHORITY_FILE: &str = "qnetd-cacert.crt";
 const REQUEST_FILE: &str = "qdevice-net-node.crq";
 const NODE_FILE: &str = "cluster.crt";
 const BUNDLE_FILE: &str = "qdevice-net-node.p12";
-/// Which certificate it is of this node.
+/// Contains the generation of this node's certificate.
 const GENERATION_FILE: &str = "pvecm-generation";
-/// Which attempt put the folder to use.
+/// Identifies the attempt that activated the database.
 const EXCHANGED_FILE: &str = "pvecm-exchanged";
 
-/// The certificates of this machine.
+/// The QDevice certificates of this host.
 #[derive(Debug)]
 pub struct NodeCertificates {
     home: PathBuf,
@@ -53,144 +53,152 @@ impl Default for NodeCertificates {
 }
 
 impl NodeCertificates {
-    fn folder(&self, name: &str) -> PathBuf {
+    fn directory(&self, name: &str) -> PathBuf {
         self.home.join(name)
     }
 
-    /// A folder without a witness is no use to anybody.
-    fn kept(&self, name: &str) -> Option<StoredCertificate> {
-        let folder = self.folder(name);
-        let found = self.folders.look(&folder)?;
+    /// Reads a database. One without the witness's CA certificate counts as missing.
+    fn stored(&self, name: &str) -> Option<StoredCertificate> {
+        let directory = self.directory(name);
+        let found = self.folders.look(&directory)?;
         let authority = fingerprint(&found.authority?).ok()?;
-        let generation = fs::read_to_string(folder.join(GENERATION_FILE)).ok();
+        let generation = fs::read_to_string(directory.join(GENERATION_FILE)).ok();
         let generation = generation.and_then(|text| text.trim().parse().ok()).unwrap_or(0);
-        let request = fs::read(folder.join(REQUEST_FILE)).ok();
+        let request = fs::read(directory.join(REQUEST_FILE)).ok();
         let request = request.and_then(|bytes| to_pem::<CertReq>(&bytes).ok());
         Some(StoredCertificate { authority, generation, issued: found.node, request })
     }
 
-    fn is_laid(&self, wanted: &RequestFor<'_>) -> bool {
-        let Some(laid) = self.kept(LAID) else { return false };
-        let asks = laid.request.is_some_and(|request| asks_for(&request, wanted.cluster).is_ok());
-        asks && fingerprint(wanted.authority) == Ok(laid.authority)
-            && laid.generation == wanted.generation
+    fn is_staged(&self, spec: &RequestFor<'_>) -> bool {
+        let Some(laid) = self.stored(STAGED) else { return false };
+        let asks = laid.request.is_some_and(|request| asks_for(&request, spec.cluster).is_ok());
+        asks && fingerprint(spec.authority) == Ok(laid.authority)
+            && laid.generation == spec.generation
     }
 
-    fn lay(&self, wanted: &RequestFor<'_>, attempt: Attempt) -> Result<(), String> {
-        if self.is_laid(wanted) {
+    fn stage_request(&self, spec: &RequestFor<'_>, attempt: Attempt) -> Result<(), String> {
+        if self.is_staged(spec) {
             return Ok(());
         }
-        self.make(wanted, attempt, |folder| {
-            fs::write(folder.join("noise.txt"), noise().map_err(words)?).map_err(words)?;
-            let subject = format!("CN={}", wanted.cluster);
-            let (request, noise) = (path(folder, REQUEST_FILE), path(folder, "noise.txt"));
-            nss(folder, &["-R", "-s", &subject, "-o", &request, "-z", &noise])
+        self.make(spec, attempt, |directory| {
+            fs::write(directory.join("noise.txt"), noise().map_err(error_message)?)
+                .map_err(error_message)?;
+            let subject = format!("CN={}", spec.cluster);
+            let (request, noise) = (path(directory, REQUEST_FILE), path(directory, "noise.txt"));
+            nss(directory, &["-R", "-s", &subject, "-o", &request, "-z", &noise])
         })
     }
 
-    fn bring(
+    fn stage_bundle(
         &self,
-        wanted: &RequestFor<'_>,
+        spec: &RequestFor<'_>,
         bundle: &[u8],
         attempt: Attempt,
     ) -> Result<(), String> {
-        self.make(wanted, attempt, |folder| {
-            let file = folder.join(BUNDLE_FILE);
-            replace_file(&file, bundle, 0o600).map_err(words)?;
-            let mut command = pk12util(folder);
+        self.make(spec, attempt, |directory| {
+            let file = directory.join(BUNDLE_FILE);
+            replace_file(&file, bundle, 0o600).map_err(error_message)?;
+            let mut command = pk12util(directory);
             command.args(["-W", "", "-i"]).arg(&file);
             run(command).map_err(|why| format!("pk12util -i: {why}"))?;
-            fs::remove_file(file).map_err(words)?;
-            let node = Folders::default().look(folder).and_then(|found| found.node);
+            fs::remove_file(file).map_err(error_message)?;
+            let node = Folders::default().look(directory).and_then(|found| found.node);
             let node = node.ok_or_else(|| {
-                format!("the PKCS#12 has nothing under the name `{NODE}`, by which corosync-qdevice looks for it")
+                format!(
+                    "the PKCS#12 file has no certificate with the nickname `{NODE}`, which \
+                     corosync-qdevice requires"
+                )
             })?;
-            is_for(&node, wanted.cluster, wanted.authority)
+            is_for(&node, spec.cluster, spec.authority)
         })
     }
 
-    /// Makes a folder with the certificate of the witness, has the rest made in it, and lays it.
+    /// Creates a database with the witness's CA certificate, lets `fill` add the rest, and stages
+    /// it.
     fn make(
         &self,
-        wanted: &RequestFor<'_>,
+        spec: &RequestFor<'_>,
         attempt: Attempt,
         fill: impl FnOnce(&Path) -> Result<(), String>,
     ) -> Result<(), String> {
-        let authority = to_der::<Certificate>(wanted.authority)?;
-        // What a killed life of the agent was making: no key in it was ever used.
-        remove_unfinished(&self.home).map_err(words)?;
-        fs::create_dir_all(&self.home).map_err(words)?;
+        let authority = to_der::<Certificate>(spec.authority)?;
+        // Remove what a killed agent left behind. None of those keys was ever used.
+        remove_unfinished(&self.home).map_err(error_message)?;
+        fs::create_dir_all(&self.home).map_err(error_message)?;
         let mut making = tempfile::Builder::new();
-        let making = making.prefix(UNFINISHED).tempdir_in(&self.home).map_err(words)?;
-        let folder = making.path();
-        fs::write(folder.join(PASSWORD), "").map_err(words)?;
-        fs::write(folder.join(AUTHORITY_FILE), authority).map_err(words)?;
-        fs::write(folder.join(GENERATION_FILE), wanted.generation.to_string()).map_err(words)?;
-        nss(folder, &["-N"])?;
-        import(folder, (AUTHORITY, "CT,c,c"), AUTHORITY_FILE)?;
-        fill(folder)?;
-        finish(folder).map_err(words)?;
-        self.set_aside(LAID, attempt)?;
-        fs::rename(making.keep(), self.folder(LAID)).and_then(|()| self.sync()).map_err(words)
+        let making = making.prefix(UNFINISHED).tempdir_in(&self.home).map_err(error_message)?;
+        let directory = making.path();
+        fs::write(directory.join(PASSWORD), "").map_err(error_message)?;
+        fs::write(directory.join(AUTHORITY_FILE), authority).map_err(error_message)?;
+        fs::write(directory.join(GENERATION_FILE), spec.generation.to_string())
+            .map_err(error_message)?;
+        nss(directory, &["-N"])?;
+        import(directory, (AUTHORITY, "CT,c,c"), AUTHORITY_FILE)?;
+        fill(directory)?;
+        finish(directory).map_err(error_message)?;
+        self.set_aside(STAGED, attempt)?;
+        fs::rename(making.keep(), self.directory(STAGED))
+            .and_then(|()| self.sync())
+            .map_err(error_message)
     }
 
     fn put(&self, certificate: &str) -> Result<(), String> {
-        let folder = self.folder(LAID);
-        let laid = self.kept(LAID).and_then(|kept| {
-            let is_issued = kept.is_issued();
-            Some((kept.request?, is_issued))
+        let directory = self.directory(STAGED);
+        let laid = self.stored(STAGED).and_then(|stored| {
+            let is_issued = stored.is_issued();
+            Some((stored.request?, is_issued))
         });
-        let (request, is_issued) = laid.ok_or("no request for a certificate lies here")?;
-        let authority = read_optional(&folder.join(AUTHORITY_FILE)).map_err(words)?;
+        let (request, is_issued) = laid.ok_or("this host has no pending certificate request")?;
+        let authority = read_optional(&directory.join(AUTHORITY_FILE)).map_err(error_message)?;
         let authority = to_pem::<Certificate>(&authority.unwrap_or_default())?;
         answers(certificate, &request, &authority)?;
         if is_issued {
             return Ok(());
         }
         let bytes = to_der::<Certificate>(certificate)?;
-        replace_file(&folder.join(NODE_FILE), &bytes, 0o660).map_err(words)?;
-        import(&folder, (NODE, "u,u,u"), NODE_FILE)
+        replace_file(&directory.join(NODE_FILE), &bytes, 0o660).map_err(error_message)?;
+        import(&directory, (NODE, "u,u,u"), NODE_FILE)
     }
 
     fn swap(&self, attempt: Attempt) -> Result<(), String> {
-        if !self.kept(LAID).is_some_and(|laid| laid.is_issued()) {
+        if !self.stored(STAGED).is_some_and(|laid| laid.is_issued()) {
             return Ok(());
         }
-        let (in_use, laid) = (self.folder(IN_USE), self.folder(LAID));
+        let (in_use, laid) = (self.directory(IN_USE), self.directory(STAGED));
         let mark = laid.join(EXCHANGED_FILE);
-        replace_file(&mark, word(attempt).as_bytes(), 0o660).map_err(words)?;
+        replace_file(&mark, attempt_id(attempt).as_bytes(), 0o660).map_err(error_message)?;
         if in_use.exists() {
-            self.set_aside(BEFORE, attempt)?;
-            fs::rename(&in_use, self.folder(BEFORE)).map_err(words)?;
+            self.set_aside(PREVIOUS, attempt)?;
+            fs::rename(&in_use, self.directory(PREVIOUS)).map_err(error_message)?;
         }
-        fs::rename(laid, in_use).and_then(|()| self.sync()).map_err(words)
+        fs::rename(laid, in_use).and_then(|()| self.sync()).map_err(error_message)
     }
 
     fn swap_back(&self, attempt: Attempt) -> Result<(), String> {
-        let (in_use, before) = (self.folder(IN_USE), self.folder(BEFORE));
-        let mark = read_optional(&in_use.join(EXCHANGED_FILE)).map_err(words)?;
-        if mark.is_some_and(|mark| mark == word(attempt).as_bytes()) {
-            self.set_aside(LAID, attempt)?;
-            fs::rename(&in_use, self.folder(LAID)).map_err(words)?;
+        let (in_use, before) = (self.directory(IN_USE), self.directory(PREVIOUS));
+        let mark = read_optional(&in_use.join(EXCHANGED_FILE)).map_err(error_message)?;
+        if mark.is_some_and(|mark| mark == attempt_id(attempt).as_bytes()) {
+            self.set_aside(STAGED, attempt)?;
+            fs::rename(&in_use, self.directory(STAGED)).map_err(error_message)?;
         }
-        // Also where the agent ended between the two moves of the exchange.
+        // This also covers a crash between the two renames of `swap`.
         if !in_use.exists() && before.exists() {
-            fs::rename(before, in_use).map_err(words)?;
+            fs::rename(before, in_use).map_err(error_message)?;
         }
-        self.sync().map_err(words)
+        self.sync().map_err(error_message)
     }
 
     fn set_aside(&self, name: &str, attempt: Attempt) -> Result<(), String> {
-        let folder = self.folder(name);
-        if !folder.exists() {
+        let directory = self.directory(name);
+        if !directory.exists() {
             return Ok(());
         }
-        make_backups().map_err(words)?;
-        // What lies there already is of an earlier try of this attempt, and has another key.
+        make_backups().map_err(error_message)?;
+        // The timestamp protects an earlier backup of this attempt, which has a different key.
         let now = jiff::Timestamp::now().as_millisecond();
         let to = format!("{}.{now}.{name}", prefix(attempt));
-        let moved = set_files_aside(&folder, &to).and_then(|()| fs::remove_dir(&folder));
-        moved.map_err(|error| format!("cannot move {} aside: {error}", folder.display()))
+        let moved = set_files_aside(&directory, &to).and_then(|()| fs::remove_dir(&directory));
+        moved.map_err(|error| format!("cannot archive {}: {error}", directory.display()))
     }
 
     fn sync(&self) -> io::Result<()> {
@@ -203,24 +211,24 @@ impl NodeCertificates {
 
 impl Certificates for NodeCertificates {
     fn lying(&self) -> InstalledCertificates {
-        InstalledCertificates { in_use: self.kept(IN_USE), laid: self.kept(LAID) }
+        InstalledCertificates { in_use: self.stored(IN_USE), laid: self.stored(STAGED) }
     }
 
     fn request<'a>(
         &'a self,
-        wanted: RequestFor<'a>,
+        spec: RequestFor<'a>,
         attempt: Attempt,
     ) -> BoxFuture<'a, Result<(), String>> {
-        async move { self.lay(&wanted, attempt) }.boxed()
+        async move { self.stage_request(&spec, attempt) }.boxed()
     }
 
     fn import<'a>(
         &'a self,
-        wanted: RequestFor<'a>,
+        spec: RequestFor<'a>,
         bundle: &'a [u8],
         attempt: Attempt,
     ) -> BoxFuture<'a, Result<(), String>> {
-        async move { self.bring(&wanted, bundle, attempt) }.boxed()
+        async move { self.stage_bundle(&spec, bundle, attempt) }.boxed()
     }
 
     fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), String>> {
@@ -236,48 +244,48 @@ impl Certificates for NodeCertificates {
     }
 
     fn put_away(&self, attempt: Attempt) -> Result<(), String> {
-        [LAID, BEFORE, IN_USE].into_iter().try_for_each(|name| self.set_aside(name, attempt))
+        [STAGED, PREVIOUS, IN_USE].into_iter().try_for_each(|name| self.set_aside(name, attempt))
     }
 }
 
-fn word(attempt: Attempt) -> String {
+fn attempt_id(attempt: Attempt) -> String {
     let Attempt { change, stage, attempt } = attempt;
     format!("{change}-{stage}-{attempt}")
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "it is given to map_err")]
-fn words(error: io::Error) -> String {
-    format!("the certificates of corosync-qdevice: {error}")
+#[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]
+fn error_message(error: io::Error) -> String {
+    format!("cannot update the certificates of corosync-qdevice: {error}")
 }
 
-fn path(folder: &Path, name: &str) -> String {
-    folder.join(name).display().to_string()
+fn path(directory: &Path, name: &str) -> String {
+    directory.join(name).display().to_string()
 }
 
-/// What the tools of corosync take from less random things.
+/// Random seed data for `certutil`. corosync's own tools use a weaker source.
 fn noise() -> io::Result<[u8; 40]> {
     let mut bytes = [0; 40];
     File::open("/dev/urandom")?.read_exact(&mut bytes)?;
     Ok(bytes)
 }
 
-fn nss(folder: &Path, arguments: &[&str]) -> Result<(), String> {
-    let mut command = certutil(folder);
+fn nss(directory: &Path, arguments: &[&str]) -> Result<(), String> {
+    let mut command = certutil(directory);
     command.args(arguments);
     run(command).map_err(|why| format!("certutil {}: {why}", arguments.first().unwrap_or(&"")))
 }
 
-fn import(folder: &Path, (name, trust): (&str, &str), file: &str) -> Result<(), String> {
-    nss(folder, &["-A", "-t", trust, "-n", name, "-i", &path(folder, file)])
+fn import(directory: &Path, (name, trust): (&str, &str), file: &str) -> Result<(), String> {
+    nss(directory, &["-A", "-t", trust, "-n", name, "-i", &path(directory, file)])
 }
 
-/// The rights that corosync's tools give, whatever the umask is; then all of it is on the disk.
-fn finish(folder: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(folder)? {
+/// Sets the permissions that corosync's tools use, regardless of the umask, and syncs everything.
+fn finish(directory: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(directory)? {
         let entry = entry?.path();
         fs::set_permissions(&entry, Permissions::from_mode(0o660))?;
         File::open(entry)?.sync_all()?;
     }
-    fs::set_permissions(folder, Permissions::from_mode(0o770))?;
-    File::open(folder)?.sync_all()
+    fs::set_permissions(directory, Permissions::from_mode(0o770))?;
+    File::open(directory)?.sync_all()
 }

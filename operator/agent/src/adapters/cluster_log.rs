@@ -1,5 +1,5 @@
-//! The cluster log of Proxmox VE. pmxcfs accepts entries only over its IPC socket, so Proxmox VE's own Perl module
-//! writes them (facts/pve.md 1.11).
+//! The cluster log of Proxmox VE. pmxcfs accepts entries only over its IPC socket, so Proxmox VE's
+//! own Perl module writes them (facts/pve.md 1.11).
 
 use std::path::Path;
 use std::process::Command;
@@ -8,7 +8,8 @@ use super::services::{in_own_unit, run};
 use crate::ports::LogEntry;
 
 const MODULES: &str = "/usr/share/perl5";
-/// Contains no `$`, which systemd would expand. The message is an argument and never part of the script.
+/// Contains no `$`, which systemd would expand. The message is an argument and never part of the
+/// script.
 const SCRIPT: &str = "PVE::SafeSyslog::initlog(shift); PVE::Cluster::log_msg(@ARGV)";
 
 /// Writes one entry. A host without the module has no cluster log.
@@ -33,8 +34,9 @@ mod tests {
     use super::*;
 
     /// Records its calls in the file that `LOG` names.
-    const MODULE: &str = "sub PVE::SafeSyslog::initlog { $::tag = shift }\n\
-        sub PVE::Cluster::log_msg { open(my $log, '>', $ENV{LOG}); print $log join('|', $::tag, @_) }\n1;\n";
+    const MODULE: &str = "sub PVE::SafeSyslog::initlog { $::tag = shift }\nsub \
+                          PVE::Cluster::log_msg { open(my $log, '>', $ENV{LOG}); print $log \
+                          join('|', $::tag, @_) }\n1;\n";
 
     #[test]
     fn the_module_gets_the_message_unchanged_and_on_one_line() {

@@ -1,8 +1,9 @@
-//! The running corosync through its own libraries.
+//! Talks to the running corosync through its client libraries.
 //!
-//! The crate's callbacks are plain functions, called while it holds a lock of its own, so they only
-//! push into a channel; whoever is told looks again. One thread waits on all three connections, and
-//! connects again for as long as the agent lives, since corosync stops and starts without it.
+//! The `rust_corosync` callbacks are plain functions that run under the crate's own lock. So they
+//! only send an event to a channel, and the receiver reads the new state. One thread polls all
+//! three connections. It reconnects for as long as the agent runs, because corosync restarts
+//! independently.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -28,10 +29,11 @@ use crate::stage::qdevice::MODEL;
 /// knet's counters by node and link.
 type Counted = BTreeMap<(NodeId, LinkNumber), Pings>;
 
-/// Over so many round trips knet takes the average where the file says nothing.
+/// The default number of samples in knet's latency average.
 const PING_PRECISION: u32 = 2048;
 const GROUP: &str = "pvecm";
-/// What agents read of cmap: the sections of corosync.conf, what the daemon made of them, and its members.
+/// The cmap prefixes that the agent reads: corosync.conf's sections, the effective values, and the
+/// members.
 const READ: [&str; 6] =
     ["totem.", "nodelist.", "quorum.", "logging.", "runtime.members.", "runtime.config."];
 const RECONNECT: Duration = Duration::from_millis(250);
@@ -46,14 +48,14 @@ const NO_VOTE_CALLBACKS: votequorum::Callbacks = votequorum::Callbacks {
 
 static EVENTS: OnceLock<UnboundedSender<CorosyncEvent>> = OnceLock::new();
 static MEMBERSHIP: Mutex<(String, BTreeSet<NodeId>)> = Mutex::new((String::new(), BTreeSet::new()));
-/// What cmap has, kept as corosync tells of it. It is read through once for each connection: a key that somebody's
-/// iterator stands on while a reload takes it away stays in cmap until the next reload (measured), and a stage waits in
-/// vain for it to go.
+/// A copy of cmap, kept current by change notifications. cmap is iterated only once per connection.
+/// If a reload deletes a key while an iterator points to it, the key stays until the next reload,
+/// and a stage would wait in vain for it to disappear.
 static CMAP: Mutex<Option<Values>> = Mutex::new(None);
 
-fn tell(event: CorosyncEvent) {
+fn notify_loop(event: CorosyncEvent) {
     if let Some(events) = EVENTS.get() {
-        // Nobody listens any more only while the program ends.
+        // The receiver is gone only during shutdown.
         let _ = events.send(event);
     }
 }
@@ -64,12 +66,13 @@ fn ids(list: impl IntoIterator<Item = cs::NodeId>) -> BTreeSet<NodeId> {
 
 type Values = Arc<BTreeMap<String, String>>;
 
-/// The part that other threads send and read through.
+/// The connections that other threads use for queries.
 #[derive(Default)]
 struct Reader {
     icmap: Option<cmap::Handle>,
     stats: Option<RecycledConnection<cmap::Handle, cs::CsError>>,
-    /// Never renewed: by this one a view notices that `icmap` is of a daemon that has ended.
+    /// Never reopened periodically. Its failure reveals that `icmap` belongs to a corosync that has
+    /// exited.
     quorum: Option<quorum::Handle>,
     cfg: Option<RecycledConnection<cfg::Handle, cs::CsError>>,
     votes: Option<RecycledConnection<votequorum::Handle, cs::CsError>>,
@@ -89,8 +92,8 @@ impl std::fmt::Debug for RealCorosync {
     }
 }
 
-/// Starts the one thread that listens to corosync. Its events go to `events`; a second call is
-/// ignored, because the callbacks of the library have no other way than one place in the program.
+/// Starts the thread that listens to corosync and sends its events to `events`. A second call is
+/// ignored, because the library's callbacks can only use global state.
 pub fn watch(events: UnboundedSender<CorosyncEvent>) {
     if EVENTS.set(events).is_ok() {
         std::thread::spawn(listen);
@@ -100,11 +103,11 @@ pub fn watch(events: UnboundedSender<CorosyncEvent>) {
 fn listen() -> ! {
     loop {
         if let Ok(connections) = Connections::open() {
-            tell(CorosyncEvent::Changed);
+            notify_loop(CorosyncEvent::Changed);
             connections.serve();
             *lock(&GROUP_HANDLE) = None;
             *lock(&MEMBERSHIP) = Default::default();
-            tell(CorosyncEvent::Down);
+            notify_loop(CorosyncEvent::Down);
         }
         std::thread::sleep(RECONNECT);
     }
@@ -123,7 +126,7 @@ struct Connections {
 impl Connections {
     fn open() -> cs::Result<Self> {
         let cmap = cmap::initialize(cmap::Map::Icmap)?;
-        // A reload begins and ends below `config.`.
+        // The keys below `config.` signal the start and end of a reload.
         track(&cmap, &[&READ[..], &["config."]].concat(), Purpose::Wake)?;
         let model = quorum::ModelData::ModelV1(quorum::Model1Data {
             flags: quorum::Model1Flags::None,
@@ -145,7 +148,7 @@ impl Connections {
         Ok(Self { cmap, quorum, group })
     }
 
-    /// Until a connection breaks.
+    /// Dispatches events until a connection breaks.
     fn serve(&self) {
         let Ok(fds) = self.fds() else { return };
         loop {
@@ -159,7 +162,7 @@ impl Connections {
                 return;
             }
             // SAFETY: the descriptors belong to the handles, which live as long as `self`.
-            #[expect(unsafe_code, reason = "the library hands out bare descriptors")]
+            #[expect(unsafe_code, reason = "the library returns raw file descriptors")]
             let borrowed = fds.map(|fd| unsafe { BorrowedFd::borrow_raw(fd) });
             let mut polled = borrowed.map(|fd| PollFd::new(fd, PollFlags::POLLIN));
             match poll(&mut polled, PollTimeout::NONE) {
@@ -174,20 +177,21 @@ impl Connections {
     }
 }
 
-/// What a connection wants to hear of cmap for.
+/// Why a connection tracks cmap changes.
 #[derive(Clone, Copy)]
 enum Purpose {
-    /// To have the loop look again.
+    /// To wake the main loop.
     Wake,
-    /// To keep [`CMAP`].
+    /// To update [`CMAP`].
     Copy,
 }
 
-/// Has corosync tell of whatever moves below these keys.
+/// Subscribes to changes of all keys with these prefixes.
 ///
-/// All trackers share one callback. The crate finds it by the tracker's handle, whatever the connection, and two connections can
-/// get the same handles: corosync draws them from `random()`, which it seeds with the time of day at every new membership. The
-/// purpose travels as user data, which libcmap keeps apart.
+/// All trackers share one callback. The crate looks callbacks up by tracker handle alone, and two
+/// connections can get the same handle. corosync draws handles from `random()`, which it reseeds
+/// with the time of day at every membership change. So the purpose is passed as user data, which
+/// libcmap keeps per tracker.
 fn track(cmap: &cmap::Handle, prefixes: &[&str], purpose: Purpose) -> cs::Result<()> {
     let every = || {
         cmap::TrackType::ADD
@@ -202,7 +206,7 @@ fn track(cmap: &cmap::Handle, prefixes: &[&str], purpose: Purpose) -> cs::Result
     })
 }
 
-/// The crate hands over the old value before the new one, whatever its signature says.
+/// The crate passes the old value before the new one, contrary to its signature.
 #[expect(
     clippy::too_many_arguments,
     clippy::needless_pass_by_value,
@@ -218,7 +222,7 @@ fn on_value(
     purpose: u64,
 ) {
     if purpose == Purpose::Wake as u64 {
-        tell(CorosyncEvent::Changed);
+        notify_loop(CorosyncEvent::Changed);
     } else if let Some(values) = lock(&CMAP).as_mut().map(Arc::make_mut) {
         if event.contains(cmap::TrackType::DELETE) {
             values.remove(key);
@@ -229,7 +233,7 @@ fn on_value(
 }
 
 fn on_quorum(_: &quorum::Handle, _: bool, _: quorum::RingId, _: Vec<cs::NodeId>) {
-    tell(CorosyncEvent::Changed);
+    notify_loop(CorosyncEvent::Changed);
 }
 
 #[expect(
@@ -245,13 +249,13 @@ fn on_nodelist(
     _: Vec<cs::NodeId>,
 ) {
     *lock(&MEMBERSHIP) = (format!("{}.{:x}", ring.nodeid, ring.seq), ids(members));
-    tell(CorosyncEvent::Changed);
+    notify_loop(CorosyncEvent::Changed);
 }
 
 #[expect(clippy::too_many_arguments, reason = "the library's signature")]
 fn on_message(_: &cpg::Handle, _: String, from: cs::NodeId, _: u32, bytes: &[u8], _: usize) {
     if let Ok(from) = NodeId::try_from(u32::from(from)) {
-        tell(CorosyncEvent::Message { from, bytes: bytes.to_vec() });
+        notify_loop(CorosyncEvent::Message { from, bytes: bytes.to_vec() });
     }
 }
 
@@ -263,12 +267,13 @@ fn on_group(
     _: Vec<cpg::Address>,
     _: Vec<cpg::Address>,
 ) {
-    tell(CorosyncEvent::Group(ids(members.into_iter().map(|member| member.nodeid))));
+    notify_loop(CorosyncEvent::Group(ids(members.into_iter().map(|member| member.nodeid))));
 }
 
 fn on_ring(_: &cpg::Handle, _: cpg::RingId, _: Vec<cs::NodeId>) {}
 
-/// The iterator is the only way to a value of more than 16 bytes: the crate's `get` offers the library no larger buffer.
+/// Only the iterator can read values above 16 bytes, because the crate's `get` passes no larger
+/// buffer.
 fn read_all(icmap: &cmap::Handle) -> cs::Result<BTreeMap<String, String>> {
     let mut values = BTreeMap::new();
     for prefix in READ {
@@ -286,7 +291,7 @@ impl Reader {
             nodelist_notification_fn: None,
         });
         let icmap = cmap::initialize(cmap::Map::Icmap)?;
-        // In this order: what moves meanwhile is told afterwards.
+        // Subscribe before reading, so that no change in between is missed.
         track(&icmap, &READ, Purpose::Copy)?;
         let values = read_all(&icmap)?;
         *lock(&CMAP) = Some(Arc::new(values));
@@ -299,17 +304,18 @@ impl Reader {
         })
     }
 
-    /// What cmap has. corosync puts a change into the connection's queue as it makes it, so that nothing older than this
-    /// question is missed.
+    /// Returns the current cmap values. corosync queues each notification as it makes the change,
+    /// so no earlier change is missed.
     fn values(&self) -> Option<Values> {
-        let told = cmap::dispatch(self.icmap.as_ref()?, DispatchFlags::All);
-        if !matches!(told, Ok(()) | Err(cs::CsError::CsErrTryAgain)) {
+        let dispatched = cmap::dispatch(self.icmap.as_ref()?, DispatchFlags::All);
+        if !matches!(dispatched, Ok(()) | Err(cs::CsError::CsErrTryAgain)) {
             return None;
         }
         lock(&CMAP).clone().filter(|values| values.contains_key("totem.version"))
     }
 
-    /// Without knet there is no table of links: who is in the membership is heard on the one link.
+    /// Returns the state of each link. Without knet there are no link statistics, so the single
+    /// link counts as connected to every member.
     fn links(&self, values: &BTreeMap<String, String>) -> BTreeMap<(NodeId, LinkNumber), bool> {
         let Some(stats) = self.stats.as_ref() else { return BTreeMap::new() };
         let (local, is_knet) = (self.local(), runs_on(values) == Transport::Knet.to_string());
@@ -348,8 +354,8 @@ impl Reader {
         Some(configured_links(values).filter_map(counted).collect())
     }
 
-    /// Asked of the daemon itself: its key `nodelist.local_node_pos` can be gone after a reload, until
-    /// the next one.
+    /// Asks the daemon for the local node ID. The key `nodelist.local_node_pos` can be missing from
+    /// one reload to the next.
     fn local(&self) -> Option<NodeId> {
         let id = self.cfg.as_ref()?.ask(cfg::local_get).ok()?;
         NodeId::try_from(u32::from(id)).ok()
@@ -360,22 +366,22 @@ impl Reader {
         let info = |id: u32| handle.ask(|votes| votequorum::get_info(votes, id.into())).ok();
         let own = info(0)?;
         let device = device(&own);
-        // The crate leaves the library's own total out.
+        // The crate does not expose the library's total.
         let nodes: u32 = members.iter().filter_map(|id| info(id.get())).map(|n| n.node_votes).sum();
         let total = nodes + if device.casts { device.votes } else { 0 };
         Some(Votes { expected: own.highest_expected, total, needed: own.quorum })
     }
 
-    /// There is no device where corosync runs without votequorum.
+    /// Without votequorum there is no QDevice.
     fn device(&self) -> Option<DeviceState> {
         let Some(handle) = &self.votes else { return Some(DeviceState::default()) };
         handle.ask(|votes| votequorum::get_info(votes, 0.into())).ok().as_ref().map(device)
     }
 }
 
-/// As long as the running configuration gives a device votes, corosync expects them besides whatever it is told to expect:
-/// a node that is left alone with one of two would need two (measured). A reload brings them back.
-fn forget_device() -> cs::Result<()> {
+/// Sets the QDevice's votes to 0 until the next reload. corosync otherwise adds them to the
+/// expected votes, so the survivor of two nodes would still need two votes.
+fn clear_qdevice_votes() -> cs::Result<()> {
     let icmap = cmap::initialize(cmap::Map::Icmap)?;
     match cmap::get(&icmap, MODEL) {
         Ok(_device) => cmap::set_u32(&icmap, "quorum.device.votes", 0),
@@ -383,7 +389,7 @@ fn forget_device() -> cs::Result<()> {
     }
 }
 
-/// The device as a node has it.
+/// The QDevice's state as this node reports it.
 fn device(node: &votequorum::NodeInfo) -> DeviceState {
     type Flags = votequorum::NodeInfoFlags;
     DeviceState {
@@ -394,7 +400,7 @@ fn device(node: &votequorum::NodeInfo) -> DeviceState {
     }
 }
 
-/// Which nodes have which links by `nodelist.node.N.nodeid` and `ringM_addr`.
+/// Lists each node's links, from `nodelist.node.N.nodeid` and `ringM_addr`.
 fn configured_links(
     values: &BTreeMap<String, String>,
 ) -> impl Iterator<Item = (NodeId, LinkNumber)> + '_ {
@@ -407,11 +413,11 @@ fn configured_links(
     })
 }
 
-/// Where corosync says which process it is.
+/// The PID file of corosync.
 const PID_FILE: &str = "/run/corosync.pid";
 
-/// When the process of the daemon was started, as the kernel counts it. Behind the name, which may hold
-/// anything, it is the twentieth figure of proc's line.
+/// Returns corosync's process start time. In `/proc/PID/stat` it is the 20th field after the
+/// command name, which may contain any character.
 fn started() -> Option<u64> {
     let pid: u32 = std::fs::read_to_string(PID_FILE).ok()?.trim().parse().ok()?;
     let line = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
@@ -436,15 +442,16 @@ fn text(data: &cmap::Data) -> String {
 }
 
 impl RealCorosync {
-    /// Runs `look` on open connections; opens them once more when corosync was restarted meanwhile.
-    fn read<T>(&self, look: impl Fn(&Reader) -> Option<T>) -> Option<T> {
+    /// Runs a query on the open connections. Reconnects and retries once, in case corosync was
+    /// restarted.
+    fn read<T>(&self, query: impl Fn(&Reader) -> Option<T>) -> Option<T> {
         let mut reader = lock(&self.reader);
-        if let Some(seen) = reader.icmap.is_some().then(|| look(&reader)).flatten() {
-            return Some(seen);
+        if let Some(result) = reader.icmap.is_some().then(|| query(&reader)).flatten() {
+            return Some(result);
         }
         *reader = Reader::default();
         *reader = Reader::open().ok()?;
-        look(&reader)
+        query(&reader)
     }
 }
 
@@ -499,7 +506,7 @@ impl Corosync for RealCorosync {
     }
 
     fn set_expected_votes(&self, votes: u32) -> Result<(), CorosyncError> {
-        forget_device().map_err(|error| CorosyncError::Refused(error.to_string()))?;
+        clear_qdevice_votes().map_err(|error| CorosyncError::Refused(error.to_string()))?;
         let handle = votequorum::initialize(&NO_VOTE_CALLBACKS);
         let handle = handle.map_err(|_| CorosyncError::NotRunning)?;
         votequorum::set_expected(&handle, votes)
@@ -511,6 +518,6 @@ impl Corosync for RealCorosync {
         file.write_all(text.as_bytes()).map_err(|error| error.to_string())?;
         let mut command = Command::new("corosync");
         command.arg("-c").arg(file.path()).arg("-t");
-        run(command).map_err(|why| format!("corosync does not accept the new file: {why}"))
+        run(command).map_err(|why| format!("corosync rejects the new configuration: {why}"))
     }
 }

@@ -1,4 +1,4 @@
-//! Files on the host's own disk: always replaced as a whole, always synced.
+//! Files on the host's local disk. They are replaced atomically and, except for metrics, synced.
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, Write};
@@ -12,15 +12,16 @@ use crate::ports::{Disk, DiskFile, LedgerStore, MetricsSink};
 
 const DATABASE: &str = "/var/lib/pve-cluster/config.db";
 const BACKUPS: &str = "/var/lib/pve-cluster/backup";
-/// Where corosync keeps the number of the last ring that it was in.
+/// corosync's state directory, which contains the ID of its last ring.
 const RINGS: &str = "/var/lib/corosync";
 
-/// A name of its own for every attempt: undoing one must never bring back what another set aside.
-fn aside(attempt: Attempt) -> String {
+/// The path of an attempt's database backup. It is unique, so that a rollback never restores
+/// another attempt's backup.
+fn backup_path(attempt: Attempt) -> String {
     format!("{}.db", prefix(attempt))
 }
 
-/// How everything begins that this attempt set aside.
+/// The path prefix of all backups of this attempt.
 pub(super) fn prefix(attempt: Attempt) -> String {
     format!("{BACKUPS}/{}", name(attempt))
 }
@@ -30,9 +31,9 @@ fn name(attempt: Attempt) -> String {
     format!("before-change-{change}-{stage}-{attempt}")
 }
 
-/// Gives the files of this name, whatever follows its dot, another one.
-fn keep_apart(folder: &Path, name: &str, now: i64) -> io::Result<()> {
-    let entries = match fs::read_dir(folder) {
+/// Renames all files called `name.*`, so that they are not mistaken for this attempt's backups.
+fn rename_older(directory: &Path, name: &str, now: i64) -> io::Result<()> {
+    let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         entries => entries?,
     };
@@ -41,45 +42,44 @@ fn keep_apart(folder: &Path, name: &str, now: i64) -> io::Result<()> {
         let file = entry.file_name();
         let file = file.to_string_lossy();
         if file.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')) {
-            fs::rename(entry.path(), folder.join(format!("earlier-{now}-{file}")))?;
+            fs::rename(entry.path(), directory.join(format!("earlier-{now}-{file}")))?;
         }
     }
     Ok(())
 }
 
-/// The backup folder holds keys: root alone may look.
+/// Creates the backup directory. Only root may read it, because it contains keys.
 pub(super) fn make_backups() -> io::Result<()> {
     fs::create_dir_all(BACKUPS)?;
     fs::set_permissions(BACKUPS, Permissions::from_mode(0o700))
 }
 
-/// How a file, or a folder of them, is called while it is written.
+/// The name prefix of a file or directory that is still being written.
 pub(super) const UNFINISHED: &str = ".pvecm-";
 
-/// The folder in which a file lies.
-fn folder_of(path: &Path) -> &Path {
+fn directory_of(path: &Path) -> &Path {
     path.parent().unwrap_or(Path::new("/"))
 }
 
-/// A file beside this one, which is to take its place.
-fn beside(path: &Path, bytes: &[u8], mode: u32) -> io::Result<NamedTempFile> {
-    let mut file = tempfile::Builder::new().prefix(UNFINISHED).tempfile_in(folder_of(path))?;
+/// Writes a temporary file in the same directory as `path`.
+fn write_temporary(path: &Path, bytes: &[u8], mode: u32) -> io::Result<NamedTempFile> {
+    let mut file = tempfile::Builder::new().prefix(UNFINISHED).tempfile_in(directory_of(path))?;
     file.write_all(bytes)?;
     file.as_file().set_permissions(Permissions::from_mode(mode))?;
     Ok(file)
 }
 
-/// Replaces a file so that after a crash either the old or the new bytes are there, never a part.
+/// Replaces a file atomically. After a crash it has either the old or the new contents.
 pub fn replace_file(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    let (folder, file) = (folder_of(path), beside(path, bytes, mode)?);
+    let (directory, file) = (directory_of(path), write_temporary(path, bytes, mode)?);
     file.as_file().sync_all()?;
     file.persist(path).map_err(|failed| failed.error)?;
-    File::open(folder)?.sync_all()
+    File::open(directory)?.sync_all()
 }
 
-/// Removes what was being written when an earlier life of the agent was killed: it may hold a secret.
-pub fn remove_unfinished(folder: &Path) -> io::Result<()> {
-    let entries = match fs::read_dir(folder) {
+/// Removes the temporary files that a killed agent left behind. They may contain secrets.
+pub fn remove_unfinished(directory: &Path) -> io::Result<()> {
+    let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         entries => entries?,
     };
@@ -97,7 +97,7 @@ pub fn remove_unfinished(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// The bytes of a file, `None` when it is not there.
+/// Reads a file. Returns `None` if it does not exist.
 pub(super) fn read_optional(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),
@@ -125,7 +125,7 @@ impl RealDisk {
 impl Disk for RealDisk {
     fn keep_older_apart(&self, attempt: Attempt) -> io::Result<()> {
         let now = jiff::Timestamp::now().as_millisecond();
-        keep_apart(Path::new(BACKUPS), &name(attempt), now)
+        rename_older(Path::new(BACKUPS), &name(attempt), now)
     }
 
     fn read(&self, file: DiskFile) -> io::Result<Option<Vec<u8>>> {
@@ -149,24 +149,25 @@ impl Disk for RealDisk {
             return Ok(());
         }
         make_backups()?;
-        let aside = aside(attempt);
-        // After a crash in the middle the host's own database is aside already, and this is a new one.
-        let to = if Path::new(&aside).exists() {
+        let backup_path = backup_path(attempt);
+        // After a crash the original database may already be backed up. Do not overwrite that
+        // backup.
+        let to = if Path::new(&backup_path).exists() {
             format!("{BACKUPS}/config-{}.db", jiff::Timestamp::now().as_millisecond())
         } else {
-            aside
+            backup_path
         };
         move_database(DATABASE, &to)?;
         File::open(BACKUPS)?.sync_all()
     }
 
     fn bring_database_back(&self, attempt: Attempt) -> io::Result<()> {
-        let aside = aside(attempt);
-        if !Path::new(&aside).exists() {
+        let backup_path = backup_path(attempt);
+        if !Path::new(&backup_path).exists() {
             return Ok(());
         }
-        // The one that is there goes, itself last: where it is gone already, the log beside it is that of the old one, which
-        // an earlier try has brought back.
+        // Delete the current database, main file last. If that file is already gone, the
+        // write-ahead log belongs to the backup and was restored by an earlier attempt.
         if Path::new(DATABASE).exists() {
             for suffix in ["-wal", "-shm", ""] {
                 let left_over = format!("{DATABASE}{suffix}");
@@ -175,7 +176,7 @@ impl Disk for RealDisk {
                 }
             }
         }
-        move_database(&aside, DATABASE)
+        move_database(&backup_path, DATABASE)
     }
 
     fn copy_database_aside(&self, attempt: Attempt) -> io::Result<()> {
@@ -183,7 +184,7 @@ impl Disk for RealDisk {
             return Ok(());
         }
         make_backups()?;
-        copy_database(DATABASE, &aside(attempt))?;
+        copy_database(DATABASE, &backup_path(attempt))?;
         File::open(BACKUPS)?.sync_all()
     }
 
@@ -197,19 +198,19 @@ impl Disk for RealDisk {
         ];
         for (file, name) in files {
             let Some(bytes) = self.read(file)? else { continue };
-            // Copied and then removed: /etc and /var may be two file systems.
+            // Copy and delete, because /etc and /var may be different file systems.
             replace_file(Path::new(&format!("{}.{name}", prefix(attempt))), &bytes, 0o400)?;
             self.remove(file)?;
         }
         File::open("/etc/corosync")?.sync_all()?;
-        // With the numbers of its rings a host that joins another cluster claims to have seen newer ones
-        // (duties.md G34).
+        // With its old ring IDs, a host that joins another cluster would claim to have seen newer
+        // rings (duties.md G34).
         set_files_aside(Path::new(RINGS), &prefix(attempt))
     }
 }
 
-/// Moves the files of a folder, each to a name that begins so. They are copied and then removed: /etc and /var may
-/// be two file systems.
+/// Moves each file of a directory to `{to}.{name}`. It copies and deletes, because /etc and /var
+/// may be different file systems.
 pub(super) fn set_files_aside(from: &Path, to: &str) -> io::Result<()> {
     let entries = match fs::read_dir(from) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -227,7 +228,8 @@ pub(super) fn set_files_aside(from: &Path, to: &str) -> io::Result<()> {
     File::open(from)?.sync_all()
 }
 
-/// Copies a database with its write-ahead log. The database comes last and at once: where it lies, all of it does.
+/// Copies a database with its write-ahead log. The main file appears last and atomically, so its
+/// presence means that the copy is complete.
 fn copy_database(from: &str, to: &str) -> io::Result<()> {
     if Path::new(to).exists() {
         return Ok(());
@@ -237,7 +239,7 @@ fn copy_database(from: &str, to: &str) -> io::Result<()> {
         if Path::new(&from).exists() {
             let part = format!("{to}{suffix}.part");
             let copied = fs::copy(from, &part).and_then(|_| File::open(&part)?.sync_all());
-            // On a full disk half of a copy would take what room there is.
+            // A partial copy would use up the remaining space of a full disk.
             copied.inspect_err(|_| _ = fs::remove_file(&part))?;
             fs::rename(&part, format!("{to}{suffix}"))?;
         }
@@ -245,7 +247,7 @@ fn copy_database(from: &str, to: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// Moves a database with its write-ahead log, which holds what is not in the database yet.
+/// Moves a database with its write-ahead log, which contains the most recent writes.
 fn move_database(from: &str, to: &str) -> io::Result<()> {
     for suffix in ["-wal", "-shm", ""] {
         let from = format!("{from}{suffix}");
@@ -256,18 +258,18 @@ fn move_database(from: &str, to: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// One file that everybody may read, replaced as a whole. Nobody waits until the disk has it.
+/// A world-readable file that is replaced atomically but not synced.
 #[derive(Debug, Clone)]
 pub struct PublicFile(pub PathBuf);
 
 impl MetricsSink for PublicFile {
     fn show(&self, text: &str) -> io::Result<()> {
-        let file = beside(&self.0, text.as_bytes(), 0o644)?;
+        let file = write_temporary(&self.0, text.as_bytes(), 0o644)?;
         file.persist(&self.0).map(drop).map_err(|failed| failed.error)
     }
 }
 
-/// One file, readable by root only, replaced as a whole.
+/// A file that only root can read and that is replaced atomically.
 #[derive(Debug, Clone)]
 pub struct FileStore(pub PathBuf);
 
@@ -289,8 +291,8 @@ mod tests {
 
     #[test]
     fn a_database_is_copied_once_and_the_first_copy_stays() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name).display().to_string();
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| directory.path().join(name).display().to_string();
         for (suffix, text) in [("", "first"), ("-wal", "log")] {
             fs::write(path(&format!("config.db{suffix}")), text).unwrap();
         }
@@ -303,67 +305,67 @@ mod tests {
         assert_eq!(read("config.db"), "changed");
     }
 
-    /// The agent was purged and installed again, and the numbers of changes began anew.
+    /// After the agent is purged and reinstalled, change numbers start from the beginning.
     #[test]
-    fn what_an_earlier_installation_set_aside_is_not_what_this_attempt_did() {
-        let folder = tempfile::tempdir().unwrap();
+    fn backups_of_an_earlier_installation_are_renamed() {
+        let directory = tempfile::tempdir().unwrap();
         let files =
             ["before-change-2-3-1.db", "before-change-2-3-1.authkey", "before-change-2-31-1.db"];
         for name in files {
-            fs::write(folder.path().join(name), name).unwrap();
+            fs::write(directory.path().join(name), name).unwrap();
         }
         let attempt = Attempt { change: ChangeNumber(2), stage: 3, attempt: 1 };
-        keep_apart(folder.path(), &name(attempt), 7).unwrap();
-        let exists = |name: &str| folder.path().join(name).exists();
+        rename_older(directory.path(), &name(attempt), 7).unwrap();
+        let exists = |name: &str| directory.path().join(name).exists();
         assert_eq!(files.map(exists), [false, false, true]);
-        let kept = folder.path().join("earlier-7-before-change-2-3-1.db");
+        let kept = directory.path().join("earlier-7-before-change-2-3-1.db");
         assert_eq!(fs::read_to_string(kept).unwrap(), files[0]);
-        keep_apart(&folder.path().join("not there"), "before", 7).unwrap();
+        rename_older(&directory.path().join("not there"), "before", 7).unwrap();
     }
 
     #[test]
-    fn a_public_file_is_replaced_and_everybody_may_read_it() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("agent.prom");
+    fn public_file_is_replaced_and_world_readable() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("agent.prom");
         let file = PublicFile(path.clone());
         for text in ["first", "second"] {
             file.show(text).unwrap();
             assert_eq!(fs::read_to_string(&path).unwrap(), text);
         }
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o644);
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
     }
 
     #[test]
-    fn the_numbers_of_rings_are_moved_aside() {
-        let folder = tempfile::tempdir().unwrap();
-        let (rings, kept) = (folder.path().join("rings"), folder.path().join("kept"));
+    fn ring_ids_are_archived() {
+        let directory = tempfile::tempdir().unwrap();
+        let (rings, kept) = (directory.path().join("rings"), directory.path().join("kept"));
         fs::create_dir_all(rings.join("folder")).unwrap();
         fs::write(rings.join("ringid_3"), "8").unwrap();
         let to = kept.display().to_string();
         set_files_aside(&rings, &to).unwrap();
         assert_eq!(fs::read_to_string(format!("{to}.ringid_3")).unwrap(), "8");
         assert!(!rings.join("ringid_3").exists() && rings.join("folder").exists());
-        set_files_aside(&folder.path().join("not there"), &to).unwrap();
+        set_files_aside(&directory.path().join("not there"), &to).unwrap();
     }
 
     #[test]
-    fn what_a_killed_life_was_writing_is_removed_and_nothing_else() {
-        let folder = tempfile::tempdir().unwrap();
+    fn removes_only_unfinished_files() {
+        let directory = tempfile::tempdir().unwrap();
         let names = || {
-            let entries = fs::read_dir(folder.path()).unwrap();
+            let entries = fs::read_dir(directory.path()).unwrap();
             let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name()).collect();
             names.sort();
             names
         };
-        replace_file(&folder.path().join("authkey"), b"key", 0o400).unwrap();
-        let killed = tempfile::Builder::new().prefix(UNFINISHED).tempfile_in(folder.path());
+        replace_file(&directory.path().join("authkey"), b"key", 0o400).unwrap();
+        let killed = tempfile::Builder::new().prefix(UNFINISHED).tempfile_in(directory.path());
         killed.unwrap().keep().unwrap();
-        let killed = tempfile::Builder::new().prefix(UNFINISHED).tempdir_in(folder.path());
+        let killed = tempfile::Builder::new().prefix(UNFINISHED).tempdir_in(directory.path());
         fs::write(killed.unwrap().keep().join("key4.db"), "key").unwrap();
         assert_eq!(names().len(), 3);
-        remove_unfinished(folder.path()).unwrap();
+        remove_unfinished(directory.path()).unwrap();
         assert_eq!(names(), ["authkey"]);
-        remove_unfinished(&folder.path().join("not there")).unwrap();
+        remove_unfinished(&directory.path().join("not there")).unwrap();
     }
 }

@@ -1,5 +1,5 @@
-//! Archives the permissions, pool memberships and firewall rules of guests that now belong to the other side of
-//! a separation. Their IDs become free, and a new guest must not inherit any of this.
+//! Archives the permissions, pool memberships and firewall rules of guests that now belong to the
+//! other side of a separation. Their IDs become free, and a new guest must not inherit any of this.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -17,8 +17,8 @@ use super::vmlist::guest_id;
 const USER_LOCK: &str = "file-user_cfg";
 const LOCK_TIMEOUT_MS: u64 = 5_000;
 
-/// Cleans up for the guests in a node's directory. Call it before that directory is moved, so that a retry
-/// still finds their IDs.
+/// Cleans up for the guests in a node's directory. Call it before that directory is moved, so that
+/// a retry still finds their IDs.
 pub(super) fn archive_guest_settings(
     files: &RealPmxcfs,
     node_directory: &Path,

@@ -1,4 +1,5 @@
-//! Proxmox VE's high availability: its files below /etc/pve, and its own tool for the rest (pve.md 7).
+//! Reads Proxmox VE's HA status files in /etc/pve, and controls HA through `ha-manager`
+//! (facts/pve.md 7).
 
 use std::fs;
 use std::io;
@@ -15,7 +16,8 @@ use super::services::{in_own_unit, is_enabled, run, systemctl_on};
 use crate::ports::HighAvailability;
 
 const TOOL: &str = "/usr/sbin/ha-manager";
-/// Stands for a file that is there and cannot be read: no JSON, and so never taken for an answer.
+/// A placeholder for a file that exists but cannot be read. It is not valid JSON, so it never
+/// parses as a status.
 const UNREADABLE: &str = "unreadable";
 /// The daemons in the order in which they stop: an LRM may need the CRM to freeze its guests.
 const DAEMONS: [(&str, &str); 2] = [
@@ -27,7 +29,7 @@ const DAEMONS: [(&str, &str); 2] = [
 const REMOVED_LRM_STATUS: &str =
     r#"{"mode":"shutdown","results":{},"state":"wait_for_agent_lock","timestamp":1}"#;
 
-/// The files and the tool of this host.
+/// The [`HighAvailability`] port of this host.
 #[derive(Debug, Clone)]
 pub struct HaManager {
     root: PathBuf,
@@ -35,7 +37,7 @@ pub struct HaManager {
 }
 
 impl HaManager {
-    /// At a mount point, on the host of this name.
+    /// Creates the adapter for a pmxcfs mount point and a host name.
     #[must_use]
     pub fn new(root: impl Into<PathBuf>, hostname: String) -> Self {
         Self { root: root.into(), hostname }
@@ -66,7 +68,7 @@ impl HighAvailability for HaManager {
     }
 
     fn disarm(&self) -> BoxFuture<'_, Result<(), String>> {
-        // `freeze` keeps every guest as it is; `ignore` would let people move them meanwhile.
+        // `freeze` keeps every guest as it is. `ignore` would let administrators move guests.
         async { crm_command(&["disarm-ha", "freeze"]) }.boxed()
     }
 
@@ -127,7 +129,7 @@ impl HighAvailability for HaManager {
 /// Queues a command for the CRM.
 fn crm_command(arguments: &[&str]) -> Result<(), String> {
     if !Path::new(TOOL).exists() {
-        return Err("there is no ha-manager on this host".to_owned());
+        return Err("ha-manager is not installed on this host".to_owned());
     }
     let mut command = in_own_unit(Path::new(TOOL));
     command.arg("crm-command").args(arguments);
@@ -140,7 +142,7 @@ mod tests {
     use pvecm_core::ha::{Ha, HaState};
 
     #[test]
-    fn the_files_of_this_host_are_read_and_no_other_hosts() {
+    fn reads_only_this_hosts_status_files() {
         let root = tempfile::tempdir().unwrap();
         let put = |path: &str, text: &str| {
             let path = root.path().join(path);
@@ -156,7 +158,7 @@ mod tests {
         put("priv/lock/ha_agent_n1_lock/x", "");
         assert_eq!(state(), HaState::Active);
         assert!(manager.files().agent_lock);
-        put("ha/manager_status/x", "a folder cannot be read");
+        put("ha/manager_status/x", "a directory cannot be read");
         assert_eq!(state(), HaState::Unknown);
     }
 

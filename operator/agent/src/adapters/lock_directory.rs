@@ -6,21 +6,22 @@ use std::path::{Path, PathBuf};
 
 /// Returns `priv/lock`, and creates it if necessary.
 ///
-/// A new database is empty until `pvecm updatecerts` runs, so `priv` may be missing too. It is created only if
-/// pmxcfs is mounted, because pmxcfs cannot start on a mount point that is not empty.
-pub(super) fn lock_folder(root: &Path) -> io::Result<PathBuf> {
+/// A new database is empty until `pvecm updatecerts` runs, so `priv` may be missing too. It is
+/// created only if pmxcfs is mounted, because pmxcfs cannot start on a mount point that is not
+/// empty.
+pub(super) fn lock_directory(root: &Path) -> io::Result<PathBuf> {
     // pmxcfs generates this file, even for an empty database.
     if root.join(".version").exists() {
         create_if_missing(&root.join("priv"))?;
     }
-    let folder = root.join("priv/lock");
-    create_if_missing(&folder).map(|()| folder)
+    let directory = root.join("priv/lock");
+    create_if_missing(&directory).map(|()| directory)
 }
 
-fn create_if_missing(folder: &Path) -> io::Result<()> {
-    match fs::create_dir(folder) {
+fn create_if_missing(directory: &Path) -> io::Result<()> {
+    match fs::create_dir(directory) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
-            Err(with_path(folder, &error))
+            Err(with_path(directory, &error))
         }
         Ok(()) | Err(_) => Ok(()),
     }
@@ -48,7 +49,7 @@ mod tests {
     #[test]
     fn without_pmxcfs_nothing_is_created_and_the_error_names_the_path() {
         let root = tempfile::tempdir().unwrap();
-        let error = lock_folder(root.path()).unwrap_err();
+        let error = lock_directory(root.path()).unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::NotFound);
         assert!(error.to_string().contains("/priv/lock: No such file"), "{error}");
         assert_eq!(fs::read_dir(root.path()).unwrap().count(), 0);

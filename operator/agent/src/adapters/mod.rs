@@ -1,4 +1,4 @@
-//! The real host behind [`crate::ports`]. Decides nothing.
+//! The implementations of [`crate::ports`] for a real host. They do I/O and make no decisions.
 
 mod certificates;
 mod cluster_log;
@@ -39,7 +39,7 @@ pub use ssh_keys::NodeTrust;
 pub use system_info::{RealClock, RealSystemInfo, Threads, hostname};
 
 impl Host {
-    /// This machine.
+    /// Builds the adapters for the local machine.
     pub fn real() -> std::io::Result<Self> {
         let hostname = hostname();
         let files = RealPmxcfs::new("/etc/pve", hostname.clone());

@@ -1,4 +1,4 @@
-//! The files of /etc/pve that name nodes, and what it keeps of one that has left.
+//! Locks the files in /etc/pve that refer to nodes, and archives the files of removed nodes.
 
 use std::collections::BTreeSet;
 use std::fs::{self, DirEntry, OpenOptions};
@@ -13,17 +13,17 @@ use pvecm_core::root_keys::{Revocation, RootKey, key_digest};
 
 use super::disk::read_optional;
 use super::guest_cleanup::archive_guest_settings;
-use super::lock_directory::{lock_folder, with_path};
+use super::lock_directory::{lock_directory, with_path};
 use super::pmxcfs::{RealPmxcfs, ask_for, keep, unix_time};
 use super::vmlist::guest_id;
 use crate::boot_check::QUESTION;
 use crate::ports::ConfLock;
 
-/// Where what is kept of nodes that have left is put: below `priv` root alone may read, and among it are keys.
-/// Proxmox VE looks at names that it knows there.
+/// The archive for the files of removed nodes. It contains keys, so it is below `priv`, which only
+/// root can read. Proxmox VE ignores unknown names there.
 const ARCHIVE: &str = "priv/pvecm-removed";
 
-/// The lock under which Proxmox VE writes such a file. High availability has one for all of its files.
+/// The name of Proxmox VE's lock for this kind of file. All HA files share one lock.
 const fn lock_name(kind: ReferenceKind) -> &'static str {
     match kind {
         ReferenceKind::ReplicationJob => "file-replication_cfg",
@@ -34,22 +34,22 @@ const fn lock_name(kind: ReferenceKind) -> &'static str {
     }
 }
 
-/// Takes it.
+/// Takes the lock for this kind of file.
 pub(super) fn lock(
     root: &Path,
     kind: ReferenceKind,
-    at_most_ms: u64,
+    timeout_ms: u64,
 ) -> io::Result<Box<dyn ConfLock>> {
-    take(root, lock_name(kind), at_most_ms)
+    take(root, lock_name(kind), timeout_ms)
 }
 
-/// Takes a lock of this name. One that a killed agent left is given free by pmxcfs after two minutes.
-pub(super) fn take(root: &Path, name: &str, at_most_ms: u64) -> io::Result<Box<dyn ConfLock>> {
-    let end = Instant::now() + Duration::from_millis(at_most_ms);
-    let path = lock_folder(root)?.join(name);
+/// Takes the lock with this name. If the agent is killed, pmxcfs releases it after two minutes.
+pub(super) fn take(root: &Path, name: &str, timeout_ms: u64) -> io::Result<Box<dyn ConfLock>> {
+    let end = Instant::now() + Duration::from_millis(timeout_ms);
+    let path = lock_directory(root)?.join(name);
     loop {
         match fs::create_dir(&path) {
-            Ok(()) => return Ok(Box::new(FolderLock(path))),
+            Ok(()) => return Ok(Box::new(DirectoryLock(path))),
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => ask_for(&path),
             Err(error) => return Err(with_path(&path, &error)),
         }
@@ -61,15 +61,15 @@ pub(super) fn take(root: &Path, name: &str, at_most_ms: u64) -> io::Result<Box<d
     }
 }
 
-struct FolderLock(PathBuf);
+struct DirectoryLock(PathBuf);
 
-impl ConfLock for FolderLock {
+impl ConfLock for DirectoryLock {
     fn is_own(&self) -> bool {
         unix_time().is_some_and(|now| keep(&self.0, now))
     }
 }
 
-impl Drop for FolderLock {
+impl Drop for DirectoryLock {
     fn drop(&mut self) {
         if self.is_own() {
             let _ = fs::remove_dir(&self.0);
@@ -77,43 +77,46 @@ impl Drop for FolderLock {
     }
 }
 
-fn node_folder(root: &Path, node: &NodeName) -> PathBuf {
+fn node_directory(root: &Path, node: &NodeName) -> PathBuf {
     root.join("nodes").join(node.as_str())
 }
 
-/// The keys go first and the folder last: as long as it is there, something may be left to do.
-pub(super) fn sweep(files: &RealPmxcfs, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()> {
-    let Tombstone { name, node_id, keeps_key, lives_alone, .. } = gone;
+/// Archives a removed node's SSH keys and directory. The directory goes last, so that its presence
+/// shows that the work is unfinished.
+pub(super) fn sweep(files: &RealPmxcfs, removed: &Tombstone, keys: &[RootKey]) -> io::Result<()> {
+    let Tombstone { name, node_id, keeps_key, lives_alone, .. } = removed;
     let archive = files.root().join(ARCHIVE).join(format!("{name}-{node_id}"));
-    let guests = if *lives_alone { Guests::Go } else { Guests::Stay };
-    // It still has the cluster's files: switched on again, it must learn from somebody that it has left.
-    let key = if keeps_key.is_some() { KeyAction::Asks } else { KeyAction::Goes };
-    let revocation = Revocation::of_removed(gone, keys);
+    let guests = if *lives_alone { Guests::Archive } else { Guests::Stay };
+    // A dead node still has its cluster files. If it boots, it needs its key to learn that it was
+    // removed.
+    let key = if keeps_key.is_some() { KeyAction::Restrict } else { KeyAction::Remove };
+    let revocation = Revocation::of_removed(removed, keys);
     if revocation.is_key_shared() {
         tracing::warn!(
             node = %name,
-            "the removed node keeps root access because another node has the same SSH key; replace that key"
+            "the removed node keeps root access because another node has the same SSH key; \
+             replace that key"
         );
     }
-    put_node_away(files, &archive, &Departure { name, guests, key, revocation })
+    archive_node(files, &archive, &Departure { name, guests, key, revocation })
 }
 
-/// What becomes of the guests in a folder that is put away.
+/// What to do with guest configurations in a directory that is archived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Guests {
-    /// They are nobody else's: the folder stays, too.
+    /// The guests exist nowhere else, so they and the directory stay.
     Stay,
-    /// They live on elsewhere.
-    Go,
+    /// The guests run on the other side of a separation, so they are archived.
+    Archive,
 }
 
-/// What becomes of the key of root on a node that is put away.
+/// What to do with the root SSH key of an archived node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum KeyAction {
-    /// It opens nothing any more.
-    Goes,
-    /// It asks the gate's question, and opens nothing else.
-    Asks,
+    /// Remove the key.
+    Remove,
+    /// Restrict the key to the boot check's command.
+    Restrict,
 }
 
 /// A node whose files are archived.
@@ -124,52 +127,53 @@ struct Departure<'a> {
     revocation: Revocation,
 }
 
-/// How a line begins by which a key can do nothing but ask what the gate asks.
+/// The `authorized_keys` options that restrict a key to the boot check's command.
 pub(super) fn asks_only() -> String {
     format!("restrict,command=\"{QUESTION}\"")
 }
 
-fn put_node_away(files: &RealPmxcfs, archive: &Path, node: &Departure<'_>) -> io::Result<()> {
+fn archive_node(files: &RealPmxcfs, archive: &Path, node: &Departure<'_>) -> io::Result<()> {
     let Departure { name, guests, key, .. } = *node;
-    let asks = asks_only();
+    let options = asks_only();
     // After a dead node was replaced, only the archive still identifies its restricted key.
     let archived = read_optional(&archive.join("authorized_keys"))?.unwrap_or_default();
     let archived: BTreeSet<_> =
         String::from_utf8_lossy(&archived).lines().filter_map(key_digest).collect();
     let was_restricted = |line: &str| {
-        line.starts_with(&asks) && key_digest(line).is_some_and(|key| archived.contains(&key))
+        line.starts_with(&options) && key_digest(line).is_some_and(|key| archived.contains(&key))
     };
     let is_key = |line: &str| node.revocation.matches(line) || was_restricted(line);
     let becomes = |line: &str| match key {
-        _ if !is_key(line) => LineAction::Stays,
-        KeyAction::Asks if line.starts_with(&asks) => LineAction::Stays,
-        // Options that it has already go on to bind it.
-        KeyAction::Asks if line.starts_with("ssh-") => {
-            LineAction::Becomes(format!("{asks} {line}"))
+        _ if !is_key(line) => LineAction::Keep,
+        KeyAction::Restrict if line.starts_with(&options) => LineAction::Keep,
+        // Keep the key's existing options.
+        KeyAction::Restrict if line.starts_with("ssh-") => {
+            LineAction::Replace(format!("{options} {line}"))
         }
-        KeyAction::Asks => LineAction::Becomes(format!("{asks},{line}")),
-        KeyAction::Goes => LineAction::Goes,
+        KeyAction::Restrict => LineAction::Replace(format!("{options},{line}")),
+        KeyAction::Remove => LineAction::Remove,
     };
     let is_host = |line: &str| {
         let mut names = line.split_whitespace().next().unwrap_or_default().split(',');
         names.any(|named| named == name.as_str())
     };
-    let is_known = |line: &str| if is_host(line) { LineAction::Goes } else { LineAction::Stays };
-    take_lines(files, "authorized_keys", archive, becomes)?;
-    take_lines(files, "known_hosts", archive, is_known)?;
-    let directory = node_folder(files.root(), name);
-    if guests == Guests::Go {
+    let is_known = |line: &str| if is_host(line) { LineAction::Remove } else { LineAction::Keep };
+    archive_lines(files, "authorized_keys", archive, becomes)?;
+    archive_lines(files, "known_hosts", archive, is_known)?;
+    let directory = node_directory(files.root(), name);
+    if guests == Guests::Archive {
         archive_guest_settings(files, &directory, archive)?;
     }
-    put_away(&directory, &archive.join("node"), guests)
+    move_directory(&directory, &archive.join("node"), guests)
 }
 
-/// What high availability was to do for a cluster. A host that is alone would take itself for its master, the
-/// other nodes for dead and their guests for its own to start (facts/pve.md 7).
+/// The cluster's HA files. With them, a standalone host would become CRM master, treat the other
+/// nodes as dead and start their guests (facts/pve.md 7).
 const HA: [&str; 6] =
     ["resources.cfg", "rules.cfg", "groups.cfg", "manager_status", "crm_commands", "fence.cfg"];
 
-/// On a host that goes on alone. Its own folder is never touched.
+/// Archives the HA files and all other nodes on a host that separates. Its own directory is not
+/// touched.
 pub(super) fn archive_other_nodes(
     files: &RealPmxcfs,
     peers: &BTreeSet<NodeName>,
@@ -183,50 +187,50 @@ pub(super) fn archive_other_nodes(
             fs::rename(&path, free_name(&archive.join("ha").join(name)))?;
         }
     }
-    let folders = entries(&files.root().join("nodes"))?.into_iter();
-    let names = folders.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    let directories = entries(&files.root().join("nodes"))?.into_iter();
+    let names = directories.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
     let mut all: BTreeSet<NodeName> = names.collect();
     all.extend(peers.iter().cloned());
     for name in all.iter().filter(|name| name.as_str() != files.hostname()) {
         let revocation = Revocation::of_peer(name.as_str(), files.hostname(), keys);
-        let node = Departure { name, guests: Guests::Go, key: KeyAction::Goes, revocation };
-        put_node_away(files, &archive.join(name.as_str()), &node)?;
+        let node = Departure { name, guests: Guests::Archive, key: KeyAction::Remove, revocation };
+        archive_node(files, &archive.join(name.as_str()), &node)?;
     }
     Ok(())
 }
 
-/// What becomes of a line of a file that is put away.
+/// What to do with one line of a file during archiving.
 enum LineAction {
-    Stays,
-    Goes,
-    /// This stands in its place.
-    Becomes(String),
+    Keep,
+    Remove,
+    /// Archive the line and replace it with this one.
+    Replace(String),
 }
 
-/// Moves lines of a file below `priv` to the end of the file of that name in the archive.
-fn take_lines(
+/// Moves lines from a file in `priv` to the end of the archive's file with the same name.
+fn archive_lines(
     files: &RealPmxcfs,
     name: &str,
     archive: &Path,
-    fate: impl Fn(&str) -> LineAction,
+    action: impl Fn(&str) -> LineAction,
 ) -> io::Result<()> {
     let path = files.root().join("priv").join(name);
     let Some(bytes) = read_optional(&path)? else { return Ok(()) };
-    let (mut gone, mut kept) = (Vec::new(), Vec::new());
+    let (mut removed, mut kept) = (Vec::new(), Vec::new());
     for line in bytes.split_inclusive(|byte| *byte == b'\n') {
-        match fate(&String::from_utf8_lossy(line)) {
-            LineAction::Stays => kept.extend_from_slice(line),
-            LineAction::Goes => gone.extend_from_slice(line),
-            LineAction::Becomes(other) => {
-                gone.extend_from_slice(line);
+        match action(&String::from_utf8_lossy(line)) {
+            LineAction::Keep => kept.extend_from_slice(line),
+            LineAction::Remove => removed.extend_from_slice(line),
+            LineAction::Replace(other) => {
+                removed.extend_from_slice(line);
                 kept.extend_from_slice(other.as_bytes());
             }
         }
     }
-    if gone.is_empty() {
+    if removed.is_empty() {
         return Ok(());
     }
-    append(archive, name, &gone)?;
+    append(archive, name, &removed)?;
     files.put(&path, &kept)
 }
 
@@ -238,16 +242,16 @@ pub(super) fn append(archive: &Path, name: &str, bytes: &[u8]) -> io::Result<()>
     file.sync_all()
 }
 
-/// Moves the files of a folder one by one, since pmxcfs renames no folder that has something in it
-/// (facts/pmxcfs.md 3). Fails at the configuration of a guest that has to stay.
-fn put_away(from: &Path, to: &Path, guests: Guests) -> io::Result<()> {
+/// Moves a directory file by file, because pmxcfs cannot rename a non-empty directory
+/// (facts/pmxcfs.md 3). Fails on a guest configuration that has to stay.
+fn move_directory(from: &Path, to: &Path, guests: Guests) -> io::Result<()> {
     if !from.exists() {
         return Ok(());
     }
     for entry in entries(from)? {
         let (path, name) = (entry.path(), entry.file_name());
         if entry.file_type()?.is_dir() {
-            put_away(&path, &to.join(&name), guests)?;
+            move_directory(&path, &to.join(&name), guests)?;
         } else if guests == Guests::Stay && guest_id(&path).is_some() {
             return Err(io::Error::other(format!("{} is a guest configuration", path.display())));
         } else {
@@ -258,16 +262,16 @@ fn put_away(from: &Path, to: &Path, guests: Guests) -> io::Result<()> {
     fs::remove_dir(from)
 }
 
-/// What an earlier sweep put there is not written over.
-pub(super) fn free_name(wanted: &Path) -> PathBuf {
-    let numbered = |number: u32| wanted.with_added_extension(number.to_string());
-    let names = std::iter::once(wanted.to_owned()).chain((1..).map(numbered));
-    names.into_iter().find(|name| !name.exists()).unwrap_or_else(|| wanted.to_owned())
+/// Returns the path, with a number appended if needed, so that no archived file is overwritten.
+pub(super) fn free_name(path: &Path) -> PathBuf {
+    let numbered = |number: u32| path.with_added_extension(number.to_string());
+    let names = std::iter::once(path.to_owned()).chain((1..).map(numbered));
+    names.into_iter().find(|name| !name.exists()).unwrap_or_else(|| path.to_owned())
 }
 
-/// What is in a folder, if there is one.
-pub(super) fn entries(folder: &Path) -> io::Result<Vec<DirEntry>> {
-    match fs::read_dir(folder) {
+/// Lists a directory. A missing one counts as empty.
+pub(super) fn entries(directory: &Path) -> io::Result<Vec<DirEntry>> {
+    match fs::read_dir(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         entries => entries?.collect(),
     }
@@ -280,29 +284,29 @@ pub(super) mod tests {
     use super::*;
     use crate::ports::ClusterFiles;
 
-    /// Files below a mount point, as they lie in a cluster from which n4 has gone.
+    /// Creates these files in a temporary directory that stands in for n1's /etc/pve.
     pub(in crate::adapters) fn files(texts: &[(&str, &str)]) -> (TempDir, RealPmxcfs) {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         for (path, text) in texts {
-            let path = folder.path().join(path);
+            let path = directory.path().join(path);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, text).unwrap();
         }
-        let files = RealPmxcfs::new(folder.path(), "n1".to_owned());
-        (folder, files)
+        let files = RealPmxcfs::new(directory.path(), "n1".to_owned());
+        (directory, files)
     }
 
-    /// Every file with its text, by its path.
-    fn all(folder: &Path) -> Vec<(String, String)> {
+    /// Returns the path and contents of every file, sorted by path.
+    fn all(directory: &Path) -> Vec<(String, String)> {
         let mut found = Vec::new();
-        let mut open = vec![folder.to_owned()];
+        let mut open = vec![directory.to_owned()];
         while let Some(next) = open.pop() {
             for entry in entries(&next).unwrap() {
                 if entry.file_type().unwrap().is_dir() {
                     open.push(entry.path());
                     continue;
                 }
-                let path = entry.path().strip_prefix(folder).unwrap().display().to_string();
+                let path = entry.path().strip_prefix(directory).unwrap().display().to_string();
                 found.push((path, fs::read_to_string(entry.path()).unwrap()));
             }
         }
@@ -317,7 +321,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn each_file_that_names_nodes_is_read_where_proxmox_ve_has_it() {
+    fn reads_each_reference_file_from_its_proxmox_ve_path() {
         let texts = [
             ("replication.cfg", "a"),
             ("ha/rules.cfg", "b"),
@@ -331,43 +335,46 @@ pub(super) mod tests {
         for (kind, (_, text)) in ReferenceKind::ALL.into_iter().zip(texts) {
             assert_eq!(real.read_naming(kind).unwrap().unwrap(), text.as_bytes(), "{kind:?}");
         }
-        let (folder, real) = files(&[]);
+        let (directory, real) = files(&[]);
         assert_eq!(real.read_naming(ReferenceKind::Storage).unwrap(), None);
-        fs::create_dir(folder.path().join("storage.cfg")).unwrap();
+        fs::create_dir(directory.path().join("storage.cfg")).unwrap();
         assert!(
             real.read_naming(ReferenceKind::Storage).is_err(),
-            "what cannot be read is not missing"
+            "an unreadable file must not count as missing"
         );
     }
 
     #[test]
-    fn a_file_is_replaced_as_a_whole_and_under_the_lock_of_proxmox_ve() {
-        let (folder, real) = files(&[("storage.cfg", "old"), ("ha/rules.cfg", "rules")]);
-        assert!(lock(folder.path(), ReferenceKind::Storage, 0).is_err());
+    fn replaces_a_file_under_proxmox_ves_lock() {
+        let (directory, real) = files(&[("storage.cfg", "old"), ("ha/rules.cfg", "rules")]);
+        assert!(lock(directory.path(), ReferenceKind::Storage, 0).is_err());
         assert!(
-            !folder.path().join("priv").exists(),
-            "pmxcfs starts over no folder with anything in it"
+            !directory.path().join("priv").exists(),
+            "pmxcfs cannot mount on a non-empty directory"
         );
-        fs::create_dir(folder.path().join("priv")).unwrap();
-        let path = folder.path().join("priv/lock/file-storage_cfg");
-        let held = lock(folder.path(), ReferenceKind::Storage, 0).unwrap();
+        fs::create_dir(directory.path().join("priv")).unwrap();
+        let path = directory.path().join("priv/lock/file-storage_cfg");
+        let held = lock(directory.path(), ReferenceKind::Storage, 0).unwrap();
         assert!(path.is_dir() && held.is_own());
-        let second = lock(folder.path(), ReferenceKind::Storage, 0).err().unwrap();
+        let second = lock(directory.path(), ReferenceKind::Storage, 0).err().unwrap();
         assert_eq!(second.kind(), io::ErrorKind::TimedOut);
-        let other = lock(folder.path(), ReferenceKind::HaRule, 0).unwrap();
-        assert!(lock(folder.path(), ReferenceKind::HaGroup, 0).is_err(), "one for all of them");
+        let other = lock(directory.path(), ReferenceKind::HaRule, 0).unwrap();
+        assert!(
+            lock(directory.path(), ReferenceKind::HaGroup, 0).is_err(),
+            "HA files share one lock"
+        );
         real.replace_naming(ReferenceKind::Storage, b"new").unwrap();
         drop((held, other));
         let left = [("ha/rules.cfg", "rules"), ("storage.cfg", "new")];
-        assert_eq!(all(folder.path()), left.map(|(path, text)| (path.into(), text.into())));
-        assert_eq!(entries(&folder.path().join("priv/lock")).unwrap().len(), 0);
-        let taken = lock(folder.path(), ReferenceKind::Storage, 0).unwrap();
+        assert_eq!(all(directory.path()), left.map(|(path, text)| (path.into(), text.into())));
+        assert_eq!(entries(&directory.path().join("priv/lock")).unwrap().len(), 0);
+        let taken = lock(directory.path(), ReferenceKind::Storage, 0).unwrap();
         fs::remove_dir(&path).unwrap();
         assert!(!taken.is_own());
     }
 
     #[test]
-    fn what_is_kept_of_a_node_is_moved_aside_and_the_others_keep_theirs() {
+    fn archives_only_the_files_of_the_removed_node() {
         let before = [
             ("nodes/n3/pve-ssl.pem", "three"),
             ("nodes/n4/lrm_status", "{}"),
@@ -376,15 +383,16 @@ pub(super) mod tests {
             ("nodes/n40/pve-ssl.pem", "forty"),
             (
                 "priv/authorized_keys",
-                "# n4\nssh-rsa AAA root@n1\nssh-rsa BBB root@n4.lan\nssh-rsa CCC root@n40\nssh-rsa DDD n4\n",
+                "# n4\nssh-rsa AAA root@n1\nssh-rsa BBB root@n4.lan\nssh-rsa CCC \
+                 root@n40\nssh-rsa DDD n4\n",
             ),
             (
                 "priv/known_hosts",
                 "n1,10.0.0.1 ssh-rsa A\nn4 ssh-rsa B\n10.0.0.4,n4 ssh-rsa B\nn40 ssh-rsa n4\n",
             ),
         ];
-        let (folder, real) = files(&before);
-        fs::create_dir_all(folder.path().join("nodes/n4/qemu-server")).unwrap();
+        let (directory, real) = files(&before);
+        fs::create_dir_all(directory.path().join("nodes/n4/qemu-server")).unwrap();
         real.sweep(&tombstone(), &[]).unwrap();
         let after = [
             ("nodes/n3/pve-ssl.pem", "three"),
@@ -401,78 +409,77 @@ pub(super) mod tests {
             ("priv/pvecm-removed/n4-4/node/pve-ssl.pem", "four"),
         ]
         .map(|(path, text)| (path.to_owned(), text.to_owned()));
-        assert_eq!(all(folder.path()), after);
-        assert!(!folder.path().join("nodes/n4").exists());
+        assert_eq!(all(directory.path()), after);
+        assert!(!directory.path().join("nodes/n4").exists());
         real.sweep(&tombstone(), &[]).unwrap();
-        assert_eq!(all(folder.path()), after, "a second time there is nothing to do");
+        assert_eq!(all(directory.path()), after, "a second run must change nothing");
     }
 
-    /// Three of five that were removed as dead are a majority of their old list, and one of them asking is enough.
+    /// Three dead nodes out of five are a majority of their old nodelist, so they must be able to
+    /// learn of their removal.
     #[test]
-    fn the_key_of_one_that_still_has_the_clusters_files_asks_the_gates_question_and_nothing_else() {
+    fn key_of_a_dead_node_is_restricted_to_the_boot_check() {
         let keys =
             "ssh-rsa AAA root@n1\nssh-rsa BBB root@n4\nfrom=\"10.0.0.4\" ssh-rsa CCC root@n4\n";
-        let (folder, real) = files(&[("priv/authorized_keys", keys)]);
+        let (directory, real) = files(&[("priv/authorized_keys", keys)]);
         let dead = Tombstone { keeps_key: Some(0), ..tombstone() };
         real.sweep(&dead, &[]).unwrap();
-        let asks = "restrict,command=\"stat --format=%f /etc/pve/local && \
-            tail --verbose --lines=+1 /etc/pve/corosync.conf /etc/corosync/corosync.conf; true\"";
+        let options = "restrict,command=\"stat --format=%f /etc/pve/local && tail --verbose \
+                       --lines=+1 /etc/pve/corosync.conf /etc/corosync/corosync.conf; true\"";
         let left = format!(
-            "ssh-rsa AAA root@n1\n{asks} ssh-rsa BBB root@n4\n{asks},from=\"10.0.0.4\" ssh-rsa CCC root@n4\n"
+            "ssh-rsa AAA root@n1\n{options} ssh-rsa BBB root@n4\n{options},from=\"10.0.0.4\" \
+             ssh-rsa CCC root@n4\n"
         );
         let moved = "ssh-rsa BBB root@n4\nfrom=\"10.0.0.4\" ssh-rsa CCC root@n4\n";
         let path = "priv/pvecm-removed/n4-4/authorized_keys";
         let after = [("priv/authorized_keys", left.as_str()), (path, moved)];
         let after = after.map(|(path, text)| (path.to_owned(), text.to_owned()));
-        assert_eq!(all(folder.path()), after);
+        assert_eq!(all(directory.path()), after);
         real.sweep(&dead, &[]).unwrap();
-        assert_eq!(all(folder.path()), after, "a second time there is nothing to do");
+        assert_eq!(all(directory.path()), after, "a second run must change nothing");
         real.sweep(&tombstone(), &[]).unwrap();
-        let kept = fs::read_to_string(folder.path().join("priv/authorized_keys")).unwrap();
-        assert_eq!(
-            kept, "ssh-rsa AAA root@n1\n",
-            "who comes again under the name needs it no more"
-        );
+        let kept = fs::read_to_string(directory.path().join("priv/authorized_keys")).unwrap();
+        assert_eq!(kept, "ssh-rsa AAA root@n1\n", "the key is removed when the name is reused");
     }
 
     #[test]
-    fn a_sweep_that_was_interrupted_goes_on_and_writes_over_nothing() {
+    fn interrupted_cleanup_resumes_without_overwriting() {
         let moved = "priv/pvecm-removed/n4-4/node/pve-ssl.pem";
-        let (folder, real) = files(&[(moved, "first"), ("nodes/n4/pve-ssl.pem", "second")]);
+        let (directory, real) = files(&[(moved, "first"), ("nodes/n4/pve-ssl.pem", "second")]);
         real.sweep(&tombstone(), &[]).unwrap();
         let texts = [(moved, "first"), (&format!("{moved}.1"), "second")];
-        assert_eq!(all(folder.path()), texts.map(|(path, text)| (path.into(), text.into())));
+        assert_eq!(all(directory.path()), texts.map(|(path, text)| (path.into(), text.into())));
     }
 
     #[test]
     fn guests_are_never_moved() {
         let guests = [("nodes/n4/lxc/101.conf", "ct"), ("nodes/n4/qemu-server/100.conf", "vm")];
-        let (folder, real) = files(&guests);
+        let (directory, real) = files(&guests);
         assert!(real.sweep(&tombstone(), &[]).is_err());
-        assert_eq!(all(folder.path()), guests.map(|(path, text)| (path.into(), text.into())));
+        assert_eq!(all(directory.path()), guests.map(|(path, text)| (path.into(), text.into())));
     }
 
     #[test]
     fn files_that_are_not_guests_do_not_fail_the_cleanup_of_a_removed_node() {
-        let (folder, real) = files(&[("nodes/n4/qemu-server/100.conf.bak", "copy")]);
+        let (directory, real) = files(&[("nodes/n4/qemu-server/100.conf.bak", "copy")]);
         real.sweep(&tombstone(), &[]).unwrap();
         let moved = "priv/pvecm-removed/n4-4/node/qemu-server/100.conf.bak";
-        assert_eq!(all(folder.path()), [(moved.to_owned(), "copy".to_owned())]);
+        assert_eq!(all(directory.path()), [(moved.to_owned(), "copy".to_owned())]);
     }
 
-    /// They went along with their host: left here they would keep their ids from everybody.
+    /// The guests left with their host. Their configurations would otherwise keep the IDs in use.
     #[test]
-    fn the_guests_of_one_that_lives_on_alone_are_put_away_with_its_folder() {
-        let (folder, real) = files(&[("nodes/n4/qemu-server/100.conf", "vm")]);
+    fn guests_of_a_separated_node_are_archived() {
+        let (directory, real) = files(&[("nodes/n4/qemu-server/100.conf", "vm")]);
         real.sweep(&Tombstone { lives_alone: true, ..tombstone() }, &[]).unwrap();
         let moved = [("priv/pvecm-removed/n4-4/node/qemu-server/100.conf", "vm")];
-        assert_eq!(all(folder.path()), moved.map(|(path, text)| (path.into(), text.into())));
-        assert!(!folder.path().join("nodes/n4").exists());
+        assert_eq!(all(directory.path()), moved.map(|(path, text)| (path.into(), text.into())));
+        assert!(!directory.path().join("nodes/n4").exists());
     }
 
     #[test]
-    fn a_host_that_goes_on_alone_keeps_what_is_its_own_and_nothing_of_the_others() {
-        let (folder, real) = files(&[
+    fn separating_host_archives_everything_of_the_other_nodes() {
+        let (directory, real) = files(&[
             ("ha/manager_status", "{}"),
             ("ha/resources.cfg", "vm: 200"),
             ("nodes/n1/qemu-server/100.conf", "own"),
@@ -499,8 +506,8 @@ pub(super) mod tests {
             ("storage.cfg", "dir: local"),
         ]
         .map(|(path, text)| (path.to_owned(), text.to_owned()));
-        assert_eq!(all(folder.path()), after);
+        assert_eq!(all(directory.path()), after);
         real.archive_other_nodes(&peers, &[]).unwrap();
-        assert_eq!(all(folder.path()), after, "a second time there is nothing to do");
+        assert_eq!(all(directory.path()), after, "a second run must change nothing");
     }
 }

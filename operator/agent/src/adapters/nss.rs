@@ -1,4 +1,4 @@
-//! Folders of certificates as NSS keeps them, by its own tool. Its output is bare bytes or PEM.
+//! Reads NSS certificate databases with `certutil`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,71 +11,72 @@ use x509_cert::Certificate;
 
 use crate::certificate::to_pem;
 
-/// Under these names corosync's own tools keep and look for certificates.
+/// The nickname under which corosync's tools store the witness's CA certificate.
 pub const AUTHORITY: &str = "QNet CA";
-/// The certificate of a node.
+/// The nickname of the node's certificate.
 pub const NODE: &str = "Cluster Cert";
-/// The file that changes with every certificate.
+/// The file that changes whenever a certificate does.
 const DATABASE: &str = "cert9.db";
-/// The keys in such a folder have no password, and the tool would ask for one.
+/// An empty password file. The keys have no password, but the tools would prompt for one.
 pub const PASSWORD: &str = "pwdfile.txt";
 
-/// When a folder was changed last, and which one it is: another may be moved to its place.
+/// A database's modification time and inode. The inode reveals a database that was renamed into
+/// place.
 type Stamp = (SystemTime, u64);
 
-/// What was found in a folder.
+/// The certificates in a database.
 #[derive(Debug, Clone, Default)]
 pub struct Found {
-    /// The certificate of the witness, in PEM.
+    /// The witness's CA certificate, in PEM.
     pub authority: Option<String>,
     /// The certificate of this node, in PEM.
     pub node: Option<String>,
 }
 
-/// Remembers what was found as long as the folder stays as it is.
+/// Caches the certificates of each database until it changes.
 #[derive(Debug, Default)]
 pub struct Folders(Mutex<BTreeMap<PathBuf, (Stamp, Found)>>);
 
 impl Folders {
-    /// The certificates in a folder; `None`: it is none.
-    pub fn look(&self, folder: &Path) -> Option<Found> {
-        let stamp = stamp(folder)?;
+    /// Returns the certificates in a directory, or `None` if it is not an NSS database.
+    pub fn look(&self, directory: &Path) -> Option<Found> {
+        let stamp = stamp(directory)?;
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, found)) = known.get(folder).filter(|(at, _)| *at == stamp) {
+        if let Some((_, found)) = known.get(directory).filter(|(at, _)| *at == stamp) {
             return Some(found.clone());
         }
-        let found = Found { authority: read(folder, AUTHORITY), node: read(folder, NODE) };
-        known.insert(folder.to_owned(), (stamp, found.clone()));
+        let found = Found { authority: read(directory, AUTHORITY), node: read(directory, NODE) };
+        known.insert(directory.to_owned(), (stamp, found.clone()));
         Some(found)
     }
 }
 
-fn stamp(folder: &Path) -> Option<Stamp> {
+fn stamp(directory: &Path) -> Option<Stamp> {
     use std::os::unix::fs::MetadataExt;
-    let metadata = fs::metadata(folder.join(DATABASE)).ok()?;
+    let metadata = fs::metadata(directory.join(DATABASE)).ok()?;
     Some((metadata.modified().ok()?, metadata.ino()))
 }
 
-fn read(folder: &Path, name: &str) -> Option<String> {
-    let mut command = certutil(folder);
+fn read(directory: &Path, name: &str) -> Option<String> {
+    let mut command = certutil(directory);
     let listed = command.args(["-L", "-r", "-n", name]).stdin(Stdio::null()).output().ok()?;
     to_pem::<Certificate>(&listed.stdout).ok().filter(|_| listed.status.success())
 }
 
-/// The tool on a folder.
-pub fn certutil(folder: &Path) -> Command {
-    tool("certutil", folder, "-f")
+/// Builds a `certutil` command for a database.
+pub fn certutil(directory: &Path) -> Command {
+    tool("certutil", directory, "-f")
 }
 
-/// The tool that brings keys with their certificates into a folder.
-pub fn pk12util(folder: &Path) -> Command {
-    tool("pk12util", folder, "-k")
+/// Builds a `pk12util` command, which imports a key and its certificate into a database.
+pub fn pk12util(directory: &Path) -> Command {
+    tool("pk12util", directory, "-k")
 }
 
-/// One that hangs must not keep who asks.
-fn tool(name: &str, folder: &Path, password: &str) -> Command {
+/// Adds a timeout, so that a hung tool cannot block the caller.
+fn tool(name: &str, directory: &Path, password: &str) -> Command {
     let mut command = Command::new("timeout");
-    command.args(["10", name, "-d"]).arg(folder);
-    command.arg(password).arg(folder.join(PASSWORD));
+    command.args(["10", name, "-d"]).arg(directory);
+    command.arg(password).arg(directory.join(PASSWORD));
     command
 }

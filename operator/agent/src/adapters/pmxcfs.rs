@@ -1,4 +1,5 @@
-//! /etc/pve through its files, with the manners that pmxcfs asks for (facts/pmxcfs.md).
+//! Accesses /etc/pve through the file system, following pmxcfs's rules for writes and locks
+//! (facts/pmxcfs.md).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -21,17 +22,17 @@ use pvecm_core::root_keys::RootKey;
 use serde_json::Value;
 
 use super::disk::read_optional;
-use super::lock_directory::{lock_folder, with_path};
+use super::lock_directory::{lock_directory, with_path};
 use super::node_references;
 use crate::STATE_FOLDER;
 use crate::ports::{ClusterFiles, ConfLock, LogEntry};
 
 const DATACENTER: &str = "datacenter.cfg";
-/// The lock under which Proxmox VE writes it (facts/pve.md 6.1).
+/// The lock under which Proxmox VE writes datacenter.cfg (facts/pve.md 6.1).
 const DATACENTER_LOCK: &str = "file-datacenter_cfg";
 const LOCAL_LOCK: &str = "/var/lock/pvecm.lock";
-/// The time of the cluster's lock as this host set it last, or sets it just now; there while the lock is not
-/// given back.
+/// A state file with the mtime that this agent gave, or is about to give, the lock on
+/// corosync.conf. It exists until the lock is released.
 const LOCK_NOTE: &str = "conf-lock";
 
 /// pmxcfs at its mount point.
@@ -43,7 +44,7 @@ pub struct RealPmxcfs {
 }
 
 impl RealPmxcfs {
-    /// At a mount point, on the host of this name.
+    /// Creates the adapter for a mount point and a host name.
     #[must_use]
     pub fn new(root: impl Into<PathBuf>, hostname: String) -> Self {
         Self { root: root.into(), hostname, note: Path::new(STATE_FOLDER).join(LOCK_NOTE) }
@@ -53,8 +54,8 @@ impl RealPmxcfs {
         self.root.join("corosync.conf")
     }
 
-    /// What pmxcfs makes up when such a file is read.
-    fn told(&self, name: &str) -> Option<Value> {
+    /// Reads one of the JSON files that pmxcfs generates.
+    fn generated(&self, name: &str) -> Option<Value> {
         serde_json::from_str(&fs::read_to_string(self.root.join(name)).ok()?).ok()
     }
 
@@ -65,7 +66,8 @@ impl RealPmxcfs {
         }
     }
 
-    /// Replaces a file. Two hosts that share a temporary name rename each other's content (facts/pmxcfs.md 2).
+    /// Replaces a file. The temporary name is unique per host, or two hosts could rename each
+    /// other's contents (facts/pmxcfs.md 2).
     pub(super) fn put(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         self.write_and_rename(path, bytes).map_err(|error| with_path(path, &error))
     }
@@ -92,10 +94,10 @@ impl RealPmxcfs {
         &self.hostname
     }
 
-    fn take_lock(&self, at_most_ms: u64) -> io::Result<Box<dyn ConfLock>> {
-        let end = Instant::now() + Duration::from_millis(at_most_ms);
+    fn take_lock(&self, timeout_ms: u64) -> io::Result<Box<dyn ConfLock>> {
+        let end = Instant::now() + Duration::from_millis(timeout_ms);
         let local = local_lock(end).map_err(|error| with_path(Path::new(LOCAL_LOCK), &error))?;
-        let path = lock_folder(&self.root)?.join("file-corosync_conf");
+        let path = lock_directory(&self.root)?.join("file-corosync_conf");
         while !try_to_take(&path, &self.note)? {
             if Instant::now() >= end {
                 let held = "another program holds Proxmox VE's lock on corosync.conf";
@@ -104,20 +106,25 @@ impl RealPmxcfs {
             std::thread::sleep(Duration::from_millis(200));
         }
         let lock = HeldLock { path, note: self.note.clone(), _local: local };
-        if lock.is_own() { Ok(Box::new(lock)) } else { Err(io::Error::other("the lock is gone")) }
+        if lock.is_own() {
+            Ok(Box::new(lock))
+        } else {
+            Err(io::Error::other("the lock on corosync.conf vanished"))
+        }
     }
 }
 
 impl ClusterFiles for RealPmxcfs {
     fn mounted(&self) -> bool {
-        // A mount point lies on another device than its parent. A dead FUSE daemon answers ENOTCONN.
+        // A mount point is on a different device than its parent. A dead FUSE daemon returns
+        // ENOTCONN.
         let device = |path: &Path| fs::metadata(path).map(|meta| meta.dev());
         let parent = self.root.parent().unwrap_or(Path::new("/"));
         matches!((device(&self.root), device(parent)), (Ok(own), Ok(above)) if own != above)
     }
 
     fn writable(&self) -> bool {
-        // The test that Proxmox VE itself uses everywhere: without quorum the bit is gone.
+        // Proxmox VE uses the same test. pmxcfs clears the write bit without quorum.
         let link = fs::symlink_metadata(self.root.join("local"));
         self.mounted() && link.is_ok_and(|meta| meta.permissions().mode() & 0o200 != 0)
     }
@@ -131,18 +138,18 @@ impl ClusterFiles for RealPmxcfs {
     }
 
     fn stamp(&self) -> Option<String> {
-        let all = self.told(".version")?;
-        // The other counters (tasks, statistics) move all the time and mean nothing here.
-        let wanted = ["starttime", "clinfo", "vmlist", "corosync.conf", DATACENTER];
+        let all = self.generated(".version")?;
+        // The other counters (tasks, statistics) change constantly and are irrelevant here.
+        let relevant = ["starttime", "clinfo", "vmlist", "corosync.conf", DATACENTER];
         let naming = ReferenceKind::ALL.map(ReferenceKind::file);
         let settings = SettingKind::ALL.iter().map(|kind| kind.file());
         let counters =
-            wanted.into_iter().chain(naming).chain(settings).map(|key| all[key].to_string());
+            relevant.into_iter().chain(naming).chain(settings).map(|key| all[key].to_string());
         Some(counters.collect::<Vec<_>>().join(" "))
     }
 
-    fn lock(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
-        async move { self.take_lock(at_most_ms) }.boxed()
+    fn lock(&self, timeout_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
+        async move { self.take_lock(timeout_ms) }.boxed()
     }
 
     fn owes_lock(&self) -> bool {
@@ -154,7 +161,7 @@ impl ClusterFiles for RealPmxcfs {
     }
 
     fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
-        let list = self.told(".members");
+        let list = self.generated(".members");
         let nodes = list.as_ref().and_then(|list| list["nodelist"].as_object());
         let address = |(name, node): (&String, &Value)| {
             Some((name.clone(), node["ip"].as_str()?.parse::<IpAddr>().ok()?))
@@ -177,9 +184,9 @@ impl ClusterFiles for RealPmxcfs {
     fn lock_naming(
         &self,
         kind: ReferenceKind,
-        at_most_ms: u64,
+        timeout_ms: u64,
     ) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
-        async move { node_references::lock(&self.root, kind, at_most_ms) }.boxed()
+        async move { node_references::lock(&self.root, kind, timeout_ms) }.boxed()
     }
 
     fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>> {
@@ -194,8 +201,8 @@ impl ClusterFiles for RealPmxcfs {
         self.put(&self.root.join(DATACENTER), bytes)
     }
 
-    fn lock_datacenter(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
-        async move { node_references::take(&self.root, DATACENTER_LOCK, at_most_ms) }.boxed()
+    fn lock_datacenter(&self, timeout_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
+        async move { node_references::take(&self.root, DATACENTER_LOCK, timeout_ms) }.boxed()
     }
 
     fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()> {
@@ -209,13 +216,15 @@ impl ClusterFiles for RealPmxcfs {
 
 const NO_FLAGS: UtimensatFlags = UtimensatFlags::FollowSymlink;
 
-/// Asking with utime(0, 0) makes pmxcfs look whether a lock is too old; its answer is always an error.
+/// Asks pmxcfs to release the lock if it has expired, by `utime(0, 0)`. The call always returns an
+/// error.
 pub(super) fn ask_for(lock: &Path) {
     let zero = TimeSpec::new(0, 0);
     let _ = utimensat(nix::fcntl::AT_FDCWD, lock, &zero, &zero, NO_FLAGS);
 }
 
-/// Sets the time of a lock to now, which pmxcfs refuses for one that is gone or that another host holds.
+/// Renews a lock by setting its mtime. pmxcfs refuses if the lock is gone or belongs to another
+/// host.
 pub(super) fn keep(lock: &Path, now: i64) -> bool {
     let time = TimeSpec::new(now, 0);
     utimensat(nix::fcntl::AT_FDCWD, lock, &time, &time, NO_FLAGS).is_ok()
@@ -227,7 +236,7 @@ pub(super) fn unix_time() -> Option<i64> {
     i64::try_from(now.as_secs()).ok()
 }
 
-/// The lock that `pvecm` takes on its own host.
+/// Takes the host-local lock that `pvecm` also uses.
 fn local_lock(end: Instant) -> io::Result<Flock<File>> {
     let mut file = File::options().create(true).append(true).open(LOCAL_LOCK)?;
     loop {
@@ -240,8 +249,8 @@ fn local_lock(end: Instant) -> io::Result<Flock<File>> {
     }
 }
 
-/// Takes the lock if nobody has it. The time that it is about to get is noted before: an agent that is killed as soon as the
-/// lock is there finds its own.
+/// Takes the lock if it is free. The expected mtime is recorded first, so that an agent that is
+/// killed right afterwards still recognises its lock.
 fn try_to_take(path: &Path, note: &Path) -> io::Result<bool> {
     if was_left_behind(path, note) {
         return Ok(true);
@@ -250,7 +259,8 @@ fn try_to_take(path: &Path, note: &Path) -> io::Result<bool> {
     write_note(note, &format!("{now} {}", now + 1))?;
     match fs::create_dir(path) {
         Ok(()) => {
-            let time = time_of(path).ok_or_else(|| io::Error::other("the lock is gone"))?;
+            let time = time_of(path)
+                .ok_or_else(|| io::Error::other("the lock on corosync.conf vanished"))?;
             write_note(note, &time.to_string()).map(|()| true)
         }
         Err(error) => {
@@ -264,10 +274,9 @@ fn try_to_take(path: &Path, note: &Path) -> io::Result<bool> {
     }
 }
 
-/// Whether the lock is one that this agent took and could not give back: quorum was lost meanwhile, or
-/// the agent was killed. Nobody else would get it for two minutes (facts/pmxcfs.md 3), and the text that
-/// undoes a stage has to be written long before. A lock of another program on this host has a time of
-/// its own.
+/// Whether this agent took the lock and could not release it, because quorum was lost or the agent
+/// was killed. The lock would expire only after two minutes (facts/pmxcfs.md 3), which is too late
+/// for a rollback. A lock of another program on this host has a different mtime.
 fn was_left_behind(path: &Path, note: &Path) -> bool {
     let text = fs::read_to_string(note).unwrap_or_default();
     let mut noted = text.split_whitespace().filter_map(|time| time.parse::<i64>().ok());
@@ -278,8 +287,8 @@ fn time_of(lock: &Path) -> Option<i64> {
     Some(fs::metadata(lock).ok()?.mtime())
 }
 
-/// Gives the lock another time. Before that both are noted: whoever is killed in between finds it with the
-/// one or with the other.
+/// Gives the lock a new mtime. Both values are recorded first, so that the lock is recognised after
+/// a crash at any point.
 fn renew(path: &Path, note: &Path, time: i64, set: impl FnOnce(&Path) -> bool) -> bool {
     let Some(before) = time_of(path) else { return false };
     if write_note(note, &format!("{before} {time}")).is_err() {
@@ -305,8 +314,8 @@ struct HeldLock {
 
 impl ConfLock for HeldLock {
     fn is_own(&self) -> bool {
-        // Renewing asks pmxcfs itself, which refuses it for a lock that is gone or that another host
-        // holds. Looking alone is not enough: the kernel shows what it saw up to a second ago.
+        // Renewing reaches pmxcfs, which refuses if the lock is gone or belongs to another host. A
+        // `stat` is not enough, because the kernel caches attributes for up to a second.
         if self.note.exists() && !was_left_behind(&self.path, &self.note) {
             return false;
         }
@@ -328,51 +337,51 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_that_has_told_no_address_is_left_out() {
-        let folder = tempfile::tempdir().unwrap();
-        let real = RealPmxcfs::new(folder.path(), "n1".to_owned());
+    fn node_without_an_address_is_omitted() {
+        let directory = tempfile::tempdir().unwrap();
+        let real = RealPmxcfs::new(directory.path(), "n1".to_owned());
         assert_eq!(real.node_addresses(), BTreeMap::new());
-        let told = r#"{"nodename": "n1", "version": 5, "nodelist": {
+        let generated = r#"{"nodename": "n1", "version": 5, "nodelist": {
             "n1": {"id": 1, "online": 1, "ip": "10.0.0.1"}, "n2": {"id": 2, "online": 0},
             "n3": {"id": 3, "online": 1, "ip": "fd00::3"}}}"#;
-        fs::write(folder.path().join(".members"), told).unwrap();
+        fs::write(directory.path().join(".members"), generated).unwrap();
         let nodes = [("n1", "10.0.0.1"), ("n3", "fd00::3")];
         let nodes = nodes.map(|(name, address)| (name.to_owned(), address.parse().unwrap()));
         assert_eq!(real.node_addresses(), nodes.into());
     }
 
     #[test]
-    fn a_lock_is_known_again_by_who_was_killed_as_soon_as_it_was_there_and_by_nobody_else() {
-        let folder = tempfile::tempdir().unwrap();
-        let (path, note) = (folder.path().join("lock"), folder.path().join("note"));
+    fn recognises_only_its_own_lock_after_a_crash() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, note) = (directory.path().join("lock"), directory.path().join("note"));
         assert!(try_to_take(&path, &note).unwrap());
-        assert!(try_to_take(&path, &note).unwrap(), "the next life goes on with it");
+        assert!(try_to_take(&path, &note).unwrap(), "a restarted agent reuses its lock");
         keep(&path, 50);
-        assert!(!try_to_take(&path, &note).unwrap(), "another program's");
-        assert!(!note.exists(), "or its next lock would be taken for an own one");
+        assert!(!try_to_take(&path, &note).unwrap(), "the lock belongs to another program");
+        assert!(!note.exists(), "a stale note could match another program's next lock");
         fs::remove_dir(&path).unwrap();
         let now = unix_time().unwrap();
         write_note(&note, &format!("{now} {}", now + 1)).unwrap();
         fs::create_dir(&path).unwrap();
-        assert!(try_to_take(&path, &note).unwrap(), "killed before it noted the lock's own time");
+        assert!(try_to_take(&path, &note).unwrap(), "killed before it recorded the actual mtime");
     }
 
     #[test]
-    fn a_lock_of_an_agent_that_was_killed_is_known_again_also_when_it_was_just_renewed() {
-        let folder = tempfile::tempdir().unwrap();
-        let (path, note) = (folder.path().join("lock"), folder.path().join("note"));
+    fn recognises_its_lock_after_a_crash_during_renewal() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, note) = (directory.path().join("lock"), directory.path().join("note"));
         fs::create_dir(&path).unwrap();
-        assert!(!was_left_behind(&path, &note), "nothing is noted");
+        assert!(!was_left_behind(&path, &note), "no mtime is recorded");
         assert!(renew(&path, &note, 50, |path| keep(path, 50)));
         assert!(was_left_behind(&path, &note));
         let renewed = renew(&path, &note, 51, |path| {
-            assert!(was_left_behind(path, &note), "killed before");
+            assert!(was_left_behind(path, &note), "killed before the renewal");
             keep(path, 51) && was_left_behind(path, &note)
         });
         assert!(renewed);
         assert!(!renew(&path, &note, 52, |_refused| false));
         keep(&path, 52);
-        assert!(!was_left_behind(&path, &note), "somebody else has taken it since");
+        assert!(!was_left_behind(&path, &note), "another program has taken the lock");
         fs::remove_dir(&path).unwrap();
         assert!(!renew(&path, &note, 53, |_| true));
     }

@@ -1,4 +1,4 @@
-//! `QNetd` on this machine and its certificates, by the tool that comes with it.
+//! Manages the local QNetd and its CA with `corosync-qnetd-certutil`.
 
 use std::fs;
 use std::io::{self, Read, Write};
@@ -21,41 +21,41 @@ use super::services::{run, run_within};
 use crate::certificate::{answers, asks_for, opens, to_der, to_pem};
 use crate::ports::{QnetdClients, QnetdServer};
 
-const FOLDER: &str = "/etc/corosync/qnetd/nssdb";
-/// Where the daemon says which process it is.
+const DATABASE: &str = "/etc/corosync/qnetd/nssdb";
+/// The daemon's PID file.
 const PID_FILE: &str = "/run/corosync-qnetd/corosync-qnetd.pid";
 const DAEMON: &str = "corosync-qnetd";
 const TOOL: &str = "corosync-qnetd-certutil";
 /// The group that the daemon runs as.
 const GROUP: &str = "coroqnetd";
-/// The loop waits for it: far less than the watchdog does.
-const SIGN_WITHIN: Duration = Duration::from_secs(10);
-/// Where the daemon answers its tool.
+/// Signing blocks the main loop, so this must stay far below the watchdog timeout.
+const SIGN_TIMEOUT: Duration = Duration::from_secs(10);
+/// The daemon's control socket.
 const SOCKET: &str = "/run/corosync-qnetd/corosync-qnetd.sock";
-/// It answers from memory.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
-/// A thousand nodes need no more.
-const LONGEST: u64 = 1 << 20;
+/// The timeout on the control socket. The daemon answers from memory.
+const SOCKET_TIMEOUT: Duration = Duration::from_secs(1);
+/// The maximum size of a response, enough for a thousand nodes.
+const MAX_RESPONSE_BYTES: u64 = 1 << 20;
 
-/// The witness.
+/// The [`QnetdServer`] port of a witness.
 #[derive(Debug, Default)]
 pub struct Qnetd(Folders);
 
 impl QnetdServer for Qnetd {
     fn authority(&self) -> Option<String> {
-        self.0.look(Path::new(FOLDER))?.authority
+        self.0.look(Path::new(DATABASE))?.authority
     }
 
     fn serves(&self) -> bool {
         let pid = fs::read_to_string(PID_FILE).unwrap_or_default();
-        // What was killed leaves its file.
+        // A killed daemon leaves its PID file behind.
         let name = fs::read_to_string(format!("/proc/{}/comm", pid.trim()));
         name.is_ok_and(|name| name.trim() == DAEMON)
     }
 
     fn voters(&self) -> Option<QnetdClients> {
-        let said = ask(b"list \n").ok()?;
-        Some(listed(said.strip_prefix("OK\n")?))
+        let response = ask(b"list \n").ok()?;
+        Some(listed(response.strip_prefix("OK\n")?))
     }
 
     fn initialise(&self) -> BoxFuture<'_, Result<(), String>> {
@@ -64,58 +64,64 @@ impl QnetdServer for Qnetd {
 
     fn sign(&self, cluster: &ClusterName, request: &str) -> Result<String, String> {
         asks_for(request, cluster)?;
-        let authority = self.authority().ok_or("QNetd has no certificate of its own yet")?;
+        let authority = self.authority().ok_or("QNetd has no CA certificate yet")?;
         let certificate = sign(cluster, request)?;
-        // The tool writes to one file for each cluster, and a person may sign as well at this moment.
+        // The tool uses one output file per cluster, and an administrator may sign at the same
+        // time.
         answers(&certificate, request, &authority)?;
         Ok(certificate)
     }
 
     fn refuse(&self, cluster: &ClusterName, certificate: &str) -> Result<(), String> {
-        let authority = self.authority().ok_or("QNetd has no certificate of its own yet")?;
+        let authority = self.authority().ok_or("QNetd has no CA certificate yet")?;
         if opens(certificate, cluster, &authority)? { refuse(cluster, certificate) } else { Ok(()) }
     }
 }
 
-/// The daemon looks into its folder at each connection, so that nothing has to be started anew (measured).
+/// Marks a certificate as distrusted. No restart is needed, because the daemon reads its database
+/// for each connection.
 fn refuse(cluster: &ClusterName, certificate: &str) -> Result<(), String> {
-    let words = |error: io::Error| format!("cannot hand a certificate to certutil: {error}");
-    let file = tempfile::NamedTempFile::new().map_err(words)?;
-    fs::write(file.path(), to_der::<Certificate>(certificate)?).map_err(words)?;
-    let mut command = certutil(Path::new(FOLDER));
-    // "Prohibited", for all that a certificate may be good for. Those of one cluster share a subject, and so a name.
+    let describe = |error: io::Error| {
+        format!("cannot write a temporary certificate file for certutil: {error}")
+    };
+    let file = tempfile::NamedTempFile::new().map_err(describe)?;
+    fs::write(file.path(), to_der::<Certificate>(certificate)?).map_err(describe)?;
+    let mut command = certutil(Path::new(DATABASE));
+    // `p` means prohibited, for every usage. A cluster's certificates share a subject, and so a
+    // nickname.
     command.args(["-A", "-t", "p,p,p", "-n", &format!("gone from {cluster}"), "-i"]);
     command.arg(file.path());
     run(command).map_err(|why| format!("certutil -A: {why}"))
 }
 
 fn sign(cluster: &ClusterName, request: &str) -> Result<String, String> {
-    let words = |error: io::Error| format!("cannot hand a request to {TOOL}: {error}");
-    let file = tempfile::NamedTempFile::new().map_err(words)?;
-    fs::write(file.path(), to_der::<CertReq>(request)?).map_err(words)?;
+    let describe = |error: io::Error| format!("cannot exchange files with {TOOL}: {error}");
+    let file = tempfile::NamedTempFile::new().map_err(describe)?;
+    fs::write(file.path(), to_der::<CertReq>(request)?).map_err(describe)?;
     let mut command = Command::new(TOOL);
     command.arg("-s").arg("-c").arg(file.path()).args(["-n", cluster.as_str()]);
-    run_within(command, SIGN_WITHIN).map_err(|why| format!("{TOOL} -s: {why}"))?;
-    let signed = fs::read(format!("{FOLDER}/cluster-{cluster}.crt")).map_err(words)?;
+    run_within(command, SIGN_TIMEOUT).map_err(|why| format!("{TOOL} -s: {why}"))?;
+    let signed = fs::read(format!("{DATABASE}/cluster-{cluster}.crt")).map_err(describe)?;
     to_pem::<Certificate>(&signed)
 }
 
-/// What corosync-qnetd-tool asks, without that process: somebody asks every few seconds.
+/// Queries the control socket like `corosync-qnetd-tool`. This runs every few seconds, so it avoids
+/// starting a process.
 fn ask(command: &[u8]) -> io::Result<String> {
     let mut socket = UnixStream::connect(SOCKET)?;
-    socket.set_read_timeout(Some(ANSWERS_WITHIN))?;
-    socket.set_write_timeout(Some(ANSWERS_WITHIN))?;
+    socket.set_read_timeout(Some(SOCKET_TIMEOUT))?;
+    socket.set_write_timeout(Some(SOCKET_TIMEOUT))?;
     socket.write_all(command)?;
-    let mut said = String::new();
-    socket.take(LONGEST).read_to_string(&mut said)?;
-    Ok(said)
+    let mut response = String::new();
+    socket.take(MAX_RESPONSE_BYTES).read_to_string(&mut response)?;
+    Ok(response)
 }
 
-/// Who is connected, of a list of clusters with their nodes.
-fn listed(said: &str) -> QnetdClients {
+/// Parses the client addresses of each cluster from the response to `list`.
+fn listed(response: &str) -> QnetdClients {
     let mut voters = QnetdClients::new();
     let mut cluster = None;
-    for line in said.lines().map(str::trim) {
+    for line in response.lines().map(str::trim) {
         if let Some(name) = line.strip_prefix("Cluster \"").and_then(|l| l.strip_suffix("\":")) {
             cluster = Some(name.to_owned());
         }
@@ -130,15 +136,16 @@ fn listed(said: &str) -> QnetdClients {
     voters
 }
 
-/// The tool gives everything to root, and the daemon is not root: what Debian's package does after it.
+/// Creates the CA. The tool makes root the owner, so the daemon's group is then given access, as
+/// Debian's package does.
 fn initialise() -> Result<(), String> {
     let mut command = Command::new(TOOL);
     command.args(["-i", "-G"]);
     run(command).map_err(|why| format!("{TOOL} -i: {why}"))?;
     let group = Group::from_name(GROUP).map_err(|error| error.to_string())?;
-    let group = group.ok_or_else(|| format!("there is no group {GROUP}"))?;
+    let group = group.ok_or_else(|| format!("the group {GROUP} does not exist"))?;
     for name in ["", "/cert9.db", "/key4.db"] {
-        let path = format!("{FOLDER}{name}");
+        let path = format!("{DATABASE}{name}");
         chown(&path, None, Some(group.gid.as_raw())).map_err(|error| format!("{path}: {error}"))?;
     }
     Ok(())
@@ -148,8 +155,8 @@ fn initialise() -> Result<(), String> {
 mod tests {
     use super::*;
 
-    /// As corosync-qnetd 3.0.3 says it.
-    const SAID: &str = "\
+    /// The output of corosync-qnetd 3.0.3.
+    const RESPONSE: &str = "\
 Cluster \"lab\":
     Algorithm:\t\tFifty-Fifty split (KAP Tie-breaker)
     Tie-breaker:\tNode with lowest node ID
@@ -166,8 +173,8 @@ Cluster \"six\":
 ";
 
     #[test]
-    fn who_is_connected_is_told_by_cluster_and_address() {
-        let voters = listed(SAID);
+    fn parses_clients_by_cluster_and_address() {
+        let voters = listed(RESPONSE);
         let of = |name: &str| voters[name].iter().map(IpAddr::to_string).collect::<Vec<_>>();
         assert_eq!(of("lab"), ["10.50.0.1", "10.50.0.2"]);
         assert_eq!(of("six"), ["fd00::9"]);

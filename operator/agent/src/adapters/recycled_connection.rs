@@ -1,15 +1,16 @@
-//! A connection to corosync that is asked all the time, and made anew now and then.
+//! A frequently used connection to corosync that is reopened periodically.
 //!
-//! corosync gives each connection rings of 1 MiB for questions and for answers. Every page that a question has passed counts as
-//! the agent's resident memory from then on, which so grows for hours and looks like a leak. The host saves nothing by this:
-//! corosync allocates the rings whole.
+//! corosync gives each connection 1 MiB ring buffers for requests and responses. Every page that a
+//! request touches counts towards the agent's resident memory, which then grows for hours and looks
+//! like a leak. Reopening saves the host no memory, because corosync allocates the buffers in full.
 
 use std::cell::{Cell, RefCell};
 
-/// About 150 KiB of the rings: some minutes on a host of three.
-const QUESTIONS: u32 = 500;
+/// Requests per connection. They touch about 150 KiB, and take a few minutes in a three-node
+/// cluster.
+const MAX_REQUESTS: u32 = 500;
 
-/// A connection that keeps nothing from one question to the next.
+/// A connection that keeps no state between requests, so it can be replaced at any time.
 pub struct RecycledConnection<T, E> {
     open: fn() -> Result<T, E>,
     connection: RefCell<T>,
@@ -22,15 +23,15 @@ impl<T, E> RecycledConnection<T, E> {
         Ok(Self { open, connection: RefCell::new(open()?), asked: Cell::new(0) })
     }
 
-    /// Asks one question. Where no new connection is to be had, the old one serves another round.
-    pub fn ask<A>(&self, question: impl FnOnce(&T) -> A) -> A {
-        self.asked.set((self.asked.get() + 1) % QUESTIONS);
+    /// Sends one request. If reopening fails, the old connection is used for another round.
+    pub fn ask<A>(&self, request: impl FnOnce(&T) -> A) -> A {
+        self.asked.set((self.asked.get() + 1) % MAX_REQUESTS);
         if self.asked.get() == 0
             && let Ok(new) = (self.open)()
         {
             self.connection.replace(new);
         }
-        question(&self.connection.borrow())
+        request(&self.connection.borrow())
     }
 }
 
@@ -41,12 +42,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_connection_is_given_up_for_a_new_one_and_never_for_none() {
+    fn reopens_periodically_and_keeps_the_old_connection_on_failure() {
         static TRIES: AtomicU32 = AtomicU32::new(0);
         let all_but_the_third =
             || Some(TRIES.fetch_add(1, Ordering::Relaxed) + 1).filter(|n| *n != 3).ok_or(());
         let renewed = RecycledConnection::open(all_but_the_third).unwrap();
-        let mut asked: Vec<u32> = (0..3 * QUESTIONS).map(|_| renewed.ask(|which| *which)).collect();
+        let mut asked: Vec<u32> =
+            (0..3 * MAX_REQUESTS).map(|_| renewed.ask(|which| *which)).collect();
         asked.dedup();
         assert_eq!(asked, [1, 2, 4]);
     }

@@ -10,7 +10,8 @@ use super::pmxcfs::RealPmxcfs;
 use crate::ports::ClusterFiles;
 
 const KEYS: &str = "priv/authorized_keys";
-/// n1 and n4 were both installed as `pve` and renamed. An administrator has a key with the comment `root@n4`.
+/// n1 and n4 were both installed as `pve` and renamed. An administrator has a key with the comment
+/// `root@n4`.
 const CLONES: &str = "ssh-rsa AAAAn1 root@pve\nssh-rsa AAAAn4 root@pve\nssh-rsa AAAAme root@n4\n";
 const WITHOUT_N4: &str = "ssh-rsa AAAAn1 root@pve\nssh-rsa AAAAme root@n4\n";
 

@@ -1,4 +1,4 @@
-//! systemd, by its own tool: only in actions, never at rest.
+//! Controls systemd through `systemctl`. An idle agent starts no process.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -13,22 +13,22 @@ use super::disk::RealDisk;
 use crate::boot_check::{BlockRecord as _, StartBlock};
 use crate::ports::{Disk as _, DiskFile, Services, Unit};
 
-const AT_MOST: Duration = Duration::from_secs(45);
+const TIMEOUT: Duration = Duration::from_secs(45);
 
-/// Where pmxcfs says which process it is.
+/// The PID file of pmxcfs.
 const PID_FILE: &str = "/run/pve-cluster.pid";
 
-/// Where systemd has a link to each unit that is started with the machine.
-const WANTED: &str = "/etc/systemd/system/multi-user.target.wants";
+/// Contains a symlink for each unit that starts at boot.
+const WANTS_DIRECTORY: &str = "/etc/systemd/system/multi-user.target.wants";
 
-/// systemd.
+/// The [`Services`] port, backed by systemd.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Systemd;
 
 impl Services for Systemd {
     fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
         async move {
-            // A unit that failed too often is not started again before its count is cleared.
+            // systemd refuses to start a unit that has hit its start limit.
             let _ = systemctl("reset-failed", unit);
             systemctl("start", unit)
         }
@@ -52,7 +52,8 @@ impl Services for Systemd {
     }
 
     fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>> {
-        // In a unit of its own: what the agent itself mounted nobody else on this host would see, and it may not.
+        // Use a separate unit. The agent's sandbox forbids mounts, and would hide them from the
+        // host.
         let mut command = Command::new("systemd-run");
         command.args(["--quiet", "--collect", "--service-type=forking"]);
         command.arg(format!("--property=PIDFile={PID_FILE}")).args(["pmxcfs", "-l"]);
@@ -60,13 +61,13 @@ impl Services for Systemd {
     }
 
     fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>> {
-        async move { end_pmxcfs() }.boxed()
+        async move { stop_pmxcfs() }.boxed()
     }
 
     fn exit_reason(&self) -> Option<Idle> {
         let disk = RealDisk.read(DiskFile::Conf).ok().flatten()?;
         let version = Document::parse(&disk).version().map(|version| version.0);
-        // Of an earlier start with another file nobody has to know.
+        // Ignore an exit that happened with a different file.
         let with_this =
             |idle: &Idle| matches!(idle, Idle::Outrun { mine, .. } if Some(*mine) == version);
         let outrun = || outrun(&journal()).filter(with_this);
@@ -74,31 +75,33 @@ impl Services for Systemd {
     }
 }
 
-/// What corosync and systemd said of it last. Nothing else tells why a daemon ended: because of its version it does so
-/// with exit code 0 (facts/corosync.md 9.2). Not by `--boot`: in the sandbox of the agent's unit a container has the boot
-/// id of its machine, which no line of its journal has.
+/// Returns the end of corosync's journal. It is the only source of the exit reason, because an
+/// outdated corosync exits with status 0 (facts/corosync.md 9.2).
+///
+/// `--boot` is not used. In a container, the agent's sandbox sees the host machine's boot ID, which
+/// matches no journal entry.
 fn journal() -> String {
-    // What was said last may not be in the files yet.
+    // The latest entries may not be on disk yet.
     let _ = journalctl(&["--sync"]);
     journalctl(&["--unit=corosync.service", "--lines=100", "--output=cat", "--quiet"])
         .unwrap_or_default()
 }
 
-/// One that hangs must not keep the loop.
+/// Runs `journalctl` with a timeout, so that it cannot block the main loop.
 fn journalctl(arguments: &[&str]) -> Option<String> {
     let output = Command::new("timeout").args(["5", "journalctl"]).args(arguments).output().ok()?;
     String::from_utf8(output.stdout).ok()
 }
 
-fn end_pmxcfs() -> Result<(), String> {
+fn stop_pmxcfs() -> Result<(), String> {
     let text = std::fs::read_to_string(PID_FILE).map_err(|error| error.to_string())?;
-    let pid: i32 = text.trim().parse().map_err(|_| format!("{PID_FILE} holds no number"))?;
+    let pid: i32 = text.trim().parse().map_err(|_| format!("{PID_FILE} does not contain a PID"))?;
     let pid = nix::unistd::Pid::from_raw(pid);
     nix::sys::signal::kill(pid, nix::sys::signal::SIGTERM).map_err(|e| e.to_string())?;
-    let end = Instant::now() + AT_MOST;
+    let end = Instant::now() + TIMEOUT;
     while nix::sys::signal::kill(pid, None).is_ok() {
         if Instant::now() >= end {
-            return Err("pmxcfs does not end".to_owned());
+            return Err("timed out waiting for pmxcfs to exit".to_owned());
         }
         std::thread::sleep(Duration::from_millis(20));
     }
@@ -121,7 +124,7 @@ fn systemctl(verb: &str, unit: Unit) -> Result<(), String> {
 
 /// Whether the unit of this name starts at boot.
 pub(super) fn is_enabled(name: &str) -> bool {
-    Path::new(WANTED).join(name).is_symlink()
+    Path::new(WANTS_DIRECTORY).join(name).is_symlink()
 }
 
 /// Runs `systemctl` on the unit of this name.
@@ -131,39 +134,40 @@ pub(super) fn systemctl_on(verb: &str, name: &str) -> Result<(), String> {
     run(command).map_err(|why| format!("systemctl {verb} {name}: {why}"))
 }
 
-/// A program of Proxmox VE, which needs more memory than the agent's unit may have: systemd runs it in a unit of its own.
+/// Builds a command that runs a Proxmox VE tool in a transient unit. These tools exceed the memory
+/// limit of the agent's unit.
 pub(super) fn in_own_unit(program: &Path) -> Command {
     let mut command = Command::new("systemd-run");
     command.args(["--quiet", "--collect", "--wait", "--pipe"]).arg(program);
     command
 }
 
-/// Runs a short command to its end; what it wrote to stderr is the error.
+/// Runs a short command to completion. The error contains the cause from its stderr.
 pub(super) fn run(command: Command) -> Result<(), String> {
-    run_within(command, AT_MOST)
+    run_within(command, TIMEOUT)
 }
 
-/// The same, with a time of its own.
-pub fn run_within(mut command: Command, at_most: Duration) -> Result<(), String> {
+/// Runs a command to completion with this timeout. The error contains the cause from its stderr.
+pub fn run_within(mut command: Command, timeout: Duration) -> Result<(), String> {
     let spawned = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
     let mut child = spawned.map_err(|error| error.to_string())?;
-    let end = Instant::now() + at_most;
+    let end = Instant::now() + timeout;
     loop {
         match child.try_wait().map_err(|error| error.to_string())? {
             Some(status) if status.success() => return Ok(()),
-            Some(status) => return Err(format!("{status}{}", said(&mut child))),
+            Some(status) => return Err(format!("{status}{}", stderr_cause(&mut child))),
             None if Instant::now() >= end => {
-                // Only the tool is ended; the job that it asked systemd for goes on there.
+                // This kills only the client. A job that it queued in systemd continues.
                 let _ = child.kill();
                 let _ = child.wait();
-                return Err(format!("no end within {} s", at_most.as_secs()));
+                return Err(format!("timed out after {} s", timeout.as_secs()));
             }
             None => std::thread::sleep(Duration::from_millis(10)),
         }
     }
 }
 
-fn said(child: &mut std::process::Child) -> String {
+fn stderr_cause(child: &mut std::process::Child) -> String {
     let text = child.stderr.take().and_then(|pipe| std::io::read_to_string(pipe).ok());
     let text = text.unwrap_or_default();
     cause(&text).map(|line| format!(": {line}")).unwrap_or_default()

@@ -1,6 +1,6 @@
-//! Root's trust in the other nodes, as Proxmox VE's tools build it (facts/pve.md 1.3, 1.7): root's key among those
-//! that every node takes, and the host's own key where the others look for it. Migrations, replication and
-//! the gate go by it.
+//! Sets up root's SSH access between the nodes, as Proxmox VE's tools do (facts/pve.md 1.3, 1.7).
+//! Root's key goes into the cluster's `authorized_keys`, and the host key into the node's
+//! `ssh_known_hosts`. Migration, replication and the boot check depend on this.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -21,22 +21,22 @@ use super::pmxcfs::RealPmxcfs;
 use super::services::{in_own_unit, run, run_within};
 use crate::ports::{Arrival, SshTrust};
 
-/// The tool gives up after 80 s by itself (facts/pve.md 1.10).
-const UPDATE: Duration = Duration::from_secs(90);
+/// The timeout for `pvecm updatecerts`, which gives up by itself after 80 s (facts/pve.md 1.10).
+const UPDATE_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// The keys of root and of the machine, and those of the cluster.
+/// The [`SshTrust`] port: manages root's key, the host key and the cluster's key files.
 #[derive(Debug, Clone)]
 pub struct NodeTrust {
     cluster: RealPmxcfs,
     ssh: PathBuf,
     machine_key: PathBuf,
     tool: PathBuf,
-    /// How the tool is begun.
+    /// Builds the command that runs `pvecm`.
     begin: fn(&Path) -> Command,
 }
 
 impl NodeTrust {
-    /// Those of this machine.
+    /// Creates the adapter with the standard paths.
     #[must_use]
     pub fn new(cluster: RealPmxcfs) -> Self {
         Self {
@@ -48,7 +48,7 @@ impl NodeTrust {
         }
     }
 
-    fn taken(&self) -> PathBuf {
+    fn authorized(&self) -> PathBuf {
         self.cluster.root().join("priv/authorized_keys")
     }
 
@@ -60,34 +60,40 @@ impl NodeTrust {
         self.cluster.root().join("nodes").join(self.cluster.hostname()).join("ssh_known_hosts")
     }
 
-    /// The line by which the others know this machine. Proxmox VE's tool writes it without an end of line.
-    fn introduction(&self) -> Result<String> {
+    /// This host's line for `ssh_known_hosts`. `pvecm` writes it without a newline.
+    fn known_hosts_line(&self) -> Result<String> {
         let key = read(&self.machine_key)?;
         let mut words = key.split_whitespace();
-        let (kind, body) = words.next().zip(words.next()).context("the host key is no key")?;
+        let (kind, body) =
+            words.next().zip(words.next()).context("cannot parse the SSH host key")?;
         Ok(format!("{} {kind} {body}\n", self.cluster.hostname()))
     }
 
     fn check(&self) -> Result<bool> {
         let root = read(&self.ssh.join("id_rsa.pub"))?;
-        let taken = text(read_optional(&self.taken())?)?;
+        let authorized = text(read_optional(&self.authorized())?)?;
         let known = text(read_optional(&self.known())?)?;
-        let linked = fs::read_link(self.own()).is_ok_and(|target| target == self.taken());
-        let is_taken = merged(&taken, &root) == taken && without_asking(&taken, &root) == taken;
-        Ok(linked && is_taken && known.trim_end() == self.introduction()?.trim_end())
+        let linked = fs::read_link(self.own()).is_ok_and(|target| target == self.authorized());
+        let is_authorized = merged(&authorized, &root) == authorized
+            && without_restriction(&authorized, &root) == authorized;
+        Ok(linked && is_authorized && known.trim_end() == self.known_hosts_line()?.trim_end())
     }
 
-    /// A machine that was taken for dead has a key that may only ask. Proxmox VE's tool knows a key by its body,
-    /// and would leave it at that.
-    fn asks_no_more(&self) -> Result<()> {
-        let taken = text(read_optional(&self.taken())?)?;
+    /// Removes the restricted entry of this host's key, left from when it was declared dead.
+    /// `pvecm` compares only the key data and would keep the restriction.
+    fn lift_restriction(&self) -> Result<()> {
+        let authorized = text(read_optional(&self.authorized())?)?;
         let root = text(read_optional(&self.ssh.join("id_rsa.pub"))?)?;
-        put_in(&self.cluster, &self.taken(), &without_asking(&taken, &root))
+        write_if_changed(
+            &self.cluster,
+            &self.authorized(),
+            &without_restriction(&authorized, &root),
+        )
     }
 
-    /// What the tool would do about keys, where there is none. Certificates are for programs that are not there
-    /// either, then.
-    fn by_hand(&self) -> Result<()> {
+    /// Sets up the keys on a host without `pvecm`. Certificates are skipped, because the daemons
+    /// that need them are missing too.
+    fn without_pvecm(&self) -> Result<()> {
         let key = self.ssh.join("id_rsa");
         let public = self.ssh.join("id_rsa.pub");
         fs::create_dir_all(&self.ssh)?;
@@ -98,44 +104,46 @@ impl NodeTrust {
             keygen.arg(key);
             run(keygen).map_err(|why| anyhow::anyhow!("ssh-keygen: {why}"))?;
         }
-        let mut keys = text(read_optional(&self.taken())?)?;
-        let linked = fs::read_link(self.own()).is_ok_and(|target| target == self.taken());
+        let mut keys = text(read_optional(&self.authorized())?)?;
+        let linked = fs::read_link(self.own()).is_ok_and(|target| target == self.authorized());
         if !linked {
             keys = merged(&keys, &text(read_optional(&self.own())?)?);
         }
         let keys = merged(&keys, &read(&public)?);
-        put_in(&self.cluster, &self.taken(), &keys)?;
-        put_in(&self.cluster, &self.known(), &self.introduction()?)?;
+        write_if_changed(&self.cluster, &self.authorized(), &keys)?;
+        write_if_changed(&self.cluster, &self.known(), &self.known_hosts_line()?)?;
         if !linked {
             self.link()?;
         }
         Ok(())
     }
 
-    /// Root's keys are the cluster's from now on; the file that was there is kept beside it.
+    /// Links root's `authorized_keys` to the cluster's file, and keeps the old file as a backup.
     fn link(&self) -> io::Result<()> {
         let kept = self.ssh.join("authorized_keys.org");
         if fs::symlink_metadata(self.own()).is_ok() {
             fs::rename(self.own(), kept)?;
         }
-        symlink(self.taken(), self.own())
+        symlink(self.authorized(), self.own())
     }
 
     fn kept(&self) -> PathBuf {
         self.ssh.join("authorized_keys.kept")
     }
 
-    /// A node that has joined has certificates of its old self; with `--force` it gets those of the cluster.
-    fn by_tool(&self, arrival: Arrival) -> Result<()> {
+    /// Runs `pvecm updatecerts`. After a join, `--force` replaces the host's old certificates with
+    /// ones from the cluster's CA.
+    fn with_pvecm(&self, arrival: Arrival) -> Result<()> {
         let mut update = (self.begin)(&self.tool);
         update.arg("updatecerts");
         if arrival == Arrival::Joined {
             update.arg("--force");
         }
-        run_within(update, UPDATE).map_err(|why| anyhow::anyhow!("pvecm updatecerts: {why}"))?;
-        // The tool of pve-cluster before 8.0.6 has the machine's key in priv/known_hosts alone.
+        run_within(update, UPDATE_TIMEOUT)
+            .map_err(|why| anyhow::anyhow!("pvecm updatecerts: {why}"))?;
+        // Before pve-cluster 8.0.6, the tool writes the host key only to priv/known_hosts.
         if read_optional(&self.known())?.is_none() {
-            put_in(&self.cluster, &self.known(), &self.introduction()?)?;
+            write_if_changed(&self.cluster, &self.known(), &self.known_hosts_line()?)?;
         }
         let certificate = self.certificate();
         ensure!(
@@ -164,9 +172,9 @@ impl SshTrust for NodeTrust {
 
     fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), String>> {
         let done = move || {
-            self.asks_no_more()?;
-            if self.tool.exists() { self.by_tool(arrival) } else { self.by_hand() }?;
-            ensure!(self.check()?, "the keys are not among the cluster's afterwards");
+            self.lift_restriction()?;
+            if self.tool.exists() { self.with_pvecm(arrival) } else { self.without_pvecm() }?;
+            ensure!(self.check()?, "this host's SSH keys are still missing from /etc/pve");
             Ok(())
         };
         async move { done().map_err(|error: anyhow::Error| format!("{error:#}")) }.boxed()
@@ -186,7 +194,7 @@ impl SshTrust for NodeTrust {
     }
 
     fn keep_keys(&self, keys: &[RootKey]) -> io::Result<()> {
-        let Some(bytes) = read_optional(&self.taken())? else { return Ok(()) };
+        let Some(bytes) = read_optional(&self.authorized())? else { return Ok(()) };
         let nodes = fs::read_dir(self.cluster.root().join("nodes"))?.flatten();
         let own = self.cluster.hostname();
         let others: Vec<_> = nodes
@@ -194,12 +202,12 @@ impl SshTrust for NodeTrust {
             .filter(|name| name != own)
             .map(|name| Revocation::of_peer(&name, own, keys))
             .collect();
-        let asks = asks_only();
-        let is_of_people = |line: &&str| {
-            !line.starts_with(&asks) && !others.iter().any(|other| other.matches(line))
+        let options = asks_only();
+        let is_kept = |line: &&str| {
+            !line.starts_with(&options) && !others.iter().any(|other| other.matches(line))
         };
         let text = String::from_utf8_lossy(&bytes);
-        let kept: String = text.split_inclusive('\n').filter(is_of_people).collect();
+        let kept: String = text.split_inclusive('\n').filter(is_kept).collect();
         let mut file = File::options()
             .create(true)
             .write(true)
@@ -213,19 +221,19 @@ impl SshTrust for NodeTrust {
     fn take_kept_keys(&self) -> io::Result<()> {
         match fs::rename(self.kept(), self.own()) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            taken => taken,
+            result => result,
         }
     }
 }
 
-/// Keys without the lines by which this one may only ask.
-fn without_asking(keys: &str, key: &str) -> String {
-    let asks = asks_only();
-    let is_it = |line: &&str| line.starts_with(&asks) && key_data(line) == key_data(key);
+/// Returns `keys` without the restricted entries of `key`.
+fn without_restriction(keys: &str, key: &str) -> String {
+    let options = asks_only();
+    let is_it = |line: &&str| line.starts_with(&options) && key_data(line) == key_data(key);
     keys.split_inclusive('\n').filter(|line| !is_it(line)).collect()
 }
 
-/// Keys with those of `more` that are not among them.
+/// Returns `keys` with the missing lines of `more` appended.
 fn merged(keys: &str, more: &str) -> String {
     let mut all = keys.to_owned();
     for line in more.lines().filter(|line| !line.trim().is_empty()) {
@@ -244,13 +252,15 @@ fn merged(keys: &str, more: &str) -> String {
     all
 }
 
-/// A file that is as it should be is not written: each write goes to every node.
-fn put_in(cluster: &RealPmxcfs, path: &Path, wanted: &str) -> Result<()> {
-    if text(read_optional(path)?)? == wanted {
+/// Writes a file only if it differs, because each write is replicated to every node.
+fn write_if_changed(cluster: &RealPmxcfs, path: &Path, contents: &str) -> Result<()> {
+    if text(read_optional(path)?)? == contents {
         return Ok(());
     }
     fs::create_dir_all(path.parent().unwrap_or(path))?;
-    cluster.put(path, wanted.as_bytes()).with_context(|| format!("cannot write {}", path.display()))
+    cluster
+        .put(path, contents.as_bytes())
+        .with_context(|| format!("cannot write {}", path.display()))
 }
 
 fn read(path: &Path) -> Result<String> {
@@ -258,14 +268,14 @@ fn read(path: &Path) -> Result<String> {
 }
 
 fn text(bytes: Option<Vec<u8>>) -> Result<String> {
-    String::from_utf8(bytes.unwrap_or_default()).context("a file of keys is no text")
+    String::from_utf8(bytes.unwrap_or_default()).context("an SSH key file is not valid UTF-8")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// A machine in a folder, with root's key and one of the machine.
+    /// A fake host in a directory, with a root key and a host key.
     fn machine(root: &Path) -> NodeTrust {
         let trust = NodeTrust {
             cluster: RealPmxcfs::new(root.join("pve"), "n2".to_owned()),
@@ -286,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_added_once_and_none_that_root_took_before_is_lost() {
+    fn keys_are_added_once_and_existing_ones_are_kept() {
         let root = tempfile::tempdir().unwrap();
         let trust = machine(root.path());
         let at = |path: &str| fs::read_to_string(root.path().join(path)).unwrap();
@@ -299,7 +309,7 @@ mod tests {
             "ssh-rsa AAAAn1 root@n1\n# mine\nssh-ed25519 AAAAme me\nssh-rsa AAAAn2 root@n2\n";
         assert_eq!(at("pve/priv/authorized_keys"), keys);
         assert_eq!(at("pve/nodes/n2/ssh_known_hosts"), "n2 ssh-rsa AAAAhost\n");
-        assert_eq!(at("ssh/authorized_keys"), keys, "root takes what the cluster takes");
+        assert_eq!(at("ssh/authorized_keys"), keys, "root must use the cluster's file");
         assert_eq!(at("ssh/authorized_keys.org"), "# mine\nssh-ed25519 AAAAme me\n");
         assert!(trust.is_shared());
         share(&trust, Arrival::Joined).unwrap();
@@ -307,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_of_the_trust_is_seen() {
+    fn detects_missing_keys() {
         let root = tempfile::tempdir().unwrap();
         let trust = machine(root.path());
         share(&trust, Arrival::Formed).unwrap();
@@ -323,46 +333,46 @@ mod tests {
         }
         let known = root.path().join("pve/nodes/n2/ssh_known_hosts");
         fs::write(known, "n2 ssh-rsa AAAAhost").unwrap();
-        assert!(trust.is_shared(), "as Proxmox VE's tool writes it");
+        assert!(trust.is_shared(), "pvecm writes no newline");
         fs::remove_file(root.path().join("ssh/authorized_keys")).unwrap();
-        assert!(!trust.is_shared(), "root takes nobody's key");
+        assert!(!trust.is_shared(), "root has no authorized_keys");
     }
 
     #[test]
-    fn one_that_was_taken_for_dead_gets_its_whole_key_back() {
+    fn restriction_is_lifted_when_a_dead_node_rejoins() {
         let root = tempfile::tempdir().unwrap();
         let trust = machine(root.path());
         share(&trust, Arrival::Joined).unwrap();
         let path = root.path().join("pve/priv/authorized_keys");
-        let asks = asks_only();
-        let other = format!("{asks} ssh-rsa AAAAn3 root@n3\n");
-        fs::write(&path, format!("{other}{asks} ssh-rsa AAAAn2 root@n2\n")).unwrap();
-        assert!(!trust.is_shared(), "the key may only ask");
+        let options = asks_only();
+        let other = format!("{options} ssh-rsa AAAAn3 root@n3\n");
+        fs::write(&path, format!("{other}{options} ssh-rsa AAAAn2 root@n2\n")).unwrap();
+        assert!(!trust.is_shared(), "the key is restricted");
         share(&trust, Arrival::Joined).unwrap();
         let keys = fs::read_to_string(&path).unwrap();
         assert_eq!(keys, format!("{other}ssh-rsa AAAAn2 root@n2\n"));
         assert!(trust.is_shared());
     }
 
-    /// Root's keys are a link into the cluster's files, which lead nowhere once these are gone.
+    /// Root's `authorized_keys` is a link into /etc/pve, which dangles after the host has left.
     #[test]
-    fn who_leaves_can_be_reached_by_people_as_before() {
+    fn administrators_keep_ssh_access_to_a_removed_host() {
         let root = tempfile::tempdir().unwrap();
         let trust = machine(root.path());
         share(&trust, Arrival::Joined).unwrap();
-        let asks = asks_only();
-        let of_people = "ssh-ed25519 AAAAme me@desk\nssh-rsa AAAAn2 root@n2\n";
-        let all = format!("{of_people}ssh-rsa AAAAn1 root@n1\n{asks} ssh-rsa AAAAn9 root@n9\n");
+        let options = asks_only();
+        let kept_keys = "ssh-ed25519 AAAAme me@desk\nssh-rsa AAAAn2 root@n2\n";
+        let all = format!("{kept_keys}ssh-rsa AAAAn1 root@n1\n{options} ssh-rsa AAAAn9 root@n9\n");
         fs::create_dir_all(root.path().join("pve/nodes/n1")).unwrap();
         fs::write(root.path().join("pve/priv/authorized_keys"), all).unwrap();
         trust.keep_keys(&[]).unwrap();
         let own = root.path().join("ssh/authorized_keys");
-        assert!(own.is_symlink(), "a member as long as it is one");
+        assert!(own.is_symlink(), "the link must stay until the host has left");
         fs::remove_dir_all(root.path().join("pve")).unwrap();
         trust.take_kept_keys().unwrap();
-        assert_eq!(fs::read_to_string(&own).unwrap(), of_people);
+        assert_eq!(fs::read_to_string(&own).unwrap(), kept_keys);
         trust.take_kept_keys().unwrap();
-        assert!(own.exists(), "a second time there is nothing to take");
+        assert!(own.exists(), "a second run must change nothing");
     }
 
     #[test]
@@ -372,7 +382,7 @@ mod tests {
         assert_eq!(trust.root_key(), key_digest("AAAAn2"));
         fs::create_dir_all(root.path().join("pve/nodes/n1")).unwrap();
         let own = "ssh-rsa AAAAn2 root@pve\n";
-        fs::write(trust.taken(), format!("ssh-rsa AAAAn1 root@pve\n{own}")).unwrap();
+        fs::write(trust.authorized(), format!("ssh-rsa AAAAn1 root@pve\n{own}")).unwrap();
         let digest = key_digest("AAAAn1").unwrap();
         trust.keep_keys(&[RootKey { node: "n1".to_owned(), machine_id: None, digest }]).unwrap();
         assert_eq!(fs::read_to_string(trust.kept()).unwrap(), own);
@@ -387,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_that_an_older_tool_does_not_introduce_is_introduced() {
+    fn host_key_is_published_when_an_older_pvecm_omits_it() {
         let root = tempfile::tempdir().unwrap();
         let (keys, own) = ("pve/priv/authorized_keys", "ssh/authorized_keys");
         let does = format!(
@@ -421,14 +431,15 @@ mod tests {
     }
 
     #[test]
-    fn proxmox_ves_own_tool_does_it_where_there_is_one_and_is_not_believed() {
+    fn runs_pvecm_when_installed_and_reports_its_failure() {
         let root = tempfile::tempdir().unwrap();
-        let said = root.path().join("said");
-        let trust = with_tool(root.path(), &format!("echo \"$@\" >>{}\nexit 3", said.display()));
+        let arguments = root.path().join("said");
+        let trust =
+            with_tool(root.path(), &format!("echo \"$@\" >>{}\nexit 3", arguments.display()));
         let refused = share(&trust, Arrival::Joined).unwrap_err();
         assert!(refused.starts_with("pvecm updatecerts: exit status: 3"), "{refused}");
         share(&trust, Arrival::Formed).unwrap_err();
-        assert_eq!(fs::read_to_string(said).unwrap(), "updatecerts --force\nupdatecerts\n");
+        assert_eq!(fs::read_to_string(arguments).unwrap(), "updatecerts --force\nupdatecerts\n");
         assert!(!trust.is_shared());
     }
 }

@@ -1,4 +1,5 @@
-//! The effective configuration of sshd. `sshd -T` resolves `Include` and `Match`, so no file is parsed here.
+//! The effective configuration of sshd. `sshd -T` resolves `Include` and `Match`, so no file is
+//! parsed here.
 
 use std::fs;
 use std::net::IpAddr;
@@ -9,7 +10,8 @@ use std::time::SystemTime;
 
 use pvecm_core::join_requirements::root_login_refusal;
 
-/// sshd rewrites its PID file at each start and reload. That covers files that are included from other directories.
+/// sshd rewrites its PID file at each start and reload. That covers files that are included from
+/// other directories.
 const WATCHED: [&str; 3] = ["/etc/ssh/sshd_config", "/etc/ssh/sshd_config.d", "/run/sshd.pid"];
 /// Bounds the number of processes for one check.
 const MAX_ADDRESSES: usize = 16;
@@ -25,7 +27,8 @@ struct Inputs {
 }
 
 impl RootLogin {
-    /// Why sshd refuses root's key. The host's own addresses stand in for the other nodes, which share its networks.
+    /// Why sshd refuses root's key. The host's own addresses stand in for the other nodes, which
+    /// share its networks.
     pub fn refusal(&self, addresses: Vec<IpAddr>) -> Option<String> {
         let modified = WATCHED.map(|path| fs::metadata(path).and_then(|file| file.modified()).ok());
         self.check(Inputs { modified, addresses }, effective_config)
@@ -36,7 +39,8 @@ impl RootLogin {
         if let Some((_, refusal)) = last.as_ref().filter(|(checked, _)| *checked == inputs) {
             return refusal.clone();
         }
-        // A `Match Address` block may admit root on the cluster's network alone, so one accepted address is enough.
+        // A `Match Address` block may admit root on the cluster's network alone, so one accepted
+        // address is enough.
         let addresses = inputs.addresses.iter().take(MAX_ADDRESSES);
         let refusals: Option<Vec<String>> =
             addresses.map(|address| root_login_refusal(&config(*address)?)).collect();

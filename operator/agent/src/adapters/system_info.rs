@@ -1,4 +1,5 @@
-//! What the machine says of itself, read from the kernel and from files; no process is started.
+//! Facts about the local machine, read from the kernel and from files. Also the clock and the
+//! worker threads.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -21,13 +22,13 @@ use super::tcp_probe::TcpProbe;
 use crate::ports::{BootTime, Clock, InterfaceAddress, SystemInfo, Workers};
 
 const SSH: u16 = 22;
-/// So long a listener counts that was seen. To list sockets the kernel walks a table that grows with the machine's memory:
-/// milliseconds each time, and more than all else that a look takes.
-const LISTENS_FOR: Duration = Duration::from_secs(20);
-/// Where dpkg keeps what is installed.
+/// How long a detected SSH listener is cached. Listing sockets walks a kernel table that grows with
+/// the machine's memory. That takes milliseconds, more than the rest of an observation.
+const SSH_CACHE_TIME: Duration = Duration::from_secs(20);
+/// dpkg's database of installed packages.
 const PACKAGES: &str = "/var/lib/dpkg/status";
 
-/// This machine.
+/// The [`SystemInfo`] port of the local machine.
 #[derive(Debug, Default)]
 pub struct RealSystemInfo {
     resolver: Resolver,
@@ -59,13 +60,13 @@ impl SystemInfo for RealSystemInfo {
 
     fn lacks_ssh(&self) -> bool {
         let mut seen = self.ssh_seen.lock().unwrap_or_else(PoisonError::into_inner);
-        if seen.is_some_and(|at| at.elapsed() < LISTENS_FOR) {
+        if seen.is_some_and(|at| at.elapsed() < SSH_CACHE_TIME) {
             return false;
         }
         let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|table| File::open(table).ok());
-        // Without IPv6 the second is missing; without both nothing is known.
-        let mut there = tables.into_iter().flatten().map(BufReader::new).peekable();
-        let lacks = there.peek().is_some() && !there.any(|table| is_served(table, SSH));
+        // The second table is missing without IPv6. If both are missing, assume that sshd listens.
+        let mut tables = tables.into_iter().flatten().map(BufReader::new).peekable();
+        let lacks = tables.peek().is_some() && !tables.any(|table| is_served(table, SSH));
         *seen = (!lacks).then(Instant::now);
         lacks
     }
@@ -98,7 +99,8 @@ impl SystemInfo for RealSystemInfo {
     }
 }
 
-/// The version of a package in dpkg's list, which has some megabytes: it is never held as a whole.
+/// Finds a package's version in dpkg's status file. The file has several megabytes, so it is
+/// streamed.
 fn version(packages: impl BufRead, package: &str) -> Option<String> {
     let mut lines = packages.lines().map_while(Result::ok);
     lines.find(|line| line.strip_prefix("Package: ") == Some(package))?;
@@ -106,12 +108,12 @@ fn version(packages: impl BufRead, package: &str) -> Option<String> {
     entry.find_map(|line| line.strip_prefix("Version: ").map(str::to_owned))
 }
 
-/// A folder `osd/ceph-3` for each. Proxmox VE removes that of a monitor with it; of an OSD the empty one stays, without
-/// what was mounted there.
+/// Lists the Ceph services that have a data directory, such as `osd/ceph-3`. Empty directories are
+/// skipped, because a destroyed OSD leaves its mount point behind.
 fn ceph_services(root: &Path) -> BTreeSet<String> {
-    let folders = |kind: &Path| fs::read_dir(kind).into_iter().flatten().flatten();
+    let entries = |kind: &Path| fs::read_dir(kind).into_iter().flatten().flatten();
     let services = ["mon", "mgr", "mds", "osd"].into_iter().flat_map(|kind| {
-        let all = folders(&root.join(kind)).filter(|found| folders(&found.path()).next().is_some());
+        let all = entries(&root.join(kind)).filter(|found| entries(&found.path()).next().is_some());
         let name = |found: fs::DirEntry| {
             let name = found.file_name().into_string().ok()?;
             Some(format!("{kind}.{}", name.strip_prefix("ceph-")?))
@@ -121,8 +123,8 @@ fn ceph_services(root: &Path) -> BTreeSet<String> {
     services.collect()
 }
 
-/// Whether a socket of the kernel's table listens on a port. Those that listen come first, and the others may be
-/// thousands: they are not read.
+/// Whether a socket in the kernel's TCP table listens on a port. Listening sockets come first, so
+/// the others, possibly thousands, are not read.
 fn is_served(table: impl BufRead, port: u16) -> bool {
     const LISTENS: &str = "0A";
     let sockets = table.lines().skip(1).map_while(Result::ok).map_while(|line| {
@@ -130,8 +132,8 @@ fn is_served(table: impl BufRead, port: u16) -> bool {
         let (own, _, state) = (fields.next()?, fields.next()?, fields.next()?);
         (state == LISTENS).then(|| own.rsplit(':').next().map(str::to_owned))?
     });
-    let wanted = format!("{port:04X}");
-    sockets.into_iter().any(|own| own == wanted)
+    let port_hex = format!("{port:04X}");
+    sockets.into_iter().any(|own| own == port_hex)
 }
 
 /// This machine's name up to the first dot.
@@ -166,14 +168,14 @@ fn ip(address: &SockaddrStorage) -> Option<IpAddr> {
     address.as_sockaddr_in6().map(|v6| IpAddr::V6(v6.ip()))
 }
 
-/// The kernel's clock since boot, which goes on while the machine sleeps.
+/// The kernel's `CLOCK_BOOTTIME`, which keeps counting during suspend.
 #[derive(Debug, Clone)]
 pub struct RealClock {
     boot_id: String,
 }
 
 impl RealClock {
-    /// Reads the boot id once: it cannot change while this process lives.
+    /// Reads the boot ID once, because it cannot change while the process runs.
     pub fn new() -> std::io::Result<Self> {
         let boot_id = fs::read_to_string("/proc/sys/kernel/random/boot_id")?.trim().to_owned();
         Ok(Self { boot_id })
@@ -182,7 +184,7 @@ impl RealClock {
 
 impl Clock for RealClock {
     fn now(&self) -> BootTime {
-        // CLOCK_BOOTTIME exists on every kernel that can run this program, so 0 is never seen.
+        // Every supported kernel has CLOCK_BOOTTIME, so the fallback of 0 is never used.
         let since_boot = clock_gettime(ClockId::CLOCK_BOOTTIME).map(Duration::from);
         let millis = since_boot.map_or(0, |time| time.as_millis());
         BootTime {
@@ -200,7 +202,8 @@ impl Clock for RealClock {
     }
 }
 
-/// A thread for each job: it may wait for /etc/pve or systemd, and the loop may not.
+/// Runs each job in its own thread. Jobs may block on /etc/pve or systemd, and the main loop must
+/// not.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Threads;
 
@@ -223,21 +226,22 @@ mod tests {
     }
 
     #[test]
-    fn a_service_of_ceph_is_one_that_has_data_here() {
-        let folder = tempfile::tempdir().unwrap();
-        assert!(ceph_services(folder.path()).is_empty());
+    fn ceph_services_are_those_with_data() {
+        let directory = tempfile::tempdir().unwrap();
+        assert!(ceph_services(directory.path()).is_empty());
         for made in ["mon/ceph-n4/store.db", "osd/ceph-3/keyring", "osd/ceph-4", "osd/lost/x"] {
-            fs::create_dir_all(folder.path().join(made)).unwrap();
+            fs::create_dir_all(directory.path().join(made)).unwrap();
         }
-        let found: Vec<_> = ceph_services(folder.path()).into_iter().collect();
+        let found: Vec<_> = ceph_services(directory.path()).into_iter().collect();
         assert_eq!(found, ["mon.n4", "osd.3"]);
     }
 
     #[test]
-    fn a_port_is_served_when_a_socket_listens_there_and_not_when_it_is_called_from_there() {
+    fn only_listening_sockets_serve_a_port() {
         let head = "  sl  local_address rem_address   st tx_queue rx_queue\n";
         let listens = "   0: 0100007F:0019 00000000:0000 0A 00000000:00000000\n";
-        let ssh = "   1: 00000000000000000000000000000000:0016 00000000000000000000000000000000:0000 0A 0:0\n";
+        let ssh = "   1: 00000000000000000000000000000000:0016 \
+                   00000000000000000000000000000000:0000 0A 0:0\n";
         let client = "   2: 0132320A:0016 0232320A:C350 01 00000000:00000000\n";
         let served = |lines: &[&str]| is_served(lines.concat().as_bytes(), SSH);
         assert!(served(&[head, listens, ssh, client]));

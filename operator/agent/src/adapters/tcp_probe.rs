@@ -6,7 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// The kernel sends at least three SYN packets in this time, so a single lost packet does not count as a failure.
+/// The kernel sends at least three SYN packets in this time, so a single lost packet does not count
+/// as a failure.
 const TIMEOUT: Duration = Duration::from_millis(3500);
 /// The shortest time between two attempts. The agent asks every two seconds when it is idle.
 const INTERVAL: Duration = Duration::from_millis(1500);
@@ -25,7 +26,8 @@ struct State {
 }
 
 impl TcpProbe {
-    /// Whether the last attempt to connect failed. Starts the next attempt if one is due, and never blocks.
+    /// Whether the last attempt to connect failed. Starts the next attempt if one is due, and never
+    /// blocks.
     pub fn is_unreachable(&self, address: SocketAddr) -> bool {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if !state.is_running && state.started.is_none_or(|at| at.elapsed() >= INTERVAL) {

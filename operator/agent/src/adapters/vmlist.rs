@@ -21,14 +21,15 @@ struct Guest {
     node: String,
 }
 
-/// Maps each guest ID to its node. A mounted pmxcfs always has the file, so a missing file is an error.
+/// Maps each guest ID to its node. A mounted pmxcfs always has the file, so a missing file is an
+/// error.
 pub(super) fn read(root: &Path) -> io::Result<BTreeMap<u32, String>> {
     let list: List = serde_json::from_slice(&std::fs::read(root.join(".vmlist"))?)?;
     Ok(list.ids.into_iter().map(|(id, guest)| (id, guest.node)).collect())
 }
 
-/// The guest ID, if pmxcfs treats this file in a node's directory as a guest configuration. It does not for
-/// `100.conf.bak`, or for the temporary file of an interrupted write.
+/// The guest ID, if pmxcfs treats this file in a node's directory as a guest configuration. It does
+/// not for `100.conf.bak`, or for the temporary file of an interrupted write.
 pub(super) fn guest_id(file: &Path) -> Option<u32> {
     let directory = file.parent()?.file_name()?.to_str()?;
     let id = file.file_name()?.to_str()?.strip_suffix(".conf")?;

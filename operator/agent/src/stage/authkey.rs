@@ -1,7 +1,8 @@
-//! The exchange of the authkey on this host: the new key lies beside the one in force, and the old one
-//! stays until the exchange is over.
+//! Rotates the authkey on this host. The new key is staged next to the active one, and the old key
+//! is kept until the rotation ends.
 //!
-//! Owns the files that hold keys. No key leaves this module but sealed; everybody else sees fingerprints.
+//! This module owns the key files. Keys leave the agent only encrypted, and status reports contain
+//! only fingerprints.
 
 use std::fs::File;
 use std::io::Read;
@@ -16,10 +17,10 @@ use crate::ledger::Pending;
 use crate::observe::Observation;
 use crate::ports::{ConfLock, DiskFile, Host};
 
-/// Bytes of a key, overwritten when they are dropped.
+/// Key bytes that are zeroed on drop.
 type Secret = Zeroizing<Vec<u8>>;
 
-/// What PVE's own tools make (pve.md 1.3); corosync takes 128 to 4096.
+/// The key length that Proxmox VE's tools use (facts/pve.md 1.3). corosync accepts 128 to 4096.
 const LENGTH: usize = 256;
 
 /// A new key from the kernel's random source.
@@ -29,19 +30,20 @@ pub fn random_authkey() -> std::io::Result<Secret> {
     Ok(key)
 }
 
-/// A key on the disk.
+/// Reads a key from the disk.
 pub fn read(host: &Host, file: DiskFile) -> Result<Option<Secret>, String> {
     let key = host.disk.read(file).map_err(|error| format!("cannot read the authkey: {error}"))?;
     Ok(key.map(Zeroizing::new))
 }
 
-/// What tells the key in a file from others; `None`: there is none, or it cannot be read.
+/// Returns the fingerprint of a key file, or `None` if it is missing or unreadable.
 #[must_use]
 pub fn fingerprint(host: &Host, file: DiskFile) -> Option<Fingerprint> {
     read(host, file).ok().flatten().map(|key| Fingerprint::of(&key))
 }
 
-/// The two keys of an exchange that is about to begin; `None`: they do not lie here.
+/// Returns the fingerprints of the active and the staged key before a rotation, or `None` if one is
+/// missing.
 #[must_use]
 pub fn laid(host: &Host) -> Option<Keys> {
     let old = fingerprint(host, DiskFile::Authkey)?;
@@ -49,7 +51,8 @@ pub fn laid(host: &Host) -> Option<Keys> {
     Some(Keys { old, new, lies: Some(Key::Old) })
 }
 
-/// The keys of an exchange that is under way, with the one that lies where corosync reads it.
+/// Returns the keys of a running rotation, updated with the one that is installed as corosync's
+/// authkey.
 #[must_use]
 pub fn lying(host: &Host, keys: Option<&Keys>) -> Option<Keys> {
     let keys = *keys?;
@@ -59,43 +62,50 @@ pub fn lying(host: &Host, keys: Option<&Keys>) -> Option<Keys> {
     Some(Keys { lies, ..keys })
 }
 
-/// That every daemon has taken the new key, which none of them tells. Each has read it with the text, and
-/// who read another one is out of the ring seconds later.
+/// Infers that every corosync uses the new key, which corosync does not report. Each daemon reads
+/// the key when it reloads, and one with a different key drops out of the ring within seconds.
 #[derive(Debug, Default)]
 pub struct Proof {
     since_ms: Option<u64>,
 }
 
 impl Proof {
-    /// What the probes of a stage come to, with that of the authkey if it has one.
+    /// Extends the result of the other probes with the authkey probe, if the stage has one.
     pub fn judge(
         &mut self,
         pending: &Pending,
-        seen: &Observation,
-        (held, now_ms): (Result<(), String>, u64),
+        observed: &Observation,
+        (probes, now_ms): (Result<(), String>, u64),
     ) -> Result<(), String> {
         if !pending.stage.probes.contains(&Probe::AuthkeyTaken {}) {
-            return held;
+            return probes;
         }
-        let taken = held.and_then(|()| {
-            let lies = seen.authkey.is_some() && seen.authkey == pending.keys.map(|keys| keys.new);
-            if lies { Ok(()) } else { Err("the authkey here is not the new one".to_owned()) }
+        let result = probes.and_then(|()| {
+            let lies =
+                observed.authkey.is_some() && observed.authkey == pending.keys.map(|keys| keys.new);
+            if lies {
+                Ok(())
+            } else {
+                Err("this host does not have the new authkey installed".to_owned())
+            }
         });
-        if taken.is_err() {
+        if result.is_err() {
             self.since_ms = None;
-            return taken;
+            return result;
         }
         let since_ms = *self.since_ms.get_or_insert(now_ms);
-        if now_ms < since_ms + lifetime_ms(seen) {
-            return Err("the links have not outlived the exchange for long enough".to_owned());
+        if now_ms < since_ms + lifetime_ms(observed) {
+            return Err(
+                "waiting to confirm that the links stay connected with the new authkey".to_owned()
+            );
         }
         Ok(())
     }
 }
 
-/// So long a link that hears nothing may count as connected.
-fn lifetime_ms(seen: &Observation) -> u64 {
-    let values = seen.corosync.iter().flat_map(|corosync| &*corosync.values);
+/// The longest time for which a dead link can still count as connected.
+fn lifetime_ms(observed: &Observation) -> u64 {
+    let values = observed.corosync.iter().flat_map(|corosync| &*corosync.values);
     let is_time = |key: &str| {
         key.starts_with("runtime.config.totem.interface.") && key.ends_with(".knet_ping_timeout")
     };
@@ -103,19 +113,19 @@ fn lifetime_ms(seen: &Observation) -> u64 {
     times.max().unwrap_or(0)
 }
 
-/// What this attempt shares with its jobs: the order among them, and Proxmox VE's lock.
+/// The state that the jobs of one rotation share: a mutex for the key files, and Proxmox VE's lock.
 #[derive(Clone, Default)]
 pub struct Exchange(Arc<Shared>);
 
 #[derive(Default)]
 struct Shared {
-    /// One at a time touches the files.
+    /// Serialises access to the key files.
     files: Mutex<()>,
-    lock: Mutex<Held>,
+    lock: Mutex<LockState>,
 }
 
 #[derive(Default)]
-struct Held {
+struct LockState {
     wanted: bool,
     lock: Option<Box<dyn ConfLock>>,
 }
@@ -131,34 +141,34 @@ fn guard<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Exchange {
-    /// Notes that the lock is to be taken. The taking itself may begin after the lock was given back.
+    /// Records that the lock is needed. The job that takes it may start only after it was released.
     pub fn want_lock(&self) {
         guard(&self.0.lock).wanted = true;
     }
 
-    /// Takes Proxmox VE's lock and keeps it, unless it is not wanted any more.
+    /// Takes Proxmox VE's lock and keeps it, unless it is no longer needed.
     pub async fn lock(&self, host: &Host, at_most_ms: u64) -> Result<(), String> {
         let lock = host.cluster_files.lock(at_most_ms).await.map_err(|error| error.to_string())?;
-        let mut held = guard(&self.0.lock);
-        // One that nobody wants any more is given back when the guard is gone: that may take a while.
-        let surplus = if held.wanted { held.lock.replace(lock) } else { Some(lock) };
-        drop(held);
+        let mut state = guard(&self.0.lock);
+        // Release an unneeded lock only after the mutex, because releasing it may block.
+        let surplus = if state.wanted { state.lock.replace(lock) } else { Some(lock) };
+        drop(state);
         drop(surplus);
         Ok(())
     }
 
-    /// The lock, for whoever writes under it and gives it back with that.
+    /// Hands the lock to the caller, which writes under it and then releases it.
     #[must_use]
     pub fn take_lock(&self) -> Option<Box<dyn ConfLock>> {
-        let mut held = guard(&self.0.lock);
-        held.wanted = false;
-        held.lock.take()
+        let mut state = guard(&self.0.lock);
+        state.wanted = false;
+        state.lock.take()
     }
 
-    /// Lays a key where corosync reads it at its next start or reload. Both keys stay beside it.
+    /// Installs a key for corosync's next start or reload. The copies of both keys are kept.
     pub fn lay(&self, host: &Host, keys: Option<&Keys>, key: Key) -> Result<Key, String> {
-        let _alone = guard(&self.0.files);
-        let keys = keys.ok_or("the stage began without its keys")?;
+        let _files = guard(&self.0.files);
+        let keys = keys.ok_or("the stage has no record of the old and the new authkey")?;
         let (wanted, file) = match key {
             Key::Old => (keys.old, DiskFile::OldAuthkey),
             Key::New => (keys.new, DiskFile::NewAuthkey),
@@ -168,58 +178,62 @@ impl Exchange {
             return Ok(key);
         }
         if key == Key::New && lies != Some(keys.old) {
-            return Err("somebody replaced the authkey of this host".to_owned());
+            return Err("this host's authkey was replaced outside the operator".to_owned());
         }
         let bytes = read(host, file)?.filter(|bytes| Fingerprint::of(bytes) == wanted);
-        let bytes = bytes.ok_or("the key is not there any more")?;
+        let bytes = bytes.ok_or("the saved copy of the authkey is missing or was changed")?;
         host.disk.replace(DiskFile::Authkey, &bytes).map_err(|error| error.to_string())?;
         Ok(key)
     }
 
-    /// Lays a key on a host that is alone, and has its daemon read it. Returns the one that lies there.
+    /// Installs a key on a host without quorum and reloads corosync. Returns the key that is
+    /// installed.
     pub fn try_key(&self, host: &Host, keys: Option<&Keys>, key: Key) -> Result<Key, String> {
-        // With quorum there are others in the ring, and a reload makes them read theirs.
+        // With quorum there are other members, and a reload would make them read their keys too.
         if has_quorum(host) {
-            let keys = lying(host, keys).ok_or("the stage began without its keys")?;
+            let keys = lying(host, keys)
+                .ok_or("the stage has no record of the old and the new authkey")?;
             return keys
                 .lies
-                .ok_or_else(|| "somebody replaced the authkey of this host".to_owned());
+                .ok_or_else(|| "this host's authkey was replaced outside the operator".to_owned());
         }
         let laid = self.lay(host, keys, key)?;
         if let Err(error) = host.corosync.reload() {
-            // A daemon that does not run reads the key when it starts.
-            tracing::warn!(%error, "cannot have corosync read another authkey");
+            // A stopped corosync reads the key when it starts.
+            tracing::warn!(%error, "cannot reload corosync after replacing the authkey");
         }
         Ok(laid)
     }
 
-    /// Ends the exchange: this key stays, and no copy of any. Where a copy cannot be removed, the agent tries
-    /// again later.
+    /// Ends the rotation: installs this key and deletes the copies. If a copy cannot be deleted,
+    /// the agent retries later.
     pub fn keep(&self, host: &Host, keys: Option<&Keys>, key: Key) -> Result<Key, String> {
         let laid = if keys.is_some() { self.lay(host, keys, key) } else { Ok(key) };
-        let _alone = guard(&self.0.files);
+        let _files = guard(&self.0.files);
         laid.and_then(|key| forget(host).map(|()| key))
     }
 }
 
-/// Whether this host is in the quorate part at this moment.
+/// Whether this host is currently in the quorate partition.
 #[must_use]
 pub fn has_quorum(host: &Host) -> bool {
     host.corosync.view().is_some_and(|view| view.quorate)
 }
 
-/// Keeps a copy of the key in force, so that laying the new one is a matter of one rename.
+/// Saves a copy of the active key, so that installing the new one needs only a rename.
 pub fn set_aside(host: &Host, keys: Option<&Keys>) -> Result<(), String> {
-    let keys = keys.ok_or("no new authkey lies beside the one in force")?;
-    let in_force = read(host, DiskFile::Authkey)?.filter(|key| Fingerprint::of(key) == keys.old);
-    let in_force = in_force.ok_or("the authkey was replaced just before the stage")?;
-    host.disk.replace(DiskFile::OldAuthkey, &in_force).map_err(|error| error.to_string())
+    let keys = keys.ok_or("no new authkey is staged on this host")?;
+    let active = read(host, DiskFile::Authkey)?.filter(|key| Fingerprint::of(key) == keys.old);
+    let active = active.ok_or("the authkey was replaced just before the stage")?;
+    host.disk.replace(DiskFile::OldAuthkey, &active).map_err(|error| error.to_string())
 }
 
-/// Removes what lies beside the key in force.
+/// Deletes the staged key and the copy of the old key.
 pub fn forget(host: &Host) -> Result<(), String> {
     for file in [DiskFile::NewAuthkey, DiskFile::OldAuthkey] {
-        host.disk.remove(file).map_err(|error| format!("cannot remove a key: {error}"))?;
+        host.disk
+            .remove(file)
+            .map_err(|error| format!("cannot delete a copy of the authkey: {error}"))?;
     }
     Ok(())
 }

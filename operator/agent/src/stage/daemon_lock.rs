@@ -1,8 +1,8 @@
 //! Only one job of a stage at a time may stop and start the daemons.
 //!
-//! What a host does in a stage and what undoes it are separate jobs, and each may wait for seconds. Without turns, a
-//! joining host could start pmxcfs while the job that undoes the join puts the old database back (seen on a busy
-//! machine). It would then keep the cluster's corosync.conf in /etc/pve.
+//! A stage's action and its rollback are separate jobs, and each may block for seconds. Without
+//! this lock, a joining host could start pmxcfs while the rollback restores the old database. The
+//! cluster's corosync.conf would then stay in /etc/pve.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,57 +11,59 @@ use tokio::sync::{Mutex, MutexGuard};
 
 use crate::ports::{Host, Unit};
 
-/// How often it is looked whether the job before has ended by itself, and how long between two looks.
-const LOOKS: usize = 40;
-const BETWEEN_LOOKS_MS: u64 = 50;
+/// How often to poll for the previous job to end by itself, and the interval between polls.
+const POLLS: usize = 40;
+const POLL_INTERVAL_MS: u64 = 50;
 
-/// The order in which one stage's jobs want the daemons.
+/// Serialises the jobs of one stage that stop or start daemons.
 #[derive(Debug, Clone, Default)]
 pub struct DaemonLock {
     newest: Arc<AtomicU64>,
-    hands: Arc<Mutex<()>>,
+    mutex: Arc<Mutex<()>>,
 }
 
-/// One job's place in that order.
+/// One job's place in the queue for the [`DaemonLock`].
 #[derive(Debug)]
 pub struct DaemonTicket {
     number: u64,
-    turns: DaemonLock,
+    queue: DaemonLock,
 }
 
 impl DaemonLock {
-    /// The next place. The job before is over from now on, however far it came.
+    /// Issues the next ticket. This supersedes all earlier tickets, even of running jobs.
     #[must_use]
     pub fn next(&self) -> DaemonTicket {
         let number = self.newest.fetch_add(1, Ordering::SeqCst) + 1;
-        DaemonTicket { number, turns: self.clone() }
+        DaemonTicket { number, queue: self.clone() }
     }
 }
 
 impl DaemonTicket {
-    /// Whether a later job waits for the daemons, so that this one has nothing to wait for any more.
+    /// Whether a later job has superseded this one, which should then stop waiting.
     #[must_use]
     pub fn is_over(&self) -> bool {
-        self.turns.newest.load(Ordering::SeqCst) != self.number
+        self.queue.newest.load(Ordering::SeqCst) != self.number
     }
 
-    /// Waits until the job before has ended; one that is over by then has nothing left to do. A corosync that hangs as it
-    /// starts would keep both: systemd gives such a start up when it is asked to stop the unit.
+    /// Waits until the previous job has ended. The caller must then check [`Self::is_over`].
+    ///
+    /// A corosync that hangs at startup would block both jobs, so it is stopped after a while. That
+    /// makes systemd cancel the pending start.
     pub async fn take(&self, host: &Host) -> MutexGuard<'_, ()> {
-        for _ in 0..LOOKS {
-            if let Ok(hands) = self.turns.hands.try_lock() {
-                return hands;
+        for _ in 0..POLLS {
+            if let Ok(mutex) = self.queue.mutex.try_lock() {
+                return mutex;
             }
-            host.clock.sleep_ms(BETWEEN_LOOKS_MS).await;
+            host.clock.sleep_ms(POLL_INTERVAL_MS).await;
         }
         if !self.is_over() {
             stop_corosync(host).await;
         }
-        self.turns.hands.lock().await
+        self.queue.mutex.lock().await
     }
 }
 
-/// Stops corosync as well as it goes: what comes next has to be done although it does not end in time.
+/// Stops corosync and only logs a failure, because the next step has to run in any case.
 pub(crate) async fn stop_corosync(host: &Host) {
     if let Err(error) = host.services.stop(Unit::Corosync).await {
         tracing::warn!(error, "corosync did not stop in time");
@@ -79,20 +81,20 @@ mod tests {
     use crate::fake::FakeHost;
 
     #[test]
-    fn a_job_is_over_as_soon_as_a_later_one_wants_the_daemons() {
-        let turns = DaemonLock::default();
-        let first = turns.next();
+    fn a_later_ticket_supersedes_an_earlier_one() {
+        let queue = DaemonLock::default();
+        let first = queue.next();
         assert!(!first.is_over());
-        let second = turns.next();
+        let second = queue.next();
         assert!(first.is_over() && !second.is_over());
     }
 
     #[test]
-    fn the_later_job_stops_corosync_and_begins_when_the_earlier_one_has_ended() {
-        let (fake, turns) = (FakeHost::member("totem {}"), DaemonLock::default());
-        let (first, second) = (turns.next(), turns.next());
-        let hands = block_on(first.take(&fake.host()));
-        assert!(fake.world().corosync_runs, "nobody else has the daemons");
+    fn later_job_stops_corosync_and_waits_for_the_earlier_job() {
+        let (fake, queue) = (FakeHost::member("totem {}"), DaemonLock::default());
+        let (first, second) = (queue.next(), queue.next());
+        let mutex = block_on(first.take(&fake.host()));
+        assert!(fake.world().corosync_runs, "an uncontended lock must not stop corosync");
         let host = fake.host();
         let waiting = thread::spawn(move || drop(block_on(second.take(&host))));
         let end = Instant::now() + Duration::from_secs(20);
@@ -101,7 +103,7 @@ mod tests {
             thread::yield_now();
         }
         assert!(!waiting.is_finished());
-        drop(hands);
+        drop(mutex);
         waiting.join().unwrap();
     }
 }

@@ -1,9 +1,8 @@
-//! A stage in which the group changes datacenter.cfg: what each host looks for before it votes, what the writer
-//! writes and how it is undone, and what all have to read at the end.
+//! The group stage that changes datacenter.cfg: its checks, its write and its rollback.
 //!
-//! Each host derives the new file from the one that it found when the stage began; both are the same everywhere,
-//! since the plan names the digest of the old one. The file has no number and lies in /etc/pve alone: what undoes
-//! the stage are the old bytes, and only over the new ones.
+//! Each host derives the new file from the one that it read when the stage began. All hosts get the
+//! same result, because the plan contains the digest of the old file. The file has no version and
+//! exists only in /etc/pve. A rollback restores the old bytes, but only over the new ones.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -17,11 +16,11 @@ use crate::observe::Observation;
 use crate::ports::Host;
 use crate::ports::InterfaceAddress;
 
-/// How long the lock is waited for before the old bytes are written back; then it is tried again.
-const BACK_MS: u64 = 10_000;
+/// The lock timeout for a rollback. After a timeout, the rollback is retried.
+const ROLLBACK_LOCK_TIMEOUT_MS: u64 = 10_000;
 
-/// Which of a stage's two files this is; `None`: the stage is of another kind. A host that was restarted in
-/// between knows both from its ledger.
+/// Identifies `found` as the stage's old or new file. Returns `None` for other stage types. Both
+/// files come from the ledger, so this also works after a restart.
 #[must_use]
 pub fn which(pending: &Pending, found: Option<&[u8]>) -> Option<WhichConfig> {
     (pending.stage.course == Course::Datacenter).then(|| match (found, files(pending)) {
@@ -30,14 +29,15 @@ pub fn which(pending: &Pending, found: Option<&[u8]>) -> Option<WhichConfig> {
     })
 }
 
-/// The two files of a stage.
+/// datacenter.cfg before and after the stage.
 struct Files<'a> {
     old: &'a [u8],
     new: Vec<u8>,
 }
 
 fn files(pending: &Pending) -> Result<Files<'_>, String> {
-    let write = pending.stage.datacenter_write().ok_or("the stage writes no datacenter.cfg")?;
+    let write =
+        pending.stage.datacenter_write().ok_or("the stage does not write datacenter.cfg")?;
     let old = pending.datacenter.as_deref().ok_or("/etc/pve/datacenter.cfg cannot be read")?;
     let new = write.apply(old).map_err(|why| format!("/etc/pve/datacenter.cfg: {why}"))?;
     Ok(Files { old, new })
@@ -55,22 +55,24 @@ impl Files<'_> {
     }
 }
 
-/// Before the vote: the file is the one that the plan starts from, the new one can be made of it, and this host
-/// has exactly one address in each network that it names. The operator may know the addresses of a minute ago.
-pub fn checks(pending: &Pending, seen: &Observation) -> Result<(), String> {
+/// Checks before the vote that the file is unchanged since planning and that the edit applies to
+/// it. This host must also have exactly one address in each network that the edit names, because
+/// the operator's list of addresses may be outdated.
+pub fn checks(pending: &Pending, observed: &Observation) -> Result<(), String> {
     let files = files(pending)?;
-    if seen.datacenter.as_deref().map(|found| files.which(found)) != Some(WhichConfig::Parent) {
+    if observed.datacenter.as_deref().map(|found| files.which(found)) != Some(WhichConfig::Parent) {
         return Err("/etc/pve/datacenter.cfg was changed just before the stage".to_owned());
     }
     let write = pending.stage.datacenter_write();
     for (traffic, line) in write.iter().flat_map(|write| &write.lines) {
         let Some(network) = line.and_then(|line| line.network) else { continue };
-        let found = inside(&network, &seen.addresses);
+        let found = inside(&network, &observed.addresses);
         if found.len() != 1 {
             let found: Vec<_> = found.iter().map(IpAddr::to_string).collect();
             let found = if found.is_empty() { "none".to_owned() } else { found.join(" and ") };
             return Err(format!(
-                "exactly one address in {network}, the network of `{}`, is needed here, and there is: {found}",
+                "this host needs exactly one address in the `{}` network {network}, but has \
+                 {found}",
                 traffic.key()
             ));
         }
@@ -78,75 +80,76 @@ pub fn checks(pending: &Pending, seen: &Observation) -> Result<(), String> {
     Ok(())
 }
 
-fn inside(network: &IpNet, cards: &[InterfaceAddress]) -> BTreeSet<IpAddr> {
-    let addresses = cards.iter().filter_map(|card| card.cidr.parse::<IpNet>().ok());
+fn inside(network: &IpNet, interfaces: &[InterfaceAddress]) -> BTreeSet<IpAddr> {
+    let addresses = interfaces.iter().filter_map(|interface| interface.cidr.parse::<IpNet>().ok());
     addresses.map(|address| address.addr()).filter(|address| network.contains(address)).collect()
 }
 
-/// At the end: this host reads the new file.
-pub fn holds(pending: &Pending, seen: &Observation) -> Result<(), String> {
-    match which(pending, seen.datacenter.as_deref()) {
+/// Checks after the write that this host reads the new file.
+pub fn holds(pending: &Pending, observed: &Observation) -> Result<(), String> {
+    match which(pending, observed.datacenter.as_deref()) {
         None | Some(WhichConfig::New) => Ok(()),
         Some(WhichConfig::Parent | WhichConfig::Back) => {
-            Err("/etc/pve/datacenter.cfg is still the old one".to_owned())
+            Err("/etc/pve/datacenter.cfg still has the old contents".to_owned())
         }
         Some(WhichConfig::Other) => {
-            Err("/etc/pve/datacenter.cfg was changed by somebody else".to_owned())
+            Err("/etc/pve/datacenter.cfg was changed outside the operator".to_owned())
         }
     }
 }
 
 /// Writes the new file over the old one.
 pub async fn write(host: &Host, pending: &Pending) -> Result<(), String> {
-    let at_most_ms = u64::from(pending.stage.confirm_timeout_secs) * 1000;
+    let timeout_ms = u64::from(pending.stage.confirm_timeout_secs) * 1000;
     let files = files(pending)?;
-    match put(host, &files, (WhichConfig::New, at_most_ms)).await? {
+    match put(host, &files, (WhichConfig::New, timeout_ms)).await? {
         WhichConfig::New => Ok(()),
         WhichConfig::Parent | WhichConfig::Back => {
-            Err("the file is unchanged after the write".to_owned())
+            Err("/etc/pve/datacenter.cfg is unchanged after the write".to_owned())
         }
         WhichConfig::Other => {
-            Err("/etc/pve/datacenter.cfg was changed by somebody else".to_owned())
+            Err("/etc/pve/datacenter.cfg was changed outside the operator".to_owned())
         }
     }
 }
 
-/// Writes the old file over the new one; what is in force afterwards, the old one under the name of what undoes
-/// the stage.
+/// Restores the old file over the new one. Returns which file is current afterwards, with the old
+/// one reported as `Back`.
 pub async fn write_back(host: &Host, pending: &Pending) -> Result<WhichConfig, String> {
     let files = files(pending)?;
-    Ok(match put(host, &files, (WhichConfig::Parent, BACK_MS)).await? {
+    Ok(match put(host, &files, (WhichConfig::Parent, ROLLBACK_LOCK_TIMEOUT_MS)).await? {
         WhichConfig::Parent => WhichConfig::Back,
         found @ (WhichConfig::New | WhichConfig::Back | WhichConfig::Other) => found,
     })
 }
 
-/// Under the lock of those that write the file, over the other one of the two, and read back whatever the errno was.
+/// Replaces one of the stage's two files with the other, under Proxmox VE's lock. Reads the file
+/// back, because the write's error code is unreliable.
 async fn put(
     host: &Host,
     files: &Files<'_>,
-    (wanted, at_most_ms): (WhichConfig, u64),
+    (target, timeout_ms): (WhichConfig, u64),
 ) -> Result<WhichConfig, String> {
     let etc = &host.cluster_files;
-    let lock = etc.lock_datacenter(at_most_ms).await;
-    let lock = lock.map_err(|error| format!("cannot take the lock on datacenter.cfg: {error}"))?;
+    let lock = etc.lock_datacenter(timeout_ms).await;
+    let lock = lock.map_err(|error| format!("cannot lock datacenter.cfg: {error}"))?;
     let found = || {
         let bytes = etc.read_datacenter();
         let bytes = bytes.map_err(|error| format!("cannot read datacenter.cfg: {error}"))?;
         Ok::<_, String>(files.which(&bytes))
     };
     let before = found()?;
-    if before == wanted || before == WhichConfig::Other {
+    if before == target || before == WhichConfig::Other {
         return Ok(before);
     }
     if !lock.is_own() {
-        return Err("the lock on datacenter.cfg was taken away".to_owned());
+        return Err("lost the lock on datacenter.cfg".to_owned());
     }
-    let bytes = if wanted == WhichConfig::New { &files.new } else { files.old };
+    let bytes = if target == WhichConfig::New { &files.new } else { files.old };
     let replaced = etc.replace_datacenter(bytes);
     let after = found()?;
     match replaced {
-        Err(error) if after != wanted => Err(format!("cannot write datacenter.cfg: {error}")),
+        Err(error) if after != target => Err(format!("cannot write datacenter.cfg: {error}")),
         Ok(()) | Err(_) => Ok(after),
     }
 }

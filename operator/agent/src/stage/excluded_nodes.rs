@@ -1,8 +1,8 @@
-//! Members that a stage leaves out because a person said that they are powered off.
+//! Members that a stage excludes because an administrator declared them powered off.
 //!
-//! This host checks that itself before it votes: what the operator was told may be old by now, and a machine
-//! that was switched on meanwhile is a member that nobody has asked. The probes notice one that comes later,
-//! since the membership then differs from that of the stage.
+//! Each host verifies this before it votes. The declaration may be outdated, and a host that was
+//! powered on since would be a member that has not voted on the stage. The probes detect a host
+//! that comes online later, because the membership then differs from the stage's.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -13,11 +13,11 @@ use pvecm_core::ids::NodeId;
 
 use crate::ports::CorosyncView;
 
-/// The nodes that are listed before and after a stage and have no part in it.
+/// The nodes that are listed both before and after a stage but do not take part in it.
 #[must_use]
 pub fn left_out(stage: &Stage, parent: Option<&str>) -> BTreeSet<NodeId> {
     let ids = |text: &str| -> BTreeSet<NodeId> {
-        // What is not understood is for other checks to refuse.
+        // Other checks reject a configuration that cannot be parsed.
         let config = Config::read(&Document::parse(text.as_bytes()));
         config.map(|config| config.nodes.iter().map(|node| node.id).collect()).unwrap_or_default()
     };
@@ -28,21 +28,21 @@ pub fn left_out(stage: &Stage, parent: Option<&str>) -> BTreeSet<NodeId> {
     listed
 }
 
-/// That this host hears none of them.
+/// Checks that no excluded node is in the membership or has a connected link.
 pub fn check_excluded_nodes_offline(
     stage: &Stage,
     parent: Option<&str>,
     corosync: Option<&CorosyncView>,
 ) -> Result<(), String> {
-    let Some(corosync) = corosync else { return Err("corosync does not run".to_owned()) };
+    let Some(corosync) = corosync else { return Err("corosync is not running".to_owned()) };
     for id in left_out(stage, parent) {
         if corosync.members.contains(&id) {
-            return Err(format!("node {id} has no part in the stage and is in the membership"));
+            return Err(format!("node {id} is excluded from the stage but is in the membership"));
         }
         let mut links = corosync.links.iter().filter(|((node, _), _)| *node == id);
         if let Some(((_, link), _)) = links.find(|(_, connected)| **connected) {
             return Err(format!(
-                "node {id} has no part in the stage, and link {link} to it is connected"
+                "node {id} is excluded from the stage but link {link} to it is connected"
             ));
         }
     }
@@ -69,13 +69,13 @@ mod tests {
             )
         };
         format!(
-            "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 2\n}}\nquorum {{\n  provider: \
-             corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
+            "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 2\n}}\nquorum {{\n  \
+             provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
             nodes.iter().map(node).collect::<String>()
         )
     }
 
-    /// A stage of the nodes 1 and 2 that ends with these nodes on the list.
+    /// A stage of nodes 1 and 2 that results in this nodelist.
     fn stage(nodes: &[u32]) -> Stage {
         Stage {
             summary: String::new(),
@@ -92,8 +92,8 @@ mod tests {
         }
     }
 
-    /// Node 1 with node 2 there and node 3 silent.
-    fn seen() -> CorosyncView {
+    /// The view of node 1, with node 2 online and node 3 offline.
+    fn view() -> CorosyncView {
         let link = |id, is_up| ((node(id), LinkNumber::ZERO), is_up);
         CorosyncView {
             members: [node(1), node(2)].into(),
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn who_joins_leaves_or_takes_part_is_not_left_out() {
+    fn joining_leaving_and_participating_nodes_are_not_excluded() {
         let before = text(&[1, 2, 3]);
         assert_eq!(left_out(&stage(&[1, 2, 3]), Some(&before)), [node(3)].into());
         assert!(left_out(&stage(&[1, 2]), Some(&before)).is_empty(), "it leaves");
@@ -114,20 +114,20 @@ mod tests {
         assert!(left_out(&starts, Some(&before)).is_empty(), "it starts");
     }
 
-    /// Its old file has other links: it would be cut off, and its vote with it.
+    /// The node's old configuration has other links, so it would be cut off and its vote lost.
     #[test]
-    fn a_stage_without_a_member_that_is_there_again_is_refused() {
+    fn refuses_the_stage_when_an_excluded_node_is_online() {
         let (stage, before) = (stage(&[1, 2, 3]), text(&[1, 2, 3]));
-        let judge = |corosync: Option<&CorosyncView>| {
+        let check = |corosync: Option<&CorosyncView>| {
             check_excluded_nodes_offline(&stage, Some(&before), corosync)
         };
-        assert_eq!(judge(Some(&seen())), Ok(()));
-        assert!(judge(None).is_err());
-        let mut there = seen();
-        there.members.insert(node(3));
-        assert!(judge(Some(&there)).unwrap_err().contains("in the membership"));
-        let mut starting = seen();
+        assert_eq!(check(Some(&view())), Ok(()));
+        assert!(check(None).is_err());
+        let mut online = view();
+        online.members.insert(node(3));
+        assert!(check(Some(&online)).unwrap_err().contains("in the membership"));
+        let mut starting = view();
         starting.links.insert((node(3), LinkNumber::ZERO), true);
-        assert!(judge(Some(&starting)).unwrap_err().contains("link 0"));
+        assert!(check(Some(&starting)).unwrap_err().contains("link 0"));
     }
 }

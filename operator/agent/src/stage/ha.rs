@@ -1,7 +1,7 @@
-//! Disarming and arming high availability: every member asks where nobody has yet, and waits until the
-//! files say that it is so.
+//! Disarms and arms high availability (HA). Each member sends the command unless one is already
+//! pending, and waits until the HA status files show the result.
 //!
-//! Asking twice is harmless: the CRM passes over a command for what is so already (pve.md 7).
+//! A duplicate command is harmless, because the CRM ignores it (facts/pve.md 7).
 
 use pvecm_core::change::{Risk, Stage};
 use pvecm_core::ha::{Arming, Asked, DisarmObstacle, Ha};
@@ -10,11 +10,11 @@ use pvecm_core::ids::NodeName;
 use super::ActionError;
 use crate::ports::Host;
 
-/// The CRM looks every 10 s, and clears the list of commands a moment before it shows what became of it.
-const ASK_AGAIN_MS: u64 = 20_000;
-const LOOK_MS: u64 = 500;
+/// The CRM polls every 10 s. It clears the command queue shortly before it publishes the result.
+const RESEND_INTERVAL_MS: u64 = 20_000;
+const POLL_INTERVAL_MS: u64 = 500;
 
-/// Has the cluster disarmed.
+/// Disarms HA in the cluster and waits until that has taken effect.
 pub async fn disarm(host: &Host, deadline_ms: u64) -> Result<(), ActionError> {
     wait(host, deadline_ms, Asked::Disarm).await.map_err(|tool_error| {
         let cause = why_not_disarmed(Ha::read(&host.ha.files()));
@@ -40,64 +40,67 @@ const fn why_not_disarmed(ha: Ha) -> &'static str {
     }
 }
 
-/// Has the cluster armed again.
+/// Arms HA in the cluster and waits until that has taken effect.
 pub async fn arm(host: &Host, deadline_ms: u64) -> Result<(), ActionError> {
     wait(host, deadline_ms, Asked::Arm).await.map_err(|why| {
-        let why = format!("high availability is still disarmed{why}; this host keeps asking");
+        let why = format!("high availability is still disarmed{why}; this host keeps retrying");
         ActionError::Failed(why)
     })
 }
 
-fn is_done(ha: Ha, wish: Asked) -> bool {
-    match wish {
+fn is_done(ha: Ha, command: Asked) -> bool {
+    match command {
         Asked::Disarm => ha.arming == Arming::Disarmed && !ha.state.may_reset(),
         Asked::Arm => ha.is_armed(),
     }
 }
 
-/// Whether the CRM has not heard of the wish yet.
-fn is_unasked(ha: Ha, wish: Asked) -> bool {
-    let under_way = match wish {
+/// Whether the command is neither queued nor in progress.
+fn needs_command(ha: Ha, command: Asked) -> bool {
+    let in_progress = match command {
         Asked::Disarm => ha.arming != Arming::Armed,
         Asked::Arm => false,
     };
-    !under_way && ha.asked != Some(wish)
+    !in_progress && ha.asked != Some(command)
 }
 
-/// Looks until it is done, and asks now and then. The error is what the tool said last, if anything.
-async fn wait(host: &Host, deadline_ms: u64, wish: Asked) -> Result<(), String> {
-    let mut said = String::new();
-    let mut next_ask_ms = 0;
+/// Polls until the command has taken effect, and resends it periodically. On a timeout, returns the
+/// last error of `ha-manager`, if any.
+async fn wait(host: &Host, deadline_ms: u64, command: Asked) -> Result<(), String> {
+    let mut last_error = String::new();
+    let mut next_send_ms = 0;
     loop {
         let ha = Ha::read(&host.ha.files());
         let now_ms = host.clock.now().millis;
-        if is_done(ha, wish) {
+        if is_done(ha, command) {
             return Ok(());
         }
         if now_ms >= deadline_ms {
-            return Err(said);
+            return Err(last_error);
         }
-        if now_ms >= next_ask_ms && is_unasked(ha, wish) {
-            let answer = match wish {
+        if now_ms >= next_send_ms && needs_command(ha, command) {
+            let answer = match command {
                 Asked::Disarm => host.ha.disarm().await,
                 Asked::Arm => host.ha.arm().await,
             };
-            said = answer.err().map(|why| format!(": {why}")).unwrap_or_default();
-            next_ask_ms = now_ms + ASK_AGAIN_MS;
+            last_error = answer.err().map(|why| format!(": {why}")).unwrap_or_default();
+            next_send_ms = now_ms + RESEND_INTERVAL_MS;
         }
-        host.clock.sleep_ms(LOOK_MS).await;
+        host.clock.sleep_ms(POLL_INTERVAL_MS).await;
     }
 }
 
-/// Whether this host's watchdog leaves room for a stage: what was disarmed before it may have been armed
-/// since by a person, or by the hosts when the operator was away for long.
+/// Checks that the HA watchdog cannot reset this host during the stage. HA may have been re-armed
+/// since it was disarmed, by an administrator or by the agents after a long operator outage.
 ///
-/// A recovery always may run. Without quorum HA cannot be disarmed and its files are outdated, and a
-/// refusal would take away the quorum that an LRM needs to update its watchdog.
-pub fn leaves_room(host: &Host, stage: &Stage) -> Result<(), String> {
+/// A recovery always may run. Without quorum HA cannot be disarmed and its files are outdated, and
+/// a refusal would take away the quorum that an LRM needs to update its watchdog.
+pub fn check_watchdog(host: &Host, stage: &Stage) -> Result<(), String> {
     let may_stall = stage.risk > Risk::Live && stage.risk != Risk::Recovery;
     if may_stall && Ha::read(&host.ha.files()).state.may_reset() {
-        return Err("high availability is active on this host and may reset it".to_owned());
+        return Err(
+            "high availability is active on this host, and its watchdog could reset it".to_owned()
+        );
     }
     Ok(())
 }
@@ -110,8 +113,8 @@ pub async fn start_after_leaving(host: &Host) {
     }
 }
 
-/// Gives a removed node an `lrm_status` while the CRM still lists it. Without the file, the CRM logs
-/// an error every 10 s for an hour.
+/// Gives a removed node an `lrm_status` while the CRM still lists it. Without the file, the CRM
+/// logs an error every 10 s for an hour.
 pub fn keep_lrm_status(host: &Host, node: &NodeName) {
     if host.ha.files().crm_lists(node.as_str()) == Some(true)
         && let Err(error) = host.ha.keep_lrm_status(node)
@@ -126,9 +129,9 @@ mod tests {
     use crate::fake::FakeHost;
     use futures::FutureExt;
 
-    /// Nothing in a host in memory waits.
+    /// Runs a future on the fake host, which never blocks.
     fn now<T>(job: impl Future<Output = T>) -> T {
-        job.now_or_never().expect("a job that does not wait")
+        job.now_or_never().expect("the job must not block")
     }
 
     const ACTIVE: &str = r#"{"state":"active","mode":"active"}"#;
@@ -140,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn disarming_asks_once_and_holds_when_the_files_say_so() {
+    fn disarm_sends_one_command_and_waits_for_the_status() {
         let fake = active();
         assert_eq!(now(disarm(&fake.host(), 60_000)), Ok(()));
         assert_eq!(now(disarm(&fake.host(), 60_000)), Ok(()));
@@ -151,16 +154,16 @@ mod tests {
     }
 
     #[test]
-    fn an_lrm_that_keeps_its_watchdog_is_not_disarmed_whatever_the_crm_says() {
+    fn disarm_fails_while_the_lrm_keeps_its_watchdog() {
         let fake = active();
         let disarmed = r#"{"disarm":{"mode":"freeze","state":"disarmed"}}"#;
         fake.world().ha.manager_status = Some(disarmed.to_owned());
         assert!(matches!(now(disarm(&fake.host(), 60_000)), Err(ActionError::RolledBack(_))));
-        assert!(fake.world().ha_commands.is_empty(), "somebody asked before");
+        assert!(fake.world().ha_commands.is_empty(), "the command was already sent");
     }
 
     #[test]
-    fn a_crm_that_is_away_is_asked_once_and_waited_for_until_the_deadline() {
+    fn unresponsive_crm_gets_one_command_and_times_out() {
         let fake = active();
         fake.world().crm_is_away = true;
         let ended = now(disarm(&fake.host(), 120_000));
@@ -192,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stage_that_may_stall_the_cluster_is_refused_where_the_watchdog_runs() {
+    fn disruptive_stage_is_refused_while_the_watchdog_runs() {
         let fake = active();
         let stage = |risk: &str| -> Stage {
             serde_json::from_value(serde_json::json!({
@@ -202,10 +205,10 @@ mod tests {
             }))
             .unwrap()
         };
-        assert_eq!(leaves_room(&fake.host(), &stage("Live")), Ok(()));
-        assert!(leaves_room(&fake.host(), &stage("NodeRestart")).is_err());
-        assert_eq!(leaves_room(&fake.host(), &stage("Recovery")), Ok(()), "it restores quorum");
+        assert_eq!(check_watchdog(&fake.host(), &stage("Live")), Ok(()));
+        assert!(check_watchdog(&fake.host(), &stage("NodeRestart")).is_err());
+        assert_eq!(check_watchdog(&fake.host(), &stage("Recovery")), Ok(()), "it restores quorum");
         now(disarm(&fake.host(), 60_000)).unwrap();
-        assert_eq!(leaves_room(&fake.host(), &stage("NodeRestart")), Ok(()));
+        assert_eq!(check_watchdog(&fake.host(), &stage("NodeRestart")), Ok(()));
     }
 }

@@ -1,8 +1,8 @@
-//! This host leaves its cluster, or another one does.
+//! Removing a node: the actions of the host that leaves, and the checks of the hosts that stay.
 //!
-//! Nothing is ever deleted: what a host has of the cluster is moved into pmxcfs's backup folder. Without
-//! /etc/corosync/corosync.conf systemd does not start corosync, and without the database pmxcfs does not
-//! write that file again: the machine stays out when it boots, whoever boots it.
+//! Nothing is deleted. The host's cluster files are moved to pmxcfs's backup directory. Without
+//! /etc/corosync/corosync.conf, systemd does not start corosync. Without the database, pmxcfs does
+//! not recreate that file. So the host stays out of the cluster after a reboot.
 
 use std::collections::BTreeSet;
 
@@ -16,50 +16,53 @@ use super::action::{Task, end_local_pmxcfs, not_started};
 use super::database;
 use super::ha;
 use super::probe::parent_is_active;
-use super::qdevice::give_up;
+use super::qdevice::decommission;
 use super::separate::refuse_shared;
 use crate::inventory::Inventory;
 use crate::observe::Observation;
 use crate::ports::{Arrival, CorosyncView, Host, Unit};
 
-/// Stops corosync and pmxcfs, but only while every other node in the file is there, because the cluster
-/// lacks this host's votes from then on. A host that leaves must have no guests, which would belong to
-/// nobody afterwards, and no job may name it, since that job could not be removed any more. If the
-/// daemons cannot be stopped, the host goes on as a member. A host that goes on alone takes its guests
-/// along, and may share some storages (`alone`).
+/// Stops corosync and pmxcfs. If they cannot be stopped, the host stays a member.
+///
+/// All other listed nodes must be online, because the cluster loses this host's votes. The host
+/// must have no guests, which would be orphaned. No job may refer to it, because that job could not
+/// be removed afterwards.
+///
+/// `alone` is set for a host that separates. It keeps its guests and may share the listed storages.
 pub async fn stop(
     host: &Host,
     task: &Task<'_>,
     alone: Option<&BTreeSet<String>>,
 ) -> Result<(), ActionError> {
-    let seen = Observation::take(host);
-    if seen.corosync.is_some() {
-        parent_is_active(task.pending.expects.as_ref(), &seen).map_err(ActionError::NotStarted)?;
-        all_are_here(task, &seen).map_err(ActionError::NotStarted)?;
-        ha::leaves_room(host, &task.pending.stage).map_err(ActionError::NotStarted)?;
+    let observed = Observation::take(host);
+    if observed.corosync.is_some() {
+        parent_is_active(task.pending.expects.as_ref(), &observed)
+            .map_err(ActionError::NotStarted)?;
+        all_nodes_are_online(task, &observed).map_err(ActionError::NotStarted)?;
+        ha::check_watchdog(host, &task.pending.stage).map_err(ActionError::NotStarted)?;
     }
     // If pmxcfs is down already, the members check this node's inventory before they remove it.
-    if seen.mounted {
-        let inventory = Inventory::read(host, &seen.hostname).map_err(not_started)?;
+    if observed.mounted {
+        let inventory = Inventory::read(host, &observed.hostname).map_err(not_started)?;
         inventory
-            .allows_removal(&seen.hostname, alone.is_some())
+            .allows_removal(&observed.hostname, alone.is_some())
             .map_err(ActionError::NotStarted)?;
         inventory
-            .check_settings(&seen.hostname, alone.is_some())
+            .check_settings(&observed.hostname, alone.is_some())
             .map_err(ActionError::NotStarted)?;
         if let Some(accepted) = alone {
             refuse_shared(&inventory, accepted).map_err(ActionError::NotStarted)?;
         }
     }
-    // One that goes on alone keeps its database, and root's keys in it.
+    // A host that separates keeps its database, which contains root's authorized keys.
     if alone.is_none() {
         keep_keys(host, task);
     }
     stop_or_stay(host).await
 }
 
-/// The HA daemons stop first, while they can still release their locks. Otherwise the cluster has no
-/// CRM master until the lock of this host expires two minutes later.
+/// The HA daemons stop first, while they can still release their locks. Otherwise the cluster has
+/// no CRM master until the lock of this host expires two minutes later.
 async fn stop_or_stay(host: &Host) -> Result<(), ActionError> {
     let ha_ran = host.ha.files().lrm_runs();
     let stopped = async {
@@ -78,39 +81,40 @@ async fn stop_or_stay(host: &Host) -> Result<(), ActionError> {
     Err(match started {
         Ok(()) => ActionError::RolledBack(why),
         Err(also) => {
-            ActionError::Failed(format!("{why}; and it could not be started again: {also}"))
+            ActionError::Failed(format!("{why}; restarting the daemons failed too: {also}"))
         }
     })
 }
 
-/// Whoever leaves without them can be reached by password alone, which stops nothing.
+/// Saves root's authorized keys. A failure is only logged, because password login still works.
 fn keep_keys(host: &Host, task: &Task<'_>) {
     if host.cluster_files.mounted()
         && let Err(error) = host.trust.keep_keys(&task.pending.claim.root_keys)
     {
-        tracing::warn!(%error, "the keys of root are not kept");
+        tracing::warn!(%error, "failed to save root's authorized SSH keys");
     }
 }
 
-/// What a command returned is no evidence: it is looked whether anything still runs.
+/// Stops both daemons and verifies that they are gone, without trusting the exit status.
 pub(super) async fn stop_units(host: &Host) -> Result<(), String> {
     host.services.stop(Unit::Corosync).await?;
     host.services.stop(Unit::PveCluster).await?;
     end_local_pmxcfs(host).await?;
-    let seen = Observation::take(host);
-    match (seen.corosync.is_some(), seen.mounted) {
-        (true, _) => Err("corosync still runs after it was stopped".to_owned()),
+    let observed = Observation::take(host);
+    match (observed.corosync.is_some(), observed.mounted) {
+        (true, _) => Err("corosync is still running after it was stopped".to_owned()),
         (_, true) => Err("/etc/pve is still mounted after pmxcfs was stopped".to_owned()),
         (false, false) => Ok(()),
     }
 }
 
-fn all_are_here(task: &Task<'_>, seen: &Observation) -> Result<(), String> {
-    let members = seen.corosync.iter().flat_map(|corosync| &corosync.members);
-    let here: BTreeSet<NodeId> = members.copied().collect();
-    match nodes(&task.pending.stage.config.text)?.difference(&here).next() {
+fn all_nodes_are_online(task: &Task<'_>, observed: &Observation) -> Result<(), String> {
+    let members = observed.corosync.iter().flat_map(|corosync| &corosync.members);
+    let online: BTreeSet<NodeId> = members.copied().collect();
+    match nodes(&task.pending.stage.config.text)?.difference(&online).next() {
         Some(missing) => Err(format!(
-            "node {missing} is not in the membership: without this host as well, the rest may lose quorum"
+            "node {missing} is not in the membership; stopping this host too could make the \
+             cluster lose quorum"
         )),
         None => Ok(()),
     }
@@ -118,17 +122,17 @@ fn all_are_here(task: &Task<'_>, seen: &Observation) -> Result<(), String> {
 
 pub(super) fn nodes(text: &str) -> Result<BTreeSet<NodeId>, String> {
     let config = Config::read(&Document::parse(text.as_bytes()));
-    let config = config.map_err(|error| format!("corosync.conf is not understood: {error}"))?;
+    let config = config.map_err(|error| format!("cannot parse corosync.conf: {error}"))?;
     Ok(config.nodes.iter().map(|node| node.id).collect())
 }
 
-/// Moves everything aside and starts pmxcfs with a database of this host alone.
+/// Archives the cluster's files and starts pmxcfs with a new, standalone database.
 pub async fn put_away(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let name = host.machine.hostname();
     let text = &task.pending.stage.config.text;
     let config = Config::read(&Document::parse(text.as_bytes())).map_err(not_started)?;
     if config.nodes.iter().any(|node| node.name.as_str() == name) {
-        return Err(not_started("the cluster still lists this host"));
+        return Err(not_started("this host is still in the cluster's nodelist"));
     }
     if !task.pending.claim.removed_as_dead {
         database::check_before_leaving(host).await.map_err(ActionError::NotStarted)?;
@@ -138,55 +142,62 @@ pub async fn put_away(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
 }
 
 async fn move_all(host: &Host, task: &Task<'_>) -> Result<(), String> {
-    let words = |error: std::io::Error| format!("cannot move the cluster's files: {error}");
-    // One that was declared dead and is switched on again has them mounted.
+    let describe = |error: std::io::Error| format!("cannot archive the cluster's files: {error}");
+    // A node that was declared dead and then powered on still has /etc/pve mounted.
     keep_keys(host, task);
     stop_units(host).await?;
     let attempt = task.pending.attempt;
-    host.disk.set_corosync_aside(attempt).map_err(words)?;
-    host.disk.set_database_aside(attempt).map_err(words)?;
-    host.trust.take_kept_keys().map_err(|error| format!("cannot keep root's keys: {error}"))?;
+    host.disk.set_corosync_aside(attempt).map_err(describe)?;
+    host.disk.set_database_aside(attempt).map_err(describe)?;
+    host.trust
+        .take_kept_keys()
+        .map_err(|error| format!("cannot restore root's authorized SSH keys: {error}"))?;
     host.services.start(Unit::PveCluster).await?;
-    begin_anew(host);
+    create_certificates(host);
     ha::start_after_leaving(host).await;
-    give_up(host, attempt).await
+    decommission(host, attempt).await
 }
 
-/// An empty /etc/pve has no certificate for the web interface either. Beside the stage, since making one takes seconds,
-/// and the next start of the machine does the same.
-fn begin_anew(host: &Host) {
+/// Creates the certificates that the web interface needs in an empty /etc/pve. This runs in the
+/// background, because it takes seconds and the next boot would do it too.
+fn create_certificates(host: &Host) {
     let own = host.clone();
     let shared = async move {
         if let Err(error) = own.trust.share(Arrival::Formed).await {
-            tracing::warn!(error, "this host has no keys and certificates of its own yet");
+            tracing::warn!(
+                error,
+                "failed to create SSH keys and certificates for the standalone host"
+            );
         }
     };
     host.workers.spawn(shared.boxed());
 }
 
-/// Who a stage takes off the list.
-fn the_gone(stage: &Stage) -> impl Iterator<Item = &Tombstone> {
+/// The nodes that a stage removes from the nodelist.
+fn removed_nodes(stage: &Stage) -> impl Iterator<Item = &Tombstone> {
     stage.actions.values().flatten().filter_map(|action| match action {
         Action::Bury(tombstone) => Some(tombstone),
         _other => None,
     })
 }
 
-/// That the nodes which a stage takes off the list have stopped: of one that runs the others hear only when
-/// the token is lost, and everybody stalls for seconds (facts/corosync.md 5.1). Of the dead no link is connected
-/// either: a machine that is switched on is seen by that first.
+/// Checks that the nodes which a stage removes have stopped. Removing a running node causes a token
+/// loss, which stalls the cluster for seconds (facts/corosync.md 5.1).
+///
+/// A node that was declared dead must have no connected link either, because that is the first sign
+/// of a host that is booting.
 pub fn check_removed_nodes_stopped(
     stage: &Stage,
     corosync: Option<&CorosyncView>,
 ) -> Result<(), String> {
     let Some(corosync) = corosync else { return Ok(()) };
-    let is_seen = |gone: &Tombstone| match gone.keeps_key {
-        Some(_dead) => is_seen(corosync, gone.node_id),
-        None => corosync.members.contains(&gone.node_id),
+    let is_seen = |removed: &Tombstone| match removed.keeps_key {
+        Some(_dead) => is_seen(corosync, removed.node_id),
+        None => corosync.members.contains(&removed.node_id),
     };
-    match the_gone(stage).find(|gone| is_seen(gone)) {
+    match removed_nodes(stage).find(|removed| is_seen(removed)) {
         Some(Tombstone { name, .. }) => {
-            Err(format!("{name} is to be taken off the list and still runs"))
+            Err(format!("cannot remove {name} from the nodelist because it is still running"))
         }
         None => Ok(()),
     }
@@ -198,14 +209,14 @@ pub(super) fn is_seen(corosync: &CorosyncView, node: NodeId) -> bool {
     corosync.members.contains(&node) || links.any(|((to, _), connected)| *to == node && *connected)
 }
 
-/// That nothing in the cluster's own files needs them. A node that died does not tell any more what refers to
-/// it, and what it told before may be old.
+/// Checks that nothing in /etc/pve refers to the removed nodes. A dead node cannot report its
+/// references, and its last report may be outdated.
 pub fn check_removed_nodes_not_needed(host: &Host, stage: &Stage) -> Result<(), String> {
-    // Before quorum was recovered nobody could move anything away from them.
+    // Without quorum, the administrator could not have moved anything off these nodes.
     if stage.risk == Risk::Recovery {
         return Ok(());
     }
-    for Tombstone { name, lives_alone, .. } in the_gone(stage).collect::<BTreeSet<_>>() {
+    for Tombstone { name, lives_alone, .. } in removed_nodes(stage).collect::<BTreeSet<_>>() {
         let inventory = Inventory::read(host, name.as_str()).map_err(|error| error.to_string())?;
         inventory.allows_removal(name.as_str(), *lives_alone)?;
     }

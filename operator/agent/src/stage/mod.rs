@@ -1,5 +1,10 @@
-//! One stage on one host: which one ([`select`]), what must hold ([`probe`], [`path_check`], [`excluded_nodes`]), what is done
-//! ([`action`], [`datacenter`], [`leave`], [`separate`], [`node_cleanup`], [`recover`], [`refresh`], [`write`], [`authkey`], [`qdevice`]), and the run of the group's protocol ([`run`], [`daemon_lock`]).
+//! Runs one stage of a change on this host.
+//!
+//! - Choosing the stage: [`select`].
+//! - Checks before and after it: [`probe`], [`path_check`], [`excluded_nodes`].
+//! - Actions: [`action`], [`datacenter`], [`leave`], [`separate`], [`node_cleanup`], [`recover`],
+//!   [`refresh`], [`write`], [`authkey`], [`qdevice`].
+//! - The voting protocol between the agents: [`run`], [`daemon_lock`].
 
 pub mod action;
 pub mod authkey;
@@ -23,16 +28,16 @@ pub mod write;
 #[cfg(test)]
 mod tests;
 
-/// How a job of this host ended badly.
+/// The failure of an action, classified by the state in which it leaves the host.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ActionError {
     /// Nothing was changed.
     #[error("{0}")]
     NotStarted(String),
-    /// Something was changed and put back.
+    /// Something was changed and then rolled back.
     #[error("{0}")]
     RolledBack(String),
-    /// Something was changed and could not be put back.
+    /// Something was changed and could not be rolled back.
     #[error("{0}")]
     Failed(String),
 }

@@ -1,5 +1,5 @@
-//! What the cluster's own files say of a node that is to leave, or that has left. Removing a node changes
-//! nothing of that (facts/pve.md 4.1).
+//! Cleans up the references to a removed node, and its files, in /etc/pve. Removing a node from
+//! corosync.conf does neither (facts/pve.md 4.1).
 
 use std::collections::BTreeSet;
 
@@ -15,8 +15,9 @@ use crate::inventory::Inventory;
 use crate::observe::Observation;
 use crate::ports::Host;
 
-/// Takes a node out of lists that name others as well, file by file, each under the lock of those that write
-/// it. What was edited since the plan was made is judged again: a list is never left without a node.
+/// Removes a node from the node lists that also contain other nodes. Each file is edited under its
+/// Proxmox VE lock and checked again, because it may have changed since planning. No list is ever
+/// left empty.
 pub async fn clean(
     host: &Host,
     task: &Task<'_>,
@@ -47,7 +48,7 @@ async fn clean_file(
 ) -> Result<(), String> {
     let (files, file) = (&host.cluster_files, kind.file());
     let lock = files.lock_naming(kind, left_ms(host, task)).await;
-    let lock = lock.map_err(|error| format!("cannot take the lock on {file}: {error}"))?;
+    let lock = lock.map_err(|error| format!("cannot lock {file}: {error}"))?;
     let read = files.read_naming(kind).map_err(|error| format!("cannot read {file}: {error}"))?;
     let Some(bytes) = read else { return Ok(()) };
     let text = std::str::from_utf8(&bytes).map_err(|error| format!("{file}: {error}"))?;
@@ -56,40 +57,40 @@ async fn clean_file(
         return Ok(());
     }
     if !lock.is_own() {
-        return Err(format!("the lock on {file} was taken away"));
+        return Err(format!("lost the lock on {file}"));
     }
     let replaced = files.replace_naming(kind, cleaned.as_bytes());
     replaced.map_err(|error| format!("cannot write {file}: {error}"))
 }
 
-/// Puts away the folder and the keys of a node that has left. Under the lock under which nodes are added:
-/// nobody of that name comes meanwhile.
-pub async fn sweep(host: &Host, task: &Task<'_>, gone: &Tombstone) -> Result<(), ActionError> {
-    let (files, name) = (&host.cluster_files, gone.name.as_str());
+/// Archives the directory and SSH keys of a removed node. Takes the lock on corosync.conf, so that
+/// no node with the same name can join in the meantime.
+pub async fn sweep(host: &Host, task: &Task<'_>, removed: &Tombstone) -> Result<(), ActionError> {
+    let (files, name) = (&host.cluster_files, removed.name.as_str());
     parent_is_active(task.pending.expects.as_ref(), &Observation::take(host))
         .map_err(ActionError::NotStarted)?;
     let lock = files.lock(left_ms(host, task)).await;
-    let lock = lock.map_err(|error| not_started(format!("cannot take the lock: {error}")))?;
+    let lock = lock.map_err(|error| not_started(format!("cannot lock corosync.conf: {error}")))?;
     let text = files.read_conf().map_err(not_started)?.unwrap_or_default();
     let config = Config::read(&Document::parse(&text)).map_err(not_started)?;
-    let is_listed = config.nodes.iter().any(|node| node.name == gone.name);
+    let is_listed = config.nodes.iter().any(|node| node.name == removed.name);
     if is_listed || name == host.machine.hostname() {
         return Err(not_started(format!("{name} is a member of the cluster")));
     }
     let left = Inventory::read(host, name).map_err(not_started)?.guests;
-    if let Some(guest) = left.first().filter(|_| !gone.lives_alone) {
+    if let Some(guest) = left.first().filter(|_| !removed.lives_alone) {
         return Err(not_started(format!(
-            "the guest {guest} is configured on {name}, which has left"
+            "guest {guest} is still configured on the removed node {name}"
         )));
     }
     if !lock.is_own() {
-        return Err(not_started("the lock was taken away"));
+        return Err(not_started("lost the lock on corosync.conf"));
     }
-    // What was moved before an error is where it belongs: nothing has to be undone, and the node is to do its part.
-    let swept = files.sweep(gone, &task.pending.claim.root_keys);
-    let swept = swept.inspect(|()| super::ha::keep_lrm_status(host, &gone.name));
-    swept.map_err(|error| {
-        not_started(format!("cannot put away what /etc/pve keeps of {name}: {error}"))
+    // A partial cleanup needs no rollback and can be repeated, so an error counts as `NotStarted`.
+    let archived = files.sweep(removed, &task.pending.claim.root_keys);
+    let archived = archived.inspect(|()| super::ha::keep_lrm_status(host, &removed.name));
+    archived.map_err(|error| {
+        not_started(format!("cannot archive the files of {name} in /etc/pve: {error}"))
     })
 }
 

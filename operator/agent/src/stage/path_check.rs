@@ -1,9 +1,9 @@
-//! Whether the ways that a stage brings in are fit for corosync.
+//! Checks the quality of the network paths that a stage adds.
 //!
-//! corosync takes an address that nobody answers at, and says nothing: a link that never connects is
-//! undone only at the stage's deadline, and a node that nobody reaches has cost votes by then
-//! (facts/corosync.md 5.2, 9.1). A way that loses packets or is slow connects, and stalls the cluster under
-//! load. Measuring it before anything is written costs a second.
+//! corosync silently accepts an unreachable address. A link that never connects is rolled back only
+//! at the stage's deadline, and an unreachable node has cost votes by then
+//! (facts/corosync.md 5.2, 9.1). A lossy or slow path connects, but stalls the cluster under load.
+//! Measuring the paths before the write takes one second.
 
 use pvecm_core::change::Stage;
 use pvecm_core::conf::{Config, Document};
@@ -14,74 +14,73 @@ use super::excluded_nodes;
 use crate::paths::{PathRequest, asks, own_new};
 use crate::ports::{Host, NetworkPath, PathSurvey};
 
-/// Measures every way that the stage's text has and the parent's has not, on whichever link. The first
-/// fault, in the order of the links and nodes, is the error; what cannot be measured at all comes before, and an
-/// own address that another machine has.
+/// Measures every path that is in the stage's configuration but not in the parent's, on any link.
+///
+/// Returns the first error. Paths that cannot be measured come first, then duplicates of this
+/// host's addresses, then quality problems in the order of links and nodes.
 pub fn check_new_paths(
     host: &Host,
     stage: &Stage,
     parent: Option<&str>,
     me: NodeId,
 ) -> Result<(), String> {
-    // What is not understood is for other checks to refuse.
+    // Other checks reject a configuration that cannot be parsed.
     let read = |text: &str| Config::read(&Document::parse(text.as_bytes())).ok();
     let Some(new) = read(&stage.config.text) else { return Ok(()) };
     let old = parent.and_then(read);
-    // A machine that is off answers nowhere.
+    // Excluded nodes are powered off and cannot answer.
     let left_out = excluded_nodes::left_out(stage, parent);
     let mut asks = asks(&new, old.as_ref(), me);
-    asks.retain(|ask| !left_out.contains(&ask.node));
+    asks.retain(|request| !left_out.contains(&request.node));
     if asks.is_empty() {
         return Ok(());
     }
-    let cards = host.machine.addresses();
-    let ways: Result<Vec<_>, String> = asks.iter().map(|ask| ask.way(&cards)).collect();
-    let ways = ways?;
+    let interfaces = host.machine.addresses();
+    let paths: Result<Vec<_>, String> =
+        asks.iter().map(|request| request.way(&interfaces)).collect();
+    let paths = paths?;
     let had = old.as_ref().and_then(|old| old.node(me));
-    let own = own_new(&asks, &cards, had);
+    let own = own_new(&asks, &interfaces, had);
     let PathSurvey { ways: measured, claimed } =
-        host.network.survey(&ways, &own.iter().map(|(_, way)| *way).collect::<Vec<_>>());
+        host.network.survey(&paths, &own.iter().map(|(_, path)| *path).collect::<Vec<_>>());
     for ((PathRequest { link, own, .. }, _), other) in own.iter().zip(claimed) {
-        let here = format!("{own}, the address of this host on link {link}, ");
-        // An address that two machines have leads to either, as the switch happens to know them.
+        let address = format!("link {link}: this host's address {own}");
+        // Traffic to a duplicate address reaches either machine at random.
         match other {
             Ok(None) => {}
-            Ok(Some(card)) => {
-                return Err(format!("{here}is also that of another machine, whose card is {card}"));
+            Ok(Some(mac)) => {
+                return Err(format!("{address} is also used by another machine (MAC {mac})"));
             }
             Err(why) => {
-                return Err(format!("{here}may be that of another machine as well: {why}"));
+                return Err(format!("{address} cannot be checked for duplicates: {why}"));
             }
         }
     }
-    let mut told = asks.iter().zip(&ways).zip(measured);
-    told.try_for_each(|((ask, way), measured)| {
-        let limits = stage.limits.get(&ask.link).copied().unwrap_or_default();
-        judge(ask, way, measured, limits)
+    let mut results = asks.iter().zip(&paths).zip(measured);
+    results.try_for_each(|((request, path), measured)| {
+        let limits = stage.limits.get(&request.link).copied().unwrap_or_default();
+        check_path(request, path, measured, limits)
     })
 }
 
-fn judge(
-    ask: &PathRequest,
-    way: &NetworkPath<'_>,
+fn check_path(
+    request: &PathRequest,
+    path: &NetworkPath<'_>,
     measured: Result<Measured, String>,
     limits: Limits,
 ) -> Result<(), String> {
-    let PathRequest { link, name, address, .. } = ask;
-    let there = format!("{address}, its address on link {link}");
-    let measured = measured.map_err(|why| format!("{name} cannot be asked at {there}: {why}"))?;
+    let PathRequest { link, name, address, .. } = request;
+    let peer = format!("{name} ({address} via {})", path.card);
+    let measured = measured.map_err(|why| format!("link {link}: cannot ping {peer}: {why}"))?;
     if measured.is_silent() {
         return Err(format!(
-            "{name} does not answer at {there}: {} echo requests by {} stayed without an answer; where Proxmox VE's \
+            "link {link}: {peer} is unreachable, none of {} pings was answered; if the Proxmox VE \
              firewall is on there, add the rule `IN Ping(ACCEPT)`",
-            measured.sent, way.card
+            measured.sent
         ));
     }
     match measured.unfit(limits) {
-        Some(why) => {
-            let by = way.card;
-            Err(format!("the way by {by} to {name} at {there}, is not fit for corosync: {why}"))
-        }
+        Some(why) => Err(format!("link {link}: the path to {peer} exceeds the limits: {why}")),
         None => Ok(()),
     }
 }
@@ -107,8 +106,8 @@ mod tests {
             format!("  node {{\n    name: n{id}\n    nodeid: {id}\n{}  }}\n", addresses(id))
         };
         format!(
-            "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: {version}\n}}\n\
-             quorum {{\n  provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
+            "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: \
+             {version}\n}}\nquorum {{\n  provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
             [1, 2, 3].map(node).concat()
         )
     }
@@ -135,31 +134,34 @@ mod tests {
         NodeId::try_from(1).unwrap()
     }
 
-    /// n1 with a card on each of the networks 10.0.0 and 10.1.0.
+    /// n1 with one interface in each of the networks 10.0.0 and 10.1.0.
     fn n1() -> FakeHost {
         let fake = FakeHost::fresh();
-        let card = |(name, address): (&str, &str)| InterfaceAddress {
+        let interface = |(name, address): (&str, &str)| InterfaceAddress {
             interface: name.to_owned(),
             cidr: format!("{address}/24"),
         };
-        fake.world().cards = [("net0", "10.0.0.1"), ("net1", "10.1.0.1")].map(card).to_vec();
+        fake.world().cards = [("net0", "10.0.0.1"), ("net1", "10.1.0.1")].map(interface).to_vec();
         fake
     }
 
     #[test]
-    fn a_link_that_one_host_does_not_answer_on_is_refused_with_host_address_and_link() {
+    fn unreachable_peer_is_reported_with_its_address_and_link() {
         let fake = n1();
         let old = text(1, &[(0, "10.0.0")]);
         let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
         assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
         fake.world().silent.insert("10.1.0.3".parse().unwrap());
         let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
-        let wanted = "n3 does not answer at 10.1.0.3, its address on link 1";
-        assert!(refused.starts_with(wanted) && refused.contains("`IN Ping(ACCEPT)`"), "{refused}");
+        let expected = "link 1: n3 (10.1.0.3 via net1) is unreachable";
+        assert!(
+            refused.starts_with(expected) && refused.contains("`IN Ping(ACCEPT)`"),
+            "{refused}"
+        );
     }
 
     #[test]
-    fn hosts_are_asked_by_the_card_that_will_carry_the_link() {
+    fn peers_are_pinged_from_the_interface_of_the_link() {
         let fake = n1();
         let old = text(1, &[(0, "10.0.0")]);
         let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
@@ -171,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_new_has_to_answer_on_links_that_exist() {
+    fn new_node_must_be_reachable_on_existing_links() {
         let fake = n1();
         fake.world().silent.insert("10.0.0.3".parse().unwrap());
         let two = text(1, &[(0, "10.0.0")]);
@@ -179,20 +181,20 @@ mod tests {
         let two = format!("{two}}}\n");
         let stage = stage(&[(0, "10.0.0")]);
         let refused = check_new_paths(&fake.host(), &stage, Some(&two), me()).unwrap_err();
-        assert!(refused.starts_with("n3 does not answer at 10.0.0.3"), "{refused}");
+        assert!(refused.starts_with("link 0: n3 (10.0.0.3 via net0) is unreachable"), "{refused}");
     }
 
     #[test]
-    fn an_own_address_that_no_card_has_is_refused() {
+    fn refuses_an_own_address_that_no_interface_has() {
         let old = text(1, &[(0, "10.0.0")]);
         let stage = stage(&[(0, "10.0.0"), (2, "10.2.0")]);
         let refused = check_new_paths(&n1().host(), &stage, Some(&old), me()).unwrap_err();
         assert!(refused.starts_with("10.2.0.1, the address of this host on link 2"), "{refused}");
     }
 
-    /// It answers nowhere, and whether the link works shows when it is back.
+    /// The node is powered off, so its link can only be checked when it is back.
     #[test]
-    fn one_that_has_no_part_in_the_stage_is_not_asked() {
+    fn excluded_node_is_not_pinged() {
         let fake = n1();
         fake.world().silent.insert("10.1.0.3".parse().unwrap());
         let old = text(1, &[(0, "10.0.0")]);
@@ -202,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_there_before_is_not_asked_again() {
+    fn existing_paths_are_not_measured_again() {
         let fake = n1();
         fake.world().silent.insert("10.0.0.2".parse().unwrap());
         let old = text(1, &[(0, "10.0.0")]);
@@ -213,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_way_that_loses_packets_is_refused_with_the_figures_unless_the_link_may() {
+    fn refuses_packet_loss_above_the_links_limit() {
         let fake = n1();
         let lossy = Measured { sent: 200, round_trips_us: vec![100; 190], large: None };
         fake.world().measured.insert("10.1.0.3".parse().unwrap(), lossy);
@@ -222,8 +224,8 @@ mod tests {
         let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
         assert_eq!(
             refused,
-            "the way by net1 to n3 at 10.1.0.3, its address on link 1, is not fit for corosync: 10 of 200 packets \
-             are lost, and 1 % may be"
+            "link 1: the path to n3 (10.1.0.3 via net1) exceeds the limits: 10 of 200 packets are \
+             lost, and 1 % may be"
         );
         let limits = Limits { loss_percent: 5, ..Limits::default() };
         stage.limits.insert(LinkNumber::try_from(1).unwrap(), limits);
@@ -231,28 +233,28 @@ mod tests {
     }
 
     #[test]
-    fn an_own_new_address_that_another_machine_has_is_refused() {
+    fn refuses_a_new_address_that_another_machine_uses() {
         let fake = n1();
         let found = |found| fake.world().claimed.insert("10.1.0.1".parse().unwrap(), found);
         found(Ok(Some("02:00:00:00:00:07".to_owned())));
         let old = text(1, &[(0, "10.0.0")]);
         let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
         let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
-        let wanted = "10.1.0.1, the address of this host on link 1, is also that of another machine, whose card is \
-                      02:00:00:00:00:07";
-        assert_eq!(refused, wanted);
+        let expected = "link 1: this host's address 10.1.0.1 is also used by another machine (MAC \
+                        02:00:00:00:00:07)";
+        assert_eq!(refused, expected);
         found(Err("cannot run arping".to_owned()));
         let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
-        let wanted = "10.1.0.1, the address of this host on link 1, may be that of another machine as well: cannot \
-                      run arping";
-        assert_eq!(refused, wanted, "what nobody looked for is not known to be missing");
+        let expected = "link 1: this host's address 10.1.0.1 cannot be checked for duplicates: \
+                        cannot run arping";
+        assert_eq!(refused, expected, "a failed check must not count as a pass");
         found(Ok(None));
         assert_eq!(check_new_paths(&fake.host(), &stage, Some(&old), me()), Ok(()));
     }
 
-    /// Link 0 ends on the network that link 1 has carried, as at the end of a move.
+    /// Link 0 moves to the network of link 1, as in the last stage of a link migration.
     #[test]
-    fn a_way_that_carries_already_is_not_measured_again_under_another_number() {
+    fn active_path_is_not_measured_again_under_another_link_number() {
         let fake = n1();
         fake.world().silent.insert("10.1.0.3".parse().unwrap());
         let (old, stage) = (text(1, &[(1, "10.1.0")]), stage(&[(0, "10.1.0"), (1, "10.1.0")]));

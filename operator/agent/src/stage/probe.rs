@@ -1,4 +1,4 @@
-//! What must hold before and after a stage, judged from one look. Pure.
+//! The checks before and after a stage. They are pure functions of one observation.
 
 use pvecm_core::change::{ConfText, Course, Parent, Probe, Stage};
 use pvecm_core::conf::{Config, Document, values_at_start};
@@ -10,121 +10,129 @@ use crate::observe::Observation;
 use crate::paths::asks;
 use crate::ports::CorosyncView;
 
-/// Whether a stage is in force as this host sees it; else one sentence about the first thing that is
-/// not. Nothing that a command returned counts, only what is seen (facts/corosync.md 4).
-pub fn holds(stage: &Stage, me: Option<NodeId>, seen: &Observation) -> Result<(), String> {
-    // In an outage /etc/pve gets the text when all this holds.
+/// Checks that the stage has taken effect on this host, and returns the first failure. Only
+/// observed state counts, never a command's exit status (facts/corosync.md 4).
+pub fn holds(stage: &Stage, me: Option<NodeId>, observed: &Observation) -> Result<(), String> {
+    // A full restart writes /etc/pve only after these checks have passed.
     let outage = stage.course == Course::Outage;
     if outage {
-        runs_everywhere(&stage.config, seen)?;
+        runs_everywhere(&stage.config, observed)?;
     } else {
-        in_force(&stage.config, seen)?;
+        check_applied(&stage.config, observed)?;
     }
-    let Some(corosync) = &seen.corosync else { return Err("corosync does not run".to_owned()) };
+    let Some(corosync) = &observed.corosync else {
+        return Err("corosync is not running".to_owned());
+    };
     let members = stage.group.keys().chain(stage.joining.keys());
     let others: Vec<NodeId> = members.copied().filter(|node| Some(*node) != me).collect();
     let starts = outage || me.is_some_and(|me| stage.joining.contains_key(&me));
-    // Links first: they are what is waited for, while dozens of values hold from the reload on.
+    // Check links first. They take longest, while the many values pass right after the reload.
     let is_link = |probe: &&Probe| matches!(probe, Probe::LinkConnected { .. });
     let rest = stage.probes.iter().filter(|probe| !is_link(probe));
     stage.probes.iter().filter(is_link).chain(rest).try_for_each(|probe| match probe {
         Probe::StartedWith { key, value } if starts => {
-            let started = seen.started.get(key);
+            let started = observed.started.get(key);
             if started == Some(value) {
                 return Ok(());
             }
-            let word = started.map_or("nobody knows which", String::as_str);
-            Err(format!("corosync was started with {key} {word}, not {value}"))
+            let shown = started.map_or("(unknown)", String::as_str);
+            Err(format!("corosync was started with {key} {shown}, not {value}"))
         }
         Probe::LinkConnected { link } => down(corosync, *link, &others).map_or(Ok(()), |node| {
-            let passage = passage(me, (*link, node), seen).unwrap_or_default();
+            let passage = passage(me, (*link, node), observed).unwrap_or_default();
             Err(format!("link {link} to node {node} is not connected{passage}"))
         }),
-        probe => probe_holds(probe, corosync),
+        probe => check_probe(probe, corosync),
     })
 }
 
-/// The first of these nodes that a link does not lead to.
+/// Returns the first of these nodes to which the link is not connected.
 fn down(corosync: &CorosyncView, link: LinkNumber, others: &[NodeId]) -> Option<NodeId> {
     let is_down = |node: &&NodeId| corosync.links.get(&(**node, link)) != Some(&true);
     others.iter().find(is_down).copied()
 }
 
-/// What a firewall has to let through for a link of the stage, whose text lies on the disk: echo requests passed
-/// before it began.
-fn passage(me: Option<NodeId>, at: (LinkNumber, NodeId), seen: &Observation) -> Option<String> {
-    let config = seen.disk_conf.as_ref()?.config()?;
-    let ask = asks(config, None, me?).into_iter().find(|ask| (ask.link, ask.node) == at)?;
-    let passage = ask.passage(config, &seen.addresses);
-    Some(format!("; if {} answers echo requests at {}, {passage}", ask.name, ask.address))
+/// Returns a hint about the firewall rule that a disconnected link needs. A firewall is the likely
+/// cause, because ping worked before the stage began.
+fn passage(me: Option<NodeId>, at: (LinkNumber, NodeId), observed: &Observation) -> Option<String> {
+    let config = observed.disk_conf.as_ref()?.config()?;
+    let request =
+        asks(config, None, me?).into_iter().find(|request| (request.link, request.node) == at)?;
+    let passage = request.passage(config, &observed.addresses);
+    Some(format!("; if {} answers ping at {}, {passage}", request.name, request.address))
 }
 
-/// Whether a text is in force in all three places, on a host that is quorate and writable.
-pub fn in_force(config: &ConfText, seen: &Observation) -> Result<(), String> {
-    if !seen.mounted {
+/// Checks that /etc/pve, the local disk and corosync all have the configuration, and that this host
+/// is quorate and /etc/pve is writable.
+pub fn check_applied(config: &ConfText, observed: &Observation) -> Result<(), String> {
+    if !observed.mounted {
         return Err("pmxcfs is not mounted at /etc/pve".to_owned());
     }
-    same_text("/etc/pve/corosync.conf", seen.pmxcfs_conf.as_deref(), config)?;
-    runs_everywhere(config, seen)
+    check_contents("/etc/pve/corosync.conf", observed.pmxcfs_conf.as_deref(), config)?;
+    runs_everywhere(config, observed)
 }
 
-/// The same, but for the text in /etc/pve.
-fn runs_everywhere(config: &ConfText, seen: &Observation) -> Result<(), String> {
-    let Some(corosync) = &seen.corosync else { return Err("corosync does not run".to_owned()) };
-    same_text("/etc/corosync/corosync.conf", seen.disk_conf.as_deref(), config)?;
-    runs(seen, config.version)?;
+/// Like [`check_applied`], but ignores the file in /etc/pve.
+fn runs_everywhere(config: &ConfText, observed: &Observation) -> Result<(), String> {
+    let Some(corosync) = &observed.corosync else {
+        return Err("corosync is not running".to_owned());
+    };
+    check_contents("/etc/corosync/corosync.conf", observed.disk_conf.as_deref(), config)?;
+    runs(observed, config.version)?;
     every_member_runs(corosync, config.version)?;
     if !corosync.quorate {
-        return Err("this host is not in the quorate part".to_owned());
+        return Err("this host is not in the quorate partition".to_owned());
     }
-    if seen.writable { Ok(()) } else { Err("/etc/pve takes no writes".to_owned()) }
+    if observed.writable { Ok(()) } else { Err("/etc/pve is read-only".to_owned()) }
 }
 
-/// Whether a place has a text; else one sentence that names both.
-pub fn same_text(place: &str, bytes: Option<&[u8]>, config: &ConfText) -> Result<(), String> {
+/// Checks that a file contains exactly this configuration.
+pub fn check_contents(place: &str, bytes: Option<&[u8]>, config: &ConfText) -> Result<(), String> {
     if bytes == Some(config.text.as_bytes()) {
         return Ok(());
     }
-    Err(format!("{place} is not the file with config_version {}", config.version))
+    Err(format!("{place} differs from the expected file with config_version {}", config.version))
 }
 
-fn runs(seen: &Observation, version: ConfigVersion) -> Result<(), String> {
-    match seen.running_version() {
+fn runs(observed: &Observation, version: ConfigVersion) -> Result<(), String> {
+    match observed.running_version() {
         Some(running) if running == version => Ok(()),
-        Some(running) => Err(format!("corosync here runs version {running}, not {version}")),
-        None => Err("corosync says no version".to_owned()),
+        Some(running) => {
+            Err(format!("corosync on this host runs version {running}, not {version}"))
+        }
+        None => Err("corosync reports no config_version".to_owned()),
     }
 }
 
-/// Each member pushes its version to all others after a reload, so that one host sees every other.
+/// Each member broadcasts its version after a reload, so one host can check all of them.
 fn every_member_runs(corosync: &CorosyncView, version: ConfigVersion) -> Result<(), String> {
-    let wanted = version.to_string();
+    let expected = version.to_string();
     for node in &corosync.members {
         let value = |key: &str| corosync.values.get(&format!("runtime.members.{node}.{key}"));
         if value("status").map(String::as_str) != Some("joined") {
             return Err(format!("node {node} has not joined yet"));
         }
         let running = value("config_version").map_or("none", String::as_str);
-        if running != wanted {
+        if running != expected {
             return Err(format!("node {node} runs version {running}, not {version}"));
         }
     }
     Ok(())
 }
 
-fn probe_holds(probe: &Probe, corosync: &CorosyncView) -> Result<(), String> {
+fn check_probe(probe: &Probe, corosync: &CorosyncView) -> Result<(), String> {
     match probe {
         Probe::RunningValue { key, value } => {
             let running = corosync.values.get(key);
             if running == value.as_ref() {
                 return Ok(());
             }
-            let word =
+            let shown =
                 |value: Option<&String>| value.map_or("absent".to_owned(), |v| format!("`{v}`"));
-            Err(format!("running {key} is {}, not {}", word(running), word(value.as_ref())))
+            Err(format!("running {key} is {}, not {}", shown(running), shown(value.as_ref())))
         }
-        // Of the first only those who start can say so, and they do; the second takes time, so the run
-        // judges it; the third is asked of each other node.
+        // Checked elsewhere: `StartedWith` and `LinkConnected` by `holds`, and `AuthkeyTaken`,
+        // which takes time, by `authkey::Proof`.
         Probe::StartedWith { .. } | Probe::AuthkeyTaken {} | Probe::LinkConnected { .. } => Ok(()),
         Probe::Membership { nodes } => {
             if nodes.iter().copied().eq(corosync.members.iter().copied()) {
@@ -136,30 +144,39 @@ fn probe_holds(probe: &Probe, corosync: &CorosyncView) -> Result<(), String> {
     }
 }
 
-/// Whether what a stage starts from is in force here, in all places, and this host quorate.
-pub fn parent_is_active(parent: Option<&Parent>, seen: &Observation) -> Result<(), String> {
-    parent_is_on_disk(parent, seen)?;
-    if seen.quorate() { Ok(()) } else { Err("this host is not in the quorate part".to_owned()) }
+/// Checks that the stage's parent configuration is fully applied and that this host is quorate.
+pub fn parent_is_active(parent: Option<&Parent>, observed: &Observation) -> Result<(), String> {
+    parent_is_on_disk(parent, observed)?;
+    if observed.quorate() {
+        Ok(())
+    } else {
+        Err("this host is not in the quorate partition".to_owned())
+    }
 }
 
-/// Whether what a stage starts from lies in all places here, and the daemon runs it, with quorum or without.
-pub fn parent_is_on_disk(parent: Option<&Parent>, seen: &Observation) -> Result<(), String> {
-    let Some(parent) = parent else { return Err("the stage names no parent".to_owned()) };
+/// Checks that both files contain the stage's parent configuration and that corosync runs it.
+/// Quorum is not required.
+pub fn parent_is_on_disk(parent: Option<&Parent>, observed: &Observation) -> Result<(), String> {
+    let Some(parent) = parent else {
+        return Err("the stage has no parent configuration".to_owned());
+    };
     let is_parent =
         |file: &Option<ConfFile>| file.as_ref().is_some_and(|file| file.digest() == parent.digest);
-    if !is_parent(&seen.pmxcfs_conf) {
-        return Err("/etc/pve/corosync.conf is not what the change starts from".to_owned());
+    if !is_parent(&observed.pmxcfs_conf) {
+        return Err("/etc/pve/corosync.conf is not the file that the stage starts from".to_owned());
     }
-    if !is_parent(&seen.disk_conf) {
-        return Err("/etc/corosync/corosync.conf is not what the change starts from".to_owned());
+    if !is_parent(&observed.disk_conf) {
+        return Err(
+            "/etc/corosync/corosync.conf is not the file that the stage starts from".to_owned()
+        );
     }
-    runs(seen, parent.version)
+    runs(observed, parent.version)
 }
 
-/// Whether the links that must be connected after a stage, and exist already, are connected now. A link
-/// that fails between plan and write would otherwise be the last one of a pair when another is removed.
+/// Checks that the existing links which the stage relies on are connected now. Otherwise, if one
+/// failed after planning, the stage could remove the last working link between two nodes.
 pub fn links_are_connected(stage: &Stage, corosync: Option<&CorosyncView>) -> Result<(), String> {
-    let Some(corosync) = corosync else { return Err("corosync does not run".to_owned()) };
+    let Some(corosync) = corosync else { return Err("corosync is not running".to_owned()) };
     let down = |link: LinkNumber| {
         let mut pairs = corosync
             .links
@@ -182,8 +199,8 @@ pub fn links_are_connected(stage: &Stage, corosync: Option<&CorosyncView>) -> Re
     Ok(())
 }
 
-/// Which of a stage's texts these bytes are. Its own comes first: a stage that writes nothing has the
-/// same text before and after.
+/// Identifies which of the stage's configurations these bytes are. `New` takes precedence, because
+/// it equals the parent in a stage that writes nothing.
 #[must_use]
 pub fn which(stage: &Stage, parent: Option<&str>, bytes: Option<&[u8]>) -> WhichConfig {
     let Some(bytes) = bytes else {
@@ -200,30 +217,31 @@ pub fn which(stage: &Stage, parent: Option<&str>, bytes: Option<&[u8]>) -> Which
     }
 }
 
-/// In an outage, which of its texts lies on the own disk, where the daemon runs it.
+/// During a full restart, identifies the configuration that is both on the local disk and running.
 #[must_use]
-pub fn text_run(stage: &Stage, parent: Option<&str>, seen: &Observation) -> WhichConfig {
+pub fn running_config(stage: &Stage, parent: Option<&str>, observed: &Observation) -> WhichConfig {
     if stage.course != Course::Outage {
         return WhichConfig::Other;
     }
-    let lies = which(stage, parent, seen.disk_conf.as_deref());
-    let version = seen.disk_conf.as_ref().and_then(ConfFile::version);
-    let runs = version.is_some() && version == seen.running_version();
-    if runs && was_started_with(stage, lies, seen) { lies } else { WhichConfig::Other }
+    let on_disk = which(stage, parent, observed.disk_conf.as_deref());
+    let version = observed.disk_conf.as_ref().and_then(ConfFile::version);
+    let runs = version.is_some() && version == observed.running_version();
+    if runs && was_started_with(stage, on_disk, observed) { on_disk } else { WhichConfig::Other }
 }
 
-/// A daemon that read a text at a reload, because pmxcfs handed it out, goes on with what it was started
-/// with (corosync.md 5.6). Of one that nobody has seen start, nothing is known.
-fn was_started_with(stage: &Stage, text: WhichConfig, seen: &Observation) -> bool {
+/// Whether corosync's start-only values match this configuration. A reload triggered by pmxcfs does
+/// not change them (facts/corosync.md 5.6). Values are assumed to match if the agent did not see
+/// the start.
+fn was_started_with(stage: &Stage, text: WhichConfig, observed: &Observation) -> bool {
     let values = |conf: &ConfText| {
         let config = Config::read(&Document::parse(conf.text.as_bytes()));
         config.as_ref().map(values_at_start).unwrap_or_default()
     };
     let new = values(&stage.config);
     let old = stage.back.as_ref().map(values).unwrap_or_default();
-    let wanted = if text == WhichConfig::New { &new } else { &old };
-    let mut moved = wanted.iter().filter(|(key, _)| new.get(*key) != old.get(*key));
-    moved.all(|(key, value)| seen.started.get(key).is_none_or(|started| started == value))
+    let expected = if text == WhichConfig::New { &new } else { &old };
+    let mut changed = expected.iter().filter(|(key, _)| new.get(*key) != old.get(*key));
+    changed.all(|(key, value)| observed.started.get(key).is_none_or(|started| started == value))
 }
 
 #[cfg(test)]
@@ -250,7 +268,7 @@ mod tests {
         text.as_bytes().to_vec().into()
     }
 
-    /// A host on which the text is in force, in a cluster of two with one link.
+    /// A host with the configuration applied, in a two-node cluster with one link.
     fn good() -> Observation {
         let key = |key: &str, value: &str| (key.to_owned(), value.to_owned());
         let values = BTreeMap::from([
@@ -277,59 +295,59 @@ mod tests {
         }
     }
 
-    fn running(seen: &mut Observation) -> &mut CorosyncView {
-        seen.corosync.as_mut().unwrap()
+    fn running(observed: &mut Observation) -> &mut CorosyncView {
+        observed.corosync.as_mut().unwrap()
     }
 
-    fn set(seen: &mut Observation, key: &str, value: &str) {
-        Arc::make_mut(&mut running(seen).values).insert(key.to_owned(), value.to_owned());
+    fn set(observed: &mut Observation, key: &str, value: &str) {
+        Arc::make_mut(&mut running(observed).values).insert(key.to_owned(), value.to_owned());
     }
 
     #[test]
-    fn a_text_is_in_force_only_while_every_place_and_every_member_says_so() {
-        assert_eq!(in_force(&config(), &good()), Ok(()));
+    fn applied_requires_both_files_and_every_member() {
+        assert_eq!(check_applied(&config(), &good()), Ok(()));
         let breaks: [fn(&mut Observation); 10] = [
-            |seen| seen.corosync = None,
-            |seen| seen.mounted = false,
-            |seen| seen.writable = false,
-            |seen| seen.pmxcfs_conf = None,
-            |seen| seen.disk_conf = Some(file("other")),
-            |seen| running(seen).quorate = false,
-            |seen| set(seen, "totem.config_version", "4"),
-            |seen| set(seen, "runtime.members.2.config_version", "4"),
-            |seen| set(seen, "runtime.members.2.status", "left"),
-            |seen| _ = running(seen).members.insert(node(3)),
+            |observed| observed.corosync = None,
+            |observed| observed.mounted = false,
+            |observed| observed.writable = false,
+            |observed| observed.pmxcfs_conf = None,
+            |observed| observed.disk_conf = Some(file("other")),
+            |observed| running(observed).quorate = false,
+            |observed| set(observed, "totem.config_version", "4"),
+            |observed| set(observed, "runtime.members.2.config_version", "4"),
+            |observed| set(observed, "runtime.members.2.status", "left"),
+            |observed| _ = running(observed).members.insert(node(3)),
         ];
         for (at, break_it) in breaks.into_iter().enumerate() {
-            let mut seen = good();
-            break_it(&mut seen);
-            assert!(in_force(&config(), &seen).is_err(), "break {at}");
+            let mut observed = good();
+            break_it(&mut observed);
+            assert!(check_applied(&config(), &observed).is_err(), "break {at}");
         }
     }
 
     #[test]
-    fn what_a_stage_starts_from_is_looked_for_in_every_place() {
+    fn parent_is_checked_in_both_files_and_the_daemon() {
         let parent = Parent { version: ConfigVersion(5), digest: config().digest };
         assert_eq!(parent_is_active(Some(&parent), &good()), Ok(()));
         assert!(parent_is_active(None, &good()).is_err());
         let breaks: [fn(&mut Observation); 4] = [
-            |seen| seen.pmxcfs_conf = Some(file("other")),
-            |seen| seen.disk_conf = None,
-            |seen| set(seen, "totem.config_version", "4"),
-            |seen| running(seen).quorate = false,
+            |observed| observed.pmxcfs_conf = Some(file("other")),
+            |observed| observed.disk_conf = None,
+            |observed| set(observed, "totem.config_version", "4"),
+            |observed| running(observed).quorate = false,
         ];
         for (at, break_it) in breaks.into_iter().enumerate() {
-            let mut seen = good();
-            break_it(&mut seen);
-            assert!(parent_is_active(Some(&parent), &seen).is_err(), "break {at}");
+            let mut observed = good();
+            break_it(&mut observed);
+            assert!(parent_is_active(Some(&parent), &observed).is_err(), "break {at}");
         }
     }
 
     #[test]
     fn each_probe_reads_the_running_daemon() {
-        let seen = good();
-        let corosync = seen.corosync.as_ref().unwrap();
-        let holds = |probe: Probe| probe_holds(&probe, corosync).is_ok();
+        let observed = good();
+        let corosync = observed.corosync.as_ref().unwrap();
+        let holds = |probe: Probe| check_probe(&probe, corosync).is_ok();
         let value = |value: Option<&str>| Probe::RunningValue {
             key: "totem.config_version".to_owned(),
             value: value.map(str::to_owned),
@@ -341,9 +359,9 @@ mod tests {
         assert!(!holds(membership(&[1])) && !holds(membership(&[1, 2, 3])));
     }
 
-    /// The sentence that a person reads when the stage was undone for it.
+    /// The administrator sees this message when the stage is rolled back.
     #[test]
-    fn a_link_that_does_not_connect_is_told_with_what_has_to_be_let_through() {
+    fn disconnected_link_error_includes_a_firewall_hint() {
         let mut stage = stage(&[0, 1]);
         let nodes = [1, 2].map(|id| {
             format!(
@@ -351,32 +369,34 @@ mod tests {
             )
         });
         let text = format!(
-            "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 5\n}}\nnodelist {{\n{}}}\nquorum \
-             {{\n  provider: corosync_votequorum\n}}\n",
+            "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 5\n}}\nnodelist \
+             {{\n{}}}\nquorum {{\n  provider: corosync_votequorum\n}}\n",
             nodes.concat()
         );
         stage.config = ConfText::new(ConfigVersion(5), text.clone());
-        let mut seen = good();
-        (seen.pmxcfs_conf, seen.disk_conf) = (Some(file(&text)), Some(file(&text)));
-        let refused = holds(&stage, Some(node(1)), &seen).unwrap_err();
-        let wanted = "link 1 to node 2 is not connected; if n2 answers echo requests at 10.1.0.2, UDP port 5406 does \
-                      not pass between 10.1.0.1 and 10.1.0.2;";
-        assert!(refused.starts_with(wanted), "{refused}");
-        running(&mut seen).links.insert((node(2), LinkNumber::try_from(1).unwrap()), true);
-        assert_eq!(holds(&stage, Some(node(1)), &seen), Ok(()));
-        running(&mut seen).links.insert((node(2), LinkNumber::ZERO), false);
-        let refused = holds(&stage, Some(node(1)), &seen).unwrap_err();
-        assert_eq!(refused, "link 0 to node 2 is not connected", "of which the text says nothing");
+        let mut observed = good();
+        (observed.pmxcfs_conf, observed.disk_conf) = (Some(file(&text)), Some(file(&text)));
+        let refused = holds(&stage, Some(node(1)), &observed).unwrap_err();
+        let expected = "link 1 to node 2 is not connected; if n2 answers ping at 10.1.0.2, UDP \
+                        port 5406 does not pass between 10.1.0.1 and 10.1.0.2;";
+        assert!(refused.starts_with(expected), "{refused}");
+        running(&mut observed).links.insert((node(2), LinkNumber::try_from(1).unwrap()), true);
+        assert_eq!(holds(&stage, Some(node(1)), &observed), Ok(()));
+        running(&mut observed).links.insert((node(2), LinkNumber::ZERO), false);
+        let refused = holds(&stage, Some(node(1)), &observed).unwrap_err();
+        assert_eq!(refused, "link 0 to node 2 is not connected", "link 0 is not in the file");
     }
 
-    /// pmxcfs may hand out what undoes an outage while a daemon still runs what it was started with.
+    /// pmxcfs may deliver the rollback configuration while corosync still uses its old start
+    /// values.
     #[test]
-    fn in_an_outage_a_daemon_runs_only_what_it_was_started_with() {
+    fn full_restart_checks_the_start_values() {
         let text = |version: u64, family: &str| {
             let text = format!(
-                "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: {version}\n  ip_version: \
-                 {family}\n}}\nnodelist {{\n  node {{\n    name: n1\n    nodeid: 1\n    ring0_addr: \
-                 10.0.0.1\n  }}\n}}\nquorum {{\n  provider: corosync_votequorum\n}}\n"
+                "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: {version}\n  \
+                     ip_version: {family}\n}}\nnodelist {{\n  node {{\n    name: n1\n    nodeid: \
+                     1\n    ring0_addr: 10.0.0.1\n  }}\n}}\nquorum {{\n  provider: \
+                     corosync_votequorum\n}}\n"
             );
             ConfText::new(ConfigVersion(version), text)
         };
@@ -384,11 +404,11 @@ mod tests {
         let (course, back) = (Course::Outage, Some(back));
         let stage = Stage { course, config: new.clone(), back: back.clone(), ..stage(&[]) };
         let runs = |conf: &ConfText, started: &str| {
-            let mut seen = good();
-            seen.disk_conf = Some(file(&conf.text));
-            set(&mut seen, "totem.config_version", &conf.version.to_string());
-            seen.started = [("totem.ip_version".to_owned(), started.to_owned())].into();
-            text_run(&stage, None, &seen)
+            let mut observed = good();
+            observed.disk_conf = Some(file(&conf.text));
+            set(&mut observed, "totem.config_version", &conf.version.to_string());
+            observed.started = [("totem.ip_version".to_owned(), started.to_owned())].into();
+            running_config(&stage, None, &observed)
         };
         let back = back.unwrap();
         assert_eq!(
@@ -402,18 +422,18 @@ mod tests {
     }
 
     #[test]
-    fn what_a_daemon_was_started_with_is_asked_only_of_those_that_start() {
+    fn start_values_are_checked_only_on_restarted_hosts() {
         let value = "rr".to_owned();
         let probe = Probe::StartedWith { key: "totem.link_mode".to_owned(), value };
         let mut stage = Stage { probes: vec![probe], ..stage(&[]) };
         stage.joining = [(node(2), "n2".parse().unwrap())].into();
-        let mut seen = good();
-        assert_eq!(holds(&stage, Some(node(1)), &seen), Ok(()));
-        assert!(holds(&stage, Some(node(2)), &seen).is_err(), "nobody knows");
-        seen.started = [("totem.link_mode".to_owned(), "passive".to_owned())].into();
-        assert!(holds(&stage, Some(node(2)), &seen).is_err());
-        seen.started = [("totem.link_mode".to_owned(), "rr".to_owned())].into();
-        assert_eq!(holds(&stage, Some(node(2)), &seen), Ok(()));
+        let mut observed = good();
+        assert_eq!(holds(&stage, Some(node(1)), &observed), Ok(()));
+        assert!(holds(&stage, Some(node(2)), &observed).is_err(), "the start values are unknown");
+        observed.started = [("totem.link_mode".to_owned(), "passive".to_owned())].into();
+        assert!(holds(&stage, Some(node(2)), &observed).is_err());
+        observed.started = [("totem.link_mode".to_owned(), "rr".to_owned())].into();
+        assert_eq!(holds(&stage, Some(node(2)), &observed), Ok(()));
     }
 
     /// A stage of nodes 1 and 2 after which these links must be connected.
@@ -435,15 +455,15 @@ mod tests {
     }
 
     #[test]
-    fn a_link_that_must_carry_after_a_stage_has_to_carry_before_it() {
-        let mut seen = good();
-        assert_eq!(links_are_connected(&stage(&[0, 1]), seen.corosync.as_ref()), Ok(()));
-        running(&mut seen).links.insert((node(2), LinkNumber::try_from(0).unwrap()), false);
-        assert!(links_are_connected(&stage(&[0, 1]), seen.corosync.as_ref()).is_err());
-        assert_eq!(links_are_connected(&stage(&[1]), seen.corosync.as_ref()), Ok(()));
-        // A node that is listed and not started yet is no reason to wait.
-        let mut seen = good();
-        running(&mut seen).links.insert((node(3), LinkNumber::try_from(0).unwrap()), false);
-        assert_eq!(links_are_connected(&stage(&[0]), seen.corosync.as_ref()), Ok(()));
+    fn required_links_must_be_connected_before_the_stage() {
+        let mut observed = good();
+        assert_eq!(links_are_connected(&stage(&[0, 1]), observed.corosync.as_ref()), Ok(()));
+        running(&mut observed).links.insert((node(2), LinkNumber::try_from(0).unwrap()), false);
+        assert!(links_are_connected(&stage(&[0, 1]), observed.corosync.as_ref()).is_err());
+        assert_eq!(links_are_connected(&stage(&[1]), observed.corosync.as_ref()), Ok(()));
+        // A node that is listed but not started yet does not block the stage.
+        let mut observed = good();
+        running(&mut observed).links.insert((node(3), LinkNumber::try_from(0).unwrap()), false);
+        assert_eq!(links_are_connected(&stage(&[0]), observed.corosync.as_ref()), Ok(()));
     }
 }

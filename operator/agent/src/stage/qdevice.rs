@@ -1,8 +1,8 @@
-//! The QDevice on this host: its certificates, and its daemon.
+//! Manages this host's QDevice certificates and its corosync-qdevice daemon.
 //!
-//! systemd's own "enabled" says whether the daemon is wanted here, and only these actions set it. What corosync
-//! counts is the proof, not what a command returned: a daemon that ended at once has made itself known as well
-//! (measured).
+//! The unit's "enabled" state records whether the daemon should run, and only these actions change
+//! it. Success is judged by the votes that corosync counts. Neither an exit status nor the
+//! QDevice's registration proves it, because a daemon that exits at once has registered too.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -15,24 +15,24 @@ use super::probe::parent_is_active;
 use crate::observe::Observation;
 use crate::ports::{DeviceState, Host, RequestFor, Unit};
 
-/// Where `QNetd` listens.
+/// The TCP port of QNetd.
 const PORT: u16 = 5403;
-/// The daemon, and the tools with which keys are made.
+/// The package with the daemon and its certificate tools.
 const PACKAGE: &str = "corosync-qdevice";
-/// The cmap key without which the daemon ends at its start.
+/// The cmap key that corosync-qdevice needs in order to start.
 pub const MODEL: &str = "quorum.device.model";
 
-/// What a host is to have a certificate of.
+/// The certificate that a host needs, and the witness that it is for.
 #[derive(Debug, Clone, Copy)]
 pub struct CertificateSubject<'a> {
-    /// What the certificate is to be of.
+    /// The cluster, CA and generation of the certificate.
     pub certificate: RequestFor<'a>,
-    /// Where the witness is reached.
+    /// The witness's address.
     pub witness: IpAddr,
 }
 
 impl<'a> CertificateSubject<'a> {
-    /// The action's fields in their order.
+    /// Builds the subject from the fields of an action.
     #[must_use]
     pub const fn new(
         cluster: &'a ClusterName,
@@ -43,172 +43,176 @@ impl<'a> CertificateSubject<'a> {
     }
 }
 
-/// Lays a key and a request for a certificate beside those in use.
+/// Stages a new key and a certificate request next to the certificate in use.
 pub async fn request(
     host: &Host,
     task: &Task<'_>,
-    asked: CertificateSubject<'_>,
+    subject: CertificateSubject<'_>,
 ) -> Result<(), ActionError> {
-    is_due(task, &Observation::take(host))?;
-    may_vote(host, asked.witness).await?;
+    check_parent(task, &Observation::take(host))?;
+    check_witness(host, subject.witness).await?;
     let attempt = task.pending.attempt;
-    host.certificates.request(asked.certificate, attempt).await.map_err(ActionError::NotStarted)
+    host.certificates.request(subject.certificate, attempt).await.map_err(ActionError::NotStarted)
 }
 
-/// Lays the key and the certificate that were sealed for this host beside those in use.
+/// Decrypts the key and certificate that were sent to this host, and stages them next to the ones
+/// in use.
 pub async fn import(
     host: &Host,
     task: &Task<'_>,
-    asked: CertificateSubject<'_>,
+    subject: CertificateSubject<'_>,
 ) -> Result<(), ActionError> {
-    is_due(task, &Observation::take(host))?;
-    may_vote(host, asked.witness).await?;
+    check_parent(task, &Observation::take(host))?;
+    check_witness(host, subject.witness).await?;
     let (bundle, attempt) = (open_sealed(task)?, task.pending.attempt);
-    let imported = host.certificates.import(asked.certificate, &bundle, attempt).await;
+    let imported = host.certificates.import(subject.certificate, &bundle, attempt).await;
     imported.map_err(ActionError::NotStarted)
 }
 
-/// A witness that is not reached from here would be one vote less for all: it is tried before anything is made.
-async fn may_vote(host: &Host, witness: IpAddr) -> Result<(), ActionError> {
+/// Checks the package and the connection to the witness before anything is created. An unreachable
+/// witness would cost the cluster a vote.
+async fn check_witness(host: &Host, witness: IpAddr) -> Result<(), ActionError> {
     if host.machine.package_version(PACKAGE).is_none() {
-        let sentence = format!("the package {PACKAGE} is not installed on this host");
-        return Err(ActionError::NotStarted(sentence));
+        let message = format!("the package {PACKAGE} is not installed on this host");
+        return Err(ActionError::NotStarted(message));
     }
     let at = SocketAddr::new(witness, PORT);
     host.network.answers(at).await.map_err(|why| {
         not_started(format!(
-            "this host does not reach the witness at {at}/tcp ({why}): see that corosync-qnetd runs there, and \
-            where Proxmox VE's firewall is on, add the rule `OUT ACCEPT -dest {witness} -p tcp -dport {PORT}` on the \
-            nodes and `IN ACCEPT -p tcp -dport {PORT}` on the witness"
+            "cannot reach the witness at {at}/tcp ({why}); check that corosync-qnetd runs there; \
+             if the Proxmox VE firewall is on, add the rule `OUT ACCEPT -dest {witness} -p tcp \
+             -dport {PORT}` on the nodes and `IN ACCEPT -p tcp -dport {PORT}` on the witness"
         ))
     })
 }
 
-/// Puts the certificate that came with the change to the key that is laid.
+/// Adds the issued certificate to the staged key.
 pub async fn take(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
-    let seen = Observation::take(host);
-    is_due(task, &seen)?;
+    let observed = Observation::take(host);
+    check_parent(task, &observed)?;
     match task.certificate {
         Some(certificate) => {
             host.certificates.take(certificate).await.map_err(ActionError::NotStarted)
         }
-        None if seen.certificates.is_taken() => Ok(()),
+        None if observed.certificates.is_taken() => Ok(()),
         None => Err(not_started("no certificate was issued for this host")),
     }
 }
 
-/// Has the daemon run with the newest certificate, until corosync counts its votes.
+/// Starts the daemon with the newest certificate and waits until corosync counts its votes.
 pub async fn start(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
-    let seen = Observation::take(host);
-    is_due(task, &seen)?;
-    if !has_stanza(&seen) {
+    let observed = Observation::take(host);
+    check_parent(task, &observed)?;
+    if !has_qdevice_section(&observed) {
         return Err(not_started(
-            "corosync runs without a device here, and its daemon would end at once",
+            "cannot start corosync-qdevice because corosync runs without a QDevice",
         ));
     }
-    if !seen.certificates.has_one() {
-        return Err(not_started("this host has no certificate of a witness"));
+    if !observed.certificates.has_one() {
+        return Err(not_started("this host has no certificate from a witness"));
     }
-    if !seen.certificates.is_taken() && seen.device_enabled && device(&seen).casts {
+    if !observed.certificates.is_taken() && observed.device_enabled && device(&observed).casts {
         return Ok(());
     }
     let Err(why) = begin(host, task).await else { return Ok(()) };
-    Err(match undo(host, task, seen.device_enabled).await {
+    Err(match roll_back(host, task, observed.device_enabled).await {
         Ok(()) => ActionError::RolledBack(why),
-        Err(also) => ActionError::Failed(format!("{why}; and it could not be undone: {also}")),
+        Err(also) => ActionError::Failed(format!("{why}; the rollback failed too: {also}")),
     })
 }
 
 async fn begin(host: &Host, task: &Task<'_>) -> Result<(), String> {
     host.services.stop(Unit::Qdevice).await?;
     host.certificates.exchange(task.pending.attempt)?;
-    wake(host).await?;
+    enable_and_start(host).await?;
     wait(host, task, votes).await
 }
 
-/// One that ran before goes on with what it had: the others still count on it.
-async fn undo(host: &Host, task: &Task<'_>, was_enabled: bool) -> Result<(), String> {
-    quiet(host).await?;
+/// Restores the old certificate. Restarts a daemon that ran before, because the cluster still
+/// relies on its vote.
+async fn roll_back(host: &Host, task: &Task<'_>, was_enabled: bool) -> Result<(), String> {
+    disable_and_stop(host).await?;
     host.certificates.exchange_back(task.pending.attempt)?;
-    if was_enabled { wake(host).await } else { Ok(()) }
+    if was_enabled { enable_and_start(host).await } else { Ok(()) }
 }
 
-async fn wake(host: &Host) -> Result<(), String> {
+async fn enable_and_start(host: &Host) -> Result<(), String> {
     host.services.enable(Unit::Qdevice).await?;
     host.services.start(Unit::Qdevice).await
 }
 
-fn votes(seen: &Observation) -> Result<(), String> {
-    match device(seen) {
+fn votes(observed: &Observation) -> Result<(), String> {
+    match device(observed) {
         DeviceState { alive: true, casts: true, .. } => Ok(()),
         DeviceState { alive: true, .. } => {
-            let sentence = "corosync-qdevice runs, and has no vote of the witness: it does not reach it, or is not \
-                let in";
-            Err(sentence.to_owned())
+            let message = "corosync-qdevice is running but gets no vote; the witness is \
+                           unreachable or rejects this host";
+            Err(message.to_owned())
         }
-        DeviceState { .. } => Err("corosync hears nothing of corosync-qdevice".to_owned()),
+        DeviceState { .. } => Err("corosync gets no heartbeat from corosync-qdevice".to_owned()),
     }
 }
 
-/// Has the daemon run no more, until corosync counts none of its votes. When that does not come, it is as it was.
+/// Stops the daemon and waits until corosync no longer counts its votes. On a timeout, restores the
+/// previous state.
 pub async fn stop(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
-    let seen = Observation::take(host);
-    is_due(task, &seen)?;
+    let observed = Observation::take(host);
+    check_parent(task, &observed)?;
     let Err(why) = end(host, task).await else { return Ok(()) };
-    if !seen.device_enabled {
+    if !observed.device_enabled {
         return Err(ActionError::Failed(why));
     }
-    Err(match wake(host).await {
+    Err(match enable_and_start(host).await {
         Ok(()) => ActionError::RolledBack(why),
         Err(also) => {
-            ActionError::Failed(format!("{why}; and it could not be started again: {also}"))
+            ActionError::Failed(format!("{why}; restarting corosync-qdevice failed too: {also}"))
         }
     })
 }
 
 async fn end(host: &Host, task: &Task<'_>) -> Result<(), String> {
-    quiet(host).await?;
-    wait(host, task, |seen| {
-        if device(seen).casts {
-            return Err("corosync still counts the votes of the device".to_owned());
+    disable_and_stop(host).await?;
+    wait(host, task, |observed| {
+        if device(observed).casts {
+            return Err("corosync still counts the QDevice's votes".to_owned());
         }
         Ok(())
     })
     .await
 }
 
-/// Disabled first: nothing starts it again meanwhile.
-async fn quiet(host: &Host) -> Result<(), String> {
+/// Disables the unit first, so that nothing restarts it.
+async fn disable_and_stop(host: &Host) -> Result<(), String> {
     host.services.disable(Unit::Qdevice).await?;
     host.services.stop(Unit::Qdevice).await
 }
 
-/// Moves all certificates aside, once corosync knows of no device.
+/// Archives all certificates. The QDevice must already be gone from the running configuration.
 pub async fn put_away(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
-    let seen = Observation::take(host);
-    is_due(task, &seen)?;
-    if has_stanza(&seen) {
-        return Err(not_started("corosync still runs with the device here"));
+    let observed = Observation::take(host);
+    check_parent(task, &observed)?;
+    if has_qdevice_section(&observed) {
+        return Err(not_started("corosync on this host still runs with the QDevice"));
     }
-    give_up(host, task.pending.attempt).await.map_err(ActionError::Failed)
+    decommission(host, task.pending.attempt).await.map_err(ActionError::Failed)
 }
 
-/// What a host that leaves has of the device goes with it. Most have nothing, not even the daemon.
-pub(super) async fn give_up(host: &Host, attempt: Attempt) -> Result<(), String> {
+/// Stops the daemon and archives the certificates of a host that leaves. Most hosts have neither.
+pub(super) async fn decommission(host: &Host, attempt: Attempt) -> Result<(), String> {
     if host.services.is_enabled(Unit::Qdevice) {
-        quiet(host).await?;
+        disable_and_stop(host).await?;
     }
     host.certificates.put_away(attempt)
 }
 
-fn is_due(task: &Task<'_>, seen: &Observation) -> Result<(), ActionError> {
-    parent_is_active(task.pending.expects.as_ref(), seen).map_err(ActionError::NotStarted)
+fn check_parent(task: &Task<'_>, observed: &Observation) -> Result<(), ActionError> {
+    parent_is_active(task.pending.expects.as_ref(), observed).map_err(ActionError::NotStarted)
 }
 
-fn has_stanza(seen: &Observation) -> bool {
-    seen.corosync.as_ref().is_some_and(|corosync| corosync.values.contains_key(MODEL))
+fn has_qdevice_section(observed: &Observation) -> bool {
+    observed.corosync.as_ref().is_some_and(|corosync| corosync.values.contains_key(MODEL))
 }
 
-fn device(seen: &Observation) -> DeviceState {
-    seen.corosync.as_ref().map(|corosync| corosync.device).unwrap_or_default()
+fn device(observed: &Observation) -> DeviceState {
+    observed.corosync.as_ref().map(|corosync| corosync.device).unwrap_or_default()
 }

@@ -1,13 +1,15 @@
-//! Recovery when quorum is lost for good: corosync is told to expect only the votes of the survivors.
+//! Recovery from a permanent loss of quorum: corosync's expected votes are lowered to those of the
+//! survivors.
 //!
-//! corosync passes the new number to all members of its partition. It holds until the next reload, or until a node
-//! joins that expects more votes (facts/corosync.md 9.2). Every survivor sets it, so that each one has first checked
-//! that the dead nodes are silent, and each one takes it back with a reload if quorum does not follow. Once there is
-//! quorum, [`crate::agent`] takes care of the number.
+//! corosync passes the new value to all members of its partition. It lasts until the next reload,
+//! or until a node joins that expects more votes (facts/corosync.md 9.2). Every survivor sets it,
+//! so each one first checks that the nodes declared dead are unreachable. Each one also reverts it
+//! with a reload if quorum does not follow. Once there is quorum, [`crate::agent`] manages the
+//! value.
 //!
-//! The votes of a QDevice are not expected either. Its daemon is stopped first: without a vote to give it ends by
-//! itself, and systemd starts it again and again (measured). It stays enabled, so that whatever restores the votes also
-//! brings the daemon back.
+//! The votes of a QDevice are not expected either. Its daemon is stopped first, because without a
+//! vote it exits and systemd restarts it in a loop. The unit stays enabled, so that restoring the
+//! votes also brings the daemon back.
 
 use std::collections::BTreeSet;
 
@@ -20,8 +22,8 @@ use super::probe::{parent_is_active, parent_is_on_disk};
 use crate::observe::Observation;
 use crate::ports::{CorosyncView, Host, Unit};
 
-/// Lowers the expected votes to those of the survivors, and waits until this host is quorate and /etc/pve takes
-/// writes: without that the shorter list could be written by nobody.
+/// Lowers the expected votes to those of the survivors. Waits until this host is quorate and
+/// /etc/pve is writable, so that the shorter nodelist can be written.
 pub async fn lower(
     host: &Host,
     task: &Task<'_>,
@@ -29,29 +31,29 @@ pub async fn lower(
 ) -> Result<(), ActionError> {
     let survivors = nodes(&task.pending.stage.config.text).map_err(ActionError::NotStarted)?;
     let survivors = survivors.difference(dead).copied().collect();
-    let who = (&survivors, dead);
-    let seen = Observation::take(host);
-    parent_is_on_disk(task.pending.expects.as_ref(), &seen).map_err(ActionError::NotStarted)?;
-    may_lower(&seen, votes, who).map_err(ActionError::NotStarted)?;
-    if seen.device_enabled {
+    let sets = (&survivors, dead);
+    let observed = Observation::take(host);
+    parent_is_on_disk(task.pending.expects.as_ref(), &observed).map_err(ActionError::NotStarted)?;
+    may_lower(&observed, votes, sets).map_err(ActionError::NotStarted)?;
+    if observed.device_enabled {
         host.services.stop(Unit::Qdevice).await.map_err(ActionError::NotStarted)?;
     }
     let lowered = host.corosync.set_expected_votes(votes).map_err(|error| error.to_string());
     let lowered = match lowered {
-        Ok(()) => wait(host, task, |seen| has_quorum(task, seen, who)).await,
-        Err(why) => Err(format!("the expected votes cannot be lowered: {why}")),
+        Ok(()) => wait(host, task, |observed| has_quorum(task, observed, sets)).await,
+        Err(why) => Err(format!("cannot lower the expected votes: {why}")),
     };
     let Err(why) = lowered else { return Ok(()) };
     Err(match expect_nodelist_votes(host).await {
         Ok(()) => ActionError::RolledBack(why),
         Err(also) => {
-            ActionError::Failed(format!("{why}; and the expected votes are not put back: {also}"))
+            ActionError::Failed(format!("{why}; restoring the expected votes failed too: {also}"))
         }
     })
 }
 
-/// Has corosync expect what its file says. With `two_node`, quorum that was given once stays until the daemon starts anew;
-/// then it waits for the other node (measured).
+/// Resets the expected votes to the configured value. With `two_node` this needs a restart, because
+/// corosync keeps quorum once it has had it. After the restart it waits for the other node.
 pub async fn expect_nodelist_votes(host: &Host) -> Result<(), String> {
     if host.corosync.view().is_some_and(|corosync| has_two_node(&corosync)) {
         host.services.stop(Unit::Corosync).await?;
@@ -66,42 +68,46 @@ pub fn has_two_node(corosync: &CorosyncView) -> bool {
     corosync.values.get("quorum.two_node").is_some_and(|value| value == "1")
 }
 
-type Who<'a> = (&'a BTreeSet<NodeId>, &'a BTreeSet<NodeId>);
+type NodeSets<'a> = (&'a BTreeSet<NodeId>, &'a BTreeSet<NodeId>);
 
-/// Whether this host may lower the expected votes. A quorate partition needs no recovery, unless it is
-/// quorate because they are lowered already: by a faster survivor, or by this agent before it ended.
-fn may_lower(seen: &Observation, votes: u32, who: Who<'_>) -> Result<(), String> {
-    let corosync = seen.corosync.as_ref().ok_or("corosync does not run")?;
-    only_survivors_are_here(corosync, who)?;
-    let counted = corosync.votes.ok_or("corosync does not count votes")?;
+/// Checks that this host may lower the expected votes. A quorate partition needs no recovery,
+/// unless the votes were already lowered by a faster survivor or by this agent before a crash.
+fn may_lower(observed: &Observation, votes: u32, sets: NodeSets<'_>) -> Result<(), String> {
+    let corosync = observed.corosync.as_ref().ok_or("corosync is not running")?;
+    only_survivors_are_here(corosync, sets)?;
+    let counted = corosync.votes.ok_or("corosync reports no votes")?;
     if counted.total != votes {
-        return Err(format!("corosync counts {} votes here, not {votes}", counted.total));
+        return Err(format!(
+            "corosync counts {} votes in this partition, not {votes}",
+            counted.total
+        ));
     }
     if corosync.quorate && counted.expected != votes {
-        return Err("this host is in the quorate part: nothing has to be recovered".to_owned());
+        return Err("this host is in the quorate partition, so no recovery is needed".to_owned());
     }
     Ok(())
 }
 
-/// A person can be wrong about a machine. With one survivor missing, both parts of them would go on.
+/// Checks that the membership is exactly the survivors. An administrator can be wrong about a dead
+/// node. If the survivors are split, each partition could become quorate.
 fn only_survivors_are_here(
     corosync: &CorosyncView,
-    (survivors, dead): Who<'_>,
+    (survivors, dead): NodeSets<'_>,
 ) -> Result<(), String> {
     if let Some(node) = dead.iter().find(|node| is_seen(corosync, **node)) {
-        return Err(format!("node {node} is declared dead, and it is seen from here"));
+        return Err(format!("node {node} is declared dead but is reachable from this host"));
     }
     match survivors.symmetric_difference(&corosync.members).next() {
-        Some(node) => Err(format!("the membership is not that of the survivors: see node {node}")),
+        Some(node) => Err(format!("the membership differs from the survivors; check node {node}")),
         None => Ok(()),
     }
 }
 
-fn has_quorum(task: &Task<'_>, seen: &Observation, who: Who<'_>) -> Result<(), String> {
-    let corosync = seen.corosync.as_ref().ok_or("corosync does not run")?;
-    only_survivors_are_here(corosync, who)?;
-    parent_is_active(task.pending.expects.as_ref(), seen)?;
-    if seen.writable { Ok(()) } else { Err("/etc/pve takes no writes".to_owned()) }
+fn has_quorum(task: &Task<'_>, observed: &Observation, sets: NodeSets<'_>) -> Result<(), String> {
+    let corosync = observed.corosync.as_ref().ok_or("corosync is not running")?;
+    only_survivors_are_here(corosync, sets)?;
+    parent_is_active(task.pending.expects.as_ref(), observed)?;
+    if observed.writable { Ok(()) } else { Err("/etc/pve is read-only".to_owned()) }
 }
 
 #[cfg(test)]
@@ -125,13 +131,13 @@ mod tests {
             |n: u32| format!("node {{\n name: n{n}\n nodeid: {n}\n ring0_addr: 10.0.0.{n}\n }}\n");
         let all: String = (1..=nodes).map(node).collect();
         let text = format!(
-            "totem {{\n version: 2\n cluster_name: prod\n config_version: 7\n}}\nnodelist {{\n{all}}}\n\
-             quorum {{\n provider: corosync_votequorum\n}}\n"
+            "totem {{\n version: 2\n cluster_name: prod\n config_version: 7\n}}\nnodelist \
+             {{\n{all}}}\nquorum {{\n provider: corosync_votequorum\n}}\n"
         );
         ConfText::new(ConfigVersion(7), text)
     }
 
-    /// The survivor of three.
+    /// The only survivor of a three-node cluster.
     fn survivor() -> FakeHost {
         let fake = FakeHost::member(&list(3).text);
         let mut world = fake.world();
@@ -196,7 +202,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_survivor_expects_its_own_votes_and_has_quorum_also_at_the_second_try() {
+    async fn survivor_regains_quorum_and_a_retry_succeeds() {
         let fake = survivor();
         for _ in 0..2 {
             assert_eq!(lowered(&fake).await, Ok(()));
@@ -205,59 +211,58 @@ mod tests {
         assert_eq!(fake.world().reloads, 0);
     }
 
-    /// Switched on in the middle, it would be in two quorate parts.
+    /// A dead node that is powered on during the recovery could be in two quorate partitions.
     #[tokio::test]
-    async fn a_dead_one_that_is_seen_from_here_keeps_its_vote() {
-        let spoils: [fn(&FakeHost); 2] = [
+    async fn refuses_when_a_dead_node_is_reachable() {
+        let faults: [fn(&FakeHost); 2] = [
             |fake| fake.world().others.extend([node(2)]),
             |fake| {
                 let key = (node(3), 0.try_into().unwrap());
                 fake.world().links.insert(key, true);
             },
         ];
-        for spoil in spoils {
+        for fault in faults {
             let fake = survivor();
-            spoil(&fake);
+            fault(&fake);
             let refused = lowered(&fake).await;
-            assert!(
-                matches!(&refused, Err(ActionError::NotStarted(why)) if why.contains("declared dead"))
-            );
+            let Err(ActionError::NotStarted(why)) = &refused else { panic!("{refused:?}") };
+            assert!(why.contains("declared dead"), "{why}");
             assert_eq!(fake.world().votes.unwrap().expected, 3);
         }
     }
 
-    /// Another one than all survivors, and no others: two parts of them would both go on.
+    /// The membership must be exactly the survivors, or two partitions could become quorate.
     #[tokio::test]
-    async fn a_stranger_in_the_membership_stops_it() {
+    async fn refuses_when_the_membership_has_an_unexpected_node() {
         let fake = survivor();
         fake.world().others.extend([node(4)]);
         let refused = lowered(&fake).await;
         assert!(
-            matches!(&refused, Err(ActionError::NotStarted(why)) if why.contains("see node 4"))
+            matches!(&refused, Err(ActionError::NotStarted(why)) if why.contains("check node 4"))
         );
     }
 
     #[tokio::test]
-    async fn a_part_that_is_quorate_or_counts_other_votes_is_left_alone() {
-        for (votes, words) in [
-            (Votes { expected: 2, total: 1, needed: 1 }, "quorate part"),
+    async fn refuses_when_quorate_or_when_the_votes_differ() {
+        for (votes, expected) in [
+            (Votes { expected: 2, total: 1, needed: 1 }, "quorate partition"),
             (Votes { expected: 3, total: 2, needed: 2 }, "counts 2 votes"),
         ] {
             let fake = survivor();
             fake.world().votes = Some(votes);
             let refused = lowered(&fake).await;
             assert!(
-                matches!(&refused, Err(ActionError::NotStarted(why)) if why.contains(words)),
+                matches!(&refused, Err(ActionError::NotStarted(why)) if why.contains(expected)),
                 "{refused:?}"
             );
             assert_eq!(fake.world().votes, Some(votes));
         }
     }
 
-    /// Without a vote to give it would end by itself and be started again and again. Enabled, it comes back when the votes
-    /// do.
+    /// Without a vote, the daemon would exit and restart in a loop. It stays enabled, so that it
+    /// returns with the votes.
     #[tokio::test]
-    async fn the_daemon_of_a_device_rests_meanwhile() {
+    async fn stops_the_qdevice_daemon_but_keeps_it_enabled() {
         let fake = survivor();
         fake.world().device = Device::voting();
         assert_eq!(lowered(&fake).await, Ok(()));
@@ -265,9 +270,10 @@ mod tests {
         assert!(!world.device.runs && world.device.enabled.contains(&Unit::Qdevice));
     }
 
-    /// One of two that was booted alone waits for the other one, and a reload would not have it wait again.
+    /// A two-node member that booted alone waits for its peer. A reload would not make it wait
+    /// again.
     #[tokio::test]
-    async fn with_two_node_quorum_that_was_given_for_nothing_is_taken_back_by_a_start() {
+    async fn rollback_with_two_node_restarts_corosync() {
         let fake = survivor();
         fake.world().cmap.insert("quorum.two_node".to_owned(), "1".to_owned());
         fake.world().is_read_only = true;
@@ -278,9 +284,9 @@ mod tests {
         assert_eq!(world.votes, Some(Votes { expected: 3, total: 1, needed: 2 }));
     }
 
-    /// With fewer votes expected and a list that nobody can write, the next one who comes alone would be quorate.
+    /// If the votes stayed lowered with the old nodelist, a single node could become quorate.
     #[tokio::test]
-    async fn votes_that_were_lowered_for_nothing_are_put_back() {
+    async fn restores_the_expected_votes_when_etc_pve_stays_read_only() {
         let fake = survivor();
         fake.world().is_read_only = true;
         let failed = lowered(&fake).await;

@@ -1,7 +1,8 @@
-//! One attempt at a stage of the group: feeds the protocol's machine and carries out what it says.
+//! Runs one attempt at a group stage: feeds events to the protocol's state machine and executes its
+//! effects.
 //!
-//! Whatever may take long (checks, writes behind a lock, starting services) is a job of its own and
-//! answers by an event, so that the host goes on voting meanwhile.
+//! Slow work (checks, writes under a lock, starting services) runs in separate jobs that report
+//! back with an event, so the host can keep voting in the meantime.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,10 +21,10 @@ use super::authkey::{self, Exchange};
 use super::daemon_lock::{DaemonLock, DaemonTicket};
 use super::datacenter;
 use super::excluded_nodes::check_excluded_nodes_offline;
-use super::ha::leaves_room;
+use super::ha::check_watchdog;
 use super::leave::{check_removed_nodes_not_needed, check_removed_nodes_stopped};
 use super::path_check::check_new_paths;
-use super::probe::{holds, links_are_connected, parent_is_active, text_run, which};
+use super::probe::{holds, links_are_connected, parent_is_active, running_config, which};
 use super::write::{must_stay, restore_own_disk, take_cluster_file, write, write_back};
 use crate::agent::spans::{Step, step};
 use crate::encryption::SealingKey;
@@ -32,29 +33,29 @@ use crate::observe::Observation;
 use crate::ports::DiskFile;
 use crate::ports::Host;
 
-/// How long another program's lock is waited for before an exchange of the authkey: the others wait as well.
-const LOCK_MS: u64 = 5_000;
+/// The lock timeout before an authkey rotation. It is short because the other hosts wait too.
+const LOCK_TIMEOUT_MS: u64 = 5_000;
 
-/// An event for the attempt that it belongs to.
+/// A job's result, with the attempt that it belongs to.
 pub type JobEvent = (Attempt, Event);
 
 /// One attempt on this host.
 pub struct GroupRun {
-    /// What the ledger holds of it.
+    /// The attempt's ledger entry.
     pending: Pending,
     me: NodeId,
     machine: Machine,
     probing: bool,
     last_view: Option<View>,
-    last_in_force: Option<WhichConfig>,
+    last_active: Option<WhichConfig>,
     last_runs: Option<WhichConfig>,
     /// The outcome, once there is one.
     pub outcome: Option<(StageResult, String)>,
     jobs: Jobs,
     exchange: Exchange,
-    turns: DaemonLock,
+    daemon_lock: DaemonLock,
     proof: authkey::Proof,
-    /// What the log says around each of its lines.
+    /// The span that all log lines of this attempt belong to.
     log: Span,
     steps: Vec<Step>,
 }
@@ -65,19 +66,20 @@ impl std::fmt::Debug for GroupRun {
     }
 }
 
-/// What jobs need and where they answer.
+/// The context that all jobs share.
 #[derive(Debug, Clone)]
 pub struct Jobs {
     /// The host.
     pub host: Host,
-    /// This host's key.
+    /// This host's key for decrypting secrets.
     pub key: Arc<SealingKey>,
-    /// Where answers go.
+    /// The channel for job results.
     pub answers: UnboundedSender<JobEvent>,
 }
 
 impl GroupRun {
-    /// Starts an attempt, or goes on with the one in the ledger. `None`: this host has no number in it.
+    /// Starts an attempt, or resumes the one in the ledger. Returns `None` if this host has no node
+    /// ID in the stage.
     pub fn start(
         pending: Pending,
         name: &HostName,
@@ -88,11 +90,11 @@ impl GroupRun {
         let me = setup.me;
         let (machine, effects) = Machine::new(setup, jobs.host.clock.now().millis);
         let mut run = Self::with(pending, (me, machine), jobs);
-        run.carry_out(effects, ledger_file)?;
+        run.execute(effects, ledger_file)?;
         Ok(Some(run))
     }
 
-    /// An attempt that has its outcome, and answers hosts that are late.
+    /// Restores a finished attempt, so that it can answer peers that missed the outcome.
     #[must_use]
     pub fn over(ended: Pending, name: &HostName, jobs: Jobs) -> Option<Self> {
         let setup = setup(&ended, name, &jobs.host)?;
@@ -111,95 +113,95 @@ impl GroupRun {
             machine,
             probing: false,
             last_view: None,
-            last_in_force: None,
+            last_active: None,
             last_runs: None,
             outcome: None,
             jobs,
             exchange: Exchange::default(),
-            turns: DaemonLock::default(),
+            daemon_lock: DaemonLock::default(),
             proof: authkey::Proof::default(),
             log: Span::current(),
         }
     }
 
-    /// Which attempt this is.
+    /// The attempt's identifier.
     #[must_use]
     pub fn attempt(&self) -> Attempt {
         self.pending.attempt
     }
 
-    /// Whether everybody in the stage has been heard to know its outcome.
+    /// Whether every host in the stage has confirmed that it knows the outcome.
     #[must_use]
     pub fn all_know(&self) -> bool {
         self.machine.all_know()
     }
 
-    /// What this host did so far.
+    /// The steps that this host has begun so far.
     #[must_use]
     pub fn steps(&self) -> &[Step] {
         &self.steps
     }
 
-    /// Feeds one event.
+    /// Feeds one event to the state machine.
     pub fn on(&mut self, event: Event, ledger_file: &mut LedgerFile) -> Result<(), LedgerError> {
         if matches!(event, Event::Started(_)) {
-            // Also where it runs what it ran before.
+            // Report the running configuration again, even if the restart did not change it.
             self.last_runs = None;
         }
         let now = self.jobs.host.clock.now().millis;
         let effects = self.machine.on(event, now);
-        self.carry_out(effects, ledger_file)
+        self.execute(effects, ledger_file)
     }
 
-    /// Feeds what a look showed, as far as it is news.
+    /// Feeds the changes since the last observation to the state machine.
     pub fn look(
         &mut self,
-        seen: &Observation,
+        observed: &Observation,
         agents: &BTreeSet<NodeId>,
         ledger_file: &mut LedgerFile,
     ) -> Result<(), LedgerError> {
         let view = View {
-            quorate: seen.quorate(),
-            writable: seen.writable,
-            members: seen.corosync.as_ref().map(|c| c.members.clone()).unwrap_or_default(),
+            quorate: observed.quorate(),
+            writable: observed.writable,
+            members: observed.corosync.as_ref().map(|c| c.members.clone()).unwrap_or_default(),
             agents: agents.clone(),
         };
         if self.last_view.as_ref() != Some(&view) {
             self.last_view = Some(view.clone());
             self.on(Event::View(view), ledger_file)?;
         }
-        let in_force = in_force(&self.pending, seen);
-        if self.last_in_force != Some(in_force) {
-            self.last_in_force = Some(in_force);
+        let in_force = in_force(&self.pending, observed);
+        if self.last_active != Some(in_force) {
+            self.last_active = Some(in_force);
             self.on(Event::InForce(in_force), ledger_file)?;
         }
-        let runs = text_run(&self.pending.stage, self.pending.parent.as_deref(), seen);
+        let runs = running_config(&self.pending.stage, self.pending.parent.as_deref(), observed);
         if self.last_runs != Some(runs) {
             self.last_runs = Some(runs);
             self.on(Event::Runs(runs), ledger_file)?;
         }
-        if let Some(why) = self.edited(seen).or_else(|| self.returned(seen)) {
+        if let Some(why) = self.edited(observed).or_else(|| self.returned(observed)) {
             self.on(Event::Checks(Err(why)), ledger_file)?;
         }
         if self.probing && self.outcome.is_none() {
-            let held = holds(&self.pending.stage, Some(self.me), seen);
-            let held = held.and_then(|()| datacenter::holds(&self.pending, seen));
-            let held = held.and_then(|()| has_restarted(&self.pending, self.me, seen));
+            let result = holds(&self.pending.stage, Some(self.me), observed);
+            let result = result.and_then(|()| datacenter::holds(&self.pending, observed));
+            let result = result.and_then(|()| has_restarted(&self.pending, self.me, observed));
             let now_ms = self.jobs.host.clock.now().millis;
-            let held = self.proof.judge(&self.pending, seen, (held, now_ms));
-            self.on(Event::Probes(held), ledger_file)?;
+            let result = self.proof.judge(&self.pending, observed, (result, now_ms));
+            self.on(Event::Probes(result), ledger_file)?;
         }
         Ok(())
     }
 
-    /// Where this host is prepared and somebody wrote to its disk since the checks: the stage would take it
-    /// away with the next write to /etc/pve.
-    fn edited(&self, seen: &Observation) -> Option<String> {
+    /// Returns an error message if this host is prepared and a file was edited after the checks.
+    /// The stage's write to /etc/pve would overwrite that edit.
+    fn edited(&self, observed: &Observation) -> Option<String> {
         let Pending { stage, parent, record, .. } = &self.pending;
         let prepared = matches!(record.as_ref()?.phase, Phase::Prepared { .. });
-        let lies = which(stage, parent.as_deref(), seen.disk_conf.as_deref());
-        let edited = stage.course != Course::Start && lies == WhichConfig::Other;
-        let another = datacenter::which(&self.pending, seen.datacenter.as_deref());
+        let on_disk = which(stage, parent.as_deref(), observed.disk_conf.as_deref());
+        let edited = stage.course != Course::Start && on_disk == WhichConfig::Other;
+        let another = datacenter::which(&self.pending, observed.datacenter.as_deref());
         let file = match (edited, another) {
             (true, _) => "/etc/corosync/corosync.conf",
             (false, Some(WhichConfig::Other)) => "/etc/pve/datacenter.cfg",
@@ -208,14 +210,15 @@ impl GroupRun {
         prepared.then(|| format!("{file} was changed after the checks"))
     }
 
-    /// Where this host is prepared and one that is to leave has come since the checks.
-    fn returned(&self, seen: &Observation) -> Option<String> {
+    /// Returns an error message if this host is prepared and a node that is being removed came
+    /// online after the checks.
+    fn returned(&self, observed: &Observation) -> Option<String> {
         let Pending { stage, record, .. } = &self.pending;
         let prepared = matches!(record.as_ref()?.phase, Phase::Prepared { .. });
-        check_removed_nodes_stopped(stage, seen.corosync.as_ref()).err().filter(|_| prepared)
+        check_removed_nodes_stopped(stage, observed.corosync.as_ref()).err().filter(|_| prepared)
     }
 
-    fn carry_out(
+    fn execute(
         &mut self,
         effects: Vec<Effect>,
         ledger_file: &mut LedgerFile,
@@ -251,28 +254,29 @@ impl GroupRun {
         Ok(())
     }
 
-    /// From now on the lock is not wanted. Giving it back goes through /etc/pve and may take long.
+    /// Releases the lock in a job, because that writes to /etc/pve and may block.
     fn unlock(&self) {
         let lock = self.exchange.take_lock();
         self.jobs.host.workers.spawn(async move { drop(lock) }.boxed());
     }
 
-    /// Before the outcome is told, so that nothing is left to be done when it is.
+    /// Finishes the authkey rotation synchronously, so that no work remains once the outcome is
+    /// reported.
     fn keep_key(&self, key: Key) {
         let kept = self.exchange.keep(&self.jobs.host, self.pending.keys.as_ref(), key);
         if let Err(error) = &kept {
-            tracing::warn!(error, "the exchange of the authkey did not end well");
+            tracing::warn!(error, "failed to finish the authkey rotation");
         }
         let laid = Event::Laid(kept);
         let _ = self.jobs.answers.send((self.pending.attempt, laid));
     }
 
     fn persist(&mut self, record: Record, ledger_file: &mut LedgerFile) -> Result<(), LedgerError> {
-        tracing::info!(phase = ?record.phase, "a stage goes on");
+        tracing::info!(phase = ?record.phase, "the stage entered a new phase");
         let begins = step(&record.phase)
             .filter(|next| self.steps.last().map(|(step, _)| step) != Some(next));
         self.steps.extend(begins.map(|step| (step, self.jobs.host.clock.time())));
-        // That it holds is never withdrawn.
+        // A host never withdraws its report that the probes passed.
         self.probing &= record.phase == Phase::Going;
         self.pending.record = Some(record);
         self.pending.recorded_at = self.jobs.host.clock.now();
@@ -284,11 +288,11 @@ impl GroupRun {
         let (jobs, pending) = (self.jobs.clone(), self.pending.clone());
         let (me, exchange) = (self.me, self.exchange.clone());
         let daemons = matches!(effect, Effect::Act | Effect::Undo | Effect::StartWith(_));
-        let turn = daemons.then(|| self.turns.next());
-        let carried_out = async move {
-            tracing::info!(?effect, "carrying out");
+        let turn = daemons.then(|| self.daemon_lock.next());
+        let work = async move {
+            tracing::info!(?effect, "executing an effect");
             let turn = turn.as_ref();
-            let _hands = match turn {
+            let _guard = match turn {
                 Some(turn) => Some(turn.take(&jobs.host).await),
                 None => None,
             };
@@ -299,32 +303,32 @@ impl GroupRun {
                 let _ = jobs.answers.send((pending.attempt, event));
             }
         };
-        self.jobs.host.workers.spawn(carried_out.in_current_span().boxed());
+        self.jobs.host.workers.spawn(work.in_current_span().boxed());
     }
 }
 
-/// What the file is that the stage writes.
-fn in_force(pending: &Pending, seen: &Observation) -> WhichConfig {
+/// Identifies the current contents of the file that the stage writes.
+fn in_force(pending: &Pending, observed: &Observation) -> WhichConfig {
     let Pending { stage, parent, .. } = pending;
-    let lies = || which(stage, parent.as_deref(), seen.pmxcfs_conf.as_deref());
-    datacenter::which(pending, seen.datacenter.as_deref()).unwrap_or_else(lies)
+    let on_disk = || which(stage, parent.as_deref(), observed.pmxcfs_conf.as_deref());
+    datacenter::which(pending, observed.datacenter.as_deref()).unwrap_or_else(on_disk)
 }
 
-/// Tells the agents of the other members.
+/// Sends a message to the agents of the other members.
 pub fn say(host: &Host, message: &Message) {
     let Ok(bytes) = serde_json::to_vec(message) else { return };
-    // What is lost here is said again after the next change of the group.
+    // A lost message is sent again after the next change of the group's membership.
     if let Err(error) = host.corosync.send(&bytes) {
-        tracing::debug!(%error, "a message to the group was not sent");
+        tracing::debug!(%error, "failed to send a message to the other agents");
     }
 }
 
-/// What a machine has to know. `None`: this host has no number in the stage.
+/// Builds the state machine's inputs. Returns `None` if this host has no node ID in the stage.
 fn setup(pending: &Pending, name: &HostName, host: &Host) -> Option<Setup> {
     let (stage, parent) = (&pending.stage, pending.parent.as_deref());
     let nodes = || stage.group.iter().chain(&stage.joining);
     let me = nodes().find(|(_, host)| *host == name).map(|(node, _)| *node)?;
-    let seen = Observation::take(host);
+    let observed = Observation::take(host);
     Some(Setup {
         me,
         attempt: pending.attempt,
@@ -334,14 +338,14 @@ fn setup(pending: &Pending, name: &HostName, host: &Host) -> Option<Setup> {
         names: nodes().map(|(id, name)| (*id, name.clone())).collect(),
         has_back: stage.back.is_some() || stage.course == Course::Datacenter,
         confirm_timeout_ms: u64::from(stage.confirm_timeout_secs) * 1000,
-        in_force: in_force(pending, &seen),
+        in_force: in_force(pending, &observed),
         keys: authkey::lying(host, pending.keys.as_ref()),
-        runs: text_run(stage, parent, &seen),
+        runs: running_config(stage, parent, &observed),
         recovered: pending.record_at(&host.clock.now()),
     })
 }
 
-/// One long effect. `None`: it answers by what is seen later.
+/// Executes one slow effect. Returns `None` if only a later observation shows the result.
 async fn job(
     jobs: &Jobs,
     pending: &Pending,
@@ -349,14 +353,14 @@ async fn job(
     (exchange, turn): (&Exchange, Option<&DaemonTicket>),
 ) -> Option<Event> {
     let (host, stage, parent) = (&jobs.host, &pending.stage, pending.parent.as_deref());
-    let silent = |done: Result<(), String>| {
+    let log_failure = |done: Result<(), String>| {
         if let Err(error) = done {
             tracing::warn!(error, "an action of the stage failed");
         }
         None
     };
     match effect {
-        Effect::RunChecks => Some(Event::Checks(leaves_room(host, stage).and_then(|()| {
+        Effect::RunChecks => Some(Event::Checks(check_watchdog(host, stage).and_then(|()| {
             let joins = stage.course == Course::Start && stage.joining.contains_key(&me);
             if joins { may_join(host, stage) } else { checks(host, pending, me) }
         }))),
@@ -364,7 +368,7 @@ async fn job(
         Effect::WriteBack { over_parent } => {
             Some(written_back(host, pending, (over_parent, exchange)).await)
         }
-        Effect::Lock => Some(Event::Locked(exchange.lock(host, LOCK_MS).await)),
+        Effect::Lock => Some(Event::Locked(exchange.lock(host, LOCK_TIMEOUT_MS).await)),
         Effect::Lay(key) => Some(Event::Laid(exchange.lay(host, pending.keys.as_ref(), key))),
         Effect::TryKey(key) => {
             Some(Event::Laid(exchange.try_key(host, pending.keys.as_ref(), key)))
@@ -377,10 +381,10 @@ async fn job(
         Effect::StartWith(text) => {
             Some(Event::Started(start_with(host, stage, parent, text).await))
         }
-        // Somebody else in the ring would read another key.
+        // A reload would make the other members read a different key.
         Effect::RestoreOwnDisk if stage.exchanges_authkey() && authkey::has_quorum(host) => None,
-        Effect::RestoreOwnDisk => silent(restore_own_disk(host, stage, parent).await),
-        Effect::TakeClusterFile => silent(take_cluster_file(host, stage)),
+        Effect::RestoreOwnDisk => log_failure(restore_own_disk(host, stage, parent).await),
+        Effect::TakeClusterFile => log_failure(take_cluster_file(host, stage)),
         Effect::Persist(_)
         | Effect::Send(_)
         | Effect::StartProbing
@@ -413,7 +417,7 @@ async fn written_back(
     }
 }
 
-/// What a host of `joining` does by itself.
+/// Restarts or joins on a host that the stage lists in `joining`.
 async fn act(
     Jobs { host, key, .. }: &Jobs,
     pending: &Pending,
@@ -432,15 +436,15 @@ async fn act(
     }
 }
 
-/// The checks before a stage, on a member. What is in force must be what the plan starts from, on every
-/// host: a file that a person changed is a reason to plan again, however well all hosts agree on it.
+/// Runs a member's checks before a stage. The active configuration must be the one that the plan
+/// starts from. A manual edit requires a new plan, even if all hosts agree on it.
 fn checks(host: &Host, pending: &Pending, me: NodeId) -> Result<(), String> {
     let stage = &pending.stage;
     let expects = pending.expects.as_ref();
-    let seen = Observation::take(host);
-    parent_is_active(expects, &seen)?;
-    links_are_connected(stage, seen.corosync.as_ref())?;
-    check_excluded_nodes_offline(stage, pending.parent.as_deref(), seen.corosync.as_ref())?;
+    let observed = Observation::take(host);
+    parent_is_active(expects, &observed)?;
+    links_are_connected(stage, observed.corosync.as_ref())?;
+    check_excluded_nodes_offline(stage, pending.parent.as_deref(), observed.corosync.as_ref())?;
     let found = pending.parent.as_ref().map(|text| Digest::of(text.as_bytes()));
     if found != expects.map(|parent| parent.digest) {
         return Err("/etc/pve/corosync.conf was changed just before the stage".to_owned());
@@ -448,31 +452,31 @@ fn checks(host: &Host, pending: &Pending, me: NodeId) -> Result<(), String> {
     match stage.course {
         Course::Write => {
             host.corosync.check(&stage.config.text)?;
-            check_removed_nodes_stopped(stage, seen.corosync.as_ref())?;
+            check_removed_nodes_stopped(stage, observed.corosync.as_ref())?;
             check_removed_nodes_not_needed(host, stage)?;
             if stage.exchanges_authkey() {
                 authkey::set_aside(host, pending.keys.as_ref())?;
             }
             check_new_paths(host, stage, pending.parent.as_deref(), me)
         }
-        // It will start with this text.
+        // This host will restart with the new configuration.
         Course::Restart if stage.joining.contains_key(&me) => {
             host.corosync.check(&stage.config.text)
         }
-        Course::Datacenter => datacenter::checks(pending, &seen),
+        Course::Datacenter => datacenter::checks(pending, &observed),
         Course::Outage => starts_with_both(host, stage),
         Course::Start | Course::Restart | Course::Local => Ok(()),
     }
 }
 
-/// Nobody can ask for help while all are stopped: corosync has to start with what undoes the stage as well,
-/// and the disk has to take a text.
+/// Checks that corosync accepts the new and the rollback configuration, and that the disk is
+/// writable. During a full restart, a host cannot get help from the others.
 fn starts_with_both(host: &Host, stage: &Stage) -> Result<(), String> {
-    let texts = [Some(&stage.config), stage.back.as_ref()];
-    texts.into_iter().flatten().try_for_each(|text| host.corosync.check(&text.text))?;
+    let configs = [Some(&stage.config), stage.back.as_ref()];
+    configs.into_iter().flatten().try_for_each(|text| host.corosync.check(&text.text))?;
     let tried = host.disk.replace(DiskFile::TrialConf, stage.config.text.as_bytes());
     let tried = tried.and_then(|()| host.disk.remove(DiskFile::TrialConf));
-    tried.map_err(|error| format!("the disk takes no corosync.conf: {error}"))
+    tried.map_err(|error| format!("cannot write corosync.conf to the local disk: {error}"))
 }
 
 fn result(outcome: Outcome) -> (StageResult, String) {
@@ -484,7 +488,7 @@ fn result(outcome: Outcome) -> (StageResult, String) {
     }
 }
 
-/// How far a stage without outcome is, in the words of the API.
+/// Converts the protocol's record to the stage result and message that the API reports.
 #[must_use]
 pub fn progress(record: Option<&Record>) -> (StageResult, String) {
     let Some(record) = record else { return (StageResult::Prepared, String::new()) };

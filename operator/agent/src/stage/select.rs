@@ -1,4 +1,4 @@
-//! Which stage this host has to work on. Pure: objects and the ledger in, a decision out.
+//! Chooses the stage that this host works on. A pure function of the API objects and the ledger.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,28 +18,29 @@ pub struct Released {
     pub change: ChangeNumber,
     /// Digest of its plan.
     pub digest: Digest,
-    /// Whose spec asked for it.
+    /// The cluster and spec generation that requested the change.
     pub asked_by: AskedBy,
     /// The stage's number, counted from 1.
     pub number: u32,
     /// The stage.
     pub stage: Stage,
-    /// What is in force before it; `None`: no cluster yet.
+    /// The configuration before the stage. `None` if there is no cluster yet.
     pub parent: Option<Parent>,
     /// High availability is disarmed for this stage, or by it.
     pub disarmed: bool,
-    /// What was sealed for this host.
+    /// The secret that was encrypted for this host.
     pub sealed: Option<String>,
-    /// What a witness issued for this host, in PEM.
+    /// The certificate that the witness issued for this host, in PEM.
     pub certificate: Option<String>,
-    /// When the members stop waiting for the joining host, by that host's clock. An older operator does not set it.
+    /// When the members stop waiting for the joining host, by that host's clock. An older operator
+    /// does not set it.
     pub join_deadline: Option<Timestamp>,
 }
 
 impl Released {
-    /// Why this host must not begin its join at `now`. A joining host cannot ask the members whether the stage still
-    /// runs. Its ledger does not help either if it was disconnected while they rolled the stage back, and the API
-    /// server has been restored from a backup since.
+    /// Why this host must not begin its join at `now`. A joining host cannot ask the members
+    /// whether the stage still runs. Its ledger does not help either if it was disconnected while
+    /// they rolled the stage back, and the API server has been restored from a backup since.
     #[must_use]
     pub fn missed_join(&self, me: &HostName, now: Timestamp) -> Option<String> {
         let joins = self.stage.joining.values().any(|host| host == me);
@@ -52,18 +53,18 @@ impl Released {
     }
 }
 
-/// What there is to do.
+/// The result of [`select`].
 #[derive(Debug, Clone)]
 pub enum Choice {
-    /// Nothing.
+    /// There is nothing to do.
     Nothing,
-    /// A change that this host does not touch, and why.
+    /// This host refuses the change for this reason.
     Refuse(String),
-    /// This stage.
+    /// This host has to run this stage.
     Work(Box<Released>),
 }
 
-/// Takes the highest change of the host's cluster and looks for a stage in it that waits for this host.
+/// Looks for a stage that waits for this host in the newest change of its cluster.
 #[must_use]
 pub fn select(
     me: &HostName,
@@ -83,7 +84,10 @@ pub fn select(
         Admission::New | Admission::Known => {}
         Admission::Older => {
             let highest = ledger.highest;
-            return Choice::Refuse(format!("change {number} is older than {highest}, done here"));
+            return Choice::Refuse(format!(
+                "change {number} is older than change {highest}, which this host has already \
+                 accepted"
+            ));
         }
         Admission::Rewritten => {
             return Choice::Refuse(format!("change {number} was rewritten after it was accepted"));
@@ -95,7 +99,7 @@ pub fn select(
     }
     let (parent, stages) = match plan_stages(&change.spec.plan) {
         Ok(parsed) => parsed,
-        Err(error) => return Choice::Refuse(format!("change {number} is not understood: {error}")),
+        Err(error) => return Choice::Refuse(format!("cannot parse change {number}: {error}")),
     };
     let sealed = status.sealed.into_iter().find(|s| s.host == me.as_str()).map(|s| s.data);
     let certificate = status.certificates.into_iter().find(|c| c.host == me.as_str());
@@ -109,7 +113,7 @@ pub fn select(
     })
 }
 
-/// The highest change of the cluster that a host obeys.
+/// Returns the newest change of the cluster that manages this host.
 #[must_use]
 pub fn newest(
     host: &PveHost,
@@ -125,7 +129,8 @@ pub fn newest(
 
 type PlanHead = (ChangeNumber, Digest, Option<Parent>, AskedBy);
 
-/// The released stage, if it concerns this host and follows on what is done here.
+/// Returns the released stage if it involves this host and the host has confirmed its previous
+/// stage.
 fn pick(me: &HostName, plan: PlanHead, at: (u32, &[Stage]), ledger: &Ledger) -> Option<Released> {
     let (change, digest, parent, asked_by) = plan;
     let (number, stages) = at;
@@ -142,13 +147,13 @@ fn pick(me: &HostName, plan: PlanHead, at: (u32, &[Stage]), ledger: &Ledger) -> 
             usize::try_from(last.stage).ok() == Some(before + 1)
                 && last.result == StageResult::Confirmed
         }
-        // A host that was away while an earlier stage of this change passed takes part again when
-        // the next change starts from what is in force by then.
+        // A host that missed an earlier stage sits out the rest of the change. It takes part again
+        // in the next one.
         (Some(_), None) | (None, Some(_)) => false,
     };
-    let text =
+    let as_parent =
         |stage: &Stage| Parent { version: stage.config.version, digest: stage.config.digest };
-    let parent = index.checked_sub(1).map(|before| text(&stages[before])).or(parent);
+    let parent = index.checked_sub(1).map(|before| as_parent(&stages[before])).or(parent);
     let disarmed = Stage::disarmed_by(&stages[..=index]);
     let stage = stage.clone();
     let (sealed, certificate) = (None, None);

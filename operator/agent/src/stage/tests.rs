@@ -1,4 +1,4 @@
-//! Stages against a host in memory.
+//! Tests of stages on an in-memory host.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -103,7 +103,7 @@ fn form_from(fake: &FakeHost, expects: Option<Parent>) -> Result<(), ActionError
 }
 
 #[test]
-fn a_fresh_host_forms_a_cluster_and_forming_again_changes_nothing() {
+fn creating_a_cluster_is_idempotent() {
     let fake = FakeHost::fresh();
     assert_eq!(form(&fake), Ok(()));
     let key = fake.world().disk[&DiskFile::Authkey].clone();
@@ -114,7 +114,7 @@ fn a_fresh_host_forms_a_cluster_and_forming_again_changes_nothing() {
 }
 
 #[test]
-fn a_host_on_which_forming_fails_is_left_as_it_was() {
+fn failed_cluster_creation_is_rolled_back() {
     for fails in [
         |world: &mut World| world.corosync_starts = false,
         |world: &mut World| world.corosync_ends = true,
@@ -125,22 +125,22 @@ fn a_host_on_which_forming_fails_is_left_as_it_was() {
         fails(&mut fake.world());
         assert!(matches!(form(&fake), Err(ActionError::RolledBack(_))));
         assert_eq!(fake.world().pmxcfs_conf, None);
-        assert!(fake.world().disk.is_empty(), "the key that the stage made is gone as well");
+        assert!(fake.world().disk.is_empty(), "the generated authkey must be removed too");
         assert!(fake.world().pmxcfs_runs && !fake.world().corosync_runs);
     }
 }
 
 #[test]
-fn a_cluster_that_a_person_makes_at_the_same_moment_is_left_alone() {
+fn keeps_a_cluster_that_is_created_manually_at_the_same_time() {
     let fake = FakeHost::fresh();
     fake.world().meanwhile = Some(text(7).into());
     assert!(matches!(form(&fake), Err(ActionError::Failed(_))));
     assert_eq!(fake.world().pmxcfs_conf.as_deref(), Some(text(7).as_bytes()));
 }
 
-/// Its guests have their configuration in there.
+/// The guests' configurations are in /etc/pve.
 #[test]
-fn a_host_whose_agent_was_killed_while_it_formed_gets_its_pmxcfs_back() {
+fn restarts_pmxcfs_after_a_crash_during_cluster_creation() {
     let fake = FakeHost::fresh();
     fake.world().pmxcfs_runs = false;
     assert_eq!(form(&fake), Ok(()));
@@ -152,17 +152,18 @@ fn a_host_whose_agent_was_killed_while_it_formed_gets_its_pmxcfs_back() {
     assert!(world.pmxcfs_runs && !world.local_runs && world.pmxcfs_conf.is_none());
 }
 
-/// The outage: the lock of a host alone is renewed for nobody in a cluster, and the watchdog resets the host.
+/// In a cluster, the LRM lock of the standalone host is not renewed, so the watchdog would reset
+/// the host.
 #[test]
-fn a_host_whose_watchdog_runs_becomes_no_cluster() {
+fn refuses_to_create_a_cluster_while_the_watchdog_runs() {
     let fake = FakeHost::fresh();
     fake.world().ha.lrm_status = Some("{\"state\": \"active\", \"mode\": \"active\"}".to_owned());
-    let Err(ActionError::NotStarted(why)) = form(&fake) else { panic!("it was formed") };
+    let Err(ActionError::NotStarted(why)) = form(&fake) else { panic!("the cluster was created") };
     assert!(why.contains("watchdog"), "{why}");
 }
 
 #[test]
-fn an_authkey_that_was_there_before_outlives_a_failed_forming() {
+fn failed_cluster_creation_keeps_an_existing_authkey() {
     let fake = FakeHost::fresh();
     fake.world().disk.insert(DiskFile::Authkey, b"old".to_vec());
     fake.world().corosync_starts = false;
@@ -171,13 +172,13 @@ fn an_authkey_that_was_there_before_outlives_a_failed_forming() {
 }
 
 #[test]
-fn no_cluster_is_formed_over_another_one() {
+fn refuses_to_create_a_cluster_on_a_member() {
     let fake = FakeHost::member(&text(9));
     assert!(matches!(form(&fake), Err(ActionError::NotStarted(_))));
     assert_eq!(fake.world().pmxcfs_conf.as_deref(), Some(text(9).as_bytes()));
 }
 
-/// A one-member group, its messages delivered back to itself as corosync does.
+/// A group with one member. Its messages are delivered back to it, as corosync does.
 struct SingleMemberGroup {
     fake: FakeHost,
     store: Arc<MemoryStore>,
@@ -205,8 +206,8 @@ impl SingleMemberGroup {
 
     fn turn(&mut self) {
         let agents = std::iter::once(NodeId::try_from(1).unwrap()).collect();
-        let seen = Observation::take(&self.fake.host());
-        self.run.look(&seen, &agents, &mut self.ledger_file).unwrap();
+        let observed = Observation::take(&self.fake.host());
+        self.run.look(&observed, &agents, &mut self.ledger_file).unwrap();
         let sent = std::mem::take(&mut self.fake.world().sent);
         for bytes in sent {
             let message: Message = serde_json::from_slice(&bytes).unwrap();
@@ -229,24 +230,24 @@ impl SingleMemberGroup {
     }
 
     fn result(&mut self) -> StageResult {
-        self.until(|lone| lone.run.outcome.is_some());
+        self.until(|single| single.run.outcome.is_some());
         self.run.outcome.clone().unwrap().0
     }
 }
 
 #[test]
 fn a_write_is_prepared_written_and_confirmed() {
-    let mut lone = SingleMemberGroup::start(FakeHost::member(&text(1)), Arc::default());
-    assert_eq!(lone.result(), StageResult::Confirmed);
-    assert_eq!(lone.fake.world().pmxcfs_conf.as_deref(), Some(text(2).as_bytes()));
+    let mut single = SingleMemberGroup::start(FakeHost::member(&text(1)), Arc::default());
+    assert_eq!(single.result(), StageResult::Confirmed);
+    assert_eq!(single.fake.world().pmxcfs_conf.as_deref(), Some(text(2).as_bytes()));
 }
 
 #[test]
 fn a_crash_after_the_write_is_recovered_to_the_same_outcome() {
-    let mut lone = SingleMemberGroup::start(FakeHost::member(&text(1)), Arc::default());
-    lone.until(|lone| lone.fake.world().pmxcfs_conf.as_deref() == Some(text(2).as_bytes()));
-    let (fake, store) = (lone.fake.clone(), lone.store.clone());
-    drop(lone);
+    let mut single = SingleMemberGroup::start(FakeHost::member(&text(1)), Arc::default());
+    single.until(|single| single.fake.world().pmxcfs_conf.as_deref() == Some(text(2).as_bytes()));
+    let (fake, store) = (single.fake.clone(), single.store.clone());
+    drop(single);
     fake.world().sent.clear();
     let mut again = SingleMemberGroup::start(fake, store);
     assert_eq!(again.result(), StageResult::Confirmed);
@@ -254,31 +255,31 @@ fn a_crash_after_the_write_is_recovered_to_the_same_outcome() {
 }
 
 #[test]
-fn a_file_that_a_person_changed_in_all_places_before_the_stage_is_left_alone() {
-    let mut lone = SingleMemberGroup::start(FakeHost::member(&text(7)), Arc::default());
-    assert_eq!(lone.result(), StageResult::Refused);
-    assert!(lone.run.outcome.as_ref().unwrap().1.contains("not what the change starts from"));
-    assert_eq!(lone.fake.world().pmxcfs_conf.as_deref(), Some(text(7).as_bytes()));
+fn refuses_after_a_manual_edit_of_both_files() {
+    let mut single = SingleMemberGroup::start(FakeHost::member(&text(7)), Arc::default());
+    assert_eq!(single.result(), StageResult::Refused);
+    assert!(single.run.outcome.as_ref().unwrap().1.contains("that the stage starts from"));
+    assert_eq!(single.fake.world().pmxcfs_conf.as_deref(), Some(text(7).as_bytes()));
 }
 
 #[test]
-fn a_file_that_a_person_changed_on_the_way_to_the_disk_is_left_alone() {
+fn refuses_after_a_manual_edit_of_the_local_file() {
     let fake = FakeHost::member(&text(1));
     fake.world().disk.insert(DiskFile::Conf, text(7).into());
     assert_eq!(SingleMemberGroup::start(fake, Arc::default()).result(), StageResult::Refused);
 }
 
 #[test]
-fn a_host_that_waits_for_the_others_gives_up_when_a_person_writes_to_its_disk() {
-    let said = gives_up(stage(Course::Write), |fake| {
+fn prepared_host_aborts_when_its_local_file_is_edited() {
+    let reason = abort_reason(stage(Course::Write), |fake| {
         fake.world().disk.insert(DiskFile::Conf, text(7).into());
     });
-    assert_eq!(said, "n1: /etc/corosync/corosync.conf was changed after the checks");
+    assert_eq!(reason, "n1: /etc/corosync/corosync.conf was changed after the checks");
 }
 
-/// Its vote would be taken while it votes.
+/// The stage would remove the vote of a node that is using it.
 #[test]
-fn a_host_that_waits_for_the_others_gives_up_when_a_dead_machine_is_switched_on() {
+fn prepared_host_aborts_when_a_dead_node_comes_online() {
     let dead = NodeId::try_from(4).unwrap();
     let gone = Tombstone {
         name: "n4".parse().unwrap(),
@@ -289,61 +290,61 @@ fn a_host_that_waits_for_the_others_gives_up_when_a_dead_machine_is_switched_on(
     };
     let mut drops = stage(Course::Write);
     drops.actions.insert("n1".parse().unwrap(), vec![Action::Bury(gone)]);
-    let said = gives_up(drops, |fake| {
+    let reason = abort_reason(drops, |fake| {
         fake.world().links.insert((dead, 0.try_into().unwrap()), true);
     });
-    assert_eq!(said, "n1: n4 is to be taken off the list and still runs");
+    assert_eq!(reason, "n1: cannot remove n4 from the nodelist because it is still running");
 }
 
-/// What a host says that is prepared for a stage of three when this happens to it.
-fn gives_up(mut three: Stage, happens: impl FnOnce(&FakeHost)) -> String {
+/// Prepares a three-node stage, applies `happens`, and returns the host's reason for aborting.
+fn abort_reason(mut three: Stage, happens: impl FnOnce(&FakeHost)) -> String {
     for id in [2, 3] {
         three.group.insert(NodeId::try_from(id).unwrap(), format!("n{id}").parse().unwrap());
     }
-    let mut lone = SingleMemberGroup::begin(FakeHost::member(&text(1)), Arc::default(), three);
-    let phase = |lone: &SingleMemberGroup| {
-        let pending = lone.ledger_file.ledger().pending.as_ref();
+    let mut single = SingleMemberGroup::begin(FakeHost::member(&text(1)), Arc::default(), three);
+    let phase = |single: &SingleMemberGroup| {
+        let pending = single.ledger_file.ledger().pending.as_ref();
         pending.and_then(|pending| Some(pending.record.as_ref()?.phase.clone()))
     };
-    lone.until(|lone| matches!(phase(lone), Some(Phase::Prepared { .. })));
-    lone.turn();
-    assert!(matches!(phase(&lone), Some(Phase::Prepared { .. })), "it waits for the others");
-    happens(&lone.fake);
-    lone.turn();
-    match phase(&lone) {
+    single.until(|single| matches!(phase(single), Some(Phase::Prepared { .. })));
+    single.turn();
+    assert!(matches!(phase(&single), Some(Phase::Prepared { .. })), "it waits for the others");
+    happens(&single.fake);
+    single.turn();
+    match phase(&single) {
         Some(Phase::GaveUp { sentence }) => sentence,
-        other => panic!("{other:?}: {:?}", lone.ledger_file),
+        other => panic!("{other:?}: {:?}", single.ledger_file),
     }
 }
 
 #[test]
-fn a_cluster_is_formed_only_where_the_plan_says_that_there_is_none() {
+fn refuses_to_create_a_cluster_if_the_plan_has_a_parent() {
     let fake = FakeHost::fresh();
     assert!(matches!(form_from(&fake, Some(parent())), Err(ActionError::NotStarted(_))));
     assert!(fake.world().disk.is_empty());
 }
 
 #[test]
-fn a_lock_that_somebody_else_keeps_lets_nothing_be_written() {
+fn nothing_is_written_while_another_program_has_the_lock() {
     let fake = FakeHost::member(&text(1));
     fake.world().foreign_lock = true;
-    let mut lone = SingleMemberGroup::start(fake, Arc::default());
+    let mut single = SingleMemberGroup::start(fake, Arc::default());
     for _ in 0..100 {
-        lone.turn();
+        single.turn();
     }
-    assert_eq!(lone.fake.world().pmxcfs_conf.as_deref(), Some(text(1).as_bytes()));
-    assert_ne!(lone.run.outcome.as_ref().map(|outcome| outcome.0), Some(StageResult::Confirmed));
+    assert_eq!(single.fake.world().pmxcfs_conf.as_deref(), Some(text(1).as_bytes()));
+    assert_ne!(single.run.outcome.as_ref().map(|outcome| outcome.0), Some(StageResult::Confirmed));
 }
 
-/// The only member, whose /etc/pve has the stage's text.
-fn strayed(disk: &str, running: &str) -> FakeHost {
+/// The only member. /etc/pve has the stage's configuration, and the disk and the daemon have these.
+fn drifted(disk: &str, running: &str) -> FakeHost {
     let fake = FakeHost::member(&text(2));
     fake.world().disk.insert(DiskFile::Conf, disk.into());
     fake.world().running = Some(running.to_owned());
     fake
 }
 
-fn put_right(fake: &FakeHost, action: Action) -> Result<(), ActionError> {
+fn repair(fake: &FakeHost, action: Action) -> Result<(), ActionError> {
     with_task(fake, &pending(fake, stage(Course::Local), Some(parent())), |task| {
         block_on(run_actions(&fake.host(), task, &[action])).map(|_| ())
     })
@@ -354,67 +355,67 @@ fn on_disk(fake: &FakeHost) -> String {
 }
 
 #[test]
-fn an_edited_disk_goes_back_to_what_etc_pve_has_and_the_daemon_is_left_alone() {
-    let fake = strayed(&text(900), &text(2));
-    assert_eq!(put_right(&fake, Action::RefreshStaleConfig {}), Ok(()));
+fn refresh_restores_the_local_file_without_a_reload() {
+    let fake = drifted(&text(900), &text(2));
+    assert_eq!(repair(&fake, Action::RefreshStaleConfig {}), Ok(()));
     assert_eq!(on_disk(&fake), text(2));
-    assert_eq!(put_right(&fake, Action::RefreshStaleConfig {}), Ok(()));
+    assert_eq!(repair(&fake, Action::RefreshStaleConfig {}), Ok(()));
     let world = fake.world();
     assert_eq!((world.running.as_ref(), world.reloads), (Some(&text(2)), 0));
 }
 
 #[test]
-fn an_edited_disk_is_not_touched_while_somebody_else_writes_or_has_written() {
-    let held = strayed(&text(900), &text(2));
+fn refresh_is_refused_during_or_after_another_write() {
+    let held = drifted(&text(900), &text(2));
     held.world().foreign_lock = true;
-    let faster = strayed(&text(900), &text(2));
+    let faster = drifted(&text(900), &text(2));
     faster.world().meanwhile = Some(text(5).into());
     for fake in [held, faster] {
-        let ended = put_right(&fake, Action::RefreshStaleConfig {});
+        let ended = repair(&fake, Action::RefreshStaleConfig {});
         assert!(matches!(ended, Err(ActionError::NotStarted(_))), "{ended:?}");
         assert_eq!(on_disk(&fake), text(900));
     }
 }
 
 #[test]
-fn a_daemon_that_runs_something_else_reads_its_file_and_one_that_does_not_is_left_alone() {
+fn reloads_only_a_daemon_that_has_drifted() {
     let edited = text(2).replace("version: 2\n}", "version: 2\n  token: 9000\n}");
     for running in [text(900), edited] {
-        let fake = strayed(&text(2), &running);
-        assert_eq!(put_right(&fake, Action::Reload {}), Ok(()));
+        let fake = drifted(&text(2), &running);
+        assert_eq!(repair(&fake, Action::Reload {}), Ok(()));
         assert_eq!(fake.world().running, Some(text(2)));
         let reloads = fake.world().reloads;
-        assert_eq!(put_right(&fake, Action::Reload {}), Ok(()));
+        assert_eq!(repair(&fake, Action::Reload {}), Ok(()));
         assert_eq!(fake.world().reloads, reloads);
     }
 }
 
 #[test]
-fn no_daemon_reads_a_disk_that_is_still_wrong() {
-    let fake = strayed(&text(900), &text(1));
-    assert!(matches!(put_right(&fake, Action::Reload {}), Err(ActionError::NotStarted(_))));
+fn refuses_to_reload_a_local_file_that_has_drifted() {
+    let fake = drifted(&text(900), &text(1));
+    assert!(matches!(repair(&fake, Action::Reload {}), Err(ActionError::NotStarted(_))));
     assert_eq!(fake.world().running, Some(text(1)));
 }
 
 #[test]
-fn a_daemon_that_does_not_take_its_file_ends_the_stage_with_the_key() {
-    let fake = strayed(&text(2), &text(1));
+fn ignored_reload_is_reported_with_the_differing_key() {
+    let fake = drifted(&text(2), &text(1));
     fake.world().refuses_reload = true;
-    let ended = put_right(&fake, Action::Reload {});
+    let ended = repair(&fake, Action::Reload {});
     assert!(
         matches!(&ended, Err(ActionError::RolledBack(why)) if why.contains("config_version")),
         "{ended:?}"
     );
 }
 
-/// A member that restarts with the text in force, and goes back to another one.
+/// A stage that restarts with the active configuration and has a different one for the rollback.
 fn restarting(fake: &FakeHost) -> Pending {
     let stage = Stage { config: conf(1), back: Some(conf(3)), ..stage(Course::Restart) };
     pending(fake, stage, Some(parent()))
 }
 
 #[test]
-fn a_restart_starts_another_daemon_once_even_when_the_agent_ends_in_between() {
+fn restart_is_not_repeated_after_an_agent_crash() {
     let fake = FakeHost::member(&text(1));
     let pending = restarting(&fake);
     for _ in 0..2 {
@@ -424,9 +425,10 @@ fn a_restart_starts_another_daemon_once_even_when_the_agent_ends_in_between() {
     }
 }
 
-/// The outage: the others are content before the host has stopped, and nobody undoes it when it does not come back.
+/// Otherwise the others could commit before the host has stopped, and a failed restart would not be
+/// rolled back.
 #[test]
-fn a_restart_holds_when_another_daemon_runs_and_not_before() {
+fn restart_is_verified_only_by_a_new_daemon() {
     let fake = FakeHost::member(&text(1));
     let mut pending = restarting(&fake);
     let me = NodeId::try_from(1).unwrap();
@@ -438,36 +440,36 @@ fn a_restart_holds_when_another_daemon_runs_and_not_before() {
 }
 
 #[test]
-fn a_restart_that_ends_in_the_old_daemon_or_none_is_none() {
+fn restart_fails_when_corosync_exits() {
     let fake = FakeHost::member(&text(1));
     let pending = restarting(&fake);
     fake.world().corosync_ends = true;
     with_task(&fake, &pending, |task| {
         assert_eq!(
             block_on(restart(&fake.host(), task)).unwrap_err(),
-            "corosync ended after it was started"
+            "corosync exited after it was started"
         );
     });
 }
 
-async fn undone(fake: &FakeHost, pending: &Pending) -> Result<(), String> {
+async fn roll_back(fake: &FakeHost, pending: &Pending) -> Result<(), String> {
     start_with(&fake.host(), &pending.stage, pending.parent.as_deref(), WhichConfig::Back).await
 }
 
 #[test]
-fn a_member_that_does_not_come_back_starts_with_the_old_text() {
+fn failed_restart_starts_with_the_rollback_configuration() {
     let fake = FakeHost::member(&text(1));
     let pending = restarting(&fake);
     fake.world().corosync_starts = false;
     with_task(&fake, &pending, |task| block_on(restart(&fake.host(), task)).unwrap_err());
     fake.world().corosync_starts = true;
-    block_on(undone(&fake, &pending)).unwrap();
+    block_on(roll_back(&fake, &pending)).unwrap();
     assert_eq!(fake.world().disk[&DiskFile::Conf], text(3).as_bytes());
     assert!(fake.world().corosync_runs && fake.world().running == Some(text(3)));
 }
 
 #[test]
-fn a_daemon_that_the_others_have_outrun_starts_with_the_text_that_undoes_the_stage() {
+fn outdated_corosync_is_started_with_the_rollback_configuration() {
     let restored = |idle: Option<Idle>| {
         let fake = FakeHost::member(&text(2));
         (fake.world().corosync_runs, fake.world().idle) = (false, idle);
@@ -475,26 +477,26 @@ fn a_daemon_that_the_others_have_outrun_starts_with_the_text_that_undoes_the_sta
         let runs = fake.world().corosync_runs;
         (done.is_ok() && runs, on_disk(&fake))
     };
-    let outrun = Idle::Outrun { theirs: 3, mine: 2 };
-    assert_eq!(restored(Some(outrun)), (true, text(3)));
-    assert_eq!(restored(None), (false, text(3)), "what a person has stopped stays so");
+    let outdated = Idle::Outrun { theirs: 3, mine: 2 };
+    assert_eq!(restored(Some(outdated)), (true, text(3)));
+    assert_eq!(restored(None), (false, text(3)), "a manual stop must be respected");
 }
 
 #[test]
-fn a_host_that_is_alone_keeps_the_newer_text_that_it_was_booted_with() {
+fn isolated_rollback_keeps_a_newer_local_file() {
     let fake = FakeHost::member(&text(1));
     fake.world().disk.insert(DiskFile::Conf, text(9).into());
     let (host, stage, parent) = (fake.host(), stage(Course::Write), text(1));
     assert!(block_on(restore_own_disk(&host, &stage, Some(&parent))).is_err());
-    assert_eq!(places(&fake), [1, 9, 1].map(|version| Some(text(version))), "nor reloaded");
+    assert_eq!(places(&fake), [1, 9, 1].map(|version| Some(text(version))), "no reload either");
 }
 
 #[test]
-fn a_file_that_a_person_put_on_the_disk_meanwhile_survives_the_undoing_of_a_restart() {
+fn restart_rollback_keeps_a_manually_edited_file() {
     let fake = FakeHost::member(&text(1));
     let pending = restarting(&fake);
     fake.world().disk.insert(DiskFile::Conf, text(9).into());
-    assert!(block_on(undone(&fake, &pending)).is_err());
+    assert!(block_on(roll_back(&fake, &pending)).is_err());
     assert_eq!(fake.world().disk[&DiskFile::Conf], text(9).as_bytes());
     assert_eq!(fake.world().started, Some(1));
 }
@@ -503,7 +505,7 @@ fn outage(fake: FakeHost, store: Arc<MemoryStore>) -> SingleMemberGroup {
     SingleMemberGroup::begin(fake, store, stage(Course::Outage))
 }
 
-/// The texts in /etc/pve, on the disk and in the daemon.
+/// The configurations in /etc/pve, on the local disk and in the daemon.
 fn places(fake: &FakeHost) -> [Option<String>; 3] {
     let world = fake.world();
     let text = |bytes: &Vec<u8>| String::from_utf8(bytes.clone()).unwrap();
@@ -519,22 +521,22 @@ fn everywhere(version: u64) -> [Option<String>; 3] {
 }
 
 #[test]
-fn in_an_outage_the_daemon_starts_with_the_new_text_and_etc_pve_gets_it_at_the_end() {
-    let mut lone = outage(FakeHost::member(&text(1)), Arc::default());
-    lone.until(|lone| lone.fake.world().started == Some(2));
-    assert_eq!(lone.result(), StageResult::Confirmed);
-    assert_eq!(places(&lone.fake), everywhere(2));
-    assert!(!lone.fake.world().disk.contains_key(&DiskFile::TrialConf));
-    assert_eq!(lone.fake.world().started, Some(2), "once");
+fn full_restart_writes_etc_pve_last() {
+    let mut single = outage(FakeHost::member(&text(1)), Arc::default());
+    single.until(|single| single.fake.world().started == Some(2));
+    assert_eq!(single.result(), StageResult::Confirmed);
+    assert_eq!(places(&single.fake), everywhere(2));
+    assert!(!single.fake.world().disk.contains_key(&DiskFile::TrialConf));
+    assert_eq!(single.fake.world().started, Some(2), "once");
 }
 
 #[test]
-fn an_agent_that_ends_in_an_outage_goes_on_with_it() {
-    let mut lone = outage(FakeHost::member(&text(1)), Arc::default());
-    lone.fake.world().corosync_starts = false;
-    lone.until(|lone| !lone.fake.world().corosync_runs);
-    let (fake, store) = (lone.fake.clone(), lone.store.clone());
-    drop(lone);
+fn full_restart_resumes_after_an_agent_crash() {
+    let mut single = outage(FakeHost::member(&text(1)), Arc::default());
+    single.fake.world().corosync_starts = false;
+    single.until(|single| !single.fake.world().corosync_runs);
+    let (fake, store) = (single.fake.clone(), single.store.clone());
+    drop(single);
     fake.world().sent.clear();
     fake.world().corosync_starts = true;
     let mut again = outage(fake, store);
@@ -543,32 +545,32 @@ fn an_agent_that_ends_in_an_outage_goes_on_with_it() {
 }
 
 #[test]
-fn a_daemon_that_does_not_start_with_the_new_text_starts_with_the_old_one_by_itself() {
+fn full_restart_rolls_back_when_corosync_does_not_start() {
     let fake = FakeHost::member(&text(1));
     fake.world().starts_not_with = Some(text(2));
-    let mut lone = outage(fake, Arc::default());
-    assert_eq!(lone.result(), StageResult::RolledBack);
-    assert_eq!(places(&lone.fake), everywhere(3));
+    let mut single = outage(fake, Arc::default());
+    assert_eq!(single.result(), StageResult::RolledBack);
+    assert_eq!(places(&single.fake), everywhere(3));
 }
 
 #[test]
-fn an_outage_begins_only_where_the_text_and_the_disk_are_right() {
-    for (spoil, why) in [
+fn full_restart_requires_a_valid_configuration_and_a_writable_disk() {
+    for (fault, why) in [
         ((|world| world.refuses_conf = true) as fn(&mut World), "corosync says no"),
-        (|world| world.disk_is_full = true, "the disk takes no corosync.conf"),
+        (|world| world.disk_is_full = true, "cannot write corosync.conf to the local disk"),
     ] {
         let fake = FakeHost::member(&text(1));
-        spoil(&mut fake.world());
-        let mut lone = outage(fake, Arc::default());
-        assert_eq!(lone.result(), StageResult::Refused);
-        let said = lone.run.outcome.clone().unwrap().1;
-        assert!(said.contains(why), "{said}");
-        assert_eq!((places(&lone.fake), lone.fake.world().started), (everywhere(1), Some(1)));
+        fault(&mut fake.world());
+        let mut single = outage(fake, Arc::default());
+        assert_eq!(single.result(), StageResult::Refused);
+        let reason = single.run.outcome.clone().unwrap().1;
+        assert!(reason.contains(why), "{reason}");
+        assert_eq!((places(&single.fake), single.fake.world().started), (everywhere(1), Some(1)));
     }
 }
 
 #[test]
-fn no_host_stays_down_because_its_disk_takes_no_text() {
+fn corosync_is_started_even_if_the_disk_is_full() {
     let fake = FakeHost::member(&text(1));
     fake.world().disk_is_full = true;
     let stage = stage(Course::Outage);
@@ -577,14 +579,14 @@ fn no_host_stays_down_because_its_disk_takes_no_text() {
 }
 
 #[test]
-fn what_a_person_put_on_the_disk_is_not_replaced_in_an_outage() {
+fn full_restart_keeps_a_manually_edited_file() {
     let fake = FakeHost::member(&text(1));
     fake.world().disk.insert(DiskFile::Conf, text(9).into());
     let stage = stage(Course::Outage);
     assert!(block_on(start_with(&fake.host(), &stage, Some(&text(1)), WhichConfig::New)).is_err());
     assert_eq!(fake.world().disk[&DiskFile::Conf], text(9).as_bytes());
-    assert_eq!(fake.world().started, Some(1), "not even stopped");
+    assert_eq!(fake.world().started, Some(1), "corosync must not be stopped");
     fake.world().corosync_runs = false;
     assert!(block_on(start_with(&fake.host(), &stage, Some(&text(1)), WhichConfig::New)).is_err());
-    assert!(fake.world().corosync_runs, "it does not stay down for that");
+    assert!(fake.world().corosync_runs, "a stopped corosync must still be started");
 }

@@ -1,11 +1,11 @@
-//! Who gets the authkey, and who does not.
+//! Which hosts may receive the authkey.
 
 use pvecm_core::ids::HostName;
 
 use super::*;
 
 #[test]
-fn no_secret_is_sealed_when_another_file_than_the_plans_is_in_force() {
+fn authkey_is_not_sent_when_the_configuration_differs_from_the_plan() {
     let seal_on = |fake: FakeHost| {
         fake.world().disk.insert(DiskFile::Authkey, b"secret".to_vec());
         with_task(&fake, &pending(&fake, stage(Course::Local), Some(parent())), |task| {
@@ -18,9 +18,9 @@ fn no_secret_is_sealed_when_another_file_than_the_plans_is_in_force() {
     assert!(matches!(seal_on(FakeHost::member(&text(7))), Err(ActionError::NotStarted(_))));
 }
 
-/// One that is not listed was never a member, or has left: another machine may have its name by now.
+/// An unlisted host is new or was removed, so a different machine may have its name by now.
 #[test]
-fn no_secret_is_sealed_to_another_key_than_before_for_a_host_that_is_listed() {
+fn authkey_is_not_sent_to_a_listed_host_whose_key_changed() {
     let ConfText { version, digest, text } = leaving::listing(1, &[1, 2]);
     let seal_for = |to: &str, others: &[u32]| {
         let fake = FakeHost::member(&text);

@@ -1,4 +1,4 @@
-//! The exchange of the authkey, on one host whose daemon reads its key with every reload.
+//! Authkey rotation on a single host, whose corosync reads the key at every reload.
 
 use super::*;
 use crate::ports::Corosync;
@@ -10,7 +10,7 @@ fn exchange_stage() -> Stage {
     Stage { actions: [("n1".parse().unwrap(), exchange)].into(), ..stage(Course::Write) }
 }
 
-/// A member with its key, and a new one beside it.
+/// A member with an active and a staged key.
 fn ready() -> (FakeHost, Vec<u8>) {
     let fake = FakeHost::member(&text(1));
     fake.world().disk.insert(DiskFile::Authkey, OLD.into());
@@ -37,7 +37,7 @@ fn copies(fake: &FakeHost) -> Vec<DiskFile> {
 }
 
 #[test]
-fn a_new_key_lies_beside_the_old_one_and_is_sealed_for_each_receiver_alone() {
+fn new_key_is_staged_and_encrypted_for_each_receiver() {
     let fake = FakeHost::member(&text(1));
     fake.world().disk.insert(DiskFile::Authkey, OLD.into());
     let others = [(); 2].map(|()| SealingKey::open(&MemoryStore::default()).unwrap());
@@ -58,7 +58,7 @@ fn a_new_key_lies_beside_the_old_one_and_is_sealed_for_each_receiver_alone() {
 }
 
 #[test]
-fn no_new_key_is_made_for_a_host_whose_sealing_key_is_another_one_than_before() {
+fn no_key_is_generated_when_a_receivers_encryption_key_changed() {
     let fake = FakeHost::member(&text(1));
     let pending = pending(&fake, stage(Course::Local), Some(parent()));
     let receivers = BTreeMap::from([("n2".parse().unwrap(), "age1new".to_owned())]);
@@ -73,7 +73,7 @@ fn no_new_key_is_made_for_a_host_whose_sealing_key_is_another_one_than_before() 
 }
 
 #[test]
-fn a_key_that_was_sealed_for_this_host_lies_beside_the_one_in_force() {
+fn received_key_is_staged_next_to_the_active_one() {
     let fake = FakeHost::member(&text(1));
     fake.world().disk.insert(DiskFile::Authkey, OLD.into());
     let pending = pending(&fake, stage(Course::Local), Some(parent()));
@@ -85,34 +85,33 @@ fn a_key_that_was_sealed_for_this_host_lies_beside_the_one_in_force() {
 }
 
 #[test]
-fn the_daemon_runs_the_new_key_in_the_end_and_no_copy_is_left() {
+fn rotation_activates_the_new_key_and_deletes_the_copies() {
     let (fake, new) = ready();
-    let mut lone = start(fake, Arc::default());
-    assert_eq!(lone.result(), StageResult::Confirmed);
-    assert_eq!(lone.fake.world().daemon_key.as_ref(), Some(&new));
-    assert_eq!(key(&lone.fake), new);
-    assert!(copies(&lone.fake).is_empty());
+    let mut single = start(fake, Arc::default());
+    assert_eq!(single.result(), StageResult::Confirmed);
+    assert_eq!(single.fake.world().daemon_key.as_ref(), Some(&new));
+    assert_eq!(key(&single.fake), new);
+    assert!(copies(&single.fake).is_empty());
 }
 
 #[test]
-fn an_agent_that_is_killed_at_any_moment_ends_the_exchange_with_one_key_on_disk_and_in_the_daemon()
-{
+fn crash_at_any_point_leaves_the_same_key_on_disk_and_in_the_daemon() {
     let mut ends = BTreeMap::new();
     for turns in 0..60 {
         let (fake, new) = ready();
         let store: Arc<MemoryStore> = Arc::default();
-        let mut lone = start(fake, store.clone());
+        let mut single = start(fake, store.clone());
         for _ in 0..turns {
-            lone.turn();
+            single.turn();
         }
-        let fake = lone.fake.clone();
-        drop(lone);
+        let fake = single.fake.clone();
+        drop(single);
         fake.world().sent.clear();
         let mut again = start(fake, store);
         let result = again.result();
-        let wanted = if result == StageResult::Confirmed { new } else { OLD.to_vec() };
-        assert_eq!(again.fake.world().daemon_key.as_ref(), Some(&wanted), "{turns}");
-        assert_eq!(key(&again.fake), wanted, "{turns}");
+        let expected = if result == StageResult::Confirmed { new } else { OLD.to_vec() };
+        assert_eq!(again.fake.world().daemon_key.as_ref(), Some(&expected), "{turns}");
+        assert_eq!(key(&again.fake), expected, "{turns}");
         assert!(copies(&again.fake).is_empty(), "{turns}");
         *ends.entry(format!("{result:?}")).or_insert(0) += 1;
     }
@@ -120,34 +119,34 @@ fn an_agent_that_is_killed_at_any_moment_ends_the_exchange_with_one_key_on_disk_
 }
 
 #[test]
-fn a_disk_that_takes_no_key_leaves_everything_as_it_was() {
+fn rolls_back_when_the_key_cannot_be_written() {
     let (fake, _) = ready();
     fake.world().refuses_key = true;
     let reloads = fake.world().reloads;
-    let mut lone = start(fake, Arc::default());
-    assert_eq!(lone.result(), StageResult::RolledBack);
-    assert_eq!(key(&lone.fake), OLD);
-    assert_eq!(lone.fake.world().reloads, reloads, "nobody read a key meanwhile");
-    assert!(copies(&lone.fake).is_empty());
+    let mut single = start(fake, Arc::default());
+    assert_eq!(single.result(), StageResult::RolledBack);
+    assert_eq!(key(&single.fake), OLD);
+    assert_eq!(single.fake.world().reloads, reloads, "corosync must not reload");
+    assert!(copies(&single.fake).is_empty());
 }
 
 #[test]
-fn an_exchange_without_a_new_key_or_with_a_lock_that_somebody_keeps_does_not_begin() {
+fn rotation_requires_a_staged_key_and_the_lock() {
     let (missing, _) = ready();
     missing.world().disk.remove(&DiskFile::NewAuthkey);
     let (held, _) = ready();
     held.world().foreign_lock = true;
     for fake in [missing, held] {
-        let mut lone = start(fake, Arc::default());
-        assert_eq!(lone.result(), StageResult::Refused);
-        assert_eq!(key(&lone.fake), OLD);
-        assert_eq!(lone.fake.world().pmxcfs_conf.as_deref(), Some(text(1).as_bytes()));
-        assert!(copies(&lone.fake).is_empty());
+        let mut single = start(fake, Arc::default());
+        assert_eq!(single.result(), StageResult::Refused);
+        assert_eq!(key(&single.fake), OLD);
+        assert_eq!(single.fake.world().pmxcfs_conf.as_deref(), Some(text(1).as_bytes()));
+        assert!(copies(&single.fake).is_empty());
     }
 }
 
 #[test]
-fn a_key_that_somebody_put_there_meanwhile_is_not_replaced() {
+fn manually_replaced_key_is_not_overwritten() {
     let (fake, _) = ready();
     let before = pending(&fake, exchange_stage(), Some(parent()));
     fake.world().disk.insert(DiskFile::Authkey, b"by hand".to_vec());
@@ -157,26 +156,29 @@ fn a_key_that_somebody_put_there_meanwhile_is_not_replaced() {
 }
 
 #[test]
-fn the_new_key_counts_as_taken_only_when_every_link_has_outlived_the_exchange() {
+fn new_key_is_verified_only_after_the_ping_timeout() {
     let (fake, new) = ready();
     let probes = vec![pvecm_core::change::Probe::AuthkeyTaken {}];
     let pending = pending(&fake, Stage { probes, ..exchange_stage() }, Some(parent()));
-    let mut seen = Observation::take(&fake.host());
+    let mut observed = Observation::take(&fake.host());
     let timeout = ("runtime.config.totem.interface.0.knet_ping_timeout", "1500");
-    let values = Arc::make_mut(&mut seen.corosync.as_mut().unwrap().values);
+    let values = Arc::make_mut(&mut observed.corosync.as_mut().unwrap().values);
     values.insert(timeout.0.to_owned(), timeout.1.to_owned());
     let mut proof = authkey::Proof::default();
-    assert!(proof.judge(&pending, &seen, (Ok(()), 0)).is_err(), "the old key lies there");
-    seen.authkey = Some(pvecm_core::ids::Fingerprint::of(&new));
-    assert!(proof.judge(&pending, &seen, (Ok(()), 1_000)).is_err());
-    assert!(proof.judge(&pending, &seen, (Ok(()), 2_499)).is_err());
-    assert!(proof.judge(&pending, &seen, (Err("a link is down".to_owned()), 2_450)).is_err());
-    assert!(proof.judge(&pending, &seen, (Ok(()), 2_500)).is_err(), "it begins anew");
-    assert_eq!(proof.judge(&pending, &seen, (Ok(()), 4_000)), Ok(()));
+    assert!(
+        proof.judge(&pending, &observed, (Ok(()), 0)).is_err(),
+        "the old key is still installed"
+    );
+    observed.authkey = Some(pvecm_core::ids::Fingerprint::of(&new));
+    assert!(proof.judge(&pending, &observed, (Ok(()), 1_000)).is_err());
+    assert!(proof.judge(&pending, &observed, (Ok(()), 2_499)).is_err());
+    assert!(proof.judge(&pending, &observed, (Err("a link is down".to_owned()), 2_450)).is_err());
+    assert!(proof.judge(&pending, &observed, (Ok(()), 2_500)).is_err(), "the wait starts again");
+    assert_eq!(proof.judge(&pending, &observed, (Ok(()), 4_000)), Ok(()));
 }
 
 #[test]
-fn a_lock_that_was_given_back_before_it_was_taken_is_not_kept() {
+fn lock_acquired_after_its_release_is_dropped() {
     let (fake, _) = ready();
     let exchange = authkey::Exchange::default();
     exchange.want_lock();
@@ -189,7 +191,7 @@ fn a_lock_that_was_given_back_before_it_was_taken_is_not_kept() {
 }
 
 #[test]
-fn a_key_of_another_hand_counts_as_neither_of_the_two() {
+fn unknown_key_is_neither_old_nor_new() {
     let (fake, new) = ready();
     let kept = authkey::laid(&fake.host());
     let lies = || authkey::lying(&fake.host(), kept.as_ref()).unwrap().lies;

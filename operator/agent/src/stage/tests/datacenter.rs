@@ -1,4 +1,4 @@
-//! datacenter.cfg: what is written, over what, and how it is undone.
+//! Writing datacenter.cfg and rolling it back.
 
 use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer, TransferType};
 use pvecm_core::ids::Digest;
@@ -25,11 +25,11 @@ fn changing(parent: &str) -> Stage {
 fn member() -> FakeHost {
     let fake = FakeHost::member(&text(1));
     fake.world().datacenter = OLD.into();
-    fake.world().cards = ["10.50.0.1/24", "10.2.0.1/24"].map(card).into();
+    fake.world().cards = ["10.50.0.1/24", "10.2.0.1/24"].map(interface_address).into();
     fake
 }
 
-fn card(cidr: &str) -> InterfaceAddress {
+fn interface_address(cidr: &str) -> InterfaceAddress {
     InterfaceAddress { interface: "eth1".to_owned(), cidr: cidr.to_owned() }
 }
 
@@ -46,30 +46,30 @@ fn checked(fake: &FakeHost, pending: &Pending) -> Result<(), String> {
 }
 
 #[test]
-fn a_stage_is_confirmed_when_the_new_file_is_read_and_every_other_byte_is_as_it_was() {
-    let mut lone = SingleMemberGroup::begin(member(), Arc::default(), changing(OLD));
-    assert_eq!(lone.result(), StageResult::Confirmed);
-    assert_eq!(file(&lone.fake), NEW);
-    assert_eq!(lone.fake.world().reloads, 0, "no daemon is touched");
-    assert_eq!(lone.fake.world().pmxcfs_conf.as_deref(), Some(text(1).as_bytes()));
+fn write_is_confirmed_and_keeps_all_other_bytes() {
+    let mut single = SingleMemberGroup::begin(member(), Arc::default(), changing(OLD));
+    assert_eq!(single.result(), StageResult::Confirmed);
+    assert_eq!(file(&single.fake), NEW);
+    assert_eq!(single.fake.world().reloads, 0, "no daemon is touched");
+    assert_eq!(single.fake.world().pmxcfs_conf.as_deref(), Some(text(1).as_bytes()));
 }
 
 #[test]
-fn an_agent_that_is_killed_at_any_moment_leaves_one_of_the_two_files() {
+fn crash_at_any_point_leaves_the_old_or_the_new_file() {
     let mut ends = BTreeMap::new();
     for turns in 0..40 {
         let store: Arc<MemoryStore> = Arc::default();
-        let mut lone = SingleMemberGroup::begin(member(), store.clone(), changing(OLD));
+        let mut single = SingleMemberGroup::begin(member(), store.clone(), changing(OLD));
         for _ in 0..turns {
-            lone.turn();
+            single.turn();
         }
-        let fake = lone.fake.clone();
-        drop(lone);
+        let fake = single.fake.clone();
+        drop(single);
         fake.world().sent.clear();
         let mut again = SingleMemberGroup::begin(fake, store, changing(OLD));
         let result = again.result();
-        let wanted = if result == StageResult::Confirmed { NEW } else { OLD };
-        assert_eq!(file(&again.fake), wanted, "{turns}: {result:?}");
+        let expected = if result == StageResult::Confirmed { NEW } else { OLD };
+        assert_eq!(file(&again.fake), expected, "{turns}: {result:?}");
         *ends.entry(format!("{result:?}")).or_insert(0) += 1;
     }
     assert!(ends.contains_key("Confirmed"), "{ends:?}");
@@ -77,12 +77,12 @@ fn an_agent_that_is_killed_at_any_moment_leaves_one_of_the_two_files() {
 
 /// The web interface writes this file at any time.
 #[test]
-fn what_a_person_writes_while_the_lock_is_waited_for_stays() {
+fn keeps_a_manual_edit_made_while_waiting_for_the_lock() {
     let fake = member();
     let pending = ready(&fake);
     fake.world().datacenter_meanwhile = Some(BY_HAND.into());
     let failed = block_on(write(&fake.host(), &pending));
-    assert_eq!(failed.unwrap_err(), "/etc/pve/datacenter.cfg was changed by somebody else");
+    assert_eq!(failed.unwrap_err(), "/etc/pve/datacenter.cfg was changed outside the operator");
     assert_eq!(file(&fake), BY_HAND);
     fake.world().datacenter = NEW.into();
     fake.world().datacenter_meanwhile = Some(BY_HAND.into());
@@ -91,7 +91,7 @@ fn what_a_person_writes_while_the_lock_is_waited_for_stays() {
 }
 
 #[test]
-fn the_old_bytes_go_back_over_the_new_ones_and_a_second_time_there_is_nothing_to_do() {
+fn write_and_rollback_are_idempotent() {
     let fake = member();
     let pending = ready(&fake);
     for _ in 0..2 {
@@ -105,33 +105,33 @@ fn the_old_bytes_go_back_over_the_new_ones_and_a_second_time_there_is_nothing_to
 }
 
 #[test]
-fn a_lock_that_another_program_holds_or_a_write_that_does_not_come_through_is_told() {
+fn reports_a_held_lock_and_a_failed_write() {
     let (held, refused) = (member(), member());
     held.world().foreign_lock = true;
     refused.world().refuses_datacenter = true;
-    for (fake, word) in [(held, "cannot take the lock on datacenter.cfg"), (refused, "no quorum")] {
+    for (fake, expected) in [(held, "cannot lock datacenter.cfg"), (refused, "no quorum")] {
         let pending = ready(&fake);
         let why = block_on(write(&fake.host(), &pending)).unwrap_err();
-        assert!(why.contains(word), "{why}");
+        assert!(why.contains(expected), "{why}");
         assert_eq!(file(&fake), OLD);
     }
 }
 
-/// What the operator knows of the addresses may be a minute old.
+/// The operator's list of addresses may be a minute old.
 #[test]
-fn a_host_without_exactly_one_address_in_the_network_does_not_vote_for_it() {
+fn requires_exactly_one_address_in_the_network() {
     let fake = member();
     let pending = ready(&fake);
     assert_eq!(checked(&fake, &pending), Ok(()));
-    fake.world().cards.push(card("10.2.0.9/24"));
+    fake.world().cards.push(interface_address("10.2.0.9/24"));
     let two = checked(&fake, &pending).unwrap_err();
     assert!(two.contains("10.2.0.1 and 10.2.0.9"), "{two}");
     fake.world().cards.clear();
-    assert!(checked(&fake, &pending).unwrap_err().ends_with("there is: none"));
+    assert!(checked(&fake, &pending).unwrap_err().ends_with("but has none"));
 }
 
 #[test]
-fn a_host_with_another_file_than_the_plan_starts_from_does_not_vote_for_it() {
+fn refuses_a_file_that_changed_after_planning() {
     let fake = member();
     let before = ready(&fake);
     fake.world().datacenter = BY_HAND.into();
@@ -141,7 +141,7 @@ fn a_host_with_another_file_than_the_plan_starts_from_does_not_vote_for_it() {
     assert_eq!(which(&after, Some(BY_HAND.as_bytes())), Some(WhichConfig::Other));
     let unread = Pending { datacenter: None, ..ready(&fake) };
     assert!(checked(&fake, &unread).unwrap_err().contains("cannot be read"));
-    let mut lone = SingleMemberGroup::begin(fake, Arc::default(), changing(OLD));
-    assert_eq!(lone.result(), StageResult::Refused);
-    assert_eq!(file(&lone.fake), BY_HAND);
+    let mut single = SingleMemberGroup::begin(fake, Arc::default(), changing(OLD));
+    assert_eq!(single.result(), StageResult::Refused);
+    assert_eq!(file(&single.fake), BY_HAND);
 }

@@ -1,9 +1,9 @@
-//! A host joins, or is kept from it, and is put back.
+//! Joining a cluster, refusing to join, and rolling a join back.
 
 use super::*;
 
 #[test]
-fn a_host_joins_with_the_key_that_was_sealed_for_it_and_leaves_again_when_undone() {
+fn joins_with_the_received_authkey_and_rolls_back() {
     let fake = FakeHost::fresh();
     let pending = pending(&fake, stage(Course::Start), None);
     assert!(may_join(&fake.host(), &pending.stage).is_err(), "it has no authkey yet");
@@ -21,7 +21,8 @@ fn a_host_joins_with_the_key_that_was_sealed_for_it_and_leaves_again_when_undone
     assert!(!fake.world().corosync_runs && fake.world().pmxcfs_runs);
 }
 
-/// The outage: pmxcfs was down while the operator looked, and the host's own database goes with the guests in it.
+/// The operator misses the guests if pmxcfs is down, and joining would discard them with the
+/// database.
 #[test]
 fn a_host_that_has_guests_does_not_join() {
     let fake = FakeHost::fresh();
@@ -29,12 +30,12 @@ fn a_host_that_has_guests_does_not_join() {
     may_join(&fake.host(), &stage(Course::Start)).unwrap();
     fake.world().guests = [100].into();
     let why = may_join(&fake.host(), &stage(Course::Start)).unwrap_err();
-    assert!(why.contains("the guest 100 is configured on this host"), "{why}");
+    assert!(why.contains("guest 100 is configured on this host"), "{why}");
 }
 
-/// The outage: half of a cluster on a host keeps it from every other try.
+/// A half-joined host could never join again.
 #[test]
-fn a_join_is_undone_again_where_a_daemon_does_not_end_in_time() {
+fn join_rollback_is_retried_when_a_daemon_hangs() {
     let fake = FakeHost::fresh();
     let attempt = pending(&fake, stage(Course::Start), None).attempt;
     fake.world().corosync_hangs = true;
@@ -43,33 +44,33 @@ fn a_join_is_undone_again_where_a_daemon_does_not_end_in_time() {
         block_on(roll_back_join(&fake.host(), attempt)).unwrap_err(),
         "corosync does not end"
     );
-    assert_eq!(fake.now().millis - begun, 4_000, "twice more, with a pause before each");
+    assert_eq!(fake.now().millis - begun, 4_000, "two retries, each after a pause");
 }
 
 #[test]
-fn a_join_ends_with_a_sentence_when_corosync_ends_long_before_the_deadline() {
+fn join_fails_early_when_corosync_exits() {
     let fake = FakeHost::fresh();
     fake.world().corosync_ends = true;
     let pending = pending(&fake, stage(Course::Start), None);
     with_task(&fake, &pending, |task| {
         let deadline_ms = task.deadline_ms + 60_000;
         let why = block_on(join(&fake.host(), &Task { deadline_ms, ..*task })).unwrap_err();
-        assert_eq!(why, "corosync ended after it was started");
+        assert_eq!(why, "corosync exited after it was started");
     });
     assert!(fake.now().millis < 10_000);
 }
 
 #[test]
-fn a_join_that_waits_for_quorum_gives_way_to_its_undoing() {
+fn join_stops_waiting_for_quorum_when_the_rollback_begins() {
     let fake = FakeHost::fresh();
     fake.world().votes = Some(Votes { expected: 4, total: 1, needed: 3 });
-    let (turns, pending) = (DaemonLock::default(), pending(&fake, stage(Course::Start), None));
-    let turn = turns.next();
-    let _undoing = turns.next();
+    let (lock, pending) = (DaemonLock::default(), pending(&fake, stage(Course::Start), None));
+    let turn = lock.next();
+    let _rollback = lock.next();
     with_task(&fake, &pending, |task| {
         let task = Task { turn: Some(&turn), ..*task };
         assert_eq!(block_on(join(&fake.host(), &task)).unwrap_err(), "this host has no quorum");
         assert!(fake.now().millis < task.deadline_ms);
     });
-    assert!(!fake.world().pmxcfs_runs, "it would take the cluster's database");
+    assert!(!fake.world().pmxcfs_runs, "pmxcfs would sync the cluster's database");
 }

@@ -1,4 +1,4 @@
-//! A host that leaves, and those that it leaves.
+//! Removing a node, on the host that leaves and on the hosts that stay.
 
 use std::collections::BTreeSet;
 
@@ -15,8 +15,8 @@ pub(super) fn listing(version: u64, nodes: &[u32]) -> ConfText {
         format!("  node {{\n    name: n{id}\n    nodeid: {id}\n    ring0_addr: 10.0.0.{id}\n  }}\n")
     };
     let text = format!(
-        "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: {version}\n}}\n\
-         quorum {{\n  provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
+        "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: {version}\n}}\nquorum \
+         {{\n  provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
         nodes.iter().map(node).collect::<String>()
     );
     ConfText::new(ConfigVersion(version), text)
@@ -26,7 +26,7 @@ pub(super) fn node(id: u32) -> NodeId {
     NodeId::try_from(id).unwrap()
 }
 
-/// n1, a member beside n2 in version 1, which has keys.
+/// n1 in a cluster with n2, at version 1 and with an authkey.
 pub(super) fn member() -> FakeHost {
     let fake = FakeHost::member(&listing(1, &[1, 2]).text);
     fake.world().others = BTreeSet::from([node(2)]);
@@ -50,9 +50,9 @@ pub(super) fn put_away(fake: &FakeHost) -> Result<(), ActionError> {
     act(fake, listing(2, &[2]), Action::LeaveCluster {})
 }
 
-/// Root's keys and the certificate of the web interface lie in the cluster's files, and go with them.
+/// Root's authorized keys and the web certificate are in /etc/pve, which the host loses.
 #[test]
-fn who_leaves_keeps_roots_keys_and_makes_certificates_of_its_own() {
+fn leaving_host_keeps_roots_keys_and_creates_certificates() {
     let fake = member();
     assert_eq!((stop(&fake), put_away(&fake)), (Ok(()), Ok(())));
     assert_eq!(fake.world().root_keys, ["kept", "taken"]);
@@ -60,11 +60,11 @@ fn who_leaves_keeps_roots_keys_and_makes_certificates_of_its_own() {
     let fake = member();
     let alone = Action::StopToSeparate { shared_storages: BTreeSet::new() };
     assert_eq!(act(&fake, listing(1, &[1, 2]), alone), Ok(()));
-    assert!(fake.world().root_keys.is_empty(), "its database stays with it");
+    assert!(fake.world().root_keys.is_empty(), "a separating host keeps its database");
 }
 
 #[test]
-fn a_host_stops_and_stopping_again_is_fine() {
+fn stop_is_idempotent() {
     let fake = member();
     assert_eq!(stop(&fake), Ok(()));
     assert!(!fake.world().corosync_runs && !fake.world().pmxcfs_runs);
@@ -72,7 +72,7 @@ fn a_host_stops_and_stopping_again_is_fine() {
 }
 
 #[test]
-fn a_host_goes_on_while_another_member_is_missing_or_the_file_is_another_one() {
+fn refuses_to_stop_when_a_member_is_missing_or_the_file_changed() {
     let fake = member();
     fake.world().others.clear();
     let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
@@ -85,7 +85,7 @@ fn a_host_goes_on_while_another_member_is_missing_or_the_file_is_another_one() {
 }
 
 #[test]
-fn a_host_with_a_guest_goes_on() {
+fn refuses_to_stop_with_a_guest() {
     let fake = member();
     fake.world().guests.insert(100);
     assert!(matches!(stop(&fake), Err(ActionError::NotStarted(_))));
@@ -93,13 +93,13 @@ fn a_host_with_a_guest_goes_on() {
 }
 
 #[test]
-fn a_host_that_something_in_the_cluster_names_goes_on() {
+fn refuses_to_stop_while_a_job_refers_to_the_host() {
     let job = "local: 100-0\n\ttarget n1\n".to_owned();
-    for (text, said) in [(Some(job), "100-0"), (None, "replication.cfg is not readable")] {
+    for (text, expected) in [(Some(job), "100-0"), (None, "replication.cfg is not readable")] {
         let fake = member();
         fake.world().naming.insert(ReferenceKind::ReplicationJob, text);
         let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
-        assert!(why.contains("replication jobs") && why.contains(said), "{why}");
+        assert!(why.contains("replication jobs") && why.contains(expected), "{why}");
         assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
     }
     let fake = member();
@@ -109,18 +109,18 @@ fn a_host_that_something_in_the_cluster_names_goes_on() {
 }
 
 #[test]
-fn a_host_that_has_data_of_ceph_goes_on() {
+fn refuses_to_stop_with_ceph_data() {
     let fake = member();
     fake.world().ceph_services.insert("osd.3".to_owned());
     fake.world().naming.insert(ReferenceKind::CephService, Some("[global]\n".to_owned()));
     let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
     assert!(why.contains("Ceph services") && why.contains("osd.3"), "{why}");
     fake.world().naming.clear();
-    assert_eq!(stop(&fake), Ok(()), "what is left of a Ceph that is no more");
+    assert_eq!(stop(&fake), Ok(()), "leftovers of a removed Ceph cluster do not count");
 }
 
 #[test]
-fn a_host_that_cannot_stop_goes_on_as_a_member() {
+fn host_that_cannot_stop_stays_a_member() {
     let fake = member();
     fake.world().corosync_hangs = true;
     assert_eq!(stop(&fake), Err(ActionError::RolledBack("corosync does not end".to_owned())));
@@ -128,26 +128,26 @@ fn a_host_that_cannot_stop_goes_on_as_a_member() {
 }
 
 #[test]
-fn what_a_host_has_of_the_cluster_is_moved_aside_and_it_starts_as_one_of_its_own() {
+fn leaving_archives_the_cluster_files_and_starts_standalone() {
     let fake = member();
     stop(&fake).unwrap();
     assert_eq!(put_away(&fake), Ok(()));
     let world = fake.world();
-    assert!(world.disk.is_empty(), "nothing that corosync starts with");
+    assert!(world.disk.is_empty(), "corosync's files must be gone");
     assert_eq!(world.set_aside[&DiskFile::Authkey], b"key");
     assert_eq!(world.set_aside[&DiskFile::Conf], listing(1, &[1, 2]).text.as_bytes());
     assert!(world.database_aside.is_some() && world.pmxcfs_runs && !world.corosync_runs);
 }
 
 #[test]
-fn a_host_that_was_started_again_in_between_is_stopped_before_its_files_go() {
+fn restarted_host_is_stopped_before_its_files_are_archived() {
     let fake = member();
     assert_eq!(put_away(&fake), Ok(()));
     assert!(!fake.world().corosync_runs && fake.world().disk.is_empty());
 }
 
 #[test]
-fn a_host_that_the_cluster_still_lists_keeps_its_files() {
+fn listed_host_keeps_its_files() {
     let fake = member();
     let kept = act(&fake, listing(2, &[1, 2]), Action::LeaveCluster {});
     assert!(matches!(kept, Err(ActionError::NotStarted(_))), "{kept:?}");
@@ -168,28 +168,35 @@ fn bury() -> Stage {
 }
 
 #[test]
-fn a_node_that_still_runs_is_not_taken_off_the_list() {
+fn running_node_is_not_removed() {
     let fake = member();
     let refused = check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref());
-    assert_eq!(refused, Err("n2 is to be taken off the list and still runs".to_owned()));
+    assert_eq!(
+        refused,
+        Err("cannot remove n2 from the nodelist because it is still running".to_owned())
+    );
     fake.world().others.clear();
     assert_eq!(check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
 }
 
-/// It was switched on after the vote, while the writer waited for the lock.
+/// The node was powered on after the vote, while the writer waited for the lock.
 #[test]
-fn the_writer_looks_once_more_whether_the_node_runs() {
+fn writer_checks_again_that_the_node_has_stopped() {
     let (fake, parent) = (member(), listing(1, &[1, 2]).text);
     let written = || block_on(write(&fake.host(), &bury(), Some(&parent), None));
-    assert_eq!(written(), Err("n2 is to be taken off the list and still runs".to_owned()));
+    assert_eq!(
+        written(),
+        Err("cannot remove n2 from the nodelist because it is still running".to_owned())
+    );
     assert_eq!(fake.world().pmxcfs_conf, Some(parent.clone().into()));
     fake.world().others.clear();
     assert_eq!(written(), Ok(()));
 }
 
-/// A machine that is switched on is seen by its link first; one that has stopped by itself may be up.
+/// A connected link is the first sign of a booting host. It is harmless for a node that left in an
+/// orderly way.
 #[test]
-fn a_dead_node_whose_link_is_connected_is_not_taken_off_the_list() {
+fn dead_node_with_a_connected_link_is_not_removed() {
     let fake = member();
     fake.world().others.clear();
     fake.world().links = [((node(2), 0.try_into().unwrap()), true)].into();
@@ -201,12 +208,15 @@ fn a_dead_node_whose_link_is_connected_is_not_taken_off_the_list() {
         }
     }
     let refused = check_removed_nodes_stopped(&dead, fake.host().corosync.view().as_ref());
-    assert_eq!(refused, Err("n2 is to be taken off the list and still runs".to_owned()));
+    assert_eq!(
+        refused,
+        Err("cannot remove n2 from the nodelist because it is still running".to_owned())
+    );
 }
 
-/// Nobody could have moved anything away from them while there was no quorum.
+/// Without quorum, the administrator could not have moved anything off these nodes.
 #[test]
-fn a_recovery_drops_nodes_that_something_refers_to_and_nothing_else_does() {
+fn only_a_recovery_removes_referenced_nodes() {
     let fake = member();
     fake.world().other_guests.insert(100, "n2".to_owned());
     let needed = |risk| check_removed_nodes_not_needed(&fake.host(), &Stage { risk, ..bury() });
@@ -215,7 +225,7 @@ fn a_recovery_drops_nodes_that_something_refers_to_and_nothing_else_does() {
 }
 
 #[test]
-fn the_ledger_notes_before_a_stage_begins_that_it_lowers_the_expected_votes() {
+fn ledger_records_lowered_votes_before_the_stage() {
     let fake = member();
     let me: HostName = "n1".parse().unwrap();
     let noted = |action: Action| {
@@ -230,9 +240,9 @@ fn the_ledger_notes_before_a_stage_begins_that_it_lowers_the_expected_votes() {
     assert_eq!(noted(Action::Reload {}), None);
 }
 
-/// It may be dead, and tell nothing any more.
+/// A dead node cannot report its own references.
 #[test]
-fn a_node_that_the_members_see_something_refer_to_is_not_taken_off_the_list() {
+fn members_refuse_to_remove_a_referenced_node() {
     let fake = member();
     let needed = || check_removed_nodes_not_needed(&fake.host(), &bury());
     assert_eq!(needed(), Ok(()));
@@ -251,7 +261,7 @@ fn a_node_that_the_members_see_something_refer_to_is_not_taken_off_the_list() {
 }
 
 #[test]
-fn who_has_left_is_remembered_once_that_is_in_force_and_forgotten_by_one_that_leaves_itself() {
+fn tombstones_are_recorded_when_applied_and_cleared_on_leaving() {
     let fake = member();
     let me: HostName = "n1".parse().unwrap();
     let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
@@ -264,13 +274,18 @@ fn who_has_left_is_remembered_once_that_is_in_force_and_forgotten_by_one_that_le
                 ledger.note_departures(&me, result, stays);
             })
             .unwrap();
-        ledger_file.ledger().tombstones.iter().map(|stone| stone.node_id).collect::<Vec<_>>()
+        ledger_file
+            .ledger()
+            .tombstones
+            .iter()
+            .map(|tombstone| tombstone.node_id)
+            .collect::<Vec<_>>()
     };
     assert_eq!(noted(bury(), StageResult::RolledBack, false), []);
     assert_eq!(noted(bury(), StageResult::Failed, false), []);
-    assert_eq!(noted(bury(), StageResult::Failed, true), [node(2)], "its list is in force");
+    assert_eq!(noted(bury(), StageResult::Failed, true), [node(2)], "the new nodelist is active");
     assert_eq!(noted(bury(), StageResult::Confirmed, false), [node(2)]);
-    // Proxmox VE gives the lowest free number: the API server takes one entry for each.
+    // Proxmox VE reuses the lowest free node ID, and the API server accepts one entry per ID.
     let mut again = bury();
     for action in again.actions.values_mut().flatten() {
         let Action::Bury(gone) = action else { continue };
@@ -281,14 +296,14 @@ fn who_has_left_is_remembered_once_that_is_in_force_and_forgotten_by_one_that_le
     leaves.actions.insert("n1".parse().unwrap(), vec![Action::LeaveCluster {}]);
     assert_eq!(noted(leaves.clone(), StageResult::Failed, true), [node(2)]);
     assert_eq!(noted(leaves, StageResult::Confirmed, false), []);
-    assert!(ledger_file.ledger().ended.is_none(), "nobody of that cluster is answered any more");
+    assert!(ledger_file.ledger().ended.is_none(), "a removed host must not answer late peers");
 }
 
 #[test]
-fn a_host_that_joined_remembers_who_had_left_before_and_of_no_other_cluster() {
+fn joiner_replaces_its_tombstones_with_the_clusters() {
     let fake = member();
     let me: HostName = "n1".parse().unwrap();
-    let stone = |id: u32| Tombstone {
+    let tombstone = |id: u32| Tombstone {
         name: format!("n{id}").parse().unwrap(),
         node_id: node(id),
         machine_id: None,
@@ -296,10 +311,10 @@ fn a_host_that_joined_remembers_who_had_left_before_and_of_no_other_cluster() {
         lives_alone: false,
     };
     let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
-    ledger_file.change(|ledger| _ = ledger.tombstones.insert(stone(9))).unwrap();
+    ledger_file.change(|ledger| _ = ledger.tombstones.insert(tombstone(9))).unwrap();
     let mut starts = stage(Course::Start);
-    starts.actions.insert(me.clone(), vec![Action::Join { tombstones: [stone(7)].into() }]);
-    for (result, wanted) in [(StageResult::RolledBack, 9), (StageResult::Confirmed, 7)] {
+    starts.actions.insert(me.clone(), vec![Action::Join { tombstones: [tombstone(7)].into() }]);
+    for (result, expected) in [(StageResult::RolledBack, 9), (StageResult::Confirmed, 7)] {
         let pending = pending(&fake, starts.clone(), None);
         ledger_file
             .change(|ledger| {
@@ -309,12 +324,12 @@ fn a_host_that_joined_remembers_who_had_left_before_and_of_no_other_cluster() {
             .unwrap();
         let known: Vec<_> =
             ledger_file.ledger().tombstones.iter().map(|gone| gone.node_id).collect();
-        assert_eq!(known, [node(wanted)], "{result:?}");
+        assert_eq!(known, [node(expected)], "{result:?}");
     }
 }
 
 #[test]
-fn who_became_a_member_owes_the_cluster_its_keys_until_it_has_them_or_the_host_leaves() {
+fn ledger_records_pending_ssh_key_setup_until_the_host_leaves() {
     let fake = member();
     let me: HostName = "n1".parse().unwrap();
     let mut ledger = crate::ledger::Ledger::default();
@@ -334,7 +349,7 @@ fn who_became_a_member_owes_the_cluster_its_keys_until_it_has_them_or_the_host_l
 }
 
 #[test]
-fn the_ledger_notes_before_a_stage_begins_that_it_brings_a_key() {
+fn ledger_records_a_staged_or_received_key_before_the_stage() {
     let me: HostName = "n1".parse().unwrap();
     let change = ChangeNumber(7);
     let noted = |action: Action| {
@@ -348,29 +363,30 @@ fn the_ledger_notes_before_a_stage_begins_that_it_brings_a_key() {
     assert_eq!(noted(Action::Reload {}), (None, None));
 }
 
-/// The outage: n4 has stopped to leave and n3 dies. Two of three have quorum, and undoing would make them two of four.
+/// n4 has stopped in order to leave, and then n3 fails. Two of three votes are quorate, but after a
+/// rollback they would be two of four.
 #[test]
-fn one_that_has_left_is_not_listed_again_at_the_cost_of_quorum() {
-    let undone = |others: &[u32], risk: Risk| {
+fn removal_is_not_rolled_back_at_the_cost_of_quorum() {
+    let roll_back = |others: &[u32], risk: Risk| {
         let (config, back) = (listing(2, &[1, 2, 3]), Some(listing(3, &[1, 2, 3, 4])));
         let fake = FakeHost::member(&config.text);
         fake.world().others = others.iter().copied().map(node).collect();
         let stage = Stage { config, back, risk, ..stage(Course::Write) };
         block_on(write_back(&fake.host(), &stage, None, (true, None)))
     };
-    assert_eq!(undone(&[2], Risk::Live), Ok(WhichConfig::New));
-    assert_eq!(undone(&[2, 3], Risk::Live), Ok(WhichConfig::Back));
-    assert_eq!(undone(&[2], Risk::Recovery), Ok(WhichConfig::Back));
+    assert_eq!(roll_back(&[2], Risk::Live), Ok(WhichConfig::New));
+    assert_eq!(roll_back(&[2, 3], Risk::Live), Ok(WhichConfig::Back));
+    assert_eq!(roll_back(&[2], Risk::Recovery), Ok(WhichConfig::Back));
 }
 
-/// The outage: the old network fails while a new link is added, and undoing takes the only one that carries.
+/// The old network fails while a link is added. A rollback would remove the only working link.
 #[test]
-fn a_new_link_stays_that_has_become_the_last_one_to_a_member() {
-    for (old_carries, left) in [(true, WhichConfig::Back), (false, WhichConfig::New)] {
+fn new_link_is_kept_when_it_is_the_last_one_to_a_member() {
+    for (old_is_up, left) in [(true, WhichConfig::Back), (false, WhichConfig::New)] {
         let (config, back) = (listing(2, &[1, 2]), Some(listing(3, &[1, 2])));
         let fake = FakeHost::member(&config.text);
         fake.world().others = [node(2)].into();
-        let links = [(0, old_carries), (1, true)];
+        let links = [(0, old_is_up), (1, true)];
         fake.world().links =
             links.map(|(link, up)| ((node(2), link.try_into().unwrap()), up)).into();
         let stage = Stage { config, back, ..stage(Course::Write) };
@@ -378,9 +394,10 @@ fn a_new_link_stays_that_has_become_the_last_one_to_a_member() {
     }
 }
 
-/// The outage: n3 has stopped to leave and n2 dies. With the device n1 has two votes of three, and undoing would make them four.
+/// n3 has stopped in order to leave, and then n2 fails. With the QDevice, n1 has two of three
+/// votes, but after a rollback two of four.
 #[test]
-fn the_votes_of_a_device_count_when_a_text_has_to_stay() {
+fn qdevice_votes_count_in_the_rollback_decision() {
     for (casts, left) in [(true, WhichConfig::New), (false, WhichConfig::Back)] {
         let (config, back) = (listing(2, &[1, 2]), Some(listing(3, &[1, 2, 3])));
         let fake = FakeHost::member(&config.text);

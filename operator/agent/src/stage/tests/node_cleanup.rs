@@ -1,4 +1,4 @@
-//! What the cluster's files say of a node that is to leave, and what they keep of one that has left.
+//! Cleaning up the references to a removed node, and its files.
 
 use pvecm_core::change::Tombstone;
 use pvecm_core::references::{Reference, ReferenceKind};
@@ -6,7 +6,7 @@ use pvecm_core::references::{Reference, ReferenceKind};
 use super::leaving::{listing, member, node};
 use super::*;
 
-/// n1 does this while this text is in force.
+/// Runs an action on n1, with this configuration as the parent.
 fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), ActionError> {
     let expects = Some(Parent { version: config.version, digest: config.digest });
     let stage = Stage { config, ..stage(Course::Local) };
@@ -45,7 +45,7 @@ fn text(fake: &FakeHost, kind: ReferenceKind) -> String {
 }
 
 #[test]
-fn a_node_is_taken_out_of_the_lists_that_are_named_under_the_lock_of_each_file() {
+fn removes_the_node_from_the_given_lists_under_each_files_lock() {
     let fake = with_files();
     let both = [(ReferenceKind::Storage, "fast"), (ReferenceKind::HaRule, "near")];
     assert_eq!(clean(&fake, &both), Ok(()));
@@ -53,12 +53,12 @@ fn a_node_is_taken_out_of_the_lists_that_are_named_under_the_lock_of_each_file()
     assert_eq!(text(&fake, ReferenceKind::Storage), storages);
     assert_eq!(text(&fake, ReferenceKind::HaRule), RULES.replace("n2:1,", ""));
     assert_eq!(fake.world().locked, [ReferenceKind::HaRule, ReferenceKind::Storage]);
-    assert_eq!(clean(&fake, &both), Ok(()), "a second time there is nothing to do");
+    assert_eq!(clean(&fake, &both), Ok(()), "a second run must succeed");
     assert_eq!(text(&fake, ReferenceKind::Storage), storages);
 }
 
 #[test]
-fn a_list_is_never_left_without_a_node_and_nothing_is_written_behind_a_foreign_lock() {
+fn refuses_to_empty_a_list_or_to_write_without_the_lock() {
     let fake = with_files();
     let Err(ActionError::NotStarted(why)) = clean(&fake, &[(ReferenceKind::Storage, "own")]) else {
         panic!("it was cleaned")
@@ -71,7 +71,7 @@ fn a_list_is_never_left_without_a_node_and_nothing_is_written_behind_a_foreign_l
 }
 
 #[test]
-fn what_cannot_be_read_or_written_is_said_and_whether_anything_was_done_before() {
+fn io_errors_report_whether_anything_was_changed() {
     let both = [(ReferenceKind::Storage, "fast"), (ReferenceKind::HaRule, "near")];
     let fake = with_files();
     fake.world().naming.insert(ReferenceKind::HaRule, None);
@@ -84,7 +84,7 @@ fn what_cannot_be_read_or_written_is_said_and_whether_anything_was_done_before()
 }
 
 #[test]
-fn nothing_is_cleaned_or_swept_in_another_state_than_the_plan_s() {
+fn cleanup_is_refused_when_the_configuration_has_changed() {
     let fake = with_files();
     fake.world().pmxcfs_conf = Some(listing(5, &[1, 2]).text.into());
     assert!(matches!(
@@ -93,29 +93,30 @@ fn nothing_is_cleaned_or_swept_in_another_state_than_the_plan_s() {
     ));
     assert_eq!(text(&fake, ReferenceKind::Storage), STORAGES);
     let fake = FakeHost::member(&listing(3, &[1]).text);
-    let refused = act(&fake, listing(2, &[1]), Action::Sweep(gone("n2")));
+    let refused = act(&fake, listing(2, &[1]), Action::Sweep(tombstone("n2")));
     assert!(matches!(refused, Err(ActionError::NotStarted(_))), "{refused:?}");
     assert_eq!(fake.world().swept, []);
 }
 
-fn gone(name: &str) -> Tombstone {
+fn tombstone(name: &str) -> Tombstone {
     let name = name.parse().unwrap();
     let (machine_id, keeps_key) = (None, None);
     Tombstone { name, node_id: node(2), machine_id, keeps_key, lives_alone: false }
 }
 
 #[test]
-fn what_is_kept_of_a_node_is_put_away_once_it_is_off_the_list() {
+fn archives_the_files_of_a_removed_node() {
     let fake = FakeHost::member(&listing(2, &[1]).text);
-    assert_eq!(act(&fake, listing(2, &[1]), Action::Sweep(gone("n2"))), Ok(()));
-    assert_eq!(fake.world().swept, [gone("n2")]);
+    assert_eq!(act(&fake, listing(2, &[1]), Action::Sweep(tombstone("n2"))), Ok(()));
+    assert_eq!(fake.world().swept, [tombstone("n2")]);
 }
 
 #[test]
-fn nothing_of_a_member_or_of_one_with_guests_is_put_away() {
+fn refuses_to_archive_a_member_or_a_node_with_guests() {
     let refused = |fake: &FakeHost, text: ConfText, name: &str| {
-        let Err(ActionError::NotStarted(why)) = act(fake, text, Action::Sweep(gone(name))) else {
-            panic!("it was swept")
+        let Err(ActionError::NotStarted(why)) = act(fake, text, Action::Sweep(tombstone(name)))
+        else {
+            panic!("the files were archived")
         };
         assert_eq!(fake.world().swept, []);
         why

@@ -1,4 +1,4 @@
-//! A host that was off, and comes back with a stage of long ago in its ledger.
+//! A host that was powered off and boots with an outdated stage in its ledger.
 
 use pvecm_core::boot_check::Held;
 use pvecm_core::protocol::WhichConfig;
@@ -6,9 +6,9 @@ use pvecm_core::protocol::WhichConfig;
 use super::*;
 use crate::stage::write::{take_cluster_file, write_back};
 
-/// It is listed no more, and corosync is held with the very file that lies there.
+/// The host was removed, and the boot check's block applies only to the current local file.
 #[test]
-fn the_file_with_which_corosync_is_held_stays_on_the_disk() {
+fn blocked_host_keeps_its_local_file() {
     let fake = FakeHost::member(&text(2));
     let because = "version 9 does not list n1".to_owned();
     let held = Held { version: ConfigVersion(9), because };
@@ -24,9 +24,9 @@ fn the_file_with_which_corosync_is_held_stays_on_the_disk() {
     assert_eq!(on_disk(&fake), text(2));
 }
 
-/// The gate took it from the others, who have long gone on.
+/// The boot check fetched the file from members that are several changes ahead.
 #[test]
-fn a_newer_file_on_the_disk_ends_the_undoing_of_an_older_stage() {
+fn newer_local_file_cancels_the_rollback_of_an_older_stage() {
     let written = |on_disk: u64| {
         let fake = FakeHost::member(&text(2));
         fake.world().disk.insert(DiskFile::Conf, text(on_disk).into());
@@ -39,20 +39,21 @@ fn a_newer_file_on_the_disk_ends_the_undoing_of_an_older_stage() {
     assert_eq!(written(2), (Ok(WhichConfig::Back), Some(text(3).into())));
 }
 
-/// Once they have moved a link it would run alone with that text, and never learn that it is behind.
+/// If the others have moved a link, the host would run isolated and never learn that it is
+/// outdated.
 #[test]
-fn corosync_is_not_started_with_a_back_text_that_the_others_are_past() {
+fn corosync_is_not_started_with_an_outdated_rollback_configuration() {
     let fake = FakeHost::member(&text(2));
-    let outrun = Idle::Outrun { theirs: 4, mine: 2 };
-    (fake.world().corosync_runs, fake.world().idle) = (false, Some(outrun));
+    let outdated = Idle::Outrun { theirs: 4, mine: 2 };
+    (fake.world().corosync_runs, fake.world().idle) = (false, Some(outdated));
     assert!(block_on(restore_own_disk(&fake.host(), &stage(Course::Write), None)).is_err());
     assert!(!fake.world().corosync_runs);
     assert_eq!(on_disk(&fake), text(2));
 }
 
-/// With the file of its own /etc/pve it would look for the others where they were before they moved.
+/// The host's own /etc/pve may still have the other members' old addresses.
 #[test]
-fn what_the_gate_fetched_gives_way_to_no_older_file() {
+fn fetched_file_is_not_replaced_by_an_older_one() {
     let left = |(in_pmxcfs, before): (u64, u64)| {
         let fake = FakeHost::member(&text(in_pmxcfs));
         fake.world().disk.insert(DiskFile::Conf, text(before).into());
@@ -61,7 +62,7 @@ fn what_the_gate_fetched_gives_way_to_no_older_file() {
         on_disk(&fake)
     };
     assert_eq!(left((2, 9)), text(9));
-    assert_eq!(left((2, 3)), text(2), "this host alone had gone back");
+    assert_eq!(left((2, 3)), text(2), "only this host had rolled back");
     assert_eq!(left((9, 9)), text(9));
     assert_eq!(left((10, 9)), text(10));
 }

@@ -1,4 +1,4 @@
-//! The actions of the QDevice.
+//! The QDevice actions.
 
 use pvecm_core::ids::Digest;
 
@@ -6,7 +6,7 @@ use super::*;
 use crate::fake::{Device, certificate};
 use crate::ports::{Certificates, StoredCertificate, Unit};
 
-/// A member of a cluster whose corosync runs with a device.
+/// A member whose corosync runs with a QDevice.
 fn member() -> FakeHost {
     let fake = FakeHost::member(&text(1));
     let model = ("quorum.device.model".to_owned(), "net".to_owned());
@@ -46,42 +46,42 @@ fn refusal(done: Result<(), ActionError>) -> String {
 }
 
 #[test]
-fn a_node_asks_takes_what_was_issued_and_starts_with_it() {
+fn requests_a_certificate_and_starts_with_it() {
     let fake = member();
     assert_eq!(request(&fake), Ok(()));
-    let asked = StoredCertificate {
+    let requested = StoredCertificate {
         authority: Digest::of(b"authority"),
         generation: 2,
         issued: None,
         request: Some("request of prod".to_owned()),
     };
-    assert_eq!(fake.lying().laid, Some(asked));
+    assert_eq!(fake.lying().laid, Some(requested));
     assert!(!fake.lying().has_one());
     assert_eq!(act(&fake, Action::TakeCertificate {}), Ok(()));
-    assert!(fake.lying().in_use.is_none(), "a daemon that is started now has what it had");
+    assert!(fake.lying().in_use.is_none(), "the certificate must only be staged");
     assert_eq!(start(&fake), Ok(()));
     let world = fake.world();
     assert_eq!(world.device.lying.in_use.as_ref().map(|kept| kept.generation), Some(2));
     assert!(world.device.runs && world.device.enabled.contains(&Unit::Qdevice));
 }
 
-/// With the stanza in force the votes of a witness that nobody reaches are expected and never cast.
+/// Once the QDevice is configured, corosync expects its votes even if the witness is unreachable.
 #[test]
-fn a_witness_that_is_not_reached_is_found_before_anything_is_made() {
+fn unreachable_witness_is_detected_before_a_key_is_created() {
     let fake = member();
     fake.world().device.refuses = Some("10.0.0.9".parse().unwrap());
     let why = refusal(request(&fake));
-    for said in ["10.0.0.9:5403", "connection refused", "IN ACCEPT -p tcp -dport 5403"] {
-        assert!(why.contains(said), "{why}");
+    for expected in ["10.0.0.9:5403", "connection refused", "IN ACCEPT -p tcp -dport 5403"] {
+        assert!(why.contains(expected), "{why}");
     }
     assert_eq!(fake.lying().laid, None);
     fake.world().device = Device { is_missing: true, ..Device::default() };
     assert!(refusal(request(&fake)).contains("corosync-qdevice is not installed"));
 }
 
-/// What a plan starts from is looked at by every host, not by the planner alone.
+/// Every host checks the parent configuration, not only the planner.
 #[test]
-fn where_another_text_is_in_force_nothing_is_done_to_the_device() {
+fn actions_are_refused_when_the_configuration_has_changed() {
     for action in [
         Action::TakeCertificate {},
         Action::StartDevice {},
@@ -111,7 +111,7 @@ fn import(task: &Task<'_>, fake: &FakeHost) -> Result<(), ActionError> {
 }
 
 #[test]
-fn a_node_takes_the_key_of_its_cluster_that_was_sealed_for_it_and_starts_with_it() {
+fn imports_the_clusters_key_and_starts_with_it() {
     let fake = member();
     let pending = pending(&fake, stage(Course::Local), Some(parent()));
     assert_eq!(with_task(&fake, &pending, |task| import(task, &fake)), Ok(()));
@@ -121,33 +121,33 @@ fn a_node_takes_the_key_of_its_cluster_that_was_sealed_for_it_and_starts_with_it
     assert_eq!(fake.lying().in_use, Some(taken));
 }
 
-/// Votes that nobody casts, if a node found out only at its start.
+/// If a node noticed this only at startup, corosync would expect votes that never come.
 #[test]
-fn a_key_that_is_none_that_is_sealed_for_another_host_or_of_a_witness_out_of_reach_is_refused() {
+fn import_requires_a_decryptable_key_and_a_reachable_witness() {
     let fake = member();
     let pending = pending(&fake, stage(Course::Local), Some(parent()));
     let refused = |sealed: Option<&str>| {
         let import = |task: &Task<'_>| import(&Task { sealed, ..*task }, &fake);
         refusal(with_task(&fake, &pending, import))
     };
-    assert!(refused(None).contains("nothing was sealed for this host"));
+    assert!(refused(None).contains("no secret was encrypted for this host"));
     let other = SealingKey::open(&MemoryStore::default()).unwrap();
     let sealed = seal(&other.public(), b"secret").unwrap();
     assert!(refused(Some(&sealed)).contains("cannot decrypt"));
     fake.world().device.refuses = Some("10.0.0.9".parse().unwrap());
     let why = refusal(with_task(&fake, &pending, |task| import(task, &fake)));
-    assert!(why.contains("does not reach the witness at 10.0.0.9:5403/tcp"), "{why}");
+    assert!(why.contains("cannot reach the witness at 10.0.0.9:5403/tcp"), "{why}");
     assert_eq!(fake.lying().laid, None);
 }
 
 #[test]
-fn a_certificate_that_does_not_fit_is_refused() {
+fn refuses_a_certificate_for_another_key() {
     let fake = member();
     assert!(refusal(act(&fake, Action::TakeCertificate {})).contains("another key"));
 }
 
 #[test]
-fn without_a_certificate_only_one_that_an_earlier_change_left_is_taken() {
+fn missing_certificate_is_accepted_only_if_one_is_staged() {
     let fake = member();
     let take = || {
         with_task(&fake, &pending(&fake, stage(Course::Local), Some(parent())), |task| {
@@ -160,33 +160,33 @@ fn without_a_certificate_only_one_that_an_earlier_change_left_is_taken() {
     assert_eq!(take(), Ok(()));
 }
 
-/// A daemon without its stanza or its certificate ends at its start, and corosync takes it for registered.
+/// Without either, the daemon exits at startup, but corosync still treats it as registered.
 #[test]
-fn a_daemon_is_not_started_without_its_stanza_or_a_certificate() {
+fn start_requires_the_qdevice_section_and_a_certificate() {
     let fake = member();
     assert!(refusal(start(&fake)).contains("no certificate"));
     fake.world().device.lying.in_use = Some(certificate(1));
     fake.world().cmap.clear();
-    assert!(refusal(start(&fake)).contains("without a device"));
+    assert!(refusal(start(&fake)).contains("without a QDevice"));
     let world = fake.world();
     assert_eq!((world.device.starts, world.device.enabled.len()), (0, 0));
 }
 
 #[test]
-fn a_daemon_that_votes_with_the_newest_certificate_is_left_alone() {
+fn voting_daemon_is_restarted_only_for_a_new_certificate() {
     let fake = member();
     fake.world().device = Device::voting();
     assert_eq!(start(&fake), Ok(()));
     assert_eq!(fake.world().device.starts, 0);
     fake.world().device.lying.laid = Some(certificate(2));
     assert_eq!(start(&fake), Ok(()));
-    assert_eq!(fake.world().device.starts, 1, "another one lies beside");
+    assert_eq!(fake.world().device.starts, 1, "a new certificate is staged");
     assert_eq!(fake.lying().in_use, Some(certificate(2)));
 }
 
-/// What a command returned is no evidence: only what corosync counts is.
+/// Only the votes that corosync counts prove success, not an exit status.
 #[test]
-fn a_daemon_that_gets_no_vote_in_time_is_taken_back_with_its_certificate() {
+fn start_is_rolled_back_when_no_vote_arrives() {
     for fails in
         [|device: &mut Device| device.ends = true, |device: &mut Device| device.is_alone = true]
     {
@@ -203,9 +203,9 @@ fn a_daemon_that_gets_no_vote_in_time_is_taken_back_with_its_certificate() {
     }
 }
 
-/// Other certificates that are of no use are no reason to lose the vote that there is.
+/// A new certificate that does not work must not cost the existing vote.
 #[test]
-fn a_daemon_that_had_a_vote_goes_on_with_its_old_certificate() {
+fn rollback_restarts_the_daemon_with_its_old_certificate() {
     let fake = member();
     fake.world().device = Device { is_alone: true, ..Device::voting() };
     fake.world().device.lying.laid = Some(certificate(2));
@@ -216,9 +216,10 @@ fn a_daemon_that_had_a_vote_goes_on_with_its_old_certificate() {
     assert_eq!(world.device.lying.in_use, Some(certificate(1)));
 }
 
-/// The text without the stanza follows: votes that are counted longer are counted twice in what the guards prove.
+/// The next stage removes the QDevice section, and the guards assume that its votes are gone by
+/// then.
 #[test]
-fn a_daemon_has_stopped_when_its_votes_are_counted_no_more() {
+fn stop_waits_until_the_votes_are_no_longer_counted() {
     let fake = member();
     fake.world().device = Device::voting();
     assert_eq!(stop(&fake), Ok(()));
@@ -235,18 +236,18 @@ fn a_daemon_has_stopped_when_its_votes_are_counted_no_more() {
 }
 
 #[test]
-fn certificates_go_when_corosync_knows_of_no_device() {
+fn certificates_are_archived_only_after_the_qdevice_is_removed() {
     let fake = member();
     fake.world().device = Device::voting();
-    assert!(refusal(act(&fake, Action::PutDeviceAway {})).contains("still runs with the device"));
+    assert!(refusal(act(&fake, Action::PutDeviceAway {})).contains("still runs with the QDevice"));
     fake.world().cmap.clear();
     assert_eq!(act(&fake, Action::PutDeviceAway {}), Ok(()));
     assert!(fake.lying().in_use.is_none() && fake.world().device.enabled.is_empty());
 }
 
-/// A machine that left and still has them could go on speaking for the cluster.
+/// With its certificates, a removed host could still act for the cluster at the witness.
 #[test]
-fn whoever_leaves_puts_its_device_away() {
+fn leaving_host_archives_its_certificates() {
     let fake = leaving::member();
     fake.world().device = Device::voting();
     leaving::put_away(&fake).unwrap();

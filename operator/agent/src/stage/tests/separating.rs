@@ -1,4 +1,4 @@
-//! A host that goes on alone, with its guests.
+//! A host that becomes standalone and keeps its guests.
 
 use std::collections::BTreeSet;
 
@@ -32,7 +32,7 @@ pub(super) fn separate(fake: &FakeHost) -> Result<(), ActionError> {
     act(fake, listing(2, &[2]), Action::Separate { shared_storages })
 }
 
-/// n1 with a guest, and a storage that n2 reaches as well.
+/// n1 with a guest, and a storage that it shares with n2.
 pub(super) fn with_guest() -> FakeHost {
     let fake = member();
     fake.world().guests.insert(100);
@@ -42,26 +42,26 @@ pub(super) fn with_guest() -> FakeHost {
 }
 
 #[test]
-fn a_host_with_guests_stops_and_goes_on_alone_with_its_own_database() {
+fn host_with_guests_becomes_standalone_with_its_database() {
     let fake = with_guest();
     assert_eq!(stop(&fake, &["san"]), Ok(()));
     assert!(!fake.world().corosync_runs && !fake.world().pmxcfs_runs);
     assert_eq!(separate(&fake), Ok(()));
-    let seen = Observation::take(&fake.host());
-    assert!(seen.writable && seen.pmxcfs_conf.is_none() && seen.corosync.is_none());
-    assert_eq!(seen.inventory.unwrap().guests, [100].into());
+    let observed = Observation::take(&fake.host());
+    assert!(observed.writable && observed.pmxcfs_conf.is_none() && observed.corosync.is_none());
+    assert_eq!(observed.inventory.unwrap().guests, [100].into());
     let world = fake.world();
-    assert!(world.disk.is_empty(), "nothing that corosync starts with");
+    assert!(world.disk.is_empty(), "corosync's files must be gone");
     assert_eq!(world.set_aside[&DiskFile::Authkey], b"key");
     let peers: Vec<_> = world.put_away.iter().flatten().map(ToString::to_string).collect();
     assert_eq!(peers, ["n1", "n2"]);
-    assert_eq!(world.database_aside, None, "its own stays in use");
+    assert_eq!(world.database_aside, None, "the database must stay in use");
     let (_, copy) = world.database_copy.clone().unwrap();
     assert_eq!(copy, Some(listing(1, &[1, 2]).text.into_bytes()));
 }
 
 #[test]
-fn doing_it_a_second_time_keeps_the_first_copy() {
+fn second_run_keeps_the_first_backup() {
     let fake = with_guest();
     stop(&fake, &["san"]).unwrap();
     separate(&fake).unwrap();
@@ -71,9 +71,9 @@ fn doing_it_a_second_time_keeps_the_first_copy() {
     assert!(world.pmxcfs_runs && world.pmxcfs_conf.is_none());
 }
 
-/// The agent was killed while pmxcfs ran outside of the cluster.
+/// The agent was killed while pmxcfs ran in local mode.
 #[test]
-fn a_pmxcfs_that_an_earlier_life_left_is_ended_first() {
+fn leftover_local_pmxcfs_is_stopped_first() {
     let fake = with_guest();
     stop(&fake, &["san"]).unwrap();
     block_on(fake.host().services.start_local_pmxcfs()).unwrap();
@@ -82,10 +82,10 @@ fn a_pmxcfs_that_an_earlier_life_left_is_ended_first() {
 }
 
 #[test]
-fn a_host_goes_on_as_a_member_while_a_storage_is_shared_of_which_nobody_spoke() {
+fn refuses_to_stop_with_an_unaccepted_shared_storage() {
     let fake = with_guest();
     let Err(ActionError::NotStarted(why)) = stop(&fake, &[]) else { panic!("it stopped") };
-    assert!(why.contains("the storage san is shared"), "{why}");
+    assert!(why.contains("storage san is shared"), "{why}");
     assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
     fake.world().naming.insert(ReferenceKind::Storage, None);
     let Err(ActionError::NotStarted(why)) = stop(&fake, &["san"]) else { panic!("it stopped") };
@@ -93,7 +93,7 @@ fn a_host_goes_on_as_a_member_while_a_storage_is_shared_of_which_nobody_spoke() 
 }
 
 #[test]
-fn a_host_goes_on_as_a_member_while_the_cluster_looks_after_one_of_its_guests() {
+fn refuses_to_stop_while_a_guest_is_an_ha_resource() {
     let fake = with_guest();
     let resources = "vm: 100\n\tstate started\n".to_owned();
     fake.world().naming.insert(ReferenceKind::HaResource, Some(resources));
@@ -104,34 +104,39 @@ fn a_host_goes_on_as_a_member_while_the_cluster_looks_after_one_of_its_guests() 
     assert_eq!(stop(&fake, &["san"]), Ok(()));
 }
 
-/// Without a database that works the guests have no configuration: it is taken back, readable at least.
+/// The guests need their configurations, so the database is restored even though it is read-only.
 #[test]
-fn a_host_whose_pmxcfs_does_not_come_up_alone_gets_its_database_back() {
-    type Spoil = fn(&FakeHost);
-    let spoils: [(Spoil, &str); 4] = [
+fn restores_the_database_when_standalone_pmxcfs_fails() {
+    type Fault = fn(&FakeHost);
+    let faults: [(Fault, &str); 4] = [
         (|fake| fake.world().backups_are_full = true, "no space left"),
         (|fake| fake.world().local_fails = true, "pmxcfs: failed"),
-        (|fake| fake.world().conf_comes_back = true, "is there again"),
+        (|fake| fake.world().conf_comes_back = true, "reappeared"),
         (
             |fake| _ = fake.world().naming.insert(ReferenceKind::Storage, None),
             "storage.cfg is not readable",
         ),
     ];
-    for (spoil, said) in spoils {
+    for (fault, expected) in faults {
         let fake = with_guest();
         stop(&fake, &["san"]).unwrap();
-        spoil(&fake);
-        let Err(ActionError::RolledBack(why)) = separate(&fake) else { panic!("it went on alone") };
-        assert!(why.contains(said), "{why}");
+        fault(&fake);
+        let Err(ActionError::RolledBack(why)) = separate(&fake) else {
+            panic!("the host separated")
+        };
+        assert!(why.contains(expected), "{why}");
         let world = fake.world();
         assert_eq!(world.pmxcfs_conf, Some(listing(1, &[1, 2]).text.into_bytes()));
         assert!(world.pmxcfs_runs && !world.corosync_runs);
-        assert!(!world.disk.contains_key(&DiskFile::Authkey), "nothing starts as a member");
+        assert!(
+            !world.disk.contains_key(&DiskFile::Authkey),
+            "the host must not start as a member"
+        );
     }
 }
 
 #[test]
-fn a_host_that_is_listed_beside_others_keeps_everything_and_the_last_one_needs_nobody() {
+fn listed_host_separates_only_if_it_is_the_last_node() {
     let fake = with_guest();
     let separate = |nodes: &[u32]| {
         let action = Action::Separate { shared_storages: may_share(&["san"]) };
@@ -155,9 +160,10 @@ fn bury() -> Stage {
     stage
 }
 
-/// Who stays looks again before it agrees: what one side alone knows may be old.
+/// The remaining members check again before they vote, because the leaving host's view may be
+/// outdated.
 #[test]
-fn the_guests_of_one_that_goes_on_alone_do_not_hold_it_and_the_clusters_word_for_them_does() {
+fn references_block_a_separation_but_guests_do_not() {
     let fake = member();
     fake.world().other_guests.insert(100, "n2".to_owned());
     let needed = || check_removed_nodes_not_needed(&fake.host(), &bury());
@@ -174,7 +180,7 @@ fn the_guests_of_one_that_goes_on_alone_do_not_hold_it_and_the_clusters_word_for
 }
 
 #[test]
-fn what_the_cluster_keeps_of_its_guests_is_put_away_with_the_rest_of_it() {
+fn guests_of_a_separated_node_are_archived_with_its_files() {
     let fake = FakeHost::member(&listing(2, &[1]).text);
     fake.world().other_guests.insert(100, "n2".to_owned());
     let sweep = |gone: Tombstone| {
@@ -191,7 +197,7 @@ fn what_the_cluster_keeps_of_its_guests_is_put_away_with_the_rest_of_it() {
 }
 
 #[test]
-fn one_that_went_on_alone_forgets_the_cluster_and_its_key_is_forgotten_there() {
+fn separation_clears_the_pinned_key_and_the_hosts_tombstones() {
     let me: HostName = "n1".parse().unwrap();
     let fake = member();
     let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
