@@ -286,6 +286,7 @@ impl World {
         if !self.hosts[at].writable() {
             return Err(denied());
         }
+        self.deliver_delayed_writes(at);
         let version = self.hosts[at].db.version + 1;
         // Who has just come gets it with all that it missed. With the number alone its database would pass for the newest.
         for other in self.replicas(at) {
@@ -294,6 +295,20 @@ impl World {
             edit(db);
         }
         Ok(())
+    }
+
+    /// pmxcfs applies writes in the same order on every node, so a delayed write of corosync.conf
+    /// arrives before a later write does.
+    fn deliver_delayed_writes(&mut self, at: usize) {
+        let replicas = self.replicas(at);
+        let databases = replicas.iter().map(|other| &self.hosts[*other].db);
+        let Some(newest) = databases.max_by_key(|db| db.version) else { return };
+        let write = (newest.version, newest.conf.clone());
+        for other in replicas {
+            if self.hosts[other].behind > 0 {
+                self.arrive(other, write.clone());
+            }
+        }
     }
 
     fn set_lock(&mut self, at: usize, lock: Option<Lock>) {
@@ -315,4 +330,23 @@ impl World {
 #[must_use]
 pub fn denied() -> std::io::Error {
     std::io::Error::from_raw_os_error(13)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_delayed_write_is_not_lost_when_a_later_write_follows() {
+        crate::world::runtime().block_on(async {
+            let (rates, trace) = (crate::faults::Rates::default(), crate::trace::Trace::new(false));
+            crate::world::Shared::new(0, rates, trace).with(|world| {
+                world.set_up(3, 3);
+                world.hosts[2].lags = true;
+                let conf = [world.hosts[0].db.conf.as_deref().unwrap(), b"\n"].concat();
+                world.land(0, Some(&conf));
+                assert_ne!(world.hosts[2].db.conf.as_ref(), Some(&conf));
+                world.edit_db(0, |_| {}).unwrap();
+                assert_eq!(world.hosts[2].db.conf.as_ref(), Some(&conf));
+            });
+        });
+    }
 }
