@@ -50,9 +50,12 @@ async fn pending_removal() -> Shared {
             json!({"quorate": true, "expectedVotes": 3, "totalVotes": 3, "quorumVotes": 2});
         server.lock().unwrap().put("pvehosts", member);
     }
-    for _ in 0..3 {
+    for _ in 0..5 {
         pass(&server).await;
     }
+    let cluster: PveCluster = object(&server, "pveclusters/prod").unwrap();
+    let change = object::<PveChange>(&server, "pvechanges/prod-42");
+    assert!(change.is_some(), "{:?}", cluster.status.unwrap().conditions);
     server
 }
 
