@@ -1,7 +1,8 @@
-//! What a shell offers while a command is typed.
+//! Shell completion.
 //!
-//! kubectl (since 1.26) asks a program `kubectl_complete-pvecm` on the PATH, with the words behind `kubectl pvecm`. It
-//! expects one candidate a line, its help behind a tab, and at last a number that says what the shell does besides.
+//! kubectl 1.26 and later runs `kubectl_complete-pvecm` from the PATH with the words after
+//! `kubectl pvecm`. It expects one candidate per line, with its help after a tab. The last line
+//! is a number with directives for the shell.
 
 use std::ffi::{OsStr, OsString};
 use std::fmt::Write as _;
@@ -13,30 +14,31 @@ use clap::CommandFactory as _;
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate, complete};
 use kube::api::ListParams;
 use kube::core::NamespaceResourceScope;
-use kube::{Api, Resource, ResourceExt as _};
+use kube::{Api, Client, Resource, ResourceExt};
 use pvecm_crds::{PveChange, PveCluster, PveHost};
 use serde::de::DeserializeOwned;
 
-use crate::cli::{Args, Connection, online};
+use crate::cli::Args;
+use crate::connection::{Connection, online};
 
-/// The first word of a question.
-const ASKS: &str = "__complete";
+/// The first argument of a completion request.
+const REQUEST: &str = "__complete";
 
-/// The program that kubectl asks.
-pub const PROGRAM: &str = "\
+/// The script that kubectl runs.
+pub const SCRIPT: &str = "\
 #!/bin/sh
 exec kubectl pvecm __complete \"$@\"
 ";
 
-/// The words that are asked about, where the command line is a question. They are taken before any other reading: they may
-/// be half a command line, flags included.
-pub fn question() -> Option<Vec<OsString>> {
+/// The words to complete, if the command line is a completion request. clap cannot parse them,
+/// because they are an incomplete command line.
+pub fn request() -> Option<Vec<OsString>> {
     let mut words = std::env::args_os().skip(1);
-    (words.next()? == ASKS).then(|| words.collect())
+    (words.next()? == REQUEST).then(|| words.collect())
 }
 
-/// The answer, as kubectl reads it.
-pub fn answer(words: Vec<OsString>) -> io::Result<String> {
+/// The candidates, in the format that kubectl reads.
+pub fn candidates(words: Vec<OsString>) -> io::Result<String> {
     const NO_FILES: u32 = 4;
     const NO_SPACE: u32 = 2;
     let last = words.len().max(1);
@@ -45,57 +47,64 @@ pub fn answer(words: Vec<OsString>) -> io::Result<String> {
     let found =
         complete(&mut Args::command(), line.take(last + 1).collect(), last, here.as_deref())?;
     let mut out = String::new();
-    let mut goes_on = false;
+    let mut is_partial = false;
     for candidate in found.iter().filter(|candidate| !candidate.is_hide_set()) {
         let value = candidate.get_value().to_string_lossy();
-        goes_on |= value.ends_with('/');
+        is_partial |= value.ends_with('/');
         let help = candidate.get_help().map(ToString::to_string).unwrap_or_default();
         let help = help.lines().next().unwrap_or_default();
         let _ = writeln!(out, "{value}{}{help}", if help.is_empty() { "" } else { "\t" });
     }
-    let _ = writeln!(out, ":{}", NO_FILES + if goes_on { NO_SPACE } else { 0 });
+    let _ = writeln!(out, ":{}", NO_FILES + if is_partial { NO_SPACE } else { 0 });
     Ok(out)
 }
 
 /// Offers the names of `PveCluster`s.
 pub fn clusters() -> ArgValueCandidates {
-    ArgValueCandidates::new(names::<PveCluster>)
+    ArgValueCandidates::new(|| look_up(names::<PveCluster>))
 }
 
 /// Offers the names of `PveHost`s.
 pub fn hosts() -> ArgValueCandidates {
-    ArgValueCandidates::new(names::<PveHost>)
+    ArgValueCandidates::new(|| look_up(names::<PveHost>))
 }
 
 /// Offers the names of `PveCluster`s and `PveChange`s.
 pub fn clusters_and_changes() -> ArgValueCandidates {
     ArgValueCandidates::new(|| {
-        let clusters = names::<PveCluster>();
-        clusters.into_iter().chain(names::<PveChange>()).collect::<Vec<_>>()
+        look_up(async |client: Client| {
+            let clusters = names::<PveCluster>(client.clone()).await?;
+            Ok([clusters, names::<PveChange>(client).await?].concat())
+        })
     })
 }
 
-/// The names of all objects of a kind in the namespace that the words typed so far mean. None where nobody answers soon: a
-/// shell waits for it.
-fn names<K>() -> Vec<CompletionCandidate>
+/// Offers the names that `list` finds. Offers none after a short timeout, because a shell waits.
+fn look_up(
+    list: impl AsyncFnOnce(Client) -> kube::Result<Vec<String>>,
+) -> Vec<CompletionCandidate> {
+    const TIMEOUT: Duration = Duration::from_secs(2);
+    let words = request().unwrap_or_default();
+    let found = async {
+        let (client, _) = connection(&words).connect().await?;
+        anyhow::Ok(list(client).await?)
+    };
+    let found = online(async { tokio::time::timeout(TIMEOUT, found).await? });
+    found.unwrap_or_default().into_iter().map(CompletionCandidate::new).collect()
+}
+
+async fn names<K>(client: Client) -> kube::Result<Vec<String>>
 where
     K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
         + DeserializeOwned
         + Clone
         + std::fmt::Debug,
 {
-    const PATIENCE: Duration = Duration::from_secs(2);
-    let words = question().unwrap_or_default();
-    let list = async {
-        let (client, namespace) = connection(&words).connect().await?;
-        let api: Api<K> = Api::namespaced(client, &namespace);
-        anyhow::Ok(api.list_metadata(&ListParams::default()).await?.items)
-    };
-    let found = online(async { tokio::time::timeout(PATIENCE, list).await? });
-    found.unwrap_or_default().iter().map(|one| CompletionCandidate::new(one.name_any())).collect()
+    let found = Api::<K>::default_namespaced(client).list_metadata(&ListParams::default()).await?;
+    Ok(found.iter().map(ResourceExt::name_any).collect())
 }
 
-/// The API server and the namespace in words of which some may be missing.
+/// The connection flags in an incomplete command line.
 fn connection(words: &[OsString]) -> Connection {
     let value = |names: &[&str]| {
         let behind = words.windows(2).find(|pair| names.iter().any(|name| pair[0] == *name));
@@ -107,10 +116,12 @@ fn connection(words: &[OsString]) -> Connection {
         namespace: value(&["-n", "--namespace"]),
         context: value(&["--context"]),
         kubeconfig: value(&["--kubeconfig"]).map(Into::into),
+        as_user: value(&["--as"]),
+        ..Connection::default()
     }
 }
 
-/// What a word like `--namespace=pve` says.
+/// The value in a word such as `--namespace=pve`.
 fn assigned<'a>(word: &'a OsStr, names: &[&str]) -> Option<&'a OsStr> {
     let (name, value) = word.to_str()?.split_once('=')?;
     names.contains(&name).then(|| OsStr::new(value))
@@ -120,28 +131,25 @@ fn assigned<'a>(word: &'a OsStr, names: &[&str]) -> Option<&'a OsStr> {
 mod tests {
     use super::*;
 
-    fn said(line: &str) -> String {
-        answer(line.split(' ').map(OsString::from).collect()).unwrap()
+    fn offered(line: &str) -> String {
+        candidates(line.split(' ').map(OsString::from).collect()).unwrap()
     }
 
     #[test]
-    fn verbs_flags_and_words_are_offered_with_their_help() {
-        let verbs = said("");
-        assert!(verbs.contains("\nstatus\tShow a cluster on one screen"), "{verbs}");
-        assert!(!verbs.contains(ASKS) && verbs.ends_with("\n:4\n"), "{verbs}");
-        assert!(said("host d").starts_with("dead\tState that a machine"));
-        assert!(said("history prod --out").starts_with("--output\t"));
-        assert_eq!(
-            said("status prod --output y"),
-            "yaml\tFor programs, and people who like it\n:4\n"
-        );
+    fn commands_flags_and_values_are_offered_with_their_help() {
+        let verbs = offered("");
+        assert!(verbs.contains("\nstatus\tShow the state of a cluster"), "{verbs}");
+        assert!(!verbs.contains(REQUEST) && verbs.ends_with("\n:4\n"), "{verbs}");
+        assert!(offered("host d").starts_with("dead\tDeclare that a host"));
+        assert!(offered("history prod --out").starts_with("--output\t"));
+        assert_eq!(offered("status prod --output y"), "yaml\n:4\n");
     }
 
     #[test]
     fn the_namespace_is_the_one_that_was_typed() {
         let of = |line: &str| {
             let words: Vec<_> = line.split(' ').map(OsString::from).collect();
-            let Connection { namespace, context, kubeconfig } = connection(&words);
+            let Connection { namespace, context, kubeconfig, .. } = connection(&words);
             (namespace, context, kubeconfig)
         };
         let pve = || Some("pve".into());

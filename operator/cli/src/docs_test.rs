@@ -1,4 +1,4 @@
-//! The book's commands are ones that this program takes: what cannot be run without a cluster is parsed.
+//! Checks that the plugin accepts the commands in the documentation. They are parsed, not run.
 
 use std::fs;
 use std::path::Path;
@@ -8,11 +8,11 @@ use clap::error::ErrorKind;
 
 use crate::cli::Args;
 
-/// How the program is called: in a shell, in a sentence, and in a lab.
+/// The spellings of a call: through kubectl, directly, and in a lab.
 const CALLS: [&str; 3] = ["kubectl pvecm ", "kubectl-pvecm ", "-- pvecm "];
 
 #[test]
-fn every_command_in_the_blocks_of_the_book_is_one() {
+fn every_command_in_a_code_block_parses() {
     let (mut faults, mut seen) = (Vec::new(), 0);
     for (page, text) in pages() {
         for command in text.split("```").skip(1).step_by(2).flat_map(commands) {
@@ -22,12 +22,12 @@ fn every_command_in_the_blocks_of_the_book_is_one() {
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
-    assert!(seen > 40, "the book has only {seen} commands");
+    assert!(seen > 40, "the docs have only {seen} commands");
 }
 
-/// A sentence may leave out what everybody puts in, and may not name a verb or a flag that there is not.
+/// A command in a sentence may omit required arguments.
 #[test]
-fn every_command_in_a_sentence_of_the_book_begins_like_one() {
+fn every_inline_command_uses_existing_subcommands_and_flags() {
     let (mut faults, mut seen) = (Vec::new(), 0);
     for (page, text) in pages() {
         let prose: String = text.split("```").step_by(2).collect();
@@ -38,11 +38,11 @@ fn every_command_in_a_sentence_of_the_book_begins_like_one() {
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
-    assert!(seen > 40, "the book names only {seen} commands");
+    assert!(seen > 40, "the docs name only {seen} commands");
 }
 
 #[test]
-fn a_command_is_found_in_its_line_and_a_wrong_one_is_told() {
+fn commands_are_extracted_and_wrong_ones_are_reported() {
     let block =
         "console\n$ kubectl pvecm conf lint a | grep 'x y'\na kubectl pvecm status\n$ cat a\n";
     assert_eq!(commands(block), ["kubectl pvecm conf lint a"]);
@@ -56,10 +56,10 @@ fn a_command_is_found_in_its_line_and_a_wrong_one_is_told() {
     let kind = |command| parse(command).map(|(kind, _)| kind);
     assert_eq!(kind("kubectl pvecm stat x"), Some(ErrorKind::InvalidSubcommand));
     assert_eq!(kind("kubectl pvecm status x --all"), Some(ErrorKind::UnknownArgument));
-    assert_eq!(kind("kubectl pvecm status"), Some(ErrorKind::MissingRequiredArgument));
+    assert_eq!(kind("kubectl pvecm host back"), Some(ErrorKind::MissingRequiredArgument));
 }
 
-/// Every page, and the repository's own.
+/// The path and contents of the README and of every page.
 fn pages() -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut paths = vec![root.join("README.md"), root.join("operator/docs")];
@@ -74,7 +74,7 @@ fn pages() -> Vec<(String, String)> {
     pages
 }
 
-/// The calls of this program in a block: lines behind a prompt in a session, each line of a script.
+/// The plugin's commands in a code block. In a console block, only lines with a prompt count.
 fn commands(block: &str) -> Vec<String> {
     let (language, lines) = block.split_once('\n').unwrap_or_default();
     let prompt = match language {
@@ -85,7 +85,7 @@ fn commands(block: &str) -> Vec<String> {
     lines.lines().filter_map(|line| line.strip_prefix(prompt)).filter_map(call).collect()
 }
 
-/// The call in a line, up to what a shell makes of the rest.
+/// The command in a line, up to a pipe, a redirection or a comment.
 pub fn call(line: &str) -> Option<String> {
     let at = CALLS.iter().filter_map(|call| line.find(call)).min()?;
     let ends = [" | ", " > ", " #", " && ", "; "];
@@ -93,7 +93,7 @@ pub fn call(line: &str) -> Option<String> {
     Some(line[at..end.map_or(line.len(), |end| at + end)].trim().to_owned())
 }
 
-/// What the program has against a command.
+/// The usage error of a command, if it has one.
 pub fn parse(command: &str) -> Option<(ErrorKind, String)> {
     let words = shlex::split(command).unwrap_or_default();
     let words = words.iter().skip_while(|word| !word.ends_with("pvecm"));
@@ -101,7 +101,7 @@ pub fn parse(command: &str) -> Option<(ErrorKind, String)> {
     Some((error.kind(), error.to_string()))
 }
 
-/// Whether nothing is wrong but that something is missing, or that a word stands for a value.
+/// Whether the only fault is a missing argument or a placeholder.
 const fn is_only_short(kind: ErrorKind) -> bool {
     use ErrorKind::{
         DisplayHelpOnMissingArgumentOrSubcommand, InvalidValue, MissingRequiredArgument,

@@ -1,39 +1,63 @@
-//! How commands end, as scripts see it.
+//! The exit codes.
 
 use std::process::ExitCode;
 
-/// How a command ended; whatever kept it from ending is an error.
-///
-/// The exit code is 0 when all is well, 1 when there is something to say (findings, differences, a
-/// refusal), 2 when the command line is wrong, or a file or an object cannot be read or written.
+use crate::failure::describe;
+use crate::output::note;
+
+/// The result of a command that ran to its end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// Nothing to say.
+    /// Success: exit code 0.
     Fine,
-    /// Findings, differences or a refusal.
+    /// Findings, differences or a refusal: exit code 1.
     Findings,
+    /// The result of `status --check`, which has its own exit codes.
+    Monitored(MonitoringState),
+}
+
+/// The states of the monitoring plugin convention, with their exit codes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MonitoringState {
+    Ok = 0,
+    Warning = 1,
+    Critical = 2,
+    Unknown = 3,
+}
+
+impl MonitoringState {
+    /// The word that monitoring systems expect in the output.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Ok => "OK",
+            Self::Warning => "WARNING",
+            Self::Critical => "CRITICAL",
+            Self::Unknown => "UNKNOWN",
+        }
+    }
 }
 
 impl Verdict {
-    /// Fine when something holds.
+    /// `Fine` if the condition is true, otherwise `Findings`.
     pub const fn when(fine: bool) -> Self {
         if fine { Self::Fine } else { Self::Findings }
     }
 
-    /// A refusal, after its sentence was told on standard error.
+    /// Prints the reason for a refusal on standard error.
     pub fn refused(why: &str) -> Self {
-        eprintln!("{why}");
+        note(why);
         Self::Findings
     }
 }
 
-/// The exit code. What kept a command from ending is told on standard error.
-pub fn code(ended: anyhow::Result<Verdict>) -> ExitCode {
-    match ended {
+/// The exit code of a command. An error is printed on standard error, and gives exit code 2.
+pub fn code(result: anyhow::Result<Verdict>) -> ExitCode {
+    match result {
         Ok(Verdict::Fine) => ExitCode::SUCCESS,
         Ok(Verdict::Findings) => ExitCode::from(1),
+        Ok(Verdict::Monitored(state)) => ExitCode::from(state as u8),
         Err(error) => {
-            eprintln!("error: {error:#}");
+            note(format!("error: {}", describe(&error)));
             ExitCode::from(2)
         }
     }

@@ -1,15 +1,15 @@
-//! Who keeps a field of an object: the plugin writes none that somebody else would put back.
+//! Finds the manager of a field. The plugin does not write a field that another tool would revert.
 
 use kube::Resource;
 use serde_json::Value;
 
 use crate::host::enrol::FIELD_MANAGER;
 
-/// What kubectl remembers of the file that it applied.
+/// The annotation in which `kubectl apply` stores the applied file.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-/// Who keeps a field: somebody who applies it by server-side apply again and again, or a file that kubectl
-/// applies. An owner by a plain write made it once, perhaps only as a default.
+/// The tool that manages a field: a server-side apply, or a file that `kubectl apply` applies.
+/// A plain update does not count. It set the field once, perhaps only as a default.
 pub fn owner(object: &impl Resource, path: &[&str]) -> Option<String> {
     let meta = object.meta();
     let applies = meta.managed_fields.iter().flatten().find(|entry| {
@@ -26,5 +26,5 @@ pub fn owner(object: &impl Resource, path: &[&str]) -> Option<String> {
     }
     let file: Value = serde_json::from_str(meta.annotations.as_ref()?.get(LAST_APPLIED)?).ok()?;
     let kept = file.pointer(&format!("/{}", path.join("/"))).is_some_and(|kept| !kept.is_null());
-    kept.then(|| "the file that `kubectl apply` was given".to_owned())
+    kept.then(|| "the file that was applied with `kubectl apply`".to_owned())
 }

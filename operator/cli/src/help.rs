@@ -1,4 +1,4 @@
-//! What `--help` ends with: examples for each command, and the exit codes.
+//! The examples and exit codes at the end of `--help`.
 
 use std::fmt::Write as _;
 
@@ -8,59 +8,66 @@ use clap::builder::StyledStr;
 /// See [`crate::exit::Verdict`].
 pub const EXIT_CODES: &str = "\
 Exit codes:
-  0  All is well
-  1  There is something to say: findings, differences, or a refusal
-  2  The command line is wrong, or a file or an object cannot be read or written";
+  0  Success
+  1  Findings, differences or a refusal
+  2  A usage error, or a file or an object cannot be read or written
+`status --check` has its own exit codes.";
 
-/// What for, and what is typed behind `kubectl pvecm`. Each is shown by the command that it begins with.
+/// A purpose and the arguments of `kubectl pvecm`. The command that they start with shows them.
 const EXAMPLES: &[(&str, &str)] = &[
-    ("How is the cluster?", "status prod"),
-    ("Follow a change as it goes", "status prod --watch"),
-    ("Round trip and loss between all members", "status prod --links --measure"),
-    ("Why does nothing happen?", "explain prod"),
-    ("What a reason means, without a cluster", "explain --reason HaNotIdle"),
-    ("What happens next, with the lines that change", "plan prod --diff"),
-    ("What a spec would do to a file", "plan --file prod.yaml --conf corosync.conf"),
-    ("Only the change that `plan` has shown", "approve prod-7"),
-    ("Whatever waits just now", "approve prod"),
-    ("Before hosts are upgraded and rebooted", "pause prod"),
-    ("After the last host is back", "resume prod"),
-    ("What was changed, and how it ended", "history prod"),
-    ("With names, and whether a person approved", "history prod -o wide"),
-    ("From what the enrolled hosts run", "import prod > prod.yaml"),
-    ("From a file", "import prod --conf corosync.conf"),
-    ("Every single failure", "whatif prod"),
-    ("A node and a link at the same time", "whatif prod --lose n1 --cut link:0"),
-    ("Two rooms that lose each other", "whatif --conf corosync.conf --partition n1,n2/n3,n4"),
+    ("Show a cluster", "status prod"),
+    ("List the clusters of all namespaces", "status -A"),
+    ("Check a cluster from cron, Checkmk or Zabbix", "status prod --check"),
+    ("Follow a change", "status prod --watch"),
+    ("Measure latency and packet loss between all nodes", "status prod --links --measure"),
+    ("Find out what blocks a cluster", "explain prod"),
+    ("Look up a reason offline", "explain --reason HaNotIdle"),
+    ("Show the next change with its diff", "plan prod --diff"),
+    ("Plan a spec against a file, offline", "plan --file prod.yaml --conf corosync.conf"),
+    ("Approve the change that `plan` or `history` showed", "approve prod-7"),
+    ("Approve the change that is waiting now", "approve prod"),
+    ("Pause before you upgrade and reboot hosts", "pause prod"),
+    ("Resume after the last host is back", "resume prod"),
+    ("List the changes and their outcomes", "history prod"),
+    ("Also show generations and approvals", "history prod -o wide"),
+    ("Import from the enrolled hosts", "import prod > prod.yaml"),
+    ("Import from a file", "import prod --conf corosync.conf"),
+    ("Check every single failure", "whatif prod"),
+    ("Lose a node and a link at the same time", "whatif prod --lose n1 --cut link:0"),
     (
-        "One of three is left",
+        "Split the cluster into two partitions",
+        "whatif --conf corosync.conf --partition n1,n2/n3,n4",
+    ),
+    (
+        "Recover when one of three nodes is left",
         "recover prod --survivors n1 --dead n2,n3 --because \"room 2 burnt down\"",
     ),
-    ("To attach to a question", "report prod -o report.tar.gz"),
-    ("All machines of a namespace", "hosts -n pve"),
-    ("Those of one cluster, with versions and how long their tokens last", "hosts prod -o wide"),
-    ("A file for `pvecm-agent enrol` on the host", "host enrol n1 -n pve -o n1.yaml"),
-    ("A line to paste on a witness", "host enrol w1 --witness --one-line"),
-    ("Its token has expired or leaked", "host enrol n1 --renew"),
-    ("It crashed and stays off", "host dead n3 --because \"PDU port 7 off\""),
-    ("It is in repair", "host away n3 --because \"new board\" --for 72h"),
-    ("It is back from repair", "host back n3"),
-    ("First, with the old machine off", "host replace n2 --because \"disk died, unplugged\""),
-    ("Then, with the new one enrolled", "host replace n2"),
-    ("Before a file is put in force", "conf lint corosync.conf.new"),
-    ("What a finding means", "conf lint --explain comment-in-value"),
-    ("The cluster of this host", "conf show /etc/pve/corosync.conf"),
-    ("Is a reload enough?", "conf diff corosync.conf corosync.conf.new"),
+    ("Create an archive for a bug report", "report prod -o report.tar.gz"),
+    ("List the hosts of a namespace", "hosts -n pve"),
+    ("List the hosts of a cluster, with versions and token expiry", "hosts prod -o wide"),
+    ("Write the file for `pvecm-agent enrol` on the host", "host enrol n1 -n pve -o n1.yaml"),
+    ("Print a command to paste on a witness", "host enrol w1 --witness --one-line"),
+    ("Replace an expired or leaked token", "host enrol n1 --renew"),
+    ("Remove a host that has failed permanently", "host dead n3 --because \"PDU port 7 off\""),
+    ("Declare a host away for a repair", "host away n3 --because \"new board\" --for 3d"),
+    ("Withdraw the declaration after the repair", "host back n3"),
+    ("First, with the old host powered off", "host replace n2 --because \"disk died, unplugged\""),
+    ("Then, with the new host enrolled", "host replace n2"),
+    ("Check a file before you install it", "conf lint corosync.conf.new"),
+    ("Look up a finding", "conf lint --explain comment-in-value"),
+    ("Show the configuration of this host", "conf show /etc/pve/corosync.conf"),
+    ("Find out whether a reload is enough", "conf diff corosync.conf corosync.conf.new"),
     (
-        "See what a second link takes",
+        "Preview adding a second link",
         "conf edit corosync.conf --add-link 1 --network 10.1.0.0/24 --diff",
     ),
-    ("Change the file itself", "conf edit corosync.conf --set totem.token=5000 --write"),
-    ("Leave udpu", "conf convert corosync.conf --to knet > corosync.conf.new"),
-    ("Install it", "completion | install /dev/stdin ~/.local/bin/kubectl_complete-pvecm"),
+    ("Edit the file in place", "conf edit corosync.conf --set totem.token=5000 --write"),
+    ("Convert from udpu to knet", "conf convert corosync.conf --to knet > corosync.conf.new"),
+    ("Install the script", "completion | install /dev/stdin ~/.local/bin/kubectl_complete-pvecm"),
+    ("Compare the versions before an upgrade", "version -n pve"),
 ];
 
-/// A command of the top level, and those below it, each with its examples.
+/// Adds the examples to a top-level command, or to its subcommands.
 pub fn with_examples(command: Command) -> Command {
     below("", command)
 }
@@ -86,7 +93,7 @@ mod tests {
     use crate::cli::Args;
     use crate::docs_test::{call, parse};
 
-    /// The examples in the help of every command that does something, by its name.
+    /// The name and the examples of every command that has no subcommands.
     fn shown(command: &Command) -> Vec<(String, Vec<String>)> {
         if command.has_subcommands() {
             return command.get_subcommands().flat_map(shown).collect();
@@ -97,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn every_command_has_examples_and_the_program_takes_each() {
+    fn every_command_has_examples_that_parse() {
         let all = shown(&Args::command());
         for (name, examples) in &all {
             assert!(!examples.is_empty(), "{name} has no example");
@@ -106,6 +113,6 @@ mod tests {
             }
         }
         let count: usize = all.iter().map(|(_, examples)| examples.len()).sum();
-        assert_eq!(count, EXAMPLES.len(), "each is shown once");
+        assert_eq!(count, EXAMPLES.len(), "each example is shown once");
     }
 }

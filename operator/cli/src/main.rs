@@ -1,26 +1,58 @@
-//! `kubectl-pvecm`: what people type. Every write is made as field manager `pvecm`.
+//! `kubectl-pvecm`, the kubectl plugin. It writes objects as the field manager `pvecm`.
+
+// The print macros panic on a closed pipe and escape nothing. Use `output`.
+#![deny(clippy::print_stdout, clippy::print_stderr)]
 
 mod cli;
 mod cluster;
 mod completion;
 mod conf;
+mod connection;
 mod diff;
 #[cfg(test)]
 mod docs_test;
+mod duration;
 mod exit;
+mod failure;
 mod field_owner;
 mod help;
 mod host;
+mod object_name;
 mod output;
+mod version;
 
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::Parser as _;
 
-fn main() -> anyhow::Result<ExitCode> {
-    if let Some(words) = completion::question() {
-        output::print_bytes(completion::answer(words)?.as_bytes())?;
-        return Ok(ExitCode::SUCCESS);
+use crate::exit::Verdict;
+
+fn main() -> ExitCode {
+    exit::code(run())
+}
+
+fn run() -> anyhow::Result<Verdict> {
+    if let Some(words) = completion::request() {
+        output::print_bytes(completion::candidates(words)?.as_bytes())?;
+        return Ok(Verdict::Fine);
     }
-    cli::Args::parse().run()
+    match cli::Args::try_parse() {
+        Ok(args) => args.run(),
+        Err(error) => usage(error),
+    }
+}
+
+/// Prints a usage error, or the help or version that clap also returns as an error.
+fn usage(error: clap::Error) -> anyhow::Result<Verdict> {
+    // clap quotes a wrong argument verbatim, so the message comes from the escaped arguments.
+    let words = std::env::args_os().map(|word| output::escape::line(&word.to_string_lossy()));
+    let words: Vec<_> = words.collect();
+    let error = cli::Args::try_parse_from(&words).err().unwrap_or(error);
+    if error.use_stderr()
+        && ["status", "--check"].iter().all(|word| words.iter().any(|w| w == word))
+    {
+        let message = error.to_string();
+        return cluster::status::check::usage_error(message.lines().next().unwrap_or_default());
+    }
+    error.exit()
 }

@@ -1,9 +1,9 @@
-//! The machines that a person declared off, in words.
+//! Describes the hosts that an administrator declared away or dead.
 
 use pvecm_crds::cluster::{NodeStatus, PveClusterStatus};
 use pvecm_crds::host::{Absence, AbsenceKind};
 
-/// A sentence for each node of which a statement may be acted upon.
+/// One message for each node with a valid declaration.
 pub fn sentences(status: &PveClusterStatus) -> Vec<String> {
     status.nodes.iter().filter_map(sentence).collect()
 }
@@ -11,17 +11,17 @@ pub fn sentences(status: &PveClusterStatus) -> Vec<String> {
 fn sentence(node: &NodeStatus) -> Option<String> {
     let NodeStatus { name, online, absence, .. } = node;
     let Absence { kind, because, until } = absence.as_ref()?;
-    let word = match kind {
+    let kind = match kind {
         AbsenceKind::Away => "away",
         AbsenceKind::Dead => "dead",
     };
     let until = until.as_ref().map(|end| format!(" until {}", end.0)).unwrap_or_default();
-    let heard = if *online {
-        format!(", but is a member that is there: `kubectl pvecm host back {name}` takes that back")
+    let online = if *online {
+        format!(", but is online; run `kubectl pvecm host back {name}`")
     } else {
         String::new()
     };
-    Some(format!("{name} is declared {word}{until} ({because}){heard}"))
+    Some(format!("{name} is declared {kind}{until} ({because}){online}"))
 }
 
 #[cfg(test)]
@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_absence_is_told_with_its_reason_and_its_end() {
+    fn each_absence_is_shown_with_its_reason_and_expiry() {
         let status: PveClusterStatus = serde_json::from_value(json!({"nodes": [
             {"name": "n1", "online": true},
             {"name": "n2", "online": false,
@@ -41,8 +41,7 @@ mod tests {
         .unwrap();
         let wanted = [
             "n2 is declared away until 2026-01-01T00:00:00Z (new board)",
-            "n3 is declared dead (fire), but is a member that is there: `kubectl pvecm host back n3` takes \
-             that back",
+            "n3 is declared dead (fire), but is online; run `kubectl pvecm host back n3`",
         ];
         assert_eq!(sentences(&status), wanted);
     }

@@ -1,4 +1,4 @@
-//! `kubectl pvecm approve`: a person's word for one plan, which never changes after it was made.
+//! `kubectl pvecm approve`: approves one change. The plan of a change is immutable.
 
 use anyhow::Context as _;
 use kube::api::{Patch, PatchParams};
@@ -7,17 +7,41 @@ use pvecm_crds::{PveChange, PveCluster};
 use serde_json::{Value, json};
 
 use super::read;
-use crate::cli::Connection;
+use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::host::enrol::FIELD_MANAGER;
+use crate::output::say;
+use crate::{completion, object_name};
 
-/// Approves a change, named itself or by its cluster.
-pub async fn run(name: &str, connection: &Connection) -> anyhow::Result<Verdict> {
-    let (client, namespace) = connection.connect().await?;
-    approve(&client, &namespace, name).await
+/// The arguments of `approve`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// The name or number of a PveChange, or a PveCluster for its waiting change [default: the
+    /// only PveCluster in the namespace].
+    #[arg(add = completion::clusters_and_changes())]
+    name: Option<String>,
+    /// The number of the change, if NAME is a PveCluster.
+    number: Option<i64>,
 }
 
-/// What a person types to approve it, wherever the kubeconfig points.
+/// Approves a change.
+pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    let (client, namespace) = connection.connect().await?;
+    let name = match (args.name.as_deref(), args.number) {
+        (Some(name), None) => name.to_owned(),
+        (Some(cluster), Some(number)) => {
+            let cluster = object_name::parse::<PveCluster>(cluster)?;
+            format!(
+                "pvechange/{}",
+                numbered(&client, &namespace, &cluster, number).await?.name_any()
+            )
+        }
+        (None, _) => format!("pvecluster/{}", read::cluster_name(&client, &namespace, None).await?),
+    };
+    approve(&client, &namespace, &name).await
+}
+
+/// The command that approves a change, whatever the default namespace is.
 pub(super) fn command(change: &PveChange) -> String {
     let namespace = change.namespace().unwrap_or_default();
     format!("kubectl pvecm approve {} -n {namespace}", change.name_any())
@@ -34,24 +58,24 @@ pub(super) async fn approve(
     };
     let name = change.name_any();
     if let Some(outcome) = change.outcome() {
-        return Ok(Verdict::refused(&format!("{name} has ended already: {outcome:?}")));
+        return Ok(Verdict::refused(&format!("{name} has already ended: {outcome:?}")));
     }
     let summary = &change.spec.plan.summary;
     if change.spec.approved {
-        println!("{name} is approved already: {summary}");
+        say(format!("{name} is already approved: {summary}"))?;
         return Ok(Verdict::Fine);
     }
     let api: Api<PveChange> = Api::namespaced(client.clone(), namespace);
-    // The field is the user's; it is the operator's only because an object is made as a whole.
+    // The operator owns the field only because it created the object, so the apply is forced.
     let forced = PatchParams::apply(FIELD_MANAGER).force();
     api.patch(&name, &forced, &Patch::Apply(&approval(&change)))
         .await
-        .with_context(|| format!("{name} is not approved"))?;
-    println!("{name} approved: {summary}");
+        .with_context(|| format!("cannot approve {name}"))?;
+    say(format!("{name} approved: {summary}"))?;
     Ok(Verdict::Fine)
 }
 
-/// Bound to the very object that was read: another one of the same name is another plan.
+/// The UID ties the approval to this plan, and not to a later change of the same name.
 fn approval(change: &PveChange) -> Value {
     json!({
         "apiVersion": PveChange::api_version(&()), "kind": PveChange::kind(&()),
@@ -60,7 +84,7 @@ fn approval(change: &PveChange) -> Value {
     })
 }
 
-/// What a name means.
+/// The change that an argument selects, or the reason why it selects none.
 enum ApprovalTarget {
     Change(Box<PveChange>),
     Nothing(String),
@@ -69,21 +93,51 @@ enum ApprovalTarget {
 async fn find(client: &Client, namespace: &str, name: &str) -> anyhow::Result<ApprovalTarget> {
     let changes: Api<PveChange> = Api::namespaced(client.clone(), namespace);
     let clusters: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
-    let change = changes.get_opt(name).await.context("cannot read the PveChange")?;
-    let cluster = clusters.get_opt(name).await.context("cannot read the PveCluster")?;
+    let change = match object_name::parse::<PveChange>(name) {
+        Ok(name) => changes.get_opt(&name).await.context("cannot read the PveChange")?,
+        Err(_) => None,
+    };
+    let cluster = match object_name::parse::<PveCluster>(name) {
+        Ok(name) => clusters.get_opt(&name).await.context("cannot read the PveCluster")?,
+        Err(_) => None,
+    };
     Ok(match (change, cluster) {
         (Some(change), None) => ApprovalTarget::Change(Box::new(change)),
         (Some(_), Some(_)) => ApprovalTarget::Nothing(format!(
-            "`{name}` is a PveChange and a PveCluster: use kubectl to approve one of such a pair"
+            "`{name}` is ambiguous; approve pvechange/{name} or pvecluster/{name}"
         )),
-        (None, Some(_)) => {
-            let mut changes = read::changes(client, namespace, name).await?.into_iter();
+        (None, Some(cluster)) => {
+            let mut changes =
+                read::changes(client, namespace, &cluster.name_any()).await?.into_iter();
             match changes.find(|change| change.outcome().is_none()) {
                 Some(change) => ApprovalTarget::Change(Box::new(change)),
-                None => ApprovalTarget::Nothing(format!("{name} has no change that waits")),
+                None => ApprovalTarget::Nothing(format!("{name} has no waiting change")),
             }
         }
-        (None, None) => anyhow::bail!("there is neither a PveChange nor a PveCluster `{name}`"),
+        (None, None) => {
+            let number = name.parse().ok().with_context(|| {
+                format!(
+                    "the namespace {namespace} has neither a PveChange nor a PveCluster `{name}`; \
+                     see `kubectl pvecm history -A`"
+                )
+            })?;
+            let cluster = read::cluster_name(client, namespace, None).await?;
+            ApprovalTarget::Change(Box::new(numbered(client, namespace, &cluster, number).await?))
+        }
+    })
+}
+
+async fn numbered(
+    client: &Client,
+    namespace: &str,
+    cluster: &str,
+    number: i64,
+) -> anyhow::Result<PveChange> {
+    let mut changes = read::changes(client, namespace, cluster).await?.into_iter();
+    changes.find(|change| change.spec.number == number).with_context(|| {
+        format!(
+            "{cluster} has no change {number}; see `kubectl pvecm history {cluster} -n {namespace}`"
+        )
     })
 }
 
@@ -98,7 +152,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_open_change_of_a_cluster_is_approved_by_the_plugin_and_by_its_uid() {
+    async fn a_cluster_name_approves_its_open_change_by_uid() {
         let mut ended = change(6, "NodeRestart");
         ended["status"] = json!({"outcome": "Superseded"});
         let server = server(&[cluster(), ended, change(7, "NodeRestart")]);
@@ -111,7 +165,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nothing_is_written_for_what_has_ended_is_approved_or_does_not_wait() {
+    async fn an_ended_approved_or_unknown_change_is_not_written() {
         let mut ended = change(6, "Outage");
         ended["status"] = json!({"outcome": "Superseded"});
         let mut agreed = change(7, "Outage");
@@ -124,10 +178,10 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_name_that_means_two_things_is_refused() {
-        let mut namesake = cluster();
-        namesake["metadata"]["name"] = json!("prod-7");
-        let server = server(&[namesake, change(7, "Outage")]);
+    async fn an_ambiguous_name_is_refused() {
+        let mut same_name = cluster();
+        same_name["metadata"]["name"] = json!("prod-7");
+        let server = server(&[same_name, change(7, "Outage")]);
         approved(&server, "prod-7").await;
         assert_eq!(server.lock().unwrap().writes, []);
     }

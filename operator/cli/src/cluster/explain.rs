@@ -1,65 +1,61 @@
-//! `kubectl pvecm explain`: why nothing is happening, and what to do about it.
+//! `kubectl pvecm explain`: explains what blocks a cluster, and what to do about it.
 
-use clap::ArgGroup;
 use kube::ResourceExt as _;
 use pvecm_core::explain::Page;
 use pvecm_crds::PveCluster;
 use pvecm_crds::condition::{kind, reason};
 use serde::Serialize;
 
-use super::{absence, liveness, read};
-use crate::cli::{Connection, online};
-use crate::completion;
+use super::{ClusterArg, absence, liveness, read};
+use crate::connection::{Connection, online};
 use crate::exit::Verdict;
-use crate::output::{Format, print};
+use crate::output::{Format, Text, Tone, print};
 
-/// What `explain` is told.
+/// The arguments of `explain`.
 #[derive(Debug, clap::Args)]
-#[command(group = ArgGroup::new("of").required(true).args(["cluster", "reason"]))]
 pub struct Args {
-    /// The `PveCluster`.
-    #[arg(add = completion::clusters())]
-    cluster: Option<String>,
-    /// A reason as it stands in a condition; no cluster is looked at.
-    #[arg(long)]
+    #[command(flatten)]
+    cluster: ClusterArg,
+    /// Explain this reason of a condition, without reading a cluster.
+    #[arg(long, conflicts_with = "cluster")]
     reason: Option<String>,
-    /// Print data instead of text.
+    /// The output format.
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
 }
 
-/// Why a cluster is as it is.
+/// The reasons for a cluster's state.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Explanation {
     cluster: String,
-    /// What is the matter, the most important first; empty when nothing is.
+    /// The problems, the most important first.
     matters: Vec<Problem>,
-    /// The machines that a person declared off.
+    /// The hosts that an administrator declared away or dead.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     absences: Vec<String>,
-    /// What has to come first, and what comes later.
+    /// The preconditions of the next change, and the changes after it.
     waiting_for: Vec<String>,
-    /// What the conditions do not speak of yet.
+    /// The reason why the conditions may be outdated.
     #[serde(skip_serializing_if = "Option::is_none")]
     stale: Option<String>,
 }
 
-/// One thing that is the matter.
+/// A condition that needs an explanation.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Problem {
-    /// The condition.
+    /// The type of the condition.
     condition: &'static str,
     reason: String,
-    /// The condition's own sentence.
+    /// The message of the condition.
     sentence: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     page: Option<&'static Page>,
 }
 
-/// The conditions that something is the matter with, and in which status, by importance.
-const MATTERS: [(&str, &[&str]); 8] = [
+/// Each condition with the statuses that need an explanation, the most important first.
+const PROBLEMS: [(&str, &[&str]); 8] = [
     (kind::STALLED, &["True"]),
     (kind::PAUSED, &["True"]),
     (kind::RECONCILING, &["True"]),
@@ -75,21 +71,23 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     if let Some(reason) = &args.reason {
         let Some(page) = page(reason, "") else {
             return Ok(Verdict::refused(&format!(
-                "`{reason}` is no reason that the operator gives"
+                "`{reason}` is not a known reason; copy it from `kubectl pvecm status`"
             )));
         };
-        let text = || format!("{}\n{}", page.reason, paragraphs(page)).into_bytes();
-        print(args.output, page, text)?;
+        let mut text = Text::default();
+        text.styled(Tone::Heading, page.reason);
+        text.facts(&help(page));
+        print(args.output, page, || text)?;
         return Ok(Verdict::Fine);
     }
-    let name = args.cluster.as_deref().unwrap_or_default();
     let explanation = online(async {
         let (client, namespace) = connection.connect().await?;
-        let cluster = read::cluster(&client, &namespace, name).await?;
+        let name = read::cluster_name(&client, &namespace, args.cluster.name()).await?;
+        let cluster = read::cluster(&client, &namespace, &name).await?;
         let outage = liveness::outage_if_known(&client, Some(&cluster)).await;
         Ok(explain_during(&cluster, outage))
     })?;
-    print(args.output, &explanation, || shown(&explanation).into_bytes())?;
+    print(args.output, &explanation, || shown(&explanation))?;
     Ok(Verdict::Fine)
 }
 
@@ -106,13 +104,13 @@ fn explain_during(cluster: &PveCluster, outage: Option<String>) -> Explanation {
 fn explain(cluster: &PveCluster) -> Explanation {
     let status = cluster.status.clone().unwrap_or_default();
     let mut matters: Vec<Problem> = Vec::new();
-    for (condition, bad) in MATTERS {
+    for (condition, bad) in PROBLEMS {
         let found = status.conditions.iter().find(|c| c.type_ == condition);
         let found = found.filter(|found| {
             bad.contains(&found.status.as_str()) || found.reason == reason::SPLIT_BRAIN
         });
         let Some(found) = found else { continue };
-        // `Ready` repeats the reason of whatever stands in its way.
+        // `Ready` repeats the reason of the condition that blocks it.
         if matters.iter().any(|matter| matter.reason == found.reason) {
             continue;
         }
@@ -125,59 +123,52 @@ fn explain(cluster: &PveCluster) -> Explanation {
     Explanation { cluster: cluster.name_any(), matters, absences, waiting_for, stale }
 }
 
-/// That the status says nothing of the spec as it is now.
+/// A warning if the status does not describe the current spec.
 pub(super) fn stale(cluster: &PveCluster) -> Option<String> {
     let seen = cluster.reported().and_then(|status| status.observed_generation);
     match (seen, cluster.metadata.generation) {
         (None, _) => Some(
-            "the operator has said nothing of it yet: is it running, and does it serve this \
-             namespace?"
+            "there is no status yet; check that the operator runs and watches this namespace"
                 .to_owned(),
         ),
         (Some(seen), Some(now)) if seen < now => Some(format!(
-            "the spec was edited after the operator last looked (generation {now}, seen {seen}): \
-             what follows is about the one before"
+            "the spec was edited, and this status is for generation {seen}, not {now}"
         )),
         (Some(_), _) => None,
     }
 }
 
 /// The explanation of a cluster as text.
-pub(super) fn told(cluster: &PveCluster, outage: Option<String>) -> String {
+pub(super) fn text(cluster: &PveCluster, outage: Option<String>) -> Text {
     shown(&explain_during(cluster, outage))
 }
 
-fn shown(explanation: &Explanation) -> String {
+fn shown(explanation: &Explanation) -> Text {
     let Explanation { cluster, matters, absences, waiting_for, stale } = explanation;
-    let mut out = String::new();
+    let mut text = Text::default();
     if let Some(stale) = stale {
-        out.push_str(&format!("{cluster}: {stale}\n"));
+        text.verdict(cluster, Tone::Warning, stale);
     } else if matters.is_empty() {
-        out.push_str(&format!("{cluster}: all is as wanted; nothing has to be done\n"));
+        text.verdict(cluster, Tone::Good, "the cluster matches its spec; there is nothing to do");
     }
     for Problem { condition, reason, sentence, page } in matters {
-        out.push_str(&format!("{cluster} {condition}, {reason}: {sentence}\n"));
-        if let Some(page) = page {
-            out.push_str(&paragraphs(page));
-        }
+        text.line(format!("{cluster} {condition}, {reason}: {sentence}"));
+        text.facts(&page.map(help).unwrap_or_default());
     }
-    for sentence in absences {
-        out.push_str(&format!("{cluster}: {sentence}\n"));
+    for absence in absences {
+        text.line(format!("{cluster}: {absence}"));
     }
-    for sentence in waiting_for {
-        out.push_str(&format!("Waits for, or later: {sentence}\n"));
+    for step in waiting_for {
+        text.line(format!("Pending: {step}"));
     }
-    out
+    text
 }
 
-fn paragraphs(page: &Page) -> String {
+fn help(page: &Page) -> Vec<(&'static str, String)> {
     let Page { reason: _, means, prevents, act } = page;
-    let mut out = format!("  What it means:    {means}\n");
-    if !prevents.is_empty() {
-        out.push_str(&format!("  What it prevents: {prevents}\n"));
-    }
-    out.push_str(&format!("  What to do:       {act}\n"));
-    out
+    let parts = [("  Meaning", means), ("  Prevents", prevents), ("  Action", act)];
+    let parts = parts.into_iter().filter(|(_, part)| !part.is_empty());
+    parts.map(|(label, part)| (label, (*part).to_owned())).collect()
 }
 
 #[cfg(test)]
@@ -202,56 +193,56 @@ mod tests {
         serde_json::from_value(cluster).unwrap()
     }
 
-    /// What is said of a cluster that is stalled for this reason.
+    /// The explanation of a cluster that is stalled for this reason.
     fn stalled(reason: &str, sentence: &str) -> String {
         let ready = ("Ready", "False", reason, sentence);
-        shown(&explain(&with(&[("Stalled", "True", reason, sentence), ready])))
+        shown(&explain(&with(&[("Stalled", "True", reason, sentence), ready]))).to_string()
     }
 
     #[test]
     fn every_blocker_is_explained() {
-        let said = Blocker::PAGES.iter().map(|page| stalled(page.reason, "n2 ..."));
-        insta::assert_snapshot!(said.collect::<Vec<_>>().join("\n"));
+        let explained = Blocker::PAGES.iter().map(|page| stalled(page.reason, "n2 ..."));
+        insta::assert_snapshot!(explained.collect::<Vec<_>>().join("\n"));
     }
 
     #[test]
     fn every_guard_is_explained() {
         let sentence = format!("{}...", Refusal::BEGINS);
-        let said = Refusal::PAGES.iter().map(|page| stalled(page.reason, &sentence));
-        insta::assert_snapshot!(said.collect::<Vec<_>>().join("\n"));
+        let explained = Refusal::PAGES.iter().map(|page| stalled(page.reason, &sentence));
+        insta::assert_snapshot!(explained.collect::<Vec<_>>().join("\n"));
     }
 
     #[test]
     fn every_other_reason_is_explained() {
-        let said = reason::PAGES.iter().map(|page| stalled(page.reason, "..."));
-        insta::assert_snapshot!(said.collect::<Vec<_>>().join("\n"));
+        let explained = reason::PAGES.iter().map(|page| stalled(page.reason, "..."));
+        insta::assert_snapshot!(explained.collect::<Vec<_>>().join("\n"));
     }
 
     #[test]
-    fn what_is_the_matter_is_said_once_and_the_most_important_first() {
-        let said = explain(&with(&[
-            ("Ready", "False", "HostNotConnected", "n2 is not heard"),
+    fn each_reason_appears_once_and_the_most_important_first() {
+        let explained = explain(&with(&[
+            ("Ready", "False", "HostNotConnected", "n2 is disconnected"),
             ("Reconciling", "False", "HostNotConnected", "nothing is being changed"),
-            ("Stalled", "True", "HostNotConnected", "n2 is not heard"),
+            ("Stalled", "True", "HostNotConnected", "n2 is disconnected"),
             ("Quorate", "True", "Quorate", "the cluster has quorum"),
-            ("HostsConnected", "False", "HeartbeatStale", "not heard: n2"),
+            ("HostsConnected", "False", "HeartbeatStale", "disconnected: n2"),
             ("Paused", "True", "Paused", "nothing new is started"),
         ]));
-        let order: Vec<_> = said.matters.iter().map(|matter| matter.condition).collect();
+        let order: Vec<_> = explained.matters.iter().map(|matter| matter.condition).collect();
         assert_eq!(order, ["Stalled", "Paused", "HostsConnected"]);
-        assert!(said.matters.iter().all(|matter| matter.page.is_some()));
+        assert!(explained.matters.iter().all(|matter| matter.page.is_some()));
     }
 
     #[test]
-    fn a_cluster_that_is_well_or_was_not_looked_at_is_not_blamed() {
+    fn a_healthy_or_unobserved_cluster_has_no_problems() {
         let well = with(&[("Ready", "True", "AsWanted", "all is as wanted")]);
-        assert!(shown(&explain(&well)).contains("nothing has to be done"));
+        assert!(shown(&explain(&well)).to_string().contains("nothing to do"));
         let outage = Some("no operator is running".to_owned());
-        assert_eq!(told(&well, outage), "prod: no operator is running\n");
+        assert_eq!(text(&well, outage).to_string(), "prod: no operator is running\n");
         let fresh: PveCluster = serde_json::from_value(fake::cluster()).unwrap();
-        assert!(shown(&explain(&fresh)).contains("is it running"));
+        assert!(shown(&explain(&fresh)).to_string().contains("no status yet"));
         let mut edited = well;
         edited.metadata.generation = Some(2);
-        assert!(shown(&explain(&edited)).contains("generation 2, seen 1"));
+        assert!(shown(&explain(&edited)).to_string().contains("generation 1, not 2"));
     }
 }

@@ -1,4 +1,4 @@
-//! An API server in memory: objects by path, and every write as it came.
+//! An in-memory API server for unit tests. It records writes without applying them.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -10,26 +10,26 @@ use serde_json::{Value, json};
 
 const GROUP: &str = "/apis/pvecm.io/v1alpha1/namespaces/pve";
 
-/// What is asked for as a whole.
+/// The paths that are lists, with the kind of each list.
 const LISTS: [(&str, &str); 3] = [
     ("/pvechanges", "PveChangeList"),
     ("/pvehosts", "PveHostList"),
     ("/pveclusters", "PveClusterList"),
 ];
 
-/// What the server holds and what it was sent.
+/// The server's objects and the requests that it received.
 #[derive(Debug, Default)]
 pub struct Server {
     objects: BTreeMap<String, Value>,
     /// Query and body of each write.
     pub writes: Vec<(String, Value)>,
-    /// The paths of what was deleted.
+    /// The paths of the deleted objects.
     pub deleted: Vec<String>,
-    /// So many writes come too late: somebody else was faster.
+    /// The number of writes that will fail with a conflict.
     pub conflicts: u32,
 }
 
-/// A server that a client and a test look at.
+/// A server that a client and a test share.
 pub type Shared = Arc<Mutex<Server>>;
 
 /// A server with these objects.
@@ -42,7 +42,7 @@ pub fn server(objects: &[Value]) -> Shared {
     Arc::new(Mutex::new(Server { objects, ..Server::default() }))
 }
 
-/// A client of it.
+/// A client of the server.
 pub fn client(server: &Shared) -> Client {
     let server = server.clone();
     let service = tower::service_fn(move |request: Request<Body>| {
@@ -99,6 +99,36 @@ pub fn cluster() -> Value {
            "spec": {"nodes": [{"name": "n1"}, {"name": "n2"}, {"name": "n3"}],
                     "links": [{"number": 0, "network": "10.0.0.0/24"},
                               {"number": 1, "network": "10.0.1.0/24"}]}})
+}
+
+/// `prod` with the status that the operator writes for these reasons of `Ready` and `Quorate`.
+/// n3 is offline if the reason of `Ready` is `NotQuorate`.
+pub fn reported(ready: &str, quorate: &str) -> Value {
+    let condition = |kind: &str, status: &str, reason: &str| {
+        json!({"type": kind, "status": status, "reason": reason, "message": "the message",
+               "lastTransitionTime": "2026-01-01T00:00:00Z"})
+    };
+    let flag = |is_true: bool| if is_true { "True" } else { "False" };
+    let has_quorum = match quorate {
+        "Unknown" | "NotFormed" => "Unknown",
+        reason => flag(reason != "NotQuorate"),
+    };
+    let is_stalled = matches!(ready, "HostNotConnected" | "NotQuorate" | "Failed");
+    let online = if ready == "NotQuorate" { 2 } else { 3 };
+    let node = |n: u32| {
+        json!({"name": format!("n{n}"), "nodeId": n, "votes": 1, "online": n <= online,
+               "addresses": [{"link": 0, "address": format!("10.0.0.{n}")}]})
+    };
+    let mut cluster = cluster();
+    cluster["status"] = json!({
+        "observedGeneration": 1, "configVersion": 7, "nodes": [node(1), node(2), node(3)],
+        "quorum": {"present": online, "expected": 3, "needed": 2, "failuresSurvived": online - 2},
+        "conditions": [condition("Ready", flag(ready == "AsWanted"), ready),
+                       condition("Stalled", flag(is_stalled), ready),
+                       condition("Quorate", has_quorum, quorate),
+                       condition("Paused", flag(ready == "Paused"), ready)],
+    });
+    cluster
 }
 
 /// A change of `prod` with one stage.

@@ -15,9 +15,9 @@ use pvecm_crds::{PveChange, PveCluster, PveHost, convert, yaml};
 use serde_json::Value;
 
 use super::{offline, read};
-use crate::cli::{Connection, online};
+use crate::connection::{Connection, online};
 use crate::exit::Verdict;
-use crate::output::print_bytes;
+use crate::output::{self, Format, escape};
 
 /// What `import` is told.
 #[derive(Debug, clap::Args)]
@@ -173,17 +173,17 @@ impl Import {
 
     fn print(&self, form: Form) -> anyhow::Result<()> {
         match (form, &self.object) {
-            (Form::Yaml, _) => print_bytes(self.as_yaml()?.as_bytes()),
+            (Form::Yaml, _) => output::show(&self.as_yaml()?.into_bytes().into()),
             (Form::Json, object) => {
-                self.report.iter().for_each(|line| eprintln!("{line}"));
+                self.report.iter().for_each(output::note);
                 let Some(object) = object else { return Ok(()) };
-                print_bytes(format!("{}\n", serde_json::to_string_pretty(object)?).as_bytes())
+                output::print(Format::Json, object, Vec::new)
             }
         }
     }
 
     fn as_yaml(&self) -> anyhow::Result<String> {
-        let lines = self.report.iter().map(|line| format!("# {line}\n"));
+        let lines = self.report.iter().map(|line| format!("# {}\n", escape::line(line)));
         let mut text = lines.collect::<Vec<_>>().concat();
         if let Some(object) = &self.object {
             text.push_str(&yaml::write(object)?);

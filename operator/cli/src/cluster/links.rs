@@ -1,7 +1,6 @@
-//! `kubectl pvecm status CLUSTER --links [--measure]`: who sees whom on which link, and what the ways are like.
+//! `kubectl pvecm status --links [--measure]`: the state of every network path between the nodes.
 //!
-//! Owns what is asked of the hosts and how their answers read. What a class is, and which link is better, is
-//! `pvecm-core`'s business.
+//! This module requests the measurements and formats them. `pvecm-core` rates the links.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,42 +22,42 @@ use super::read::{self, ClusterSnapshot};
 use crate::exit::Verdict;
 use crate::field_owner::owner;
 use crate::host::enrol::FIELD_MANAGER;
-use crate::output::{Format, grid, print, table};
+use crate::output::{Format, GAP, Text, Tone, WIDTH, print};
 
-const LOOK: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// What is known of the links.
+/// The state of the links.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct LinksOutput {
-    /// From every node to every other one on every link.
+    /// The path from every node to every other node on every link.
     ways: Vec<PathView>,
-    /// What was measured, where that was asked for.
+    /// The results of `--measure`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     measured: Vec<Measurement>,
     /// Addresses that two machines have, or may have.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     duplicates: Vec<String>,
-    /// What the figures speak for, if not for what is in force.
+    /// Better link priorities, if the measurements suggest any.
     #[serde(skip_serializing_if = "Option::is_none")]
     advice: Option<String>,
 }
 
-/// One way in one direction, as the host at its beginning sees it.
+/// One network path in one direction, as its source host reports it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct PathView {
     link: i32,
     from: String,
     to: String,
-    /// Absent: nobody there tells.
+    /// `None`: the source host has no current report.
     #[serde(skip_serializing_if = "Option::is_none")]
     class: Option<LinkClass>,
     #[serde(skip_serializing_if = "Option::is_none")]
     message: Option<String>,
 }
 
-/// The same as it was measured.
+/// The measurement of one path.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Measurement {
@@ -68,7 +67,7 @@ struct Measurement {
     way: MeasuredWay,
 }
 
-/// Prints the links; `measure` is how long to wait for figures, where some are wanted.
+/// Prints the links. With `measure`, requests measurements and waits that long for them.
 pub async fn run(
     (client, namespace): (&Client, &str),
     name: &str,
@@ -78,34 +77,34 @@ pub async fn run(
     let mut snapshot = liveness::checked_snapshot(client, namespace, name, output).await?;
     let mut verdict = Verdict::Fine;
     let mut asked = BTreeMap::new();
-    if let Some(patience) = measure {
+    if let Some(timeout) = measure {
         let api: Api<PveHost> = Api::namespaced(client.clone(), namespace);
-        if let Some(why) = kept(&snapshot) {
+        if let Some(why) = managed_elsewhere(&snapshot) {
             return Ok(Verdict::refused(&why));
         }
         asked = ask(&api, &snapshot).await?;
-        snapshot = answered((client, namespace), name, &asked, patience).await?;
-        let silent = silent(&snapshot, &asked);
-        if !silent.is_empty() {
-            let silent = silent.join(", ");
+        snapshot = answered((client, namespace), name, &asked, timeout).await?;
+        let unanswered = unanswered(&snapshot, &asked);
+        if !unanswered.is_empty() {
+            let unanswered = unanswered.join(", ");
             verdict = Verdict::refused(&format!(
-                "not measured within {} s by {silent}: see `kubectl pvecm status {name}`",
-                patience.as_secs()
+                "no measurements from {unanswered} within {} s; see `kubectl pvecm status {name}`",
+                timeout.as_secs()
             ));
         }
     }
     let answer = LinksOutput::of(&snapshot, &asked)?;
-    print(output, &answer, || answer.shown().into_bytes())?;
+    print(output, &answer, || answer.text(name))?;
     Ok(verdict)
 }
 
-/// Why the counter of a host is not the plugin's to raise.
-fn kept(snapshot: &ClusterSnapshot) -> Option<String> {
+/// The refusal if another tool manages `spec.measure` of a host.
+fn managed_elsewhere(snapshot: &ClusterSnapshot) -> Option<String> {
     snapshot.hosts.values().find_map(|host| {
         let owner = owner(host, &["spec", "measure"])?;
         let name = host.name_any();
         Some(format!(
-            "`spec.measure` of {name} is kept by {owner}, which would put it back: count it up there"
+            "`spec.measure` of {name} is managed by {owner}, which would revert it; increment it there"
         ))
     })
 }
@@ -115,7 +114,7 @@ fn current(snapshot: &ClusterSnapshot) -> Vec<&PveHost> {
     snapshot.observed().current().filter_map(|(name, _)| snapshot.hosts.get(name)).collect()
 }
 
-/// Counts up on every member with a current report; the numbers that are waited for.
+/// Increments `spec.measure` of every member with a current report, and returns the new values.
 async fn ask(
     api: &Api<PveHost>,
     snapshot: &ClusterSnapshot,
@@ -133,25 +132,25 @@ async fn ask(
     Ok(asked)
 }
 
-/// The cluster once every host that was asked has answered, or the patience is over.
+/// Polls until every host has answered or the timeout has passed.
 async fn answered(
     (client, namespace): (&Client, &str),
     name: &str,
     asked: &BTreeMap<String, i64>,
-    patience: Duration,
+    timeout: Duration,
 ) -> anyhow::Result<ClusterSnapshot> {
-    let until = Instant::now() + patience;
+    let until = Instant::now() + timeout;
     loop {
         let snapshot = read::snapshot(client, namespace, name).await?;
-        if silent(&snapshot, asked).is_empty() || Instant::now() >= until {
+        if unanswered(&snapshot, asked).is_empty() || Instant::now() >= until {
             return Ok(snapshot);
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Who has not answered.
-fn silent(snapshot: &ClusterSnapshot, asked: &BTreeMap<String, i64>) -> Vec<String> {
+/// The hosts that have not answered.
+fn unanswered(snapshot: &ClusterSnapshot, asked: &BTreeMap<String, i64>) -> Vec<String> {
     let has_answered = |name: &str| {
         let host = snapshot.hosts.values().find(|host| host.name_any() == name);
         host.is_some_and(|host| answer_of(host, asked).is_some())
@@ -159,7 +158,7 @@ fn silent(snapshot: &ClusterSnapshot, asked: &BTreeMap<String, i64>) -> Vec<Stri
     asked.keys().filter(|name| !has_answered(name)).cloned().collect()
 }
 
-/// What a host has measured since it was asked.
+/// A host's measurements, if they answer the request.
 fn answer_of<'a>(host: &'a PveHost, asked: &BTreeMap<String, i64>) -> Option<&'a HostMeasured> {
     let request = asked.get(&host.name_any())?;
     let measured = host.status.as_ref()?.measured.as_ref()?;
@@ -177,41 +176,82 @@ impl LinksOutput {
             for address in &found.duplicates {
                 duplicates.push(format!("{} of {from}: {}", address.address, address.message));
             }
-            let told = |way: &MeasuredWay| Measurement {
+            let measurement = |way: &MeasuredWay| Measurement {
                 from: from.clone(),
                 to: called(way.node_id),
                 way: way.clone(),
             };
-            measured.extend(found.ways.iter().map(told));
+            measured.extend(found.ways.iter().map(measurement));
         }
         measured.sort_by_key(|measurement| measurement.way.link);
         let advice = advice(snapshot, &measured)?;
-        Ok(Self { ways: ways(snapshot), measured, duplicates, advice })
+        Ok(Self { ways: paths(snapshot), measured, duplicates, advice })
     }
 
-    fn shown(&self) -> String {
-        let mut out = matrix(&self.ways);
-        let told = self.ways.iter().filter_map(|way| Some((way, way.message.as_ref()?)));
-        for (PathView { link, from, to, .. }, message) in told {
-            out.push_str(&format!("Link {link} from {from} to {to}: {message}\n"));
-        }
+    fn text(&self, cluster: &str) -> Text {
+        let mut text = Text::default();
+        let (tone, verdict) = self.verdict();
+        text.verdict(cluster, tone, verdict);
+        add_matrix(&mut text, &self.ways);
         if !self.measured.is_empty() {
             let header = ["LINK", "FROM", "TO", "CLASS", "P50", "P99", "WORST", "LOSS", "MTU"];
             let rows: Vec<_> = self.measured.iter().map(Measurement::row).collect();
-            out.push_str(&format!("\nMeasured:\n{}", table(header, &rows)));
+            text.blank();
+            text.styled(Tone::Heading, "Measurements");
+            text.table(header, &rows);
         }
-        for Measurement { from, to, way } in &self.measured {
-            if let Some(message) = &way.message {
-                out.push_str(&format!("Link {} from {from} to {to}: {message}\n", way.link));
+        let details = self.details();
+        if !details.is_empty() {
+            text.blank();
+            text.styled(Tone::Heading, "Details");
+        }
+        for detail in details {
+            text.indented(detail);
+        }
+        text
+    }
+
+    /// Counts each path with the worse of its reported and its measured class.
+    fn verdict(&self) -> (Tone, String) {
+        let faulty = self.measured.iter().filter(|one| one.way.class != LinkClass::Good);
+        let measured: BTreeMap<_, _> =
+            faulty.map(|one| ((one.way.link, &one.from, &one.to), one.way.class)).collect();
+        let class = |path: &PathView| {
+            let measured = measured.get(&(path.link, &path.from, &path.to)).copied();
+            measured.filter(|_| path.class != Some(LinkClass::Broken)).or(path.class)
+        };
+        let kinds = [
+            (Some(LinkClass::Broken), Tone::Bad, "broken"),
+            (Some(LinkClass::Lossy), Tone::Warning, "lossy"),
+            (Some(LinkClass::Slow), Tone::Warning, "slow"),
+            (None, Tone::Warning, "unknown"),
+        ];
+        let found = kinds.into_iter().filter_map(|(kind, tone, name)| {
+            let count = self.ways.iter().filter(|path| class(path) == kind).count();
+            (count > 0).then(|| (tone, format!("{count} {name}")))
+        });
+        let (tones, counts): (Vec<_>, Vec<_>) = found.unzip();
+        match (tones.first(), self.ways.len()) {
+            (Some(tone), total) => (*tone, format!("{} of {total} paths", counts.join(", "))),
+            (None, _) if !self.duplicates.is_empty() => (Tone::Bad, "Duplicate address".to_owned()),
+            (None, 0) => {
+                (Tone::Good, "No paths, because there are fewer than two nodes".to_owned())
             }
+            (None, total) => (Tone::Good, format!("All {total} paths are good")),
         }
-        for duplicate in &self.duplicates {
-            out.push_str(&format!("Address {duplicate}\n"));
-        }
-        if let Some(advice) = &self.advice {
-            out.push_str(&format!("Advice, nothing is applied: {advice}\n"));
-        }
-        out
+    }
+
+    fn details(&self) -> Vec<String> {
+        let reported =
+            self.ways.iter().map(|path| (path.link, &path.from, &path.to, &path.message));
+        let measured = self.measured.iter();
+        let measured = measured.map(|one| (one.way.link, &one.from, &one.to, &one.way.message));
+        let faults = reported.chain(measured).filter_map(|(link, from, to, message)| {
+            Some(format!("Link {link} from {from} to {to}: {}", message.as_ref()?))
+        });
+        let duplicates = self.duplicates.iter().map(|duplicate| format!("Address {duplicate}"));
+        let advice = self.advice.iter().map(|advice| format!("Advice (not applied): {advice}"));
+        faults.chain(duplicates).chain(advice).collect()
     }
 }
 
@@ -237,13 +277,13 @@ impl Measurement {
     }
 }
 
-/// The nodes by their numbers.
+/// The node names by node ID.
 fn names(snapshot: &ClusterSnapshot) -> BTreeMap<i64, String> {
     let nodes = snapshot.cluster.status.iter().flat_map(|status| &status.nodes);
     nodes.filter_map(|node| Some((node.node_id?, node.name.clone()))).collect()
 }
 
-/// The nodes' hosts, as far as their reports are current.
+/// The hosts with a current report, and their node IDs.
 fn hosts(snapshot: &ClusterSnapshot) -> impl Iterator<Item = (i64, &PveHost)> {
     let current = current(snapshot);
     names(snapshot).into_iter().filter_map(move |(id, name)| {
@@ -254,54 +294,64 @@ fn hosts(snapshot: &ClusterSnapshot) -> impl Iterator<Item = (i64, &PveHost)> {
     })
 }
 
-/// Every way as the host at its beginning sees it.
-fn ways(snapshot: &ClusterSnapshot) -> Vec<PathView> {
+/// Every path, as its source host reports it.
+fn paths(snapshot: &ClusterSnapshot) -> Vec<PathView> {
     let names = names(snapshot);
     let hosts: BTreeMap<_, _> = hosts(snapshot).collect();
     let nodes = snapshot.cluster.status.iter().flat_map(|status| &status.nodes);
     let links = nodes.flat_map(|node| node.addresses.iter().map(|address| address.link));
     let links: BTreeSet<i32> = links.collect();
-    let mut ways = Vec::new();
+    let mut paths = Vec::new();
     for link in links {
         for (from, name) in &names {
-            let told = hosts.get(from).and_then(|host| host.status.as_ref());
-            let told = told.filter(|status| status.running.is_some());
+            let status = hosts.get(from).and_then(|host| host.status.as_ref());
+            let status = status.filter(|status| status.running.is_some());
             for (to, other) in names.iter().filter(|(to, _)| *to != from) {
-                let mut faults = told.iter().flat_map(|status| &status.link_faults);
+                let mut faults = status.iter().flat_map(|status| &status.link_faults);
                 let fault = faults.find(|fault| (fault.link, fault.node_id) == (link, *to));
-                let class = told.map(|_| fault.map_or(LinkClass::Good, |fault| fault.class));
+                let class = status.map(|_| fault.map_or(LinkClass::Good, |fault| fault.class));
                 let message = fault.and_then(|fault| fault.message.clone());
-                ways.push(PathView { link, from: name.clone(), to: other.clone(), class, message });
+                paths.push(PathView {
+                    link,
+                    from: name.clone(),
+                    to: other.clone(),
+                    class,
+                    message,
+                });
             }
         }
     }
-    ways
+    paths
 }
 
-/// A row for each node and link, a column for each node.
-fn matrix(ways: &[PathView]) -> String {
-    let names: BTreeSet<&str> = ways.iter().map(|way| way.from.as_str()).collect();
-    let header = ["LINK", "FROM"].into_iter().chain(names.iter().copied());
-    let mut rows = vec![header.map(str::to_owned).collect::<Vec<_>>()];
-    let links: BTreeSet<i32> = ways.iter().map(|way| way.link).collect();
-    for (link, from) in links.iter().flat_map(|link| names.iter().map(move |from| (link, from))) {
-        let cell = |to: &&str| {
-            let mut ways = ways.iter();
-            let way = ways
-                .find(|way| (way.link, way.from.as_str(), way.to.as_str()) == (*link, *from, *to));
-            match way {
+/// Adds a row for each link and node, and a column for each peer. Columns that do not fit into
+/// the width continue in another table.
+fn add_matrix(text: &mut Text, paths: &[PathView]) {
+    let names: BTreeSet<&str> = paths.iter().map(|path| path.from.as_str()).collect();
+    let names: Vec<_> = names.into_iter().collect();
+    let links: BTreeSet<i32> = paths.iter().map(|path| path.link).collect();
+    let classes: BTreeMap<_, _> =
+        paths.iter().map(|path| ((path.link, &*path.from, &*path.to), path.class)).collect();
+    let longest = names.iter().map(|name| name.len()).max().unwrap_or(0);
+    let column = longest.max("Broken".len()) + usize::from(GAP);
+    let peers_per_table = ((WIDTH - "LINK".len()) / column).saturating_sub(1).max(1);
+    for peers in names.chunks(peers_per_table) {
+        let row = |link: i32, from: &str| -> Vec<String> {
+            let cells = peers.iter().map(|to| match classes.get(&(link, from, *to)) {
                 None => "-".to_owned(),
-                Some(PathView { class: None, .. }) => "?".to_owned(),
-                Some(PathView { class: Some(class), .. }) => format!("{class:?}"),
-            }
+                Some(None) => "?".to_owned(),
+                Some(Some(class)) => format!("{class:?}"),
+            });
+            [link.to_string(), from.to_owned()].into_iter().chain(cells).collect()
         };
-        let begin = [link.to_string(), (*from).to_owned()];
-        rows.push(begin.into_iter().chain(names.iter().map(cell)).collect());
+        let sources = links.iter().flat_map(|link| names.iter().map(move |from| (*link, *from)));
+        let rows: Vec<_> = sources.map(|(link, from)| row(link, from)).collect();
+        text.blank();
+        text.wide_table([&["LINK", "FROM"][..], peers].concat(), &rows);
     }
-    grid(&rows)
 }
 
-/// What the figures speak for. Only where knet has one link carry, priorities say which.
+/// Suggests link priorities. They matter only in passive mode, where one link is active.
 fn advice(snapshot: &ClusterSnapshot, measured: &[Measurement]) -> anyhow::Result<Option<String>> {
     let observed = snapshot.observed();
     let mut files = observed.current().filter_map(|(_, view)| view.pmxcfs_file.as_ref());
@@ -361,7 +411,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_sees_whom_on_which_link_is_a_matrix_with_the_reasons_below() {
+    async fn the_verdict_is_followed_by_the_matrix_and_the_details() {
         let objects = objects(|n| match n {
             1 => json!({"linkFaults": [
                 {"link": 1, "nodeId": 3, "class": "Broken", "message": "UDP port 5406 does not pass"},
@@ -370,6 +420,8 @@ mod tests {
             _ => json!({"conditions": []}),
         });
         let wanted = "\
+prod: 1 broken, 1 lossy, 4 unknown of 12 paths
+
 LINK   FROM   n1     n2      n3
 0      n1     -      Lossy   Good
 0      n2     Good   -       Good
@@ -377,9 +429,11 @@ LINK   FROM   n1     n2      n3
 1      n1     -      Good    Broken
 1      n2     Good   -       Good
 1      n3     ?      ?       -
-Link 1 from n1 to n3: UDP port 5406 does not pass
+
+Details
+  Link 1 from n1 to n3: UDP port 5406 does not pass
 ";
-        assert_eq!(answer(&objects, &BTreeMap::new()).await.shown(), wanted);
+        assert_eq!(answer(&objects, &BTreeMap::new()).await.text("prod").to_string(), wanted);
     }
 
     #[tokio::test]
@@ -390,11 +444,11 @@ Link 1 from n1 to n3: UDP port 5406 does not pass
             json!({"membership": {"ringId": ring, "members": members, "localNodeId": n},
                    "authkey": {"fingerprint": "0123456789abcdef", "generation": 0}})
         });
-        let shown = answer(&objects, &BTreeMap::new()).await.shown();
+        let shown = answer(&objects, &BTreeMap::new()).await.text("prod").to_string();
         assert!(shown.contains("0      n3     ?      ?      -"), "{shown}");
     }
 
-    /// n1 has measured both links to n2; its text prefers link 0.
+    /// n1 has measured both links to n2; its corosync.conf prefers link 0.
     fn measured() -> Vec<Value> {
         let text = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: 7\n  interface {\n    linknumber: \
                     0\n    knet_link_priority: 20\n  }\n}\nquorum {\n  provider: corosync_votequorum\n}\n\
@@ -417,29 +471,47 @@ Link 1 from n1 to n3: UDP port 5406 does not pass
     }
 
     #[tokio::test]
-    async fn figures_are_those_that_were_asked_for_and_speak_for_an_order() {
+    async fn only_the_requested_measurements_are_shown_with_advice() {
         let asked = ["n1", "n2", "n3"].map(|name| (name.to_owned(), 5)).into();
-        let shown = answer(&measured(), &asked).await.shown();
+        let shown = answer(&measured(), &asked).await.text("prod").to_string();
         let wanted = "
-Measured:
+Measurements
 LINK   FROM   TO   CLASS    P50         P99         WORST       LOSS      MTU
 0      n1     n2   Lossy    12.345 ms   13.000 ms   14.000 ms   5.0 %     -
 0      n1     n3   Broken   -           -           -           100.0 %   -
 1      n1     n2   Good     0.213 ms    1.400 ms    2.000 ms    0.5 %     1500
-Link 0 from n1 to n2: 10 of 200 packets are lost
-Address 10.0.0.1 of n1: another has it too
-Advice, nothing is applied: as measured the links are best in the order link 1 (Good, 0.2 ms), link 0 (Broken, \
-12.3 ms), and corosync prefers another one: to follow it, set `links[].priority` of the spec to link 1 20, link 0 10
-";
-        assert!(shown.ends_with(wanted), "{shown}");
+
+Details
+  Link 0 from n1 to n2: 10 of 200 packets are lost
+  Address 10.0.0.1 of n1: another has it too
+  Advice (not applied): ";
+        assert!(shown.starts_with("prod: 1 broken, 1 lossy of 12 paths\n"), "{shown}");
+        assert!(shown.contains(wanted), "{shown}");
+        let advice = shown.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(advice.contains("link 1 (Good, 0.2 ms), link 0 (Broken, 12.3 ms)"), "{shown}");
+    }
+
+    #[test]
+    fn the_matrix_of_a_large_cluster_fits_the_width() {
+        let name = |n: u32| format!("pve-node-{n:02}");
+        let pairs = (1..=16).flat_map(|from| (1..=16).map(move |to| (from, to)));
+        let path = |(from, to)| {
+            let class = Some(LinkClass::Broken);
+            PathView { link: 0, from: name(from), to: name(to), class, message: None }
+        };
+        let mut text = Text::default();
+        add_matrix(&mut text, &pairs.filter(|(from, to)| from != to).map(path).collect::<Vec<_>>());
+        let text = text.to_string();
+        assert!(text.lines().all(|line| line.len() <= WIDTH), "{text}");
+        assert_eq!(text.matches("Broken").count(), 16 * 15);
     }
 
     #[tokio::test]
-    async fn every_host_that_is_heard_is_asked_once_and_who_does_not_answer_is_told() {
+    async fn every_connected_host_is_asked_once_and_a_missing_answer_is_a_finding() {
         let server = fake::server(&measured());
         let client = fake::client(&server);
-        let patience = Some(Duration::ZERO);
-        let verdict = run((&client, "pve"), "prod", patience, Format::Json).await.unwrap();
+        let timeout = Some(Duration::ZERO);
+        let verdict = run((&client, "pve"), "prod", timeout, Format::Json).await.unwrap();
         assert_eq!(verdict, Verdict::Findings, "n2 and n3 have not measured");
         let writes = server.lock().unwrap().writes.clone();
         assert_eq!(writes.len(), 3);
@@ -450,7 +522,7 @@ Advice, nothing is applied: as measured the links are best in the order link 1 (
     }
 
     #[tokio::test]
-    async fn a_counter_that_somebody_else_keeps_is_not_raised() {
+    async fn a_counter_that_another_tool_manages_is_not_incremented() {
         let mut objects = measured();
         objects[2]["metadata"]["managedFields"] = json!([{
             "manager": "kustomize-controller", "operation": "Apply", "apiVersion": "pvecm.io/v1alpha1",
@@ -458,8 +530,8 @@ Advice, nothing is applied: as measured the links are best in the order link 1 (
         }]);
         let server = fake::server(&objects);
         let client = fake::client(&server);
-        let patience = Some(Duration::ZERO);
-        let verdict = run((&client, "pve"), "prod", patience, Format::Json).await.unwrap();
+        let timeout = Some(Duration::ZERO);
+        let verdict = run((&client, "pve"), "prod", timeout, Format::Json).await.unwrap();
         assert_eq!((verdict, server.lock().unwrap().writes.len()), (Verdict::Findings, 0));
     }
 }

@@ -1,4 +1,4 @@
-//! Checks that an operator is running. Without one, the status and the `Connected` conditions keep their last values.
+//! Checks that an operator is running. Without one, every status keeps its last values.
 //!
 //! An idle operator writes nothing but its leader Lease, so the age of a status alone proves nothing.
 
@@ -13,9 +13,10 @@ use kube::{Client, Resource as _, ResourceExt as _};
 use pvecm_crds::{LEADER_LEASE, PveCluster};
 
 use super::read::{self, ClusterSnapshot};
-use crate::output::{Format, age, print_bytes};
+use crate::failure::describe;
+use crate::output::{Format, age, note, say};
 
-/// The warning for the first line of the output if no operator is running. It has the age of the status of `cluster`.
+/// The warning to print first if no operator is running. It gives the age of the status.
 pub async fn outage(
     client: &Client,
     cluster: Option<&PveCluster>,
@@ -24,19 +25,19 @@ pub async fn outage(
     Ok(warning(&leases, cluster, now))
 }
 
-/// Like [`outage`], but a failed check is only noted on standard error. The user may lack the permission.
+/// Like [`outage`], but a failed check is only a note, because the user may lack the permission.
 pub async fn outage_if_known(client: &Client, cluster: Option<&PveCluster>) -> Option<String> {
     outage(client, cluster).await.unwrap_or_else(|error| {
-        eprintln!("note: cannot check that an operator is running: {error:#}");
+        note(format!("note: cannot check that an operator is running: {}", describe(&error)));
         None
     })
 }
 
-/// Prints the warning of [`outage`]. Data for programs must stay parseable, so there it goes to standard error.
+/// Prints the warning of [`outage`]. With JSON or YAML it goes to standard error.
 pub fn warn(outage: Option<&str>, is_text: bool) -> anyhow::Result<()> {
     match outage {
-        Some(warning) if is_text => print_bytes(format!("{warning}\n").as_bytes())?,
-        Some(warning) => eprintln!("{warning}"),
+        Some(warning) if is_text => say(warning)?,
+        Some(warning) => note(warning),
         None => {}
     }
     Ok(())
@@ -55,7 +56,7 @@ pub async fn checked_snapshot(
     Ok(snapshot)
 }
 
-/// The leader Leases of all namespaces, and the API server's time. A workstation's clock may be minutes off.
+/// The leader Leases of all namespaces, and the API server's time. The local clock may be wrong.
 async fn leader_leases(client: &Client) -> anyhow::Result<(Vec<Lease>, Timestamp)> {
     let by_name = ListParams::default().fields(&format!("metadata.name={LEADER_LEASE}"));
     let request = Request::new(Lease::url_path(&(), None)).list(&by_name)?;
@@ -79,16 +80,16 @@ fn warning(leases: &[Lease], cluster: Option<&PveCluster>, now: Timestamp) -> Op
     let last = leases.iter().filter_map(|lease| Some((renewed(lease)?, lease.namespace()?))).max();
     Some(match (last, cluster.and_then(status_written)) {
         (Some((renewed, namespace)), _) => format!(
-            "no operator is running, and the status is {} old; see `kubectl get pods -n {namespace}`",
+            "no operator is running (status {} old); see `kubectl get pods -n {namespace}`",
             ago(renewed)
         ),
         (None, Some(written)) => format!(
-            "no operator is running, and the status is {} old; install the operator again",
+            "no operator is running (status {} old); install the operator again",
             ago(written)
         ),
-        (None, None) => "no operator is running, so there is no current status; install the \
-                         operator, or find out why its pod does not start"
-            .to_owned(),
+        (None, None) => {
+            "no operator is running (no status); install the operator, or check its pod".to_owned()
+        }
     })
 }
 
@@ -136,9 +137,9 @@ mod tests {
         assert_eq!(at_noon(&[expired.clone(), held], None), None);
         assert_eq!(
             at_noon(&[expired], None).unwrap(),
-            "no operator is running, and the status is 12m old; see `kubectl get pods -n pvecm-system`"
+            "no operator is running (status 12m old); see `kubectl get pods -n pvecm-system`"
         );
-        assert!(at_noon(&[lease("", "11:59:59")], None).unwrap().contains("is 1s old"));
+        assert!(at_noon(&[lease("", "11:59:59")], None).unwrap().contains("status 1s old"));
     }
 
     #[test]
@@ -146,10 +147,10 @@ mod tests {
         let warning =
             |cluster| at_noon(&[], Some(&serde_json::from_value(cluster).unwrap())).unwrap();
         let mut cluster = fake::cluster();
-        assert!(warning(cluster.clone()).contains("there is no current status"));
+        assert!(warning(cluster.clone()).contains("(no status)"));
         cluster["status"] = json!({"observedGeneration": 1, "conditions": [{
             "type": "Ready", "status": "True", "reason": "AsWanted", "message": "",
             "lastTransitionTime": "2026-01-01T09:00:00Z"}]});
-        assert!(warning(cluster).starts_with("no operator is running, and the status is 3h old"));
+        assert!(warning(cluster).starts_with("no operator is running (status 3h old)"));
     }
 }

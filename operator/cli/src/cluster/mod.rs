@@ -1,7 +1,7 @@
-//! `kubectl pvecm plan|approve|recover|pause|resume|history|explain|import|status|report|whatif CLUSTER`: one file per verb.
+//! The commands for a cluster, one file for each.
 //!
-//! Owns what is asked of the API server and how the answer reads. Decides nothing about a cluster: that
-//! is the operator's `pvecm-core`, asked here in the same way.
+//! They read from the API server and format the result. Decisions about a cluster come from
+//! `pvecm-core`, as they do in the operator.
 
 mod absence;
 mod approve;
@@ -18,92 +18,90 @@ mod plan_output;
 mod read;
 mod recover;
 mod report;
-mod status;
+pub mod status;
 mod whatif;
 
 #[cfg(test)]
 pub mod fake;
 
 use clap::Subcommand;
+use pvecm_crds::PveCluster;
 
 pub use self::read::{heard, nobody_says};
-use crate::cli::{Connection, online};
-use crate::completion;
+use crate::connection::{Connection, online};
 use crate::exit::Verdict;
-use crate::output::Listing;
+use crate::{completion, object_name};
 
-/// What people do with a cluster.
+/// The commands for a cluster.
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
-    /// Show what the operator does next: stages, risk, who is interrupted, and the file's differences.
+    /// Show the state of a cluster: quorum, nodes, link faults and the current change.
+    Status(status::Args),
+    /// Explain what blocks a cluster, and what to do about it.
+    Explain(explain::Args),
+    /// Show the next change: its stages, its risk, its interruptions and its diff.
     ///
-    /// Writes nothing. Without a cluster's name it works on files alone.
+    /// Writes nothing. With --file and no cluster name, it works offline.
     Plan(plan::Args),
-    /// Approve a change that waits, so that it begins.
-    Approve {
-        /// A `PveChange`, or a `PveCluster` whose open change is meant.
-        #[arg(add = completion::clusters_and_changes())]
-        name: String,
-    },
-    /// Restore quorum on the surviving nodes after the others are gone for good.
+    /// Approve a waiting change, so that it starts.
+    Approve(approve::Args),
+    /// List the changes of a cluster, newest first.
+    History(history::Args),
+    /// Stop new changes from starting.
     ///
-    /// Declares the other machines dead, shows the plan, asks you to confirm, and approves the plan. Make sure that
-    /// those machines are off: if they still run, there are two clusters afterwards.
-    Recover(recover::Args),
-    /// Begin no new change on a cluster; one that has begun stops when a stage has ended and no vote is missing.
-    Pause {
-        /// The `PveCluster`.
-        #[arg(add = completion::clusters())]
-        cluster: String,
-    },
-    /// End a pause.
-    Resume {
-        /// The `PveCluster`.
-        #[arg(add = completion::clusters())]
-        cluster: String,
-    },
-    /// List the changes of a cluster, the newest first.
-    History {
-        /// The `PveCluster`.
-        #[arg(add = completion::clusters())]
-        cluster: String,
-        /// What to print of them.
-        #[arg(short, long, value_enum, default_value_t)]
-        output: Listing,
-    },
-    /// Print a `PveCluster` for a cluster that already runs, with the findings as comments above it.
+    /// A running change stops after a stage at which no vote is missing.
+    Pause(ClusterArg),
+    /// Allow changes again after `pause`.
+    Resume(ClusterArg),
+    /// Print a PveCluster for an existing cluster, with the findings as comments.
     ///
     /// Applies nothing.
     Import(import::Args),
-    /// Answer "why is nothing happening?": reasons, what they mean, what to do.
-    Explain(explain::Args),
-    /// Predict who keeps quorum when something fails: each node, each link, the witness, or the failures that you name.
+    /// Predict which nodes keep quorum if a node, a link or the witness fails.
     ///
-    /// Changes nothing. The exit code is 1 if a failure is not survived, because no part of the cluster keeps quorum or
-    /// because two parts do. It is also 1 if corosync.conf allows any split in which two parts keep quorum.
+    /// Checks each single failure, or the failures that you name. Changes nothing. The exit code
+    /// is 1 if a failure leaves no partition with quorum, or two. It is also 1 if corosync.conf
+    /// allows any split in which two partitions keep quorum.
     Whatif(whatif::Args),
-    /// Show a cluster on one screen: quorum, nodes, links that are not as they should be, change, next action.
-    Status(status::Args),
-    /// Collect an archive for whoever helps you: the objects, their events, and the operator's log.
+    /// Restore quorum on the surviving nodes after the others have failed permanently.
     ///
-    /// Secrets are left out, also in their encrypted form. Nothing is sent anywhere.
+    /// Declares the other hosts dead, shows the plan, asks you to confirm, and approves the plan.
+    /// Make sure that those hosts are powered off. If they still run, the cluster splits in two.
+    Recover(recover::Args),
+    /// Collect the objects, their events and the operator's log in an archive for support.
+    ///
+    /// Secrets are left out, even in encrypted form. Nothing is sent anywhere.
     Report(report::Args),
 }
 
+/// The optional argument that names a cluster.
+#[derive(Debug, clap::Args)]
+pub struct ClusterArg {
+    /// The PveCluster [default: the only one in the namespace].
+    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
+    cluster: Option<String>,
+}
+
+impl ClusterArg {
+    fn name(&self) -> Option<&str> {
+        self.cluster.as_deref()
+    }
+}
+
 impl ClusterCommand {
-    /// Does it. What works on files or on nothing at all pays for no runtime.
+    /// Runs the command. A command that can work offline starts the runtime itself if it needs it.
     pub fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         match self {
-            Self::Plan(args) => plan::run(&args, connection),
-            Self::Approve { name } => online(approve::run(&name, connection)),
-            Self::Recover(args) => online(recover::run(&args, connection)),
-            Self::Pause { cluster } => online(pause::run(&cluster, true, connection)),
-            Self::Resume { cluster } => online(pause::run(&cluster, false, connection)),
-            Self::History { cluster, output } => online(history::run(&cluster, output, connection)),
-            Self::Import(args) => import::run(&args, connection),
-            Self::Explain(args) => explain::run(&args, connection),
-            Self::Whatif(args) => whatif::run(&args, connection),
             Self::Status(args) => online(status::run(&args, connection)),
+            Self::Explain(args) => explain::run(&args, connection),
+            Self::Plan(args) => plan::run(&args, connection),
+            Self::Approve(args) => online(approve::run(&args, connection)),
+            Self::History(args) => online(history::run(&args, connection)),
+            Self::Pause(cluster) => online(pause::run(cluster.name(), true, connection)),
+            Self::Resume(cluster) => online(pause::run(cluster.name(), false, connection)),
+            Self::Import(args) => import::run(&args, connection),
+            Self::Whatif(args) => whatif::run(&args, connection),
+            Self::Recover(args) => online(recover::run(&args, connection)),
             Self::Report(args) => online(report::run(&args, connection)),
         }
     }

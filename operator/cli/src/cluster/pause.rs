@@ -1,4 +1,4 @@
-//! `kubectl pvecm pause|resume`: `spec.rollout.paused`, unless it belongs to somebody else.
+//! `kubectl pvecm pause|resume`: sets `spec.rollout.paused`, unless another tool manages it.
 
 use anyhow::Context as _;
 use kube::api::{Patch, PatchParams};
@@ -7,18 +7,24 @@ use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
 use super::read;
-use crate::cli::Connection;
+use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::field_owner::owner;
 use crate::host::enrol::FIELD_MANAGER;
+use crate::output::say;
 
-/// The field.
+/// The path of the field.
 const PAUSED: [&str; 3] = ["spec", "rollout", "paused"];
 
-/// Pauses a cluster's rollout, or ends its pause.
-pub async fn run(name: &str, paused: bool, connection: &Connection) -> anyhow::Result<Verdict> {
+/// Pauses or resumes a cluster's rollout.
+pub async fn run(
+    name: Option<&str>,
+    paused: bool,
+    connection: &Connection,
+) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
-    set(&client, &namespace, (name, paused)).await
+    let name = read::cluster_name(&client, &namespace, name).await?;
+    set(&client, &namespace, (&name, paused)).await
 }
 
 async fn set(
@@ -28,14 +34,13 @@ async fn set(
 ) -> anyhow::Result<Verdict> {
     let cluster = read::cluster(client, namespace, name).await?;
     if let Some(owner) = owner(&cluster, &PAUSED) {
-        let wanted = if paused { "true" } else { "false" };
         return Ok(Verdict::refused(&format!(
-            "`spec.rollout.paused` of {name} is kept by {owner}, which would put it back: set it to \
-             {wanted} there"
+            "`spec.rollout.paused` of {name} is managed by {owner}, which would revert it; set it \
+             to {paused} there"
         )));
     }
     let api: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
-    // Forced past those who own it only because the object was made with its defaults.
+    // The creator of the object owns the field through its default, so the apply must be forced.
     let forced = PatchParams::apply(FIELD_MANAGER).force();
     let apply = async |rollout: Value| {
         let patch = patch(&cluster, &rollout);
@@ -44,16 +49,16 @@ async fn set(
     };
     apply(json!({"paused": paused})).await?;
     if paused {
-        println!("{name} is paused: nothing new is started");
+        say(format!("{name} is paused: no new change starts"))?;
     } else {
-        // Let go of the field, so that whoever wants to keep it from now on meets no other owner.
+        // Give up ownership, so that another tool can apply the field without a conflict.
         apply(json!({})).await?;
-        println!("{name} is no longer paused");
+        say(format!("{name} is no longer paused"))?;
     }
     Ok(Verdict::Fine)
 }
 
-/// Bound to the very object that was read, so that none is made by it.
+/// The UID keeps the apply from recreating a cluster that was deleted meanwhile.
 fn patch(cluster: &PveCluster, rollout: &Value) -> Value {
     json!({
         "apiVersion": PveCluster::api_version(&()), "kind": PveCluster::kind(&()),
@@ -67,7 +72,7 @@ mod tests {
     use super::*;
     use crate::cluster::fake::{client, cluster, server};
 
-    /// The exit code, and what was written as `spec.rollout`.
+    /// The verdict, and the values that were written to `spec.rollout`.
     async fn rollouts(object: Value, paused: bool) -> (Verdict, Vec<Value>) {
         let server = server(&[object]);
         let code = set(&client(&server), "pve", ("prod", paused)).await.unwrap();
@@ -90,7 +95,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_pause_is_set_and_at_its_end_the_field_is_nobodys() {
+    async fn resume_gives_up_ownership_of_the_field() {
         assert_eq!(rollouts(cluster(), true).await.1, [json!({"paused": true})]);
         assert_eq!(rollouts(cluster(), false).await.1, [json!({"paused": false}), json!({})]);
         let ours = managed("pvecm", "Apply");
@@ -98,7 +103,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_field_that_somebody_applies_again_and_again_is_refused() {
+    async fn a_field_that_another_manager_applies_is_not_written() {
         let (code, written) = rollouts(managed("kustomize-controller", "Apply"), true).await;
         assert_eq!((code, written), (Verdict::Findings, Vec::new()));
         let flux: PveCluster =

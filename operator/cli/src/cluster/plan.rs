@@ -16,8 +16,8 @@ use super::later_changes::RemainingWork;
 use super::plan_output::{Found, PlanOutput, PlanView, ask, shown, with_secret};
 use super::read::ClusterSnapshot;
 use super::{approve, offline};
-use crate::cli::{Connection, online};
 use crate::completion;
+use crate::connection::{Connection, online};
 use crate::exit::Verdict;
 use crate::output::{Format, print};
 

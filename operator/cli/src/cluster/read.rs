@@ -1,8 +1,8 @@
-//! What the API server knows of one cluster.
+//! Reads the objects of one cluster from the API server.
 
 use std::collections::BTreeMap;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, bail};
 use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::api::ListParams;
@@ -14,27 +14,52 @@ use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
 
+/// The usual cause of a missing cluster is the wrong namespace.
+const FIND_CLUSTERS: &str = "list all with `kubectl pvecm status -A`, and pass --namespace";
+
 /// A cluster with its hosts and its changes, at one moment.
 #[derive(Debug)]
 pub struct ClusterSnapshot {
     /// The cluster.
     pub cluster: PveCluster,
-    /// The hosts that its spec names or that it has claimed, as far as they exist.
+    /// The existing hosts that its spec names or that it has claimed.
     pub hosts: BTreeMap<HostName, PveHost>,
-    /// The host that is to vote from outside, where it exists, with the clusters of the namespace.
+    /// The witness, if it exists, and all clusters of the namespace, which may share it.
     pub witness: Option<(PveHost, Vec<PveCluster>)>,
     /// Its changes, the oldest first.
     pub changes: Vec<PveChange>,
+}
+
+/// The given name or, without one, the name of the only cluster in the namespace.
+pub async fn cluster_name(
+    client: &Client,
+    namespace: &str,
+    given: Option<&str>,
+) -> anyhow::Result<String> {
+    if let Some(name) = given {
+        return Ok(name.to_owned());
+    }
+    let clusters = clusters(client, namespace).await?;
+    let names: Vec<_> = clusters.iter().map(PveCluster::name_any).collect();
+    match names.as_slice() {
+        [only] => Ok(only.clone()),
+        [] => bail!("there is no PveCluster in the namespace {namespace}; {FIND_CLUSTERS}"),
+        [first, second, others @ ..] => bail!(
+            "the namespace {namespace} has {} PveClusters; name one: {first}, {second}{}",
+            names.len(),
+            if others.is_empty() { "" } else { ", ..." }
+        ),
+    }
 }
 
 /// Reads one cluster.
 pub async fn cluster(client: &Client, namespace: &str, name: &str) -> anyhow::Result<PveCluster> {
     let api: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
     let found = api.get_opt(name).await.context("cannot read the PveCluster")?;
-    found.with_context(|| format!("there is no PveCluster {namespace}/{name}"))
+    found.with_context(|| format!("there is no PveCluster {namespace}/{name}; {FIND_CLUSTERS}"))
 }
 
-/// The changes under a cluster's name, the oldest first.
+/// The changes that are labelled with a cluster's name, oldest first.
 pub async fn changes(
     client: &Client,
     namespace: &str,
@@ -91,7 +116,7 @@ impl ClusterSnapshot {
         self.changes.iter().find(|change| change.outcome().is_none())
     }
 
-    /// The planner's view: a host is heard if the operator says so.
+    /// The planner's input. A host is connected if the operator has reported that.
     pub fn observed(&self) -> ObservedCluster {
         let hosts = self.hosts.iter().map(|(name, host)| (name, host, heard(host)));
         let changes: Vec<_> = self.changes.iter().collect();
@@ -110,7 +135,7 @@ impl ClusterSnapshot {
         observed
     }
 
-    /// Whose a name at a witness is. One of this name that is there no more has left it to this one.
+    /// The owner of a cluster name at the witness. A deleted cluster of the same name owns nothing.
     fn holder(&self, served: &ServedCluster, clusters: &[PveCluster]) -> Holder {
         let is_there = |uid: &str| clusters.iter().any(|one| one.uid().as_deref() == Some(uid));
         let is_same = served.cluster_name == self.cluster.effective_name();
@@ -124,17 +149,17 @@ impl ClusterSnapshot {
     }
 }
 
-/// Whether the operator hears a host's agent.
+/// Whether the operator reports the host's agent as connected.
 pub fn heard(host: &PveHost) -> bool {
     let conditions = host.status.iter().flat_map(|status| &status.conditions);
     conditions.into_iter().any(|c| c.type_ == kind::CONNECTED && c.status == "True")
 }
 
-/// Why nothing can be said of a list: the operator has it from the members.
+/// The refusal for an unknown nodelist. The operator learns the nodelist from the members.
 pub fn nobody_says(cluster: &str) -> String {
     format!(
-        "no member of {cluster} is heard, so that nobody can say who is on its list: see that the agents run where the \
-         cluster does (`kubectl pvecm hosts`)"
+        "the nodelist of {cluster} is unknown, because no member's agent is connected; check the \
+         agents with `kubectl pvecm hosts`"
     )
 }
 
@@ -145,9 +170,9 @@ mod tests {
     use super::*;
     use crate::cluster::fake;
 
-    /// The same answer as the operator's, which takes over the name of a cluster that is gone.
+    /// Like the operator, the plugin treats the name of a deleted cluster as free.
     #[tokio::test]
-    async fn the_witness_is_no_member_and_has_the_names_of_others_that_are_there() {
+    async fn the_witness_lists_only_the_names_of_other_existing_clusters() {
         let mut cluster = fake::cluster();
         cluster["spec"]["quorum"] =
             json!({"device": {"type": "Managed", "hostRef": {"name": "w1"}}});

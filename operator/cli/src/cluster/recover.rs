@@ -4,7 +4,7 @@
 //! can be done with `host dead`, `plan` and `approve`; whether it is safe is decided by the operator and the hosts.
 
 use std::collections::BTreeSet;
-use std::io::{IsTerminal as _, Write as _, stdin, stdout};
+use std::io::{IsTerminal as _, stdin};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -21,10 +21,10 @@ use tokio::time::{Instant, sleep};
 use super::plan_output::shown;
 use super::read::{self, ClusterSnapshot};
 use super::{approve, plan};
-use crate::cli::Connection;
-use crate::completion;
+use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::host::absence::{self, POWER_OFF, Statement};
+use crate::{completion, duration, output};
 
 const LOOK: Duration = Duration::from_secs(1);
 
@@ -45,13 +45,13 @@ pub struct Args {
     #[arg(long, value_name = "TEXT")]
     because: String,
     /// How long the statements may be acted upon.
-    #[arg(long = "for", default_value = "1h", value_name = "DURATION")]
+    #[arg(long = "for", default_value = "1h", value_name = "DURATION", value_parser = duration::parse)]
     holds: SignedDuration,
     /// For scripts: name the dead nodes here once more, and the command does not ask.
     #[arg(long, value_name = "NODES", value_delimiter = ',')]
     yes_they_are_off: Option<Vec<String>>,
     /// How long to wait for the plan.
-    #[arg(long, default_value = "2m", value_name = "DURATION")]
+    #[arg(long, default_value = "2m", value_name = "DURATION", value_parser = duration::parse)]
     timeout: SignedDuration,
 }
 
@@ -68,8 +68,7 @@ fn typed(question: &str) -> anyhow::Result<Option<String>> {
     if !stdin().is_terminal() {
         return Ok(None);
     }
-    print!("{question}: ");
-    stdout().flush()?;
+    output::prompt(format!("{question}: "))?;
     let mut line = String::new();
     stdin().read_line(&mut line).context("cannot read what is typed")?;
     Ok(Some(line.trim().to_owned()))
@@ -86,7 +85,7 @@ async fn recover(
     if let Err(why) = refuse(args, &snapshot, &desired) {
         return Ok(Verdict::refused(&why));
     }
-    println!("{}", who_wins(args, &snapshot, &quorum(&snapshot)));
+    output::say(who_wins(args, &snapshot, &quorum(&snapshot)))?;
     if let Err(why) = are_off(args, ask)? {
         return Ok(Verdict::refused(&why));
     }
@@ -108,7 +107,7 @@ async fn recover(
         let why = report.map_or("the operator has not answered", |plan| plan.sentence.as_str());
         return Ok(Verdict::refused(&format!("there is no plan of a recovery: {why}")));
     };
-    print!("{}", shown(&plan::of_cluster(&snapshot)?, true));
+    output::show(&shown(&plan::of_cluster(&snapshot)?, true).into_bytes().into())?;
     let is_agreed = args.yes_they_are_off.is_some()
         || ask(&format!("Type {} to approve it", args.cluster))?.as_ref() == Some(&args.cluster);
     if !is_agreed {

@@ -16,20 +16,21 @@ use pvecm_core::whatif::{
     Asked, Event, Faults, NoBaseline, Outcome, Part, SplitBrain, VoteModel, pairs,
     quorate_partition, singles,
 };
+use pvecm_crds::PveCluster;
 use serde::Serialize;
 
 use super::{liveness, offline};
-use crate::cli::{Connection, online};
-use crate::completion;
+use crate::connection::{Connection, online};
 use crate::exit::Verdict;
-use crate::output::{Format, print, table};
+use crate::output::{Format, Text, print};
+use crate::{completion, object_name};
 
 /// What `whatif` is told.
 #[derive(Debug, clap::Args)]
-#[command(group = ArgGroup::new("of").required(true).args(["cluster", "conf"]))]
+#[command(group = ArgGroup::new("of").args(["cluster", "conf"]))]
 pub struct Args {
-    /// The `PveCluster`.
-    #[arg(add = completion::clusters())]
+    /// The PveCluster [default: the only one in the namespace].
+    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
     cluster: Option<String>,
     /// Work offline: a corosync.conf that all its nodes run.
     #[arg(long, value_name = "FILE")]
@@ -100,13 +101,16 @@ struct Cluster {
 
 /// Foretells and prints. Not fine when something is not survived, or two parts can be quorate at once.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
-    let cluster = match (&args.cluster, &args.conf) {
-        (Some(name), _) => {
+    let cluster = match &args.conf {
+        None => {
             let snapshot = online(async {
                 let (client, namespace) = connection.connect().await?;
-                liveness::checked_snapshot(&client, &namespace, name, args.output).await
+                let name =
+                    super::read::cluster_name(&client, &namespace, args.cluster.as_deref()).await?;
+                liveness::checked_snapshot(&client, &namespace, &name, args.output).await
             })?;
-            match Cluster::of(&snapshot.cluster.name_any(), &snapshot.observed()) {
+            let name = snapshot.cluster.name_any();
+            match Cluster::of(&name, &snapshot.observed()) {
                 Err(error) if error.is::<NoBaseline>() => {
                     return Ok(Verdict::refused(&format!(
                         "{name}: {error}; see `kubectl pvecm status {name}`"
@@ -115,17 +119,16 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
                 cluster => cluster?,
             }
         }
-        (None, Some(file)) => Cluster {
+        Some(file) => Cluster {
             name: file.display().to_string(),
             text: offline::read(file)?,
             ha: BTreeMap::new(),
             faults: Faults::default(),
             assumed: vec!["all nodes run this file, are up and quorate".to_owned()],
         },
-        (None, None) => anyhow::bail!("name a cluster, or a file"),
     };
     let answer = answer(&cluster, args)?;
-    print(args.output, &answer, || shown(&answer).into_bytes())?;
+    print(args.output, &answer, || shown(&answer))?;
     let is_safe = answer.split_brain_when.is_none() && !answer.split_brain_unchecked;
     Ok(Verdict::when(is_safe && answer.failures.iter().all(|failure| failure.survived)))
 }
@@ -236,7 +239,7 @@ fn verdict(failures: &[FailureResult], pairs: bool) -> String {
     }
 }
 
-fn shown(answer: &WhatIfOutput) -> String {
+fn shown(answer: &WhatIfOutput) -> Text {
     let WhatIfOutput {
         cluster,
         verdict,
@@ -247,37 +250,39 @@ fn shown(answer: &WhatIfOutput) -> String {
         assumed,
         ..
     } = answer;
-    let mut out = format!("{cluster}: {verdict}\n");
+    let mut out = Text::default();
+    out.long_line(format!("{cluster}: {verdict}"));
     for fault in current_faults {
-        out.push_str(&format!("Current fault: {fault}\n"));
+        out.long_line(format!("Current fault: {fault}"));
     }
-    out.push_str(&match &failures[..] {
-        [only] => table(
+    match &failures[..] {
+        [only] => out.wide_table(
             ["PART", "VOTES", "NEEDED", "DEVICE", "QUORUM"],
             &only.outcome.parts.iter().flat_map(rows).collect::<Vec<_>>(),
         ),
-        several => table(
+        several => out.wide_table(
             ["FAILURE", "SURVIVED", "WHAT FOLLOWS"],
             &several.iter().map(row).collect::<Vec<_>>(),
         ),
-    });
+    }
     if let Some(when) = split_brain_when {
-        out.push_str(&format!(
+        out.long_line(format!(
             "SPLIT BRAIN is possible: with {when} two parts keep quorum, and each starts the guests of the \
-             other\n"
+             other"
         ));
     }
     if answer.split_brain_unchecked {
-        out.push_str(
+        out.long_line(
             "NOT CHECKED: whether a split brain is possible. The nodes have too many different \
-             vote counts.\nCheck the splits that matter with --partition.\n",
+             vote counts.",
         );
+        out.long_line("Check the splits that matter with --partition.");
     }
     for note in notes {
-        out.push_str(&format!("Note: {note}\n"));
+        out.long_line(format!("Note: {note}"));
     }
     for taken in assumed {
-        out.push_str(&format!("Taken for granted: {taken}\n"));
+        out.long_line(format!("Taken for granted: {taken}"));
     }
     out
 }

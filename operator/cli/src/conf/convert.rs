@@ -64,27 +64,31 @@ impl Convert {
             self.tell(&report);
         }
         let taken = text.is_some();
-        output::print(self.output, &report, || text.unwrap_or_default())?;
+        if self.output == Format::Text {
+            output::print_bytes(&text.unwrap_or_default())?;
+        } else {
+            output::print(self.output, &report, Vec::new)?;
+        }
         Ok(Verdict::when(taken))
     }
 
     fn tell(&self, report: &Report) {
         let Report { steps, remarks, refused, findings, text: _ } = report;
         if let Some(refused) = refused {
-            eprintln!("refused: {}: {refused}", self.file);
+            output::note(format!("refused: {}: {refused}", self.file));
         }
         for step in steps {
             let place = step.line.map_or_else(String::new, |line| format!(":{line}"));
-            eprintln!("{}{place}: {}", self.file, step.what);
+            output::note(format!("{}{place}: {}", self.file, step.what));
         }
         for remark in remarks {
-            eprintln!("note: {remark}");
+            output::note(format!("note: {remark}"));
         }
         if !findings.is_empty() {
-            eprintln!("refused; the new text would have:");
+            output::note("refused; the new text would have:");
         }
         for finding in findings {
-            eprint!("{}", line(&self.file, finding, false));
+            output::note_text(&line("", &self.file, finding));
         }
     }
 }

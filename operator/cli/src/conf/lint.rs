@@ -7,7 +7,7 @@ use pvecm_core::{conf, datacenter};
 
 use super::Verdict;
 use super::input::Input;
-use super::output::{self, Format};
+use super::output::{self, Format, Text, Tone};
 
 /// Check a corosync.conf: what would each program that reads it refuse, misread or be harmed by?
 ///
@@ -49,7 +49,7 @@ impl Lint {
             let findings = lint::lint(&conf::Document::parse(&bytes), &readers);
             (readers, findings)
         };
-        output::print(self.output, &findings, || text(&file, &findings, &readers).into_bytes())?;
+        output::print(self.output, &findings, || text(&file, &findings, &readers))?;
         Ok(Verdict::when(findings.iter().all(|finding| !is_harm(finding))))
     }
 }
@@ -60,18 +60,27 @@ pub(super) fn is_harm(finding: &Finding) -> bool {
 }
 
 /// One finding in the form that compilers use, so that editors find the line.
-pub(super) fn line(file: &Input, finding: &Finding, colours: bool) -> String {
+pub(super) fn line(before: &str, file: &Input, finding: &Finding) -> Text {
     let Finding { code, reader, effect, line, message } = finding;
-    let effect = output::effect(*effect, colours);
+    let tone = match effect {
+        Effect::Refuses | Effect::Breaks => Tone::Bad,
+        Effect::Misreads => Tone::Warning,
+        Effect::Advice => Tone::Progress,
+    };
     let place = line.map_or_else(|| file.to_string(), |line| format!("{file}:{line}"));
-    format!("{place}: {reader} {effect}: {message} [{code}]\n")
+    let (before, after) = (format!("{before}{place}: {reader} "), format!(": {message} [{code}]"));
+    let mut text = Text::default();
+    text.diagnostic(&before, (tone, &effect.to_string()), &after);
+    text
 }
 
-fn text(file: &Input, findings: &[Finding], readers: &[Reader]) -> String {
-    let colours = output::has_colours();
-    let mut text: String = findings.iter().map(|finding| line(file, finding, colours)).collect();
+fn text(file: &Input, findings: &[Finding], readers: &[Reader]) -> Text {
+    let mut text = Text::default();
+    for finding in findings {
+        text.append(line("", file, finding));
+    }
     for reader in Reader::ALL.into_iter().filter(|reader| readers.contains(reader)) {
-        text += &format!("{file}: {reader} {}\n", verdict(findings, reader));
+        text.long_line(format!("{file}: {reader} {}", verdict(findings, reader)));
     }
     text
 }

@@ -11,12 +11,10 @@ mod input;
 mod lint;
 mod show;
 
-use std::process::ExitCode;
-
 use anyhow::Result;
 use clap::Subcommand;
 
-use crate::exit::{Verdict, code};
+use crate::exit::Verdict;
 use crate::output;
 
 /// Work on corosync.conf files, without a cluster.
@@ -34,12 +32,8 @@ pub enum Conf {
 }
 
 impl Conf {
-    /// Does what the command line says. What keeps it from that is told on standard error.
-    pub fn run(self) -> ExitCode {
-        code(self.verdict())
-    }
-
-    fn verdict(self) -> Result<Verdict> {
+    /// Runs the command.
+    pub fn run(self) -> Result<Verdict> {
         match self {
             Self::Lint(lint) => lint.run(),
             Self::Show(show) => show.run(),

@@ -30,7 +30,7 @@ impl Show {
         let overview = Overview::of(&document);
         output::print(self.output, &overview, || text(&overview).into_bytes())?;
         for problem in document.problems() {
-            eprintln!("{}: corosync refuses this file: {problem}", self.file);
+            output::note(format!("{}: corosync refuses this file: {problem}", self.file));
         }
         Ok(Verdict::when(document.problems().is_empty()))
     }

@@ -1,4 +1,4 @@
-//! `kubectl pvecm host dead|away|back`: `spec.absence`, a person's statement that a machine is powered off.
+//! `kubectl pvecm host dead|away|back`: declares in `spec.absence` that a host is powered off.
 
 use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
@@ -9,29 +9,31 @@ use pvecm_crds::host::{AbsenceKind, Role};
 use serde_json::{Value, json};
 
 use super::enrol::FIELD_MANAGER;
-use crate::cli::Connection;
 use crate::cluster::heard;
+use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::field_owner::owner;
+use crate::output::{Text, show};
 
-/// A host's status may change between the look at its object and the write.
+/// The agent may update the host's status between the read and the write.
 const TRIES: u32 = 5;
 
-/// What is said of a machine that is heard and should not be.
-pub const POWER_OFF: &str = "power the machine off first; if that was just done, wait until its last heartbeat has run out, two minutes as a rule";
+/// The advice for a host that is about to be declared dead, but whose agent is still connected.
+pub const POWER_OFF: &str = "power the machine off first, then wait about two minutes for its \
+                             last heartbeat to expire";
 
-/// What is stated.
+/// A declaration that a host is powered off.
 #[derive(Debug, Clone)]
 pub struct Statement {
-    /// Whether the machine comes back.
+    /// Whether the host will return.
     pub kind: AbsenceKind,
-    /// How the person knows.
+    /// How the administrator knows.
     pub because: String,
-    /// How long it may be acted upon; without it, until it is taken back.
+    /// How long it is valid. `None`: until it is withdrawn.
     pub holds: Option<SignedDuration>,
 }
 
-/// States the absence of a host, or takes the statement back.
+/// Declares a host absent or, without a statement, withdraws the declaration.
 pub async fn run(
     name: &str,
     statement: Option<Statement>,
@@ -41,7 +43,7 @@ pub async fn run(
     set(&client, &namespace, (name, statement), Timestamp::now()).await
 }
 
-/// The same with a client.
+/// Like [`run`], with an existing client.
 pub async fn set(
     client: &Client,
     namespace: &str,
@@ -54,10 +56,10 @@ pub async fn set(
             return Ok(verdict);
         }
     }
-    anyhow::bail!("PveHost {name} is another one whenever it is looked at: try again")
+    anyhow::bail!("PveHost {name} changed during each of {TRIES} attempts; run the command again")
 }
 
-/// `None`: the object has changed since it was judged.
+/// Returns `None` if the object changed between the read and the write.
 async fn try_once(
     api: &Api<PveHost>,
     (name, statement): (&str, Option<&Statement>),
@@ -66,17 +68,17 @@ async fn try_once(
     let host = api.get(name).await.with_context(|| format!("cannot read PveHost {name}"))?;
     if let Some(owner) = owner(&host, &["spec", "absence"]) {
         return Ok(Some(Verdict::refused(&format!(
-            "`spec.absence` of {name} is kept by {owner}, which would put it back: change it there"
+            "`spec.absence` of {name} is managed by {owner}, which would revert it; change it there"
         ))));
     }
     let is_dead = statement.is_some_and(|stated| stated.kind == AbsenceKind::Dead);
     if is_dead && heard(&host) {
         return Ok(Some(Verdict::refused(&format!(
-            "{name} is not dead, its agent is heard: {POWER_OFF}"
+            "{name} is not dead: its agent is connected; {POWER_OFF}"
         ))));
     }
     let absence = statement.map_or(Ok(Value::Null), |stated| absence(stated, now))?;
-    // Bound to the object that was judged.
+    // The write fails if the object has changed since the checks above.
     let patch = json!({
         "metadata": {"resourceVersion": host.resource_version()}, "spec": {"absence": absence},
     });
@@ -87,57 +89,48 @@ async fn try_once(
         return Ok(None);
     }
     applied.with_context(|| format!("cannot set `spec.absence` of {name}"))?;
-    let kind = statement.map(|stated| stated.kind);
-    let namespace = &host.namespace().unwrap_or_default();
-    println!(
-        "{}",
-        if host.spec.role == Role::Witness {
-            of_witness(name, namespace, kind)
-        } else {
-            said(name, namespace, kind)
-        }
-    );
+    show(&confirmation(&host, statement.map(|stated| stated.kind)))?;
     Ok(Some(Verdict::Fine))
 }
 
 fn absence(stated: &Statement, now: Timestamp) -> anyhow::Result<Value> {
     let Statement { kind, because, holds } = stated;
     let end = |holds| {
-        let end = now.checked_add(holds).context("`--for` is longer than time lasts")?;
-        end.round(jiff::Unit::Second).context("no such time")
+        let end = now.checked_add(holds).context("the duration of --for is too long")?;
+        end.round(jiff::Unit::Second).context("the duration of --for is too long")
     };
-    // A merge patch leaves what it does not name: the end of an older statement would end this one.
+    // A merge patch keeps omitted fields, so `until` is always set, if only to null.
     Ok(json!({"kind": kind, "because": because, "until": holds.map(end).transpose()?}))
 }
 
-/// It is in no list, and its clusters go on without its vote.
-fn of_witness(name: &str, namespace: &str, kind: Option<AbsenceKind>) -> String {
-    kind.map_or_else(
-        || format!("{name} is expected to be there"),
-        |_off| {
-            format!(
-                "{name}, a witness, is declared off: lost quorum can be recovered without its vote; take that back with \
-                 `kubectl pvecm host back {name} -n {namespace}`"
-            )
-        },
-    )
-}
-
-fn said(name: &str, namespace: &str, kind: Option<AbsenceKind>) -> String {
-    let back = format!("take that back with `kubectl pvecm host back {name} -n {namespace}`");
-    match kind {
-        Some(AbsenceKind::Dead) => format!(
-            "{name} is declared dead: the others take it off their list once none of them hears it, and take another \
-             authkey (each waits for `kubectl pvecm approve` unless `rollout.maxRisk` allows it); {back}"
-        ),
-        Some(AbsenceKind::Away) => {
-            format!(
-                "{name} is declared away: it stays a member; once nobody hears it, links, timing, logging and \
-                 datacenter.cfg change without it, and all else waits for it; {back}"
-            )
+/// The new declaration, its effect, and the command that withdraws it.
+fn confirmation(host: &PveHost, kind: Option<AbsenceKind>) -> Text {
+    let (name, namespace) = (host.name_any(), host.namespace().unwrap_or_default());
+    let mut text = Text::default();
+    let (state, effect) = match (kind, host.spec.role) {
+        (None, _) => {
+            text.line(format!("{name} is no longer declared away or dead"));
+            return text;
         }
-        None => format!("{name} is expected to be there"),
-    }
+        (Some(_), Role::Witness) => {
+            ("powered off", "Lost quorum can now be recovered without the vote of this witness.")
+        }
+        (Some(AbsenceKind::Dead), Role::Member) => (
+            "dead",
+            "Once no other node can reach it, it is removed from the nodelist, and the authkey is \
+             rotated. Both changes wait for `kubectl pvecm approve` unless `rollout.maxRisk` \
+             allows them.",
+        ),
+        (Some(AbsenceKind::Away), Role::Member) => (
+            "away",
+            "It stays a member. Once no other node can reach it, changes to links, timing, \
+             logging and datacenter.cfg proceed without it. All other changes wait for it.",
+        ),
+    };
+    text.line(format!("{name} is declared {state}"));
+    let undo = format!("`kubectl pvecm host back {name} -n {namespace}`");
+    text.facts(&[("Effect", effect.to_owned()), ("Withdraw", undo)]);
+    text
 }
 
 #[cfg(test)]
@@ -160,7 +153,7 @@ mod tests {
         Statement { kind: AbsenceKind::Dead, because: "PDU port 7 off".to_owned(), holds }
     }
 
-    /// The verdict, and what was written as `spec.absence`.
+    /// The verdict, and the values that were written to `spec.absence`.
     async fn written(object: Value, statement: Option<Statement>) -> (Verdict, Vec<Value>) {
         let server = server(&[object]);
         let asked = ("n3", statement);
@@ -174,7 +167,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_silent_host_is_declared_dead_with_the_reason_and_an_end() {
+    async fn a_disconnected_host_is_declared_dead_with_a_reason_and_an_expiry() {
         let stated = json!({"kind": "Dead", "because": "PDU port 7 off", "until": null});
         assert_eq!(
             written(host("False"), Some(dead(None))).await,
@@ -187,7 +180,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_host_that_reports_meanwhile_is_looked_at_again_and_not_for_ever() {
+    async fn a_conflict_is_retried_a_limited_number_of_times() {
         for (conflicts, written) in [(TRIES - 1, 1), (TRIES, 0)] {
             let server = server(&[host("False")]);
             server.lock().unwrap().conflicts = conflicts;
@@ -199,7 +192,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_host_that_is_heard_is_not_dead_and_may_be_sent_away() {
+    async fn a_connected_host_can_be_declared_away_but_not_dead() {
         assert_eq!(written(host("True"), Some(dead(None))).await, (Verdict::Findings, Vec::new()));
         let away = Statement { kind: AbsenceKind::Away, ..dead(None) };
         let (verdict, written) = written(host("True"), Some(away)).await;
@@ -207,7 +200,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_statement_is_taken_back_unless_somebody_else_keeps_it() {
+    async fn a_declaration_is_withdrawn_unless_another_tool_manages_it() {
         assert_eq!(written(host("False"), None).await, (Verdict::Fine, vec![Value::Null]));
         let mut kept = host("False");
         kept["metadata"]["managedFields"] = json!([{

@@ -100,8 +100,7 @@ pub fn hand_over(bootstrap: &Bootstrap, form: Form, file: Option<&Path>) -> anyh
         Form::Line => line(&text),
     };
     let Some(path) = file else {
-        print!("{text}");
-        return Ok(());
+        return crate::output::print_bytes(text.as_bytes());
     };
     write_private(path, &text).with_context(|| format!("cannot write {}", path.display()))
 }

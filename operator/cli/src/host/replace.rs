@@ -15,8 +15,8 @@ use pvecm_crds::{PveCluster, PveHost};
 use tokio::time::{Instant, sleep};
 
 use super::absence::{POWER_OFF, Statement, set};
-use crate::cli::Connection;
 use crate::cluster::{heard, nobody_says};
+use crate::connection::Connection;
 use crate::exit::Verdict;
 
 const LOOK: Duration = Duration::from_secs(1);
@@ -70,7 +70,7 @@ async fn step(
              `kubectl pvecm host back {name} -n {namespace}`"
         ))),
         ReplaceState::Away => {
-            println!("{}", next(name, namespace));
+            crate::output::say(next(name, namespace))?;
             Ok(Verdict::Fine)
         }
         ReplaceState::NewIsHere => set(client, namespace, (name, None), Timestamp::now()).await,

@@ -171,7 +171,7 @@ fn whatif_ends_with_1_when_a_failure_is_not_survived_and_with_2_when_nothing_can
         (2, "error: there is no node `n7`: the nodes are n1, n2, n3\n")
     );
     assert_eq!(whatif("--conf nowhere").code, 2);
-    assert_eq!(whatif("").code, 2, "a cluster or a file");
+    assert_eq!(whatif("prod --conf corosync.conf").code, 2, "a cluster or a file");
     assert_eq!(whatif("--conf corosync.conf --all-pairs --lose n1").code, 2);
 }
 

@@ -77,9 +77,12 @@ impl Bundle {
             ("versions.txt".to_owned(), self.versions()),
             (
                 "status.txt".to_owned(),
-                lines(&status::shown(cluster, self.outage.as_deref(), false)),
+                lines(&status::screen::screen(cluster, self.outage.as_deref()).to_string()),
             ),
-            ("explain.txt".to_owned(), lines(&explain::told(cluster, self.outage.clone()))),
+            (
+                "explain.txt".to_owned(),
+                lines(&explain::text(cluster, self.outage.clone()).to_string()),
+            ),
             ("plan.txt".to_owned(), lines(&self.plan())),
             ("cluster.yaml".to_owned(), object(cluster)?),
         ];

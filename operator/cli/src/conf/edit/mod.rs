@@ -116,24 +116,24 @@ impl Edit {
             return;
         }
         for note in &edited.notes {
-            eprintln!("note: {note}");
+            output::note(format!("note: {note}"));
         }
         if let Some(refused) = &edited.refused {
-            eprintln!("refused, nothing is changed: {}: {refused}", self.file);
+            output::note(format!("refused, nothing is changed: {}: {refused}", self.file));
         }
         let Review { blocking, existing, warnings } = &edited.review;
         if !blocking.is_empty() {
-            eprintln!("refused, nothing is changed; the new text would have:");
+            output::note("refused, nothing is changed; the new text would have:");
         }
         for finding in if blocking.is_empty() { existing } else { blocking } {
             let before = if existing.contains(finding) { "the file has it already: " } else { "" };
-            eprint!("{before}{}", line(&self.file, finding, false));
+            output::note_text(&line(before, &self.file, finding));
         }
         for warning in warnings {
-            eprintln!("warning: {warning}");
+            output::note(format!("warning: {warning}"));
         }
         if edited.is_taken() && !edited.changed() {
-            eprintln!("note: {} says so already; config_version stays", self.file);
+            output::note(format!("note: {} says so already; config_version stays", self.file));
         }
     }
 

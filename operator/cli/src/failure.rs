@@ -1,0 +1,165 @@
+//! Describes an error in one line: what failed, why, and what to do next.
+//!
+//! The `Display` of several kube errors contains a debug dump, so they are never printed directly.
+
+use std::error::Error;
+use std::iter::successors;
+use std::time::Duration;
+
+use kube::client::AuthError;
+use kube::config::{KubeconfigError, LoadDataError};
+use kube::core::Status;
+use kube::runtime::watcher;
+
+/// A proxy or a load balancer may answer with a whole web page.
+const MAX_FOREIGN_CHARS: usize = 80;
+
+/// A request that got no usable response. `route` names the API server and the proxy.
+#[derive(Debug, thiserror::Error)]
+pub enum RequestError {
+    /// The connection could not be opened, or it broke.
+    #[error("cannot reach the API server at {route}: {cause}; {advice}")]
+    Unreachable { route: String, cause: String, advice: &'static str },
+    /// The response did not arrive in time.
+    #[error(
+        "the API server at {route} did not answer within {}s; check it, or raise --request-timeout",
+        .timeout.as_secs_f64()
+    )]
+    Timeout { route: String, timeout: Duration },
+    /// The server does not know the API group.
+    #[error(
+        "the pvecm.io CRDs are not installed at {route}; install the operator, or choose another \
+         --context"
+    )]
+    MissingCrds { route: String },
+}
+
+impl RequestError {
+    /// Keeps only the root cause of `error`. The layers above it add nothing for the user.
+    pub fn unreachable(route: &str, error: &kube::Error) -> Self {
+        let root = causes(error).last().map(ToString::to_string).unwrap_or_default();
+        let cause = root.split(" (os error").next().unwrap_or_default();
+        let (cause, advice) = if cause.contains("UnknownIssuer") || cause.contains("BadSignature") {
+            ("its certificate is from an unknown CA", "fix certificate-authority in the kubeconfig")
+        } else if cause.contains("not valid for name") {
+            (
+                "its certificate is for another name",
+                "fix server or tls-server-name in the kubeconfig",
+            )
+        } else if cause.contains("corrupt message") {
+            ("it does not speak TLS", "fix server in the kubeconfig")
+        } else if cause.contains("ertificate") || cause.contains("UnknownCA") {
+            (cause, "check the certificates in the kubeconfig")
+        } else {
+            (cause, "check the network, and the context with `kubectl cluster-info`")
+        };
+        Self::Unreachable { route: route.to_owned(), cause: cause.to_owned(), advice }
+    }
+}
+
+/// The error and its causes, separated by colons.
+pub fn describe(error: &anyhow::Error) -> String {
+    describe_chain(&**error)
+}
+
+/// Like [`describe`], for an error of kube or of another library.
+pub fn describe_chain(error: &(dyn Error + 'static)) -> String {
+    let mut parts = Vec::new();
+    for cause in causes(error) {
+        match phrase(cause) {
+            Phrase::Skip => {}
+            Phrase::Context(phrase) => parts.push(phrase),
+            Phrase::Last(phrase) => {
+                parts.push(phrase);
+                break;
+            }
+        }
+    }
+    parts.join(": ")
+}
+
+fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    successors(Some(error), |&error| error.source())
+}
+
+/// The contribution of one error in a chain to the description.
+enum Phrase {
+    /// The error only repeats its source.
+    Skip,
+    /// The description continues with the error's source.
+    Context(String),
+    /// The description ends here.
+    Last(String),
+}
+
+fn phrase(error: &(dyn Error + 'static)) -> Phrase {
+    if let Some(error) = error.downcast_ref::<kube::Error>() {
+        return of_kube(error);
+    }
+    if let Some(error) = error.downcast_ref::<KubeconfigError>() {
+        return of_kubeconfig(error);
+    }
+    match error.downcast_ref::<watcher::Error>() {
+        Some(watcher::Error::WatchError(status)) => Phrase::Last(of_status(status)),
+        Some(_) if error.source().is_some() => Phrase::Skip,
+        _ => Phrase::Context(error.to_string()),
+    }
+}
+
+fn of_kube(error: &kube::Error) -> Phrase {
+    Phrase::Last(match error {
+        kube::Error::Api(status) => of_status(status),
+        kube::Error::Service(_) | kube::Error::HyperError(_) => return Phrase::Skip,
+        kube::Error::SerdeError(error) if error.is_data() => format!(
+            "the response has an unexpected value ({error}); compare the versions with \
+             `kubectl pvecm version`"
+        ),
+        kube::Error::SerdeError(_) | kube::Error::FromUtf8(_) => {
+            "the response is not JSON; check that server in the kubeconfig is an API server".into()
+        }
+        kube::Error::BuildRequest(_) => {
+            "a name or the namespace is empty or has invalid characters; check the arguments".into()
+        }
+        kube::Error::Auth(AuthError::ReadTokenFile(error, path)) => {
+            format!("cannot read the token file {}: {error}", path.display())
+        }
+        kube::Error::InferKubeconfig(error) => return of_kubeconfig(error),
+        other => other.to_string(),
+    })
+}
+
+fn of_kubeconfig(error: &KubeconfigError) -> Phrase {
+    Phrase::Last(match error {
+        KubeconfigError::ReadConfig(error, _) => error.to_string(),
+        KubeconfigError::LoadCertificateAuthority(LoadDataError::ReadFile(error, path))
+        | KubeconfigError::LoadClientCertificate(LoadDataError::ReadFile(error, path))
+        | KubeconfigError::LoadClientKey(LoadDataError::ReadFile(error, path)) => {
+            format!("cannot read {}: {error}", path.display())
+        }
+        // A syntax error continues with an excerpt of the file, which may contain credentials.
+        other => other.to_string().lines().next().unwrap_or_default().to_owned(),
+    })
+}
+
+fn of_status(status: &Status) -> String {
+    let Status { code, message, .. } = status;
+    // kube uses this reason if the response is not a Kubernetes `Status`.
+    let is_foreign = status.reason == "Failed to parse error data" || *code == 0;
+    let missing = status.details.as_ref().map(|details| details.kind.as_str());
+    match (code, missing) {
+        (401, _) => "the API server rejected your credentials; log in again, or renew the token \
+                     or certificate in the kubeconfig"
+            .to_owned(),
+        _ if is_foreign => {
+            let words = message.split_whitespace().collect::<Vec<_>>().join(" ");
+            let start: String = words.chars().take(MAX_FOREIGN_CHARS).collect();
+            format!("HTTP {code} ({start}); check the API server and any proxy in front of it")
+        }
+        (403, _) => format!("{message}; check --namespace, or ask for the permission"),
+        (404, Some("namespaces")) => format!("{message}; create it, or pass another --namespace"),
+        (404, Some(kind)) => format!("{message}; list them with `kubectl get {kind} -A`"),
+        (409, _) => format!("{message}; run the command again"),
+        (429 | 500.., _) => format!("the API server failed ({message}); try again later"),
+        _ => message.clone(),
+    }
+}

@@ -1,0 +1,68 @@
+//! Writes to standard output and standard error. No other module does.
+//!
+//! A closed pipe is not an error: a reader such as `head` has seen enough, and the command must
+//! still finish its work. `println!` would panic instead.
+
+use std::fmt::Display;
+use std::io::{self, ErrorKind, IsTerminal as _, Write};
+
+use anyhow::{Context as _, Result};
+
+use super::{Text, escape};
+
+/// Prints text. It has colours only on a terminal, and only if `NO_COLOR` is not set.
+pub fn show(text: &Text) -> Result<()> {
+    show_if_open(text).map(drop)
+}
+
+/// Like [`show`], but returns whether standard output still has a reader.
+pub fn show_if_open(text: &Text) -> Result<bool> {
+    to_stdout(anstream::stdout(), text.coloured().as_bytes())
+}
+
+/// Prints one line without wrapping it.
+pub fn say(line: impl Display) -> Result<()> {
+    let mut text = Text::default();
+    text.long_line(line);
+    show(&text)
+}
+
+/// Prints a question without a newline.
+pub fn prompt(question: impl Display) -> Result<()> {
+    print_bytes(escape::line(&question.to_string()).as_bytes())
+}
+
+/// Prints the contents of a file. A pipe or a file gets the exact bytes, because they may become
+/// a corosync.conf. A terminal gets them with control characters escaped.
+pub fn print_bytes(contents: &[u8]) -> Result<()> {
+    if io::stdout().is_terminal() {
+        return show(&contents.to_vec().into());
+    }
+    to_stdout(io::stdout(), contents).map(drop)
+}
+
+/// Clears the screen if standard output is a terminal, and returns whether it is one.
+pub fn clear_screen() -> Result<bool> {
+    Ok(io::stdout().is_terminal() && to_stdout(io::stdout(), b"\x1b[H\x1b[2J")?)
+}
+
+/// Prints one line on standard error.
+pub fn note(line: impl Display) {
+    let mut text = Text::default();
+    text.long_line(line);
+    note_text(&text);
+}
+
+/// Prints text on standard error.
+pub fn note_text(text: &Text) {
+    // There is no stream left on which a failure could be reported.
+    let _ = anstream::stderr().write_all(text.coloured().as_bytes());
+}
+
+fn to_stdout(mut stream: impl Write, bytes: &[u8]) -> Result<bool> {
+    match stream.write_all(bytes).and_then(|()| stream.flush()) {
+        Ok(()) => Ok(true),
+        Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(false),
+        Err(error) => Err(error).context("cannot write to standard output"),
+    }
+}

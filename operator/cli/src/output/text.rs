@@ -1,0 +1,249 @@
+//! Builds output for humans. Every method escapes the control characters in its arguments.
+
+use std::fmt::{self, Display};
+
+use anstream::adapter::strip_str;
+use anstyle::{AnsiColor, Style};
+use comfy_table::{Table, presets};
+use textwrap::core::{Word, display_width};
+use textwrap::{Options, WordSeparator, WordSplitter};
+
+use super::escape;
+
+/// The width at which lines wrap.
+pub const WIDTH: usize = 100;
+/// The space between two columns.
+pub const GAP: u16 = 3;
+/// The last column of a table keeps this width even if the other columns leave less.
+const MIN_LAST_COLUMN: usize = 24;
+const INDENT: &str = "  ";
+
+/// The meaning of a highlighted phrase, which decides its colour.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tone {
+    /// Healthy.
+    Good,
+    /// Work in progress, or advice.
+    Progress,
+    /// Needs attention.
+    Warning,
+    /// Failed or dangerous.
+    Bad,
+    /// The title of a section.
+    Heading,
+}
+
+impl Tone {
+    fn paint(self, phrase: &str) -> String {
+        let style = match self {
+            Self::Good => AnsiColor::Green.on_default(),
+            Self::Progress => AnsiColor::Cyan.on_default(),
+            Self::Warning => AnsiColor::Yellow.on_default(),
+            Self::Bad => AnsiColor::Red.on_default(),
+            Self::Heading => Style::new().bold(),
+        };
+        format!("{style}{phrase}{style:#}")
+    }
+}
+
+/// Lines whose only escape sequences are the colours of a [`Tone`]. `Display` omits the colours.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Text(String);
+
+impl Text {
+    /// Adds the line `subject: verdict`, with the verdict highlighted.
+    pub fn verdict(&mut self, subject: impl Display, tone: Tone, verdict: impl Display) {
+        let line = format!("{}: {}", escaped(subject), tone.paint(&escaped(verdict)));
+        self.push_wrapped(&line, "", INDENT);
+    }
+
+    /// Adds a line.
+    pub fn line(&mut self, line: impl Display) {
+        self.push_wrapped(&escaped(line), "", INDENT);
+    }
+
+    /// Adds a highlighted line.
+    pub fn styled(&mut self, tone: Tone, line: impl Display) {
+        self.push_wrapped(&tone.paint(&escaped(line)), "", INDENT);
+    }
+
+    /// Adds an indented line.
+    pub fn indented(&mut self, line: impl Display) {
+        self.push_wrapped(&escaped(line), INDENT, &INDENT.repeat(2));
+    }
+
+    /// Adds an empty line.
+    pub fn blank(&mut self) {
+        self.0.push('\n');
+    }
+
+    /// Adds a line that is not wrapped.
+    pub fn long_line(&mut self, line: impl Display) {
+        self.0.push_str(&escaped(line));
+        self.0.push('\n');
+    }
+
+    /// Adds a line with one highlighted phrase. It is not wrapped, because editors parse it.
+    pub fn diagnostic(&mut self, before: &str, phrase: (Tone, &str), after: &str) {
+        let (tone, phrase) = phrase;
+        let phrase = tone.paint(&escaped(phrase));
+        self.0.push_str(&format!("{}{phrase}{}\n", escaped(before), escaped(after)));
+    }
+
+    /// Adds labelled values, aligned. An empty label continues the one above it.
+    pub fn facts(&mut self, facts: &[(&str, String)]) {
+        let longest = facts.iter().map(|(label, _)| display_width(label)).max().unwrap_or(0);
+        let width = longest + usize::from(GAP);
+        for (label, value) in facts {
+            let label = format!("{:width$}", escaped(label));
+            self.push_wrapped(&escaped(value), &label, &" ".repeat(width));
+        }
+    }
+
+    /// Adds a table whose last column wraps.
+    pub fn table<'a>(&mut self, header: impl AsRef<[&'a str]>, rows: &[impl AsRef<[String]>]) {
+        let header = header.as_ref();
+        let mut cells = cells(header, rows);
+        let column_width = |column: usize| {
+            let widest = cells.iter().map(|row| display_width(&row[column])).max();
+            widest.unwrap_or(0) + usize::from(GAP)
+        };
+        let used: usize = (0..header.len().saturating_sub(1)).map(column_width).sum();
+        let options = wrapping(WIDTH.saturating_sub(used).max(MIN_LAST_COLUMN));
+        for last in cells.iter_mut().filter_map(|row| row.last_mut()) {
+            *last = textwrap::fill(last, &options);
+        }
+        self.push_table(cells);
+    }
+
+    /// Adds a table with exactly one line for each row, however long that is.
+    pub fn wide_table<'a>(&mut self, header: impl AsRef<[&'a str]>, rows: &[impl AsRef<[String]>]) {
+        self.push_table(cells(header.as_ref(), rows));
+    }
+
+    /// Adds preformatted lines, such as a diff. Newlines and tabs stay, and nothing wraps.
+    pub fn file(&mut self, contents: &str) {
+        self.0.push_str(&escape::lines(contents));
+    }
+
+    /// Adds the lines of another text.
+    pub fn append(&mut self, other: impl Into<Self>) {
+        self.0.push_str(&other.into().0);
+    }
+
+    /// The lines with their colours.
+    pub(super) fn coloured(&self) -> &str {
+        &self.0
+    }
+
+    fn push_wrapped(&mut self, line: &str, first_indent: &str, indent: &str) {
+        let options = wrapping(WIDTH).initial_indent(first_indent).subsequent_indent(indent);
+        self.0.push_str(textwrap::fill(line, options).trim_end());
+        self.0.push('\n');
+    }
+
+    fn push_table(&mut self, cells: Vec<Vec<String>>) {
+        let mut table = Table::new();
+        table.load_style(presets::NOTHING).add_rows(cells);
+        for column in table.column_iter_mut() {
+            column.set_padding((0, GAP));
+        }
+        self.0.push_str(&table.trim_fmt());
+        self.0.push('\n');
+    }
+}
+
+impl Display for Text {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        strip_str(&self.0).try_for_each(|part| formatter.write_str(part))
+    }
+}
+
+/// Preformatted lines, as for [`Text::file`].
+impl From<Vec<u8>> for Text {
+    fn from(contents: Vec<u8>) -> Self {
+        let mut text = Self::default();
+        text.file(&String::from_utf8_lossy(&contents));
+        text
+    }
+}
+
+fn escaped(value: impl Display) -> String {
+    escape::line(&value.to_string())
+}
+
+fn cells(header: &[&str], rows: &[impl AsRef<[String]>]) -> Vec<Vec<String>> {
+    let header = header.iter().map(escaped).collect();
+    let rows = rows.iter().map(|row| row.as_ref().iter().map(escaped).collect());
+    std::iter::once(header).chain(rows).collect()
+}
+
+fn wrapping(width: usize) -> Options<'static> {
+    Options::new(width)
+        .break_words(false)
+        .word_splitter(WordSplitter::NoHyphenation)
+        .word_separator(WordSeparator::Custom(words))
+}
+
+/// Splits at spaces outside backticks, so that a suggested command can be copied from one line.
+fn words(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
+    let mut unpaired = line.matches('`').count();
+    let mut is_quoted = false;
+    let ends_word = move |character: char| {
+        if character == '`' {
+            unpaired -= 1;
+            is_quoted = !is_quoted && unpaired > 0;
+        }
+        character == ' ' && !is_quoted
+    };
+    Box::new(line.split_inclusive(ends_word).map(Word::from))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn columns_are_as_wide_as_their_widest_cell() {
+        let mut text = Text::default();
+        text.table(["NUMBER", "B", "C"], &[["a", "日本語 long", ""].map(str::to_owned)]);
+        assert_eq!(text.to_string(), "NUMBER   B             C\na        日本語 long\n");
+    }
+
+    #[test]
+    fn a_cell_cannot_forge_a_row() {
+        let mut text = Text::default();
+        text.table(["NAME", "WHY"], &[["n1", "off\nn2\x1b[1A"].map(str::to_owned)]);
+        assert_eq!(text.coloured(), "NAME   WHY\nn1     off\\nn2\\x1b[1A\n");
+    }
+
+    #[test]
+    fn long_values_wrap_under_their_column_and_commands_stay_whole() {
+        let command = "`kubectl pvecm approve prod-7 -n pve`";
+        let long = format!("{}{command} now", "word ".repeat(15));
+        let mut text = Text::default();
+        text.facts(&[("Next", long.clone()), ("", "more".to_owned())]);
+        text.table(["NAME", "WHY"], &[["n1".to_owned(), long]]);
+        let words = ["word"; 15].join(" ");
+        let expected = format!(
+            "Next   {words}\n       {command} now\n       more\n\
+             NAME   WHY\nn1     {words}\n       {command} now\n"
+        );
+        assert_eq!(text.to_string(), expected);
+    }
+
+    #[test]
+    fn a_single_backtick_does_not_stop_the_wrapping() {
+        let mut text = Text::default();
+        text.line(format!("` {}", "word ".repeat(40)));
+        assert!(text.to_string().lines().all(|line| line.len() <= WIDTH), "{text}");
+    }
+
+    #[test]
+    fn only_the_verdict_is_coloured() {
+        let mut text = Text::default();
+        text.verdict("prod", Tone::Good, "Ready");
+        assert_eq!(text.coloured(), "prod: \x1b[32mReady\x1b[0m\n");
+        assert_eq!(text.to_string(), "prod: Ready\n");
+    }
+}

@@ -1,0 +1,12 @@
+//! Runs the built plugin against servers that each test starts on loopback.
+
+#![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
+
+mod check;
+mod every_command;
+mod flags;
+mod json_keys;
+mod login;
+mod plugin;
+mod proxy;
+mod server;
