@@ -1,22 +1,23 @@
-//! Guards on what single hosts do, and on what proves a stage.
+//! Guards on host actions, probes and declared risks.
 
 use std::collections::BTreeSet;
 
 use super::input::{GuardInput, Step};
 use super::refusal::Refusal;
-use super::separation::{is_as_said, is_the_last};
+use super::separation::{is_last_node, matches_declaration};
 use crate::change::{Action, Course, MOST_RESTARTS, Probe, Risk, Tombstone};
 use crate::conf::{changed_values, values_at_start};
 use crate::desired::HighAvailability;
 use crate::ids::{HostName, NodeId};
 use crate::removed_nodes::{is_listed, was_removed_by_operator};
 
-/// Forming and joining set a host's own configuration database aside: on a member, or on the wrong
-/// host, that is the loss of a running cluster.
-pub(super) fn are_in_their_place(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents the loss of a running cluster through an action on the wrong host or in the wrong
+/// stage.
+/// For example, creating or joining a cluster replaces the host's configuration database.
+pub(super) fn check_actions_allowed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (host, actions) in &step.stage.actions {
-            if !actions.iter().all(|action| has_place(case, step, (host, action))) {
+            if !actions.iter().all(|action| is_allowed(case, step, (host, action))) {
                 return Err(Refusal::ActionMisplaced { stage: step.number, host: host.clone() });
             }
         }
@@ -24,10 +25,14 @@ pub(super) fn are_in_their_place(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-fn has_place(case: &GuardInput<'_>, step: &Step<'_>, (host, action): (&HostName, &Action)) -> bool {
+fn is_allowed(
+    case: &GuardInput<'_>,
+    step: &Step<'_>,
+    (host, action): (&HostName, &Action),
+) -> bool {
     let joins = case.joining().values().any(|joiner| *joiner == host);
     match (action, step.stage.course) {
-        (Action::FormCluster {}, Course::Local) => forms_the_first(case, step, host),
+        (Action::FormCluster {}, Course::Local) => may_create_cluster(case, step, host),
         (
             Action::SealAuthkey { .. }
             | Action::RefreshStaleConfig {}
@@ -47,9 +52,9 @@ fn has_place(case: &GuardInput<'_>, step: &Step<'_>, (host, action): (&HostName,
             | Action::StopDevice {}
             | Action::PutDeviceAway {},
             Course::Local,
-        ) => runs_then(case, step, host),
+        ) => is_running_at(case, step, host),
         (Action::Reload {}, Course::Local) => {
-            is_member(case, host) && disks_are_right(case, step.number)
+            is_member(case, host) && local_configs_are_current(case, step.number)
         }
         (
             Action::Sweep(Tombstone { name, .. }) | Action::CleanReferences { node: name, .. },
@@ -76,26 +81,27 @@ fn has_place(case: &GuardInput<'_>, step: &Step<'_>, (host, action): (&HostName,
     }
 }
 
-/// Only where there is no cluster, and by the host that the text begins with.
-fn forms_the_first(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
+/// Whether no cluster exists yet and the host is the first node in the nodelist.
+fn may_create_cluster(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
     let first = step.config.config.nodes.first().and_then(|node| case.node(&node.name));
     case.parent.is_none() && step.number == 1 && first.is_some_and(|node| node.host == *host)
 }
 
-/// One that leaves stops while it is listed, and has nothing of the cluster any more only once nobody expects it;
-/// with its guests or without, as its person said.
+/// Whether a leaving host acts in the right order. It stops while it is listed, and drops its
+/// cluster state only after it is unlisted. It must become standalone exactly if the administrator
+/// asked for that.
 fn leaves_in_order(
     case: &GuardInput<'_>,
     step: &Step<'_>,
     (host, action): (&HostName, &Action),
 ) -> bool {
-    let said = match action {
+    let shared = match action {
         Action::StopToSeparate { shared_storages } | Action::Separate { shared_storages } => {
             Some(shared_storages)
         }
         _other => None,
     };
-    if said.is_some() && action.leaves_for_good() && is_the_last(case, step, host) {
+    if shared.is_some() && action.leaves_for_good() && is_last_node(case, step, host) {
         return true;
     }
     let goes = if action.stops_for_good() {
@@ -103,18 +109,18 @@ fn leaves_in_order(
     } else {
         (case.leaves(host) || case.has_left(host)) && !lists(case, step, host)
     };
-    goes && is_as_said(case, host, said)
+    goes && matches_declaration(case, host, shared)
 }
 
-/// Whether the text of a stage has a host's node.
+/// Whether the stage's nodelist contains the host's node.
 fn lists(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
     let mut nodes = step.config.config.nodes.iter();
     nodes.any(|node| case.node(&node.name).is_some_and(|node| node.host == *host))
 }
 
-/// A reload makes every member read its own disk, the wrong one as well (corosync.md 4). So each wrong
-/// disk is put right in a stage before.
-fn disks_are_right(case: &GuardInput<'_>, stage: usize) -> bool {
+/// Whether every member's local corosync.conf is current before this stage. A reload makes each
+/// member read its own copy, even a stale one (corosync.md 4).
+fn local_configs_are_current(case: &GuardInput<'_>, stage: usize) -> bool {
     let Some(parent) = &case.parent else { return false };
     let members = parent.config.nodes.iter().filter_map(|node| case.node(&node.name));
     members.into_iter().filter(|node| !case.is_away(node)).all(|node| {
@@ -130,16 +136,17 @@ fn is_member(case: &GuardInput<'_>, host: &HostName) -> bool {
     members.filter_map(|node| case.node(&node.name)).any(|node| node.host == *host)
 }
 
-/// Whether a host runs when a stage begins: also one that joined in a stage before.
-fn runs_then(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
+/// Whether a host is running when the stage begins. This includes hosts that joined earlier in the
+/// plan.
+fn is_running_at(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
     let nodes = step.config.config.nodes.iter().filter(|node| step.running.contains(&node.id));
     nodes.filter_map(|node| case.node(&node.name)).any(|node| node.host == *host)
 }
 
-/// corosync records a new `config_version` even when it refused other keys of the same text
-/// (corosync.md 4). Without a probe per changed value, a stage would be confirmed that is not in
-/// force, and the next one would build on it.
-pub(super) fn changes_are_proven(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents the next stage from building on a change that was never applied. corosync records a new
+/// `config_version` even if it rejected other keys of the file (corosync.md 4), so each changed
+/// value needs a probe.
+pub(super) fn check_changes_probed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let unproven = |what: String| Err(Refusal::Unproven { stage: step.number, what });
         if let Some(key) = unproven_value(step) {
@@ -176,7 +183,8 @@ fn unproven_value(step: &Step<'_>) -> Option<String> {
     }
 }
 
-/// What a restart is for has to be seen on the host that restarts: cmap showed it before as well.
+/// Finds a start-time value that a restart does not probe. cmap is no proof, because it shows the
+/// new value before the restart too.
 fn unproven_start(step: &Step<'_>) -> Option<String> {
     let values = values_at_start(&step.config.config).into_iter();
     let starts = matches!(step.stage.course, Course::Restart | Course::Outage);
@@ -188,7 +196,7 @@ fn unproven_start(step: &Step<'_>) -> Option<String> {
     values.find(|(key, value)| !probed(key, value)).map(|(key, _)| key)
 }
 
-/// A link that is new, and every link of a node that is new, has to be seen connected.
+/// Finds a new link, or a link of a joining node, that is not probed.
 fn unproven_link(step: &Step<'_>) -> Option<String> {
     let after = step.config.config.links();
     let before = step.before.as_ref()?.config.links();
@@ -201,10 +209,10 @@ fn unproven_link(step: &Step<'_>) -> Option<String> {
     new.iter().find(|link| !probed(link)).map(|link| format!("link {link}"))
 }
 
-/// A reload drops some keys without a word (corosync.md 5.3). With a host that is not restarted after
-/// such a write, the next boot of that one, months later, would change its traffic by itself. A host that
-/// is alone is left to its next start; more than a plan has room for are the next plan's.
-pub(super) fn restarts_follow(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a host from switching its traffic settings alone at a much later boot. A reload
+/// silently ignores some keys (corosync.md 5.3), so every member must restart after such a write.
+/// A single node is exempt. Restarts beyond [`MOST_RESTARTS`] are left to the next plan.
+pub(super) fn check_required_restarts(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let restarted = |from: usize| -> BTreeSet<NodeId> {
         let later = case.steps[from..].iter().filter(|s| s.stage.course == Course::Restart);
         later.flat_map(|step| step.stage.joining.keys().copied()).collect()
@@ -232,7 +240,7 @@ pub(super) fn restarts_follow(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Whether a stage cleans a host that left the nodelist without the operator.
+/// Whether a stage cleans up a host that was removed from the nodelist manually.
 fn cleans_after_manual_removal(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     let cleaned =
         step.stage.actions.iter().filter(|(_, all)| all.iter().any(Action::leaves_for_good));
@@ -241,13 +249,12 @@ fn cleans_after_manual_removal(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     })
 }
 
-/// Who reads "Live" lets a change begin by itself. A restart that is called so would come over
-/// people who were to be asked, and so would a new cipher or authkey, which a daemon that is late does
-/// not follow.
-pub(super) fn risks_are_declared(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    let ends = |step: &Step<'_>| {
+/// Prevents a disruptive stage from starting without approval because its risk is understated.
+/// Restarts are not `Live`. Neither is a new cipher or authkey, which cuts off a slow daemon.
+pub(super) fn check_declared_risks(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    let dissolves = |step: &Step<'_>| {
         let stops = |host: &HostName, action: &Action| {
-            action.stops_for_good() || action.leaves_for_good() && is_the_last(case, step, host)
+            action.stops_for_good() || action.leaves_for_good() && is_last_node(case, step, host)
         };
         let mut acting = step.stage.actions.iter();
         let stops = acting.any(|(host, actions)| actions.iter().any(|action| stops(host, action)));
@@ -256,8 +263,8 @@ pub(super) fn risks_are_declared(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let recovers = |step: &Step<'_>| {
         step.lowers().next().is_some() || case.recovers() && !step.dropped().is_empty()
     };
-    let least = |step: &Step<'_>| match (step.stage.course, &step.before) {
-        _ if ends(step) => Risk::Dissolution,
+    let minimum_risk = |step: &Step<'_>| match (step.stage.course, &step.before) {
+        _ if dissolves(step) => Risk::Dissolution,
         _ if recovers(step) => Risk::Recovery,
         (Course::Restart, _) => Risk::NodeRestart,
         (Course::Outage, _) => Risk::Outage,
@@ -269,7 +276,7 @@ pub(super) fn risks_are_declared(case: &GuardInput<'_>) -> Result<(), Refusal> {
         }
         (Course::Local | Course::Write | Course::Start | Course::Datacenter, _) => Risk::Live,
     };
-    let hidden = |step: &&Step<'_>| step.stage.risk < least(step);
+    let hidden = |step: &&Step<'_>| step.stage.risk < minimum_risk(step);
     match case.steps.iter().find(hidden) {
         Some(step) => Err(Refusal::RiskHidden { stage: step.number }),
         None => Ok(()),

@@ -1,9 +1,9 @@
-//! Guards on the authkey: whoever holds it is a member of the cluster network, and whoever holds another
-//! one than the rest is not.
+//! Guards on the authkey. Any machine with the key can join the cluster network, and a member with
+//! a different key is cut off.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::input::{GuardInput, Step, Text};
+use super::input::{GuardInput, ParsedConfig, Step};
 use super::refusal::Refusal;
 use crate::change::{Action, Course, Probe};
 use crate::conf::{Cipher, Hash};
@@ -11,9 +11,9 @@ use crate::ids::HostName;
 use crate::observed::{HostView, KeyView};
 use crate::removed_nodes::is_key_lost;
 
-/// It is sealed to the key that the receiving host itself has published, to no other, and to no host that
-/// neither is nor becomes a member.
-pub(super) fn keys_go_to_their_owners(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a leak of the authkey. It may be encrypted only for a member or a joiner, and only with
+/// the public key that this host published.
+pub(super) fn check_key_recipients(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let joining: BTreeSet<&HostName> = case.joining().values().copied().collect();
     let members: BTreeSet<&HostName> = members(case).into_keys().collect();
     for step in &case.steps {
@@ -22,7 +22,8 @@ pub(super) fn keys_go_to_their_owners(case: &GuardInput<'_>) -> Result<(), Refus
                 Action::SealAuthkey { .. } => &joining,
                 _other => &members,
             };
-            let wrong = action.receivers().find_map(|receiver| stranger(case, known, receiver));
+            let wrong =
+                action.receivers().find_map(|receiver| wrong_receiver(case, known, receiver));
             if let Some(to) = wrong {
                 return Err(Refusal::WrongRecipient { stage: step.number, to });
             }
@@ -31,8 +32,8 @@ pub(super) fn keys_go_to_their_owners(case: &GuardInput<'_>) -> Result<(), Refus
     Ok(())
 }
 
-/// The receiver, if it is none of these or has published another key.
-fn stranger(
+/// Returns the receiver if it is not in `known` or has published a different public key.
+fn wrong_receiver(
     case: &GuardInput<'_>,
     known: &BTreeSet<&HostName>,
     (to, recipient): (&HostName, &String),
@@ -41,7 +42,7 @@ fn stranger(
     (key != Some(recipient) || !known.contains(to)).then(|| to.clone())
 }
 
-/// Every member of the text in force that runs, with what its host says.
+/// Returns the running members of the current configuration, with their reports.
 pub(super) fn members<'a>(case: &GuardInput<'a>) -> BTreeMap<&'a HostName, &'a HostView> {
     let listed = case.parent.iter().flat_map(|parent| &parent.config.nodes);
     let running = listed.filter(|node| case.members.contains(&node.id));
@@ -49,15 +50,15 @@ pub(super) fn members<'a>(case: &GuardInput<'a>) -> BTreeMap<&'a HostName, &'a H
     nodes.filter_map(|node| Some((&node.host, case.view(node)?))).collect()
 }
 
-/// A reload makes every daemon read its key again, whatever the reload is for. A host whose file is
-/// another one (restored from a backup, say) is thrown out by it, 11 s later (corosync.md 5.5).
-pub(super) fn keys_are_the_same(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a reload from evicting a member. Every reload re-reads the authkey, and a host with a
+/// different one (from a backup, for example) drops out 11 s later (corosync.md 5.5).
+pub(super) fn check_authkeys_match(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let reads = |step: &&Step<'_>| {
-        // What has a way back can be undone, and that is a reload.
+        // A rollback also reloads.
         let writes = step.writes() || step.back.is_some();
         let reloads = writes || step.stage.has_action(&Action::Reload {});
-        let texts = step.before.iter().chain(step.texts());
-        let used = texts.into_iter().any(reads_authkey);
+        let configs = step.before.iter().chain(step.configs());
+        let used = configs.into_iter().any(reads_authkey);
         reloads && (used || step.stage.exchanges_authkey())
     };
     if !case.steps.iter().any(|step| reads(&step)) {
@@ -77,37 +78,38 @@ pub(super) fn keys_are_the_same(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Whether the daemons start with a key that they did without: nobody knows yet that all have one.
+/// Whether the stage turns encryption on. Nothing has shown so far that every host has the key.
 fn begins_to_encrypt(step: &Step<'_>) -> bool {
     let encrypted = step.before.iter().any(reads_authkey);
     step.stage.course == Course::Outage && !encrypted && reads_authkey(&step.config)
 }
 
-fn reads_authkey(text: &Text) -> bool {
-    let crypto = text.config.crypto();
+fn reads_authkey(parsed: &ParsedConfig) -> bool {
+    let crypto = parsed.config.crypto();
     let encrypts = crypto.cipher != Cipher::None || crypto.hash != Hash::None;
-    encrypts && !text.config.key_elsewhere
+    encrypts && !parsed.config.key_elsewhere
 }
 
-/// The new key on two of three hosts and one reload: the third is thrown out, or the other two part
-/// (corosync.md 5.5). So the whole group takes part, and was given the key in an earlier stage.
-pub(super) fn exchanges_are_whole(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a split by a partial rotation. With the new key on two of three hosts, a reload evicts
+/// the third or separates the other two (corosync.md 5.5). Every member must take part, and must
+/// have received the key in an earlier stage.
+pub(super) fn check_rotation_complete(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for (at, step) in case.steps.iter().enumerate() {
         if !step.stage.exchanges_authkey() {
             continue;
         }
         let stage = step.number;
-        let known = known(case);
-        let wanted = case.desired.key_generation.max(owed(case).unwrap_or(0));
+        let known = current_generation(case);
+        let target = case.desired.key_generation.max(required_generation(case).unwrap_or(0));
         let again = case.steps[..at].iter().any(|earlier| earlier.stage.exchanges_authkey());
-        if again || known.is_none_or(|known| known >= wanted) {
+        if again || known.is_none_or(|known| known >= target) {
             return Err(Refusal::ExchangeUnwanted { stage });
         }
-        let exchange = [Action::ExchangeAuthkey { generation: wanted }];
-        let laid = case.steps[..at].iter().find_map(|earlier| given(earlier));
+        let exchange = [Action::ExchangeAuthkey { generation: target }];
+        let staged = case.steps[..at].iter().find_map(|earlier| hosts_with_new_key(earlier));
         for host in step.stage.group.values() {
             let takes_part = step.stage.actions.get(host).is_some_and(|own| **own == exchange);
-            let has_key = laid.as_ref().is_some_and(|laid| laid.contains(host));
+            let has_key = staged.as_ref().is_some_and(|staged| staged.contains(host));
             if !takes_part || !has_key {
                 return Err(Refusal::ExchangeHalf { stage, host: host.clone() });
             }
@@ -119,28 +121,28 @@ pub(super) fn exchanges_are_whole(case: &GuardInput<'_>) -> Result<(), Refusal> 
     Ok(())
 }
 
-/// The generation of the key in force, as far as any member knows it.
-pub(super) fn known(case: &GuardInput<'_>) -> Option<u32> {
+/// Returns the highest authkey generation that a member reports.
+pub(super) fn current_generation(case: &GuardInput<'_>) -> Option<u32> {
     members(case).values().filter_map(|view| view.authkey).map(|key| key.generation).max()
 }
 
-/// The generation of a key that those do not have who went and kept the one in force.
-fn owed(case: &GuardInput<'_>) -> Option<u32> {
+/// Returns the next generation if a removed node still has the current authkey.
+fn required_generation(case: &GuardInput<'_>) -> Option<u32> {
     let members = members(case);
     let tombstones = members.values().flat_map(|view| &view.tombstones);
     let kept = tombstones.filter_map(|gone| gone.keeps_key).max();
-    let in_force = members.values().find_map(|view| view.authkey);
+    let current = members.values().find_map(|view| view.authkey);
     let config = case.parent.as_ref().map(|parent| &parent.config);
-    let lost = in_force.zip(config);
+    let lost = current.zip(config);
     let is_lost =
         lost.is_some_and(|(key, config)| is_key_lost(case.observed, config, key.fingerprint));
-    known(case)
+    current_generation(case)
         .filter(|known| is_lost || kept.is_some_and(|kept| kept >= *known))
         .map(|known| known.saturating_add(1))
 }
 
-/// The hosts beside whose key one and the same new key lies after a stage; `None`: none was made.
-fn given<'a>(step: &Step<'a>) -> Option<BTreeSet<&'a HostName>> {
+/// Returns the hosts that have the same new key after a stage. `None` if it generates none.
+fn hosts_with_new_key<'a>(step: &Step<'a>) -> Option<BTreeSet<&'a HostName>> {
     if step.stage.course != Course::Local {
         return None;
     }
@@ -152,8 +154,8 @@ fn given<'a>(step: &Step<'a>) -> Option<BTreeSet<&'a HostName>> {
         Some((host, receivers?))
     });
     let (maker, receivers) = made?;
-    let lays = |host: &&HostName| {
+    let stages_key = |host: &&HostName| {
         step.stage.actions.get(*host).is_some_and(|own| own.contains(&Action::LayAuthkey {}))
     };
-    Some(receivers.keys().filter(lays).chain([maker]).collect())
+    Some(receivers.keys().filter(stages_key).chain([maker]).collect())
 }

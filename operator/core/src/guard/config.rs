@@ -1,22 +1,22 @@
-//! Guards on the texts themselves: their names, their numbers, and the way back.
+//! Guards on each corosync.conf's digest, cluster name, version and rollback configuration.
 
-use super::input::{GuardInput, Step, Text};
+use super::input::{GuardInput, ParsedConfig, Step};
 use super::refusal::Refusal;
 use crate::change::Course;
 use crate::conf::Config;
 use crate::conf::edit::{self, with_votes};
 use crate::ids::Digest;
 
-/// Hosts compare and fence by version and digest. A text under a wrong name would pass as another
-/// one: a host would confirm what it does not run.
-pub(super) fn digests_match(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a host from confirming a configuration that it does not run. Hosts identify a
+/// configuration by version and digest, so both must match its content.
+pub(super) fn check_digests(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
-        for text in step.texts() {
+        for parsed in step.configs() {
             let stage = step.number;
-            if text.conf.digest != Digest::of(text.conf.text.as_bytes()) {
+            if parsed.conf.digest != Digest::of(parsed.conf.text.as_bytes()) {
                 return Err(Refusal::WrongDigest { stage });
             }
-            let (named, inside) = (text.conf.version, text.config.version);
+            let (named, inside) = (parsed.conf.version, parsed.config.version);
             if named != inside {
                 return Err(Refusal::WrongVersion { stage, named, inside });
             }
@@ -25,13 +25,14 @@ pub(super) fn digests_match(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// corosync joins nodes of different `cluster_name` without a word (corosync.md 9.2), and refuses
-/// to change it at run time: two clusters would run into each other at the next restart.
-pub(super) fn one_cluster(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    let parent = case.parent.iter().map(|text| (0, text));
-    let texts = case.steps.iter().flat_map(|step| step.texts().map(|text| (step.number, text)));
-    for (stage, text) in parent.chain(texts) {
-        let name = &text.config.cluster_name;
+/// Prevents two clusters from merging at the next restart. corosync refuses to change
+/// `cluster_name` at run time, but silently lets nodes with different names join (corosync.md 9.2).
+pub(super) fn check_cluster_name(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    let parent = case.parent.iter().map(|parsed| (0, parsed));
+    let configs =
+        case.steps.iter().flat_map(|step| step.configs().map(|parsed| (step.number, parsed)));
+    for (stage, parsed) in parent.chain(configs) {
+        let name = &parsed.config.cluster_name;
         if *name != case.desired.name {
             return Err(Refusal::OtherCluster { stage, name: name.to_string() });
         }
@@ -39,14 +40,14 @@ pub(super) fn one_cluster(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// pmxcfs keeps the file with the higher number, and a joiner with a lower one ends itself: a number
-/// that is used twice or goes down leaves hosts with different files that all think they are right
-/// (pmxcfs.md 2, corosync.md 9.2).
-pub(super) fn versions_ascend(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents hosts from ending up with different files that each considers current. A reused or
+/// lower `config_version` causes that: pmxcfs keeps the file with the higher version, and corosync
+/// exits if it joins with a lower one (pmxcfs.md 2, corosync.md 9.2).
+pub(super) fn check_versions_increase(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut highest = case.observed.highest_version();
     let mut listed_here = false;
     for step in &case.steps {
-        let carried = carries_what_is_in_force(step)?;
+        let carried = keeps_current_config(step)?;
         listed_here |= step.writes();
         let known = match step.stage.course {
             Course::Local | Course::Datacenter => true,
@@ -56,8 +57,8 @@ pub(super) fn versions_ascend(case: &GuardInput<'_>) -> Result<(), Refusal> {
         if carried && known {
             continue;
         }
-        for text in step.texts().skip(usize::from(carried)) {
-            let version = text.conf.version;
+        for parsed in step.configs().skip(usize::from(carried)) {
+            let version = parsed.conf.version;
             if version <= highest {
                 return Err(Refusal::VersionNotAbove { stage: step.number, version });
             }
@@ -67,8 +68,9 @@ pub(super) fn versions_ascend(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Whether a stage writes nothing; then its text has to be the one that is in force already.
-fn carries_what_is_in_force(step: &Step<'_>) -> Result<bool, Refusal> {
+/// Whether a stage keeps the current configuration. Refuses a stage that writes nothing but carries
+/// a different one.
+fn keeps_current_config(step: &Step<'_>) -> Result<bool, Refusal> {
     let Some(before) = &step.before else {
         return Ok(false);
     };
@@ -85,31 +87,31 @@ fn carries_what_is_in_force(step: &Step<'_>) -> Result<bool, Refusal> {
     }
 }
 
-/// A stage that fails is undone by hosts that may be alone by then. If the text for that were
-/// missing or another one than before, a failed stage would end in a state nobody has proven.
-pub(super) fn rollback_configs_are_valid(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a failed stage from ending in an unverified state. Hosts may be isolated when they roll
+/// back, so the stage must carry the previous configuration under a new version.
+pub(super) fn check_rollback_configs(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut written: Option<&Step<'_>> = None;
     for step in &case.steps {
         let stage = step.number;
         match step.stage.course {
-            // The bytes that datacenter.cfg had are what undoes it, and every host has them.
+            // datacenter.cfg is rolled back to its previous content, which every host has.
             Course::Local | Course::Datacenter => continue,
             Course::Restart => {
-                leads_before_the_plan(case, step)?;
+                check_restart_rollback(case, step)?;
                 continue;
             }
             Course::Write | Course::Outage => written = Some(step),
-            // The start is undone together with the listing, under the number reserved there.
+            // A start shares the rollback configuration of the stage that listed the node.
             Course::Start => {
                 let lists = |written: &&Step<'_>| {
-                    let old = written.before.as_ref().map(Text::ids);
+                    let old = written.before.as_ref().map(ParsedConfig::ids);
                     old.is_none_or(|old| step.stage.joining.keys().all(|id| !old.contains(id)))
                 };
-                let undone = match written.filter(lists) {
+                let rollback_matches = match written.filter(lists) {
                     Some(written) => written.stage.back == step.stage.back,
-                    None => takes_off_the_list(step),
+                    None => rollback_removes_joiner(step),
                 };
-                if !undone {
+                if !rollback_matches {
                     return Err(Refusal::WrongWayBack { stage });
                 }
                 continue;
@@ -118,37 +120,41 @@ pub(super) fn rollback_configs_are_valid(case: &GuardInput<'_>) -> Result<(), Re
         let back = step.back.as_ref().ok_or(Refusal::NoWayBack { stage })?;
         let old = step.before.as_ref().ok_or(Refusal::NoWayBack { stage })?;
         let renumbered = edit::set_version(&old.document, back.conf.version);
-        if !renumbered.is_ok_and(|text| text.as_bytes() == back.document.as_bytes()) {
+        if !renumbered.is_ok_and(|document| document.as_bytes() == back.document.as_bytes()) {
             return Err(Refusal::WrongWayBack { stage });
         }
     }
     Ok(())
 }
 
-/// The start of a node that an earlier change listed is undone by the list without it.
-fn takes_off_the_list(step: &Step<'_>) -> bool {
+/// Whether the rollback removes the joiner from the nodelist. Applies if an earlier change listed
+/// the joiner.
+fn rollback_removes_joiner(step: &Step<'_>) -> bool {
     let (Some(old), Some(back)) = (&step.before, &step.back) else { return false };
     let Some(id) = step.stage.joining.keys().next() else { return false };
-    let text = edit::shorten_list(&old.document, [*id]);
-    let text = text.and_then(|text| edit::set_version(&text, back.conf.version));
-    text.is_ok_and(|text| text.as_bytes() == back.document.as_bytes())
+    let document = edit::shorten_list(&old.document, [*id]);
+    let document = document.and_then(|document| edit::set_version(&document, back.conf.version));
+    document.is_ok_and(|document| document.as_bytes() == back.document.as_bytes())
 }
 
-/// A restart is undone to what was in force before the plan, but for the votes: one that is lent to a
-/// host that stays is what keeps it quorate while the restarted one is away. Nor does a device come back with it,
-/// whose daemons were stopped.
-fn leads_before_the_plan(case: &GuardInput<'_>, step: &Step<'_>) -> Result<(), Refusal> {
+/// Checks that a restart rolls back to the configuration from before the plan, with two exceptions.
+/// It keeps the stage's votes, because a temporary extra vote keeps the other hosts quorate during
+/// the restart. It does not restore a removed QDevice, whose daemons were stopped.
+fn check_restart_rollback(case: &GuardInput<'_>, step: &Step<'_>) -> Result<(), Refusal> {
     let stage = step.number;
     let back = step.back.as_ref().ok_or(Refusal::NoWayBack { stage })?;
     let parent = case.parent.as_ref().ok_or(Refusal::NoWayBack { stage })?;
-    let of = |config: &Config| config.quorum.device.is_some();
-    let went = of(&parent.config) && !of(&step.config.config);
-    let origin =
-        if went { edit::remove_device(&parent.document) } else { Ok(parent.document.clone()) };
-    let text = origin
+    let has_qdevice = |config: &Config| config.quorum.device.is_some();
+    let qdevice_removed = has_qdevice(&parent.config) && !has_qdevice(&step.config.config);
+    let origin = if qdevice_removed {
+        edit::remove_device(&parent.document)
+    } else {
+        Ok(parent.document.clone())
+    };
+    let document = origin
         .and_then(|origin| with_votes(&origin, &step.config.config))
-        .and_then(|text| edit::set_version(&text, back.conf.version));
-    if text.is_ok_and(|text| text.as_bytes() == back.document.as_bytes()) {
+        .and_then(|document| edit::set_version(&document, back.conf.version));
+    if document.is_ok_and(|document| document.as_bytes() == back.document.as_bytes()) {
         Ok(())
     } else {
         Err(Refusal::WrongWayBack { stage })

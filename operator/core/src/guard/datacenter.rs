@@ -1,4 +1,4 @@
-//! Guards on datacenter.cfg: over which network, and how, guests travel between nodes.
+//! Guards on the migration and replication settings in datacenter.cfg.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -10,10 +10,10 @@ use crate::datacenter::{DatacenterWrite, Traffic, Transfer};
 use crate::ids::HostName;
 use crate::observed::HostView;
 
-/// Each host derives the new file for itself. A host that derives another file, or none, never sees what the
-/// others wrote, or confirms what it does not know. The stage is undone with the old bytes of datacenter.cfg,
-/// so it must not carry a corosync.conf to go back to.
-pub(super) fn all_write_the_same(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents hosts from disagreeing about the new file. Each host derives it locally, so a host with
+/// a different edit would time out or confirm the wrong content. The rollback restores the old
+/// datacenter.cfg, so the stage must not carry a rollback corosync.conf.
+pub(super) fn check_same_edit_everywhere(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let writes: Vec<_> = writes(step).collect();
         let fits = match step.stage.course {
@@ -40,9 +40,9 @@ pub(super) fn all_write_the_same(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// A person edits this file in the web interface at any time. A change that was made for the file before would
-/// take that away, unseen. Nobody can know the file after a first such stage, so there is one in a plan.
-pub(super) fn the_file_is_the_parent(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents the silent loss of an edit made in the web interface since planning. The digest after a
+/// write is not known in advance, so a plan may have only one such stage.
+pub(super) fn check_file_unchanged(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut steps = case.steps.iter().filter_map(|step| Some((step, writes(step).next()?)));
     let Some((step, write)) = steps.next() else { return Ok(()) };
     if let Some((again, _)) = steps.next() {
@@ -57,15 +57,16 @@ pub(super) fn the_file_is_the_parent(case: &GuardInput<'_>) -> Result<(), Refusa
     }
 }
 
-/// What nobody asked for would send the memory of guests over another network, or in the clear.
-pub(super) fn lines_are_wanted(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents guest memory from being sent unencrypted, or over a network that the spec does not
+/// name.
+pub(super) fn check_lines_match_spec(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (traffic, line) in lines(step) {
             let found = |host| case.observed.hosts.get(host)?.datacenter.as_ref();
             let now = step.stage.group.values().find_map(found);
             let now = now.and_then(|file| file.line(traffic).ok()).flatten();
-            let wish = case.desired.datacenter.get(&traffic);
-            if wish.is_none_or(|wish| wish.line(now) != line) {
+            let requested = case.desired.datacenter.get(&traffic);
+            if requested.is_none_or(|requested| requested.line(now) != line) {
                 return Err(Refusal::DatacenterUnwanted { stage: step.number, key: traffic.key() });
             }
         }
@@ -73,14 +74,14 @@ pub(super) fn lines_are_wanted(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Proxmox VE asks a node for its one address in the network. With none or several no guest can be moved to or
-/// from it any more, and with one that another node has as well it would be sent to the wrong machine: whoever
-/// empties a host that fails finds that out (pve.md 6.3).
-pub(super) fn members_have_one_address(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents migrations from failing just when a host must be evacuated. Proxmox VE needs exactly
+/// one address per node in the network. An address that two nodes share would send guests to the
+/// wrong machine (pve.md 6.3).
+pub(super) fn check_one_address_per_member(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (traffic, line) in lines(step) {
             let Some(network) = line.and_then(|line| line.network) else { continue };
-            let mut taken: BTreeSet<IpAddr> = BTreeSet::new();
+            let mut used: BTreeSet<IpAddr> = BTreeSet::new();
             for node in &step.config.config.nodes {
                 let Some(known) = case.node(&node.name) else { continue };
                 if case.stopped.contains(&node.id) {
@@ -89,7 +90,7 @@ pub(super) fn members_have_one_address(case: &GuardInput<'_>) -> Result<(), Refu
                 let view = case.view(known);
                 let found: BTreeSet<_> =
                     view.into_iter().flat_map(|view| view.addresses_in(&network)).collect();
-                if found.len() != 1 || !found.is_disjoint(&taken) {
+                if found.len() != 1 || !found.is_disjoint(&used) {
                     let (stage, host) = (step.number, known.host.clone());
                     return Err(Refusal::TransferAddress {
                         stage,
@@ -98,7 +99,7 @@ pub(super) fn members_have_one_address(case: &GuardInput<'_>) -> Result<(), Refu
                         network,
                     });
                 }
-                taken.extend(found);
+                used.extend(found);
             }
         }
     }

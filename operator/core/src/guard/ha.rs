@@ -1,5 +1,5 @@
-//! Guards on high availability: a host whose LRM runs its watchdog is reset after a minute without
-//! quorum (pve.md 7).
+//! Guards on high availability (HA). A host with an open LRM watchdog is reset after a minute
+//! without quorum (pve.md 7).
 
 use std::collections::BTreeSet;
 
@@ -10,11 +10,11 @@ use crate::ha::{MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, stall_millis};
 use crate::ids::{HostName, NodeId};
 use crate::observed::HostView;
 
-/// What may stall the cluster while watchdogs run is a reset of every host that they run on, all at
-/// once, with the guests on them (pve.md 7).
-pub(super) fn no_host_is_fenced(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    // Who has lost quorum has lost it for the watchdog, too: it has bitten, or it does not run. What high
-    // availability wrote down is of before, since /etc/pve takes no writes.
+/// Prevents the reset of all HA hosts and their guests by a stage that may stall the cluster while
+/// watchdogs are open (pve.md 7).
+pub(super) fn check_no_host_fenced(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    // Without quorum, an open watchdog has already fired. The HA status is outdated, because
+    // /etc/pve is read-only.
     if case.recovers() {
         return Ok(());
     }
@@ -28,9 +28,9 @@ pub(super) fn no_host_is_fenced(case: &GuardInput<'_>) -> Result<(), Refusal> {
     }
 }
 
-/// Somebody who had it disarmed by hand meanwhile does not expect a change to arm it unasked.
-/// A change that waited for approval may find that.
-pub(super) fn disarming_is_needed(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents host resets during maintenance. If an administrator disarmed HA while the change waited
+/// for approval, the change must not re-arm it.
+pub(super) fn check_disarm_needed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let disarms = case.steps.iter().find(|step| step.stage.has_action(&Action::DisarmHa {}));
     match disarms {
         Some(step) if !members(case).any(|(_, view)| view.ha.may_reset()) => {
@@ -40,9 +40,9 @@ pub(super) fn disarming_is_needed(case: &GuardInput<'_>) -> Result<(), Refusal> 
     }
 }
 
-/// Every member disarms and arms, so that each knows how it ends; left disarmed, the next host that
-/// fails would take its guests along and nobody would start them elsewhere.
-pub(super) fn disarming_ends(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents HA from staying disarmed, in which case the guests of a failed host would not be
+/// recovered. Every member must take part in both actions, so that any of them can re-arm HA.
+pub(super) fn check_rearmed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         // A member that has stopped in an earlier stage cannot arm.
         let running = case.members.intersection(&step.running).filter_map(|id| member(case, *id));
@@ -66,9 +66,9 @@ pub(super) fn disarming_ends(case: &GuardInput<'_>) -> Result<(), Refusal> {
     }
 }
 
-/// Disarming freezes all HA guests first. If it cannot finish, no guest is recovered until the stage
-/// times out.
-pub(super) fn disarming_can_finish(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a period without guest recovery. Disarming freezes all HA guests first. If it cannot
+/// finish, they stay frozen until the stage times out.
+pub(super) fn check_disarm_can_finish(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let disarms = case.steps.iter().any(|step| step.stage.has_action(&Action::DisarmHa {}));
     let mut obstacles =
         members(case).filter_map(|(host, view)| Some((host, view.fitness.disarm_obstacle?)));
@@ -78,10 +78,10 @@ pub(super) fn disarming_can_finish(case: &GuardInput<'_>) -> Result<(), Refusal>
     }
 }
 
-/// The failure of one node stalls /etc/pve for the token timeout plus `consensus`. If that outlasts
-/// the watchdog, the failure resets every host with an open watchdog. A stage that does not lengthen
-/// the stall passes, so that a cluster above the limit can still be changed and repaired.
-pub(super) fn token_fits_watchdog(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents one failed node from getting all HA hosts reset. The failure stalls /etc/pve for the
+/// token timeout plus `consensus`, which must not outlast the watchdog. A stage that does not
+/// lengthen the stall passes, so that a cluster above the limit can still be repaired.
+pub(super) fn check_token_fits_watchdog(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some((host, _)) = members(case).find(|(_, view)| view.ha.is_in_use()) else {
         return Ok(());
     };
@@ -96,9 +96,9 @@ pub(super) fn token_fits_watchdog(case: &GuardInput<'_>) -> Result<(), Refusal> 
     Ok(())
 }
 
-/// A reload that cuts hosts off is rolled back only after its confirm timeout. The watchdog must not
-/// expire before that.
-pub(super) fn rollback_fits_watchdog(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents watchdog resets before a rollback. A reload that cuts hosts off is rolled back only
+/// after its confirm timeout.
+pub(super) fn check_rollback_fits_watchdog(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let is_late = |step: &&Step<'_>| {
         step.stage.course == Course::Write
             && step.stage.confirm_timeout_secs > MAX_CONFIRM_TIMEOUT_SECS
@@ -120,8 +120,8 @@ fn is_disarmed(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     Stage::disarmed_by(stages)
 }
 
-/// The running members. The last report of a dead or absent host is outdated, and a leaving host that
-/// has stopped pmxcfs reports `Unknown`.
+/// The running members. The last report of a dead or absent host is outdated, and a leaving host
+/// that has stopped pmxcfs reports `Unknown`.
 fn members<'c>(case: &'c GuardInput<'_>) -> impl Iterator<Item = (&'c HostName, &'c HostView)> {
     case.members.iter().filter_map(|id| member(case, *id))
 }

@@ -1,357 +1,490 @@
-//! The page of each guard. A refusal is mostly a defect of the planner: the guards do not trust it.
+//! The help text of each guard. Most refusals indicate a bug in the planner.
 
 use super::refusal::Refusal;
 use crate::explain::pages;
 
 pages! { Refusal:
     EmptyPlan {
-        means: "The plan has no stage.",
-        prevents: "It would count as done at once, and what the spec wants would never happen.",
-        act: "Report it: this is a defect of the operator."
+        means: "The plan has no stages.",
+        prevents: "The change would succeed at once without applying the spec.",
+        act: "This is a bug in the operator. Please report it."
     }
     WrongGeneration {
-        means: "The plan was made for another state of the spec.",
-        prevents: "What nobody wants any more would be carried out.",
-        act: "Nothing: a plan for the present spec follows."
+        means: "The plan was made for a different generation of the spec.",
+        prevents: "An outdated spec would be applied.",
+        act: "No action is needed. The operator makes a plan for the current spec."
     }
     ParentUnknown {
         means: "No host has the corosync.conf that the plan starts from.",
-        prevents: "An edit that somebody made meanwhile would be overwritten unseen.",
-        act: "Nothing: a plan for the file in force follows."
+        prevents: "A recent manual edit would be silently overwritten.",
+        act: "No action is needed. The operator makes a plan for the current file."
     }
     TextNotUnderstood {
-        means: "A stage's corosync.conf is not understood by all its readers.",
-        prevents: "One bad config_version ends corosync on every member at once; a line read in two ways splits the cluster.",
-        act: "Report it with the sentence: this is a defect of the operator."
+        means: "A stage's corosync.conf cannot be parsed, or corosync and Proxmox VE would parse \
+            it differently.",
+        prevents: "An invalid config_version crashes corosync on every member at once. An \
+            ambiguous line can split the cluster.",
+        act: "This is a bug in the operator. Report it with the condition's message."
     }
     ConfigInvalid {
-        means: "A planned corosync.conf has a lint error that the current file does not have, such as an IPv6 address with `ip_version: ipv4`.",
-        prevents: "pmxcfs copies the file to every node even if corosync refuses it. corosync then fails to start on any node that reboots.",
-        act: "Correct the value in the spec that the message names. To move a cluster to another address family, first set `totem.ipVersion` to a value that allows both, then move the links."
+        means: "A planned corosync.conf has a lint error that the current file does not have, such \
+            as an IPv6 address with `ip_version: ipv4`.",
+        prevents: "pmxcfs copies the file to every node even if corosync rejects it. corosync then \
+            fails to start on any node that reboots.",
+        act: "Correct the value in the spec that the message names. To move a cluster to another \
+            address family, first set `totem.ipVersion` to a value that allows both, then move the \
+            links."
     }
     WrongDigest {
-        means: "A stage's digest is not that of its text.",
-        prevents: "The hosts would take another text for the one that was proved.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage's digest does not match its corosync.conf.",
+        prevents: "The hosts would mistake a different file for the verified one.",
+        act: "This is a bug in the operator. Please report it."
     }
     WrongVersion {
-        means: "A stage's text says another config_version than the one it is known under.",
-        prevents: "pmxcfs puts the file with the higher number on every disk, and that could be the wrong one.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage's declared version differs from the config_version in its corosync.conf.",
+        prevents: "pmxcfs copies the file with the higher version to every node, and that could be \
+            the wrong file.",
+        act: "This is a bug in the operator. Please report it."
     }
     OtherCluster {
         means: "The corosync.conf of a stage has another cluster's name.",
-        prevents: "corosync takes a new cluster name only when it restarts, and it lets nodes with different cluster names join each other. After the next restart, two clusters could run into each other.",
-        act: "Report it: this is a defect of the operator."
+        prevents: "corosync applies a new cluster name only when it restarts, and it lets nodes \
+            with different cluster names join each other. Two clusters could merge after the next \
+            restart.",
+        act: "This is a bug in the operator. Please report it."
     }
     VersionNotAbove {
         means: "The config_version of a stage was already used or reserved.",
-        prevents: "If a number is used twice or goes down, members can end up with different files, and each takes its own for the right one.",
-        act: "Nothing if it goes away. Otherwise report it: this is a defect of the operator."
+        prevents: "If a version is reused or decreases, members can end up with different files \
+            that each considers current.",
+        act: "If the refusal persists, report it as a bug in the operator."
     }
     OtherText {
-        means: "A stage that writes nothing carries another text than the one in force.",
-        prevents: "A joining host would start with a file that no member has, and find nobody.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage that writes nothing carries a corosync.conf that differs from the current \
+            one.",
+        prevents: "A joining host would start with a file that no member has, and would find no \
+            peers.",
+        act: "This is a bug in the operator. Please report it."
     }
     NoWayBack {
-        means: "A stage has no text to undo it with.",
-        prevents: "A new link that does not work would stay, and the members cut off by it stay off.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage has no rollback configuration.",
+        prevents: "A broken new link would stay, and the members that it cut off would remain \
+            isolated.",
+        act: "This is a bug in the operator. Please report it."
     }
     WrongWayBack {
-        means: "The text that undoes a stage is not the old one under a new number.",
-        prevents: "Undoing would be a second, unproved change in the worst moment.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage's rollback configuration is not the previous configuration with a new \
+            version.",
+        prevents: "The rollback would be a second, unverified change while the cluster is already \
+            failing.",
+        act: "This is a bug in the operator. Please report it."
     }
     ViewNotSound {
         means: "A host is not in the state that the plan starts from.",
-        prevents: "The next change would cut off a member that is silent, without quorum, or on another corosync.conf.",
-        act: "Fix what the condition's message says about that host. The operator then checks the plan again by itself."
+        prevents: "The change would cut off a member that is unreachable, has no quorum, or has a \
+            different corosync.conf.",
+        act: "Fix the problem that the condition's message names. The operator then checks the \
+            plan again."
     }
     WrongName {
-        means: "A stage names a node that no host of the spec is named as.",
-        prevents: "Proxmox VE finds its entry by the host name: pmxcfs would not start on that host.",
-        act: "Report it: this is a defect of the operator."
+        means: "A node's name does not match the host name of any host in the spec.",
+        prevents: "Proxmox VE finds its nodelist entry by host name, so pmxcfs would not start on \
+            that host.",
+        act: "This is a bug in the operator. Please report it."
     }
     WrongGroup {
-        means: "The hosts that confirm a stage are not the members of the text in force.",
-        prevents: "A member that nobody asks could be cut off while the change counts as confirmed.",
-        act: "Report it: this is a defect of the operator."
+        means: "The hosts that confirm a stage are not the current members.",
+        prevents: "The change could be confirmed while a member outside the group is cut off.",
+        act: "This is a bug in the operator. Please report it."
     }
     MembersMove {
-        means: "A stage takes a running node off the nodelist, or lists nodes that do not run and are not started in time.",
-        prevents: "corosync expects the votes of all listed nodes. With two of them not running, all members can lose quorum.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage removes a running node from the nodelist, or lists nodes that are not \
+            started in time.",
+        prevents: "corosync expects the votes of all listed nodes. If two of them are not running, \
+            all members can lose quorum.",
+        act: "This is a bug in the operator. Please report it."
     }
     AddressNotOnHost {
         means: "A stage gives a node an address that its host does not have.",
-        prevents: "corosync logs no error for it: the node runs on alone, outside of the cluster.",
-        act: "Put the address back on the host, or change the spec."
+        prevents: "corosync logs no error, and the node runs alone outside the cluster.",
+        act: "Configure the address on the host, or change the spec."
     }
     AddressTwice {
-        means: "A stage gives two nodes one address.",
-        prevents: "corosync accepts it and silently loses one of the two.",
-        act: "Take the address from one of the hosts, or change the spec."
+        means: "A stage gives two nodes the same address.",
+        prevents: "corosync accepts this, and one of the two nodes is silently cut off.",
+        act: "Remove the address from one of the hosts, or change the spec."
     }
     ArithmeticUnknown {
-        means: "The change moves votes or members, or stops corosync on a host, while the `quorum` section of corosync.conf has more options than `provider`.",
-        prevents: "`two_node`, a `device` or `expected_votes` change how many votes are a majority. The operator's calculation would be wrong, and the cluster could lose quorum.",
-        act: "Remove the option by hand if you do not need it, or leave members and votes as they are."
+        means: "The change affects votes or members, or stops corosync on a host, while the \
+            `quorum` section of corosync.conf has options other than `provider`.",
+        prevents: "`two_node`, `device` and `expected_votes` change how many votes are a majority. \
+            The operator would miscount, and the cluster could lose quorum.",
+        act: "Remove the option manually if you do not need it, or leave members and votes \
+            unchanged."
     }
     NotQuorate {
-        means: "At some point of the plan, the running members would not hold a majority of the votes.",
-        prevents: "Every member would lose quorum. /etc/pve would be read-only, so nobody could write the file that undoes the change.",
-        act: "Start the members that are missing, or change the votes first."
+        means: "At some point in the plan, the running members would not have a majority of the \
+            votes.",
+        prevents: "Every member would lose quorum. /etc/pve would be read-only, so the rollback \
+            configuration could not be written.",
+        act: "Start the missing members, or change the votes first."
     }
     VotesMoveTooFar {
-        means: "A stage moves more than one vote.",
-        prevents: "While some members have the old list and some the new one, two parts could both hold a majority.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage changes more than one vote at once.",
+        prevents: "While some members have the old nodelist and some the new one, two partitions \
+            could both have a majority.",
+        act: "This is a bug in the operator. Please report it."
     }
     AddressMoves {
-        means: "A stage edits an address of a link that stays.",
-        prevents: "corosync refuses that in a reload; members that restart would find no one under the new address.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage changes an address of an existing link.",
+        prevents: "corosync rejects this in a reload. A member that restarts would find no peers \
+            at the new address.",
+        act: "This is a bug in the operator. Please report it."
     }
     PortMoves {
-        means: "A stage edits the port of a link that stays.",
-        prevents: "corosync shows the new port and keeps the old socket; a member that restarts later listens where nobody sends and is alone.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage changes the port of an existing link.",
+        prevents: "corosync shows the new port but keeps the old socket. A member that restarts \
+            later uses the new port and is isolated.",
+        act: "This is a bug in the operator. Please report it."
     }
     SharedSocket {
-        means: "A stage gives a node two links on one address and port.",
-        prevents: "corosync takes both for one socket without a word: what looks like two links fails as one.",
-        act: "Give the links different ports or networks in the spec; else report it."
+        means: "A stage gives a node two links with the same address and port.",
+        prevents: "corosync silently uses one socket for both, so the two links fail together.",
+        act: "Give the links different ports or networks in the spec. If they already differ, \
+            report a bug."
     }
     CryptoMoves {
-        means: "A stage changes how traffic is encrypted, and the spec does not ask for it.",
-        prevents: "Dropped crypto keys take effect at once: the cluster would talk in the clear while everybody believes that it is encrypted.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage changes the encryption, although the spec does not request it.",
+        prevents: "Removing the crypto settings takes effect at once. Cluster traffic would be \
+            unencrypted without any warning.",
+        act: "This is a bug in the operator. Please report it."
     }
     TokenShrinks {
-        means: "A stage shortens the token timeout in force, and the spec does not ask for it.",
-        prevents: "corosync counts nodes by their address on link 0: without it the timeout becomes shorter unseen, and a short stall loses members.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage shortens the token timeout, although the spec does not request it.",
+        prevents: "corosync scales the timeout by the number of nodes on link 0. Without that link \
+            the timeout silently shrinks, and a short stall evicts members.",
+        act: "This is a bug in the operator. Please report it."
     }
     PingsLate {
-        means: "A stage changes the token timeout, and no later one proves the ping times.",
-        prevents: "corosync derives ping times only at the next reload: links would be declared up or down by the old timeout.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage changes the token timeout, but no later stage checks the ping times.",
+        prevents: "corosync derives the ping times only at the next reload. Until then, link \
+            failures are detected according to the old timeout.",
+        act: "This is a bug in the operator. Please report it."
     }
     PingsTooRare {
-        means: "The time between two pings on a link would not be shorter than the time within which an answer must come.",
-        prevents: "A link that works would go down between two pings and come back, again and again, and the members would lose each other each time.",
-        act: "Set `pingIntervalMillis` below `pingTimeoutMillis`, as a rule to half of it. A value that the spec leaves out follows from the token timeout, so set both or none."
+        means: "A link's ping interval would not be shorter than its ping timeout.",
+        prevents: "A working link would go down between pings again and again, and the members \
+            would lose contact each time.",
+        act: "Set `pingIntervalMillis` below `pingTimeoutMillis`, usually to half of it. An unset \
+            value is derived from the token timeout, so set both or neither."
     }
     NoVerifiedLink {
         means: "A stage leaves two nodes without a link between them that is known to work.",
-        prevents: "The two nodes would lose each other, and the membership would break. Without any other link, every member would be alone.",
-        act: "Repair the link that stays. The operator then checks the plan again by itself."
+        prevents: "The two nodes would lose contact, and the membership would break. Without any \
+            other link, every member would be isolated.",
+        act: "Repair the remaining link. The operator then checks the plan again."
     }
     ActionMisplaced {
-        means: "A host is given an action that has no place in its stage.",
-        prevents: "A running member told to form a cluster would leave its own.",
-        act: "Report it: this is a defect of the operator."
+        means: "A host is given an action that is not allowed for it in that stage.",
+        prevents: "For example, a running member that creates a cluster would leave its current \
+            one.",
+        act: "This is a bug in the operator. Please report it."
     }
     WrongRecipient {
-        means: "The authkey, or the key of the QDevice, is encrypted for another key than the receiving host's own, or for a host that is no member and does not join.",
-        prevents: "Somebody else could read the key. They could then speak in the cluster network as a member, or speak to QNetd in the cluster's name.",
-        act: "If the host was installed anew, enrol it again. Otherwise find out who changed its key."
+        means: "The authkey or the QDevice key is not encrypted with the receiving host's public \
+            key, or the receiver is neither a member nor a joiner.",
+        prevents: "Another machine could read the key. It could then impersonate a member on the \
+            cluster network, or the cluster at QNetd.",
+        act: "If the host was reinstalled, enrol it again. Otherwise find out who changed its key."
     }
     AuthkeysDiffer {
-        means: "A member has another authkey than the others, or has not reported its key although the change needs it.",
-        prevents: "corosync reads the key again at every reload, whatever the reload is for. A member with another key is thrown out, and the rest may lose quorum.",
-        act: "`status.authkey` of the PveHosts shows the fingerprints. Copy /etc/corosync/authkey from a member with the key that most members have to those with another key, mode 0400. Do not reload corosync before that."
+        means: "A member's authkey differs from the others, or the change needs its key and it has \
+            not reported one.",
+        prevents: "corosync re-reads the authkey at every reload. A member with a different key is \
+            evicted, and the rest may lose quorum.",
+        act: "Compare the fingerprints in `status.authkey` of the PveHosts. Copy the majority's \
+            /etc/corosync/authkey to the other members, with mode 0400. Do not reload corosync \
+            before that."
     }
     ExchangeHalf {
-        means: "An exchange of the authkey leaves a member out, or a member that was not given the new key.",
-        prevents: "The new key on two of three hosts and one reload: the third is thrown out, or the two part, and quorum is gone for seconds.",
-        act: "Report it: this is a defect of the operator."
+        means: "An authkey rotation leaves out a member, or includes one that did not receive the \
+            new key.",
+        prevents: "With the new key on two of three hosts, a reload evicts the third or separates \
+            the other two. Quorum is then lost for several seconds.",
+        act: "This is a bug in the operator. Please report it."
     }
     ExchangeUnwanted {
-        means: "The authkey would be exchanged although the key in force is of the generation that the spec wants.",
-        prevents: "The key would be exchanged again with every plan, each time with a moment in which a reload by somebody else parts the hosts.",
-        act: "Report it: this is a defect of the operator."
+        means: "The authkey would be rotated although it already has the generation in the spec.",
+        prevents: "Every plan would rotate the key again. During each rotation, a manual reload \
+            could split the cluster.",
+        act: "This is a bug in the operator. Please report it."
     }
     HaActive {
-        means: "The change stops corosync on one or all members, or may cut one off for a while, while high availability runs its watchdog on a member.",
-        prevents: "After about a minute without quorum, the watchdog resets every host that it runs on, together with all guests there.",
-        act: "Set `rollout.highAvailability: Disarm`: the change then disarms high availability first, and arms it again at the end. On Proxmox VE 8, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop pve-ha-crm` on all nodes. The guests keep running, and the change continues about a minute later. Start both again afterwards."
+        means: "The change stops corosync on one or all members, or may briefly cut one off, while \
+            a member's HA watchdog is open.",
+        prevents: "After about a minute without quorum, every host with an open watchdog is reset \
+            together with its guests.",
+        act: "Set `rollout.highAvailability: Disarm`. The change then disarms high availability \
+            first and re-arms it at the end. On Proxmox VE 8, run `systemctl stop pve-ha-lrm` on \
+            all nodes and then `systemctl stop pve-ha-crm` on all nodes. The guests keep running, \
+            and the change continues about a minute later. Start both services again afterwards."
     }
     HaCannotDisarm {
-        means: "The plan disarms high availability, but that cannot finish now: an LRM or the CRM master does not run, or an HA resource is migrating or waits for recovery.",
-        prevents: "Disarming freezes all HA guests first. If it does not finish, no guest is recovered for two minutes and the change is rolled back.",
-        act: "Start the daemon that the message names, or wait for the resource. The change then begins by itself."
+        means: "The plan disarms high availability, but that cannot finish now. An LRM or the CRM \
+            master is not running, or an HA resource is migrating or waiting for recovery.",
+        prevents: "Disarming freezes all HA guests first. If it does not finish, no guest is \
+            recovered for two minutes and the change is rolled back.",
+        act: "Start the daemon that the message names, or wait for the resource. The change then \
+            starts automatically."
     }
     TokenOutlastsWatchdog {
-        means: "High availability is in use, and the change raises the token timeout plus `consensus` above 50 s. The token timeout also grows with each node that joins.",
-        prevents: "After one node fails, /etc/pve stalls for that time. The watchdog would then reset every other node that runs HA guests.",
-        act: "Lower `totem.tokenMillis`, `totem.tokenCoefficientMillis` or `totem.consensusMillis`. Without `consensusMillis`, the sum is 2.2 times the token timeout."
+        means: "High availability is in use, and the change raises the token timeout plus \
+            `consensus` above 50 s. The token timeout also grows with each node that joins.",
+        prevents: "After one node fails, /etc/pve stalls for that time. The watchdog would then \
+            reset every other node that runs HA guests.",
+        act: "Lower `totem.tokenMillis`, `totem.tokenCoefficientMillis` or \
+            `totem.consensusMillis`. Without `consensusMillis`, the sum is 2.2 times the token \
+            timeout."
     }
     RollbackOutlastsWatchdog {
-        means: "High availability is active, and a reload would be rolled back only after more than 40 s.",
-        prevents: "If the reload cuts hosts off, their watchdogs would reset them before the rollback restores quorum.",
+        means: "High availability is active, and a reload would be rolled back only after more \
+            than 40 s.",
+        prevents: "If the reload cuts hosts off, their watchdogs would reset them before the \
+            rollback restores quorum.",
         act: "Set `rollout.confirmTimeoutSeconds` to 40 or less."
     }
     DisarmNotNeeded {
-        means: "The plan disarms high availability, but that is not active any more: somebody disarmed it by hand, or its guests are gone since the plan was made.",
-        prevents: "At its end, the change would arm high availability again. If somebody had disarmed it for maintenance, hosts could be reset while people work on them.",
-        act: "Nothing: the operator makes a new plan that leaves high availability alone."
+        means: "The plan disarms high availability, but it is no longer active. It was disarmed \
+            manually, or its guests were removed after planning.",
+        prevents: "The change would re-arm high availability at the end. If it was disarmed for \
+            maintenance, hosts could be reset during that work.",
+        act: "No action is needed. The operator makes a new plan that leaves high availability \
+            unchanged."
     }
     DisarmHalf {
-        means: "A stage has some members disarm or arm high availability, and not every one.",
-        prevents: "A member that does not know would not arm it again when the others are gone.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage disarms or arms high availability on only some of the members.",
+        prevents: "A member that was left out would not re-arm high availability if the others \
+            failed.",
+        act: "This is a bug in the operator. Please report it."
     }
     StaysDisarmed {
-        means: "A plan disarms high availability and does not arm it again.",
-        prevents: "The next host that fails takes its guests along, and nobody starts them elsewhere.",
-        act: "Report it: this is a defect of the operator."
+        means: "A plan disarms high availability but does not re-arm it.",
+        prevents: "The guests of the next failed host would not be restarted elsewhere.",
+        act: "This is a bug in the operator. Please report it."
     }
     Unproven {
-        means: "A stage changes something that no probe looks at.",
-        prevents: "It would count as confirmed while a member runs on the old value.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage changes something that no probe checks.",
+        prevents: "The stage would be confirmed while a member still uses the old value.",
+        act: "This is a bug in the operator. Please report it."
     }
     DropsMember {
-        means: "A plan takes a node off the list that the spec names, or that it never named.",
-        prevents: "A node that works would be cut off from its own cluster, with the guests on it.",
-        act: "Nothing if the spec was changed meanwhile: a plan for it follows. Else report it."
+        means: "A plan removes a node from the nodelist that is still in the spec, or never was.",
+        prevents: "A working node would be cut off from its cluster, together with its guests.",
+        act: "If the spec has just changed, wait for the new plan. Otherwise report a bug."
     }
     SeveralMove {
-        means: "The plan removes more than one node, or removes one and adds another. Or a second member that is to leave has already stopped.",
-        prevents: "Two votes would be missing where one was expected. The rest would lose quorum, and /etc/pve would be read-only, so that nobody could write the file that undoes the change.",
-        act: "Start corosync on all but one of the members that are to leave: they leave one at a time. If that does not help, report it."
+        means: "The plan removes more than one node, or removes one and adds another. This also \
+            applies if a second leaving member has already stopped.",
+        prevents: "Two votes would be missing instead of one. The rest would lose quorum, and the \
+            rollback configuration could not be written to the read-only /etc/pve.",
+        act: "Start corosync on all but one of the leaving members, because they leave one at a \
+            time. If that does not help, report a bug."
     }
     LeavesReferenced {
-        means: "The plan removes a host that still has guests, or that jobs, rules or storages of the cluster still name.",
-        prevents: "Nobody could start, back up or migrate these guests any more, not even the machine itself. A replication job to that host could never be removed.",
-        act: "Migrate or remove the guests, and take the host out of everything that names it. After that, the operator makes a new plan."
+        means: "The plan removes a host that still has guests, or that jobs, rules or storages \
+            still refer to.",
+        prevents: "These guests could no longer be started, backed up or migrated, even on the \
+            host itself. A replication job to that host could never be removed.",
+        act: "Migrate or remove the guests, and remove all references to the host. The operator \
+            then makes a new plan."
     }
     DeadIsSeen {
-        means: "The plan removes a node that was declared dead, but somebody still hears it: the operator, a member, or the witness.",
-        prevents: "The machine may still run its guests. If the others remove it, the same guests can be started elsewhere as well, and two copies write to one disk.",
-        act: "Power the machine off, or withdraw the declaration: `kubectl pvecm host back NAME`. After that, the operator makes a new plan."
+        means: "The plan removes a node that was declared dead, but the operator, a member or the \
+            witness is still in contact with it.",
+        prevents: "The machine may still run its guests. After its removal, the same guests can be \
+            started elsewhere, and two copies would write to one disk.",
+        act: "Power the machine off, or withdraw the declaration with `kubectl pvecm host back \
+            NAME`. The operator then makes a new plan."
     }
     RecoveryNotNeeded {
-        means: "The plan takes votes from nodes that were declared dead, but the remaining members are quorate, or have enough votes to be.",
-        prevents: "If votes are taken without need, two parts of one cluster can both hold a majority, and each starts the guests of the other.",
-        act: "Nothing: the operator makes a new plan. Dead nodes of a quorate cluster are removed one at a time."
+        means: "The plan recovers lost quorum, but the remaining members are quorate or have \
+            enough votes to be.",
+        prevents: "After a needless recovery, two partitions can both have a majority, and each \
+            starts the other's guests.",
+        act: "No action is needed. The operator makes a new plan, which removes dead nodes one \
+            at a time."
     }
     WitnessMayVote {
-        means: "The plan takes votes from nodes that were declared dead, but the witness of the QDevice may still vote. Either it answers and its vote would be enough for the remaining members, or it is not heard and nobody has said that it is off.",
-        prevents: "A witness that only the remaining members cannot reach may vote for the other nodes. These would then be a quorate cluster at this moment, with the same guests.",
-        act: "Bring the witness back, and make sure that corosync-qdevice on the remaining members reaches it. If the witness is off, say so: `kubectl pvecm host away NAME`."
+        means: "The plan recovers lost quorum, but the witness may still vote. Either it is \
+            reachable and its vote would restore quorum, or it is unreachable and was not declared \
+            off.",
+        prevents: "A witness that the remaining members cannot reach may be voting for the other \
+            nodes. These would then be a second quorate cluster with the same guests.",
+        act: "Restore the witness, and make sure that corosync-qdevice on the remaining members \
+            reaches it. If the witness is off, declare that with `kubectl pvecm host away NAME`."
     }
     RecoveryNotWhole {
-        means: "The plan recovers lost quorum, but takes votes from a node that nobody declared dead, or leaves a dead node on the nodelist.",
-        prevents: "A part of the cluster that still runs elsewhere would be left out, and both parts would go on as the cluster. Or the next reload would take quorum away again.",
-        act: "Report it, with the output of `kubectl pvecm plan CLUSTER -o yaml`: this is a defect of the operator."
+        means: "The plan recovers lost quorum, but takes votes from a node that was not declared \
+            dead, or leaves a dead node in the nodelist.",
+        prevents: "A partition that is still running would be left out, and both sides would act \
+            as the cluster. With a dead node still listed, the next reload would lose quorum \
+            again.",
+        act: "This is a bug in the operator. Report it with the output of `kubectl pvecm plan \
+            CLUSTER -o yaml`."
     }
     StorageShared {
-        means: "A host that is to go on alone uses a storage that the cluster reaches as well, and `spec.sharedStorages` of its PveHost does not name it. The storage was added after the plan was made.",
-        prevents: "Proxmox VE's locks end at the cluster. Two clusters on one storage can start the same disk twice and give two guests the same ID.",
-        act: "Take the node out of `nodes` of that storage. If both sides may use the storage, name it in `spec.sharedStorages` of the PveHost."
+        means: "A host that becomes standalone shares a storage with the cluster, and \
+            `spec.sharedStorages` of its PveHost does not list it. The storage was added after \
+            planning.",
+        prevents: "Proxmox VE's locks do not work across clusters. Two clusters on one storage can \
+            use the same disk twice and give two guests the same ID.",
+        act: "Remove the node from `nodes` of that storage. If both sides may use the storage, add \
+            it to `spec.sharedStorages` of the PveHost."
     }
     AwayIsNeeded {
-        means: "The plan changes members, votes, encryption or keys, or stops a daemon, while a member is declared away.",
-        prevents: "One vote is missing already. If another vote moved or another member stopped, one more failure would take quorum from the rest. And without the new key or transport, the member that is away would find nobody when it comes back.",
-        act: "Nothing: the operator waits until the machine is back. If it never comes back, declare it dead: `kubectl pvecm host dead NAME`."
+        means: "The plan changes members, votes, encryption or keys, or stops a daemon, while a \
+            member is declared away.",
+        prevents: "One vote is already missing. After another vote change or stop, one more \
+            failure would cost quorum. With an old key or transport, the away member would find no \
+            peers when it returns.",
+        act: "The operator waits until the machine returns. If it never will, declare it dead with \
+            `kubectl pvecm host dead NAME`."
     }
     NotBuried {
-        means: "A plan takes a node off the list, and some member does not remember its name, number and machine.",
-        prevents: "A removed machine that is switched on again with its old files is taken for a new one; with one member on an old file too, all lose quorum.",
-        act: "Nothing if it passes: the plan was made from another state. Else report it."
+        means: "A plan removes a node, but not every member records a tombstone with its name, \
+            node ID and machine ID.",
+        prevents: "A removed machine that boots with its old files would be treated as new. If one \
+            member also has an old file, all members lose quorum.",
+        act: "If the refusal persists, report a bug. Otherwise the plan was only outdated."
     }
     NodeIdBuried {
-        means: "A node would get the number of one that has left.",
-        prevents: "The old machine still has that number on its disk: when it is switched on, two nodes call themselves the same, and one of them is thrown out.",
-        act: "Leave `nodeId` out of the spec, or take a number that was never used."
+        means: "A node would get the ID of a removed node.",
+        prevents: "The old machine still has that ID on disk. If it boots, two nodes have the same \
+            ID, and one of them is evicted.",
+        act: "Omit `nodeId` from the spec, or choose an ID that was never used."
     }
     TombstonesNotHandedOn {
-        means: "A host joins without being told of exactly those who have left the cluster.",
-        prevents: "When the members that saw them go have left as well, nobody remembers: a removed machine is taken for a new one, and its number is given away.",
-        act: "Nothing if it passes: the plan was made from another state. Else report it."
+        means: "A joining host would not receive exactly the tombstones that the members have.",
+        prevents: "The tombstones would be lost once the older members have left. A removed \
+            machine would then be treated as new, and its node ID would be reused.",
+        act: "If the refusal persists, report a bug. Otherwise the plan was only outdated."
     }
     CleansTooMuch {
-        means: "A plan takes a node out of storages or rules that does not stop in it, or without the spec's word, or where nothing else would be left.",
-        prevents: "A member loses its storages and the place of its guests; a list that becomes empty means every node.",
-        act: "Nothing if it passes: the files were edited meanwhile. Else report it."
+        means: "A plan removes a node from storages or rules, but the node is not leaving, the \
+            spec does not allow it, or no other node would be left in the entry.",
+        prevents: "A member would lose its storages and guest placement rules. A node list that \
+            becomes empty means all nodes.",
+        act: "If the refusal persists, report a bug. Otherwise the files were edited after \
+            planning."
     }
     SweepsMember {
-        means: "A plan puts away the folder and the keys of a node that is listed, or that nobody remembers as one that has left.",
-        prevents: "A member without its folder in /etc/pve has no certificates and no guests any more.",
-        act: "Report it: this is a defect of the operator."
+        means: "A plan archives the directory and the keys of a node that is still listed or has \
+            no tombstone.",
+        prevents: "A member without its directory in /etc/pve loses its certificates and its \
+            guests.",
+        act: "This is a bug in the operator. Please report it."
     }
     RestartMissing {
-        means: "A stage changes a key that corosync takes only when it starts, and a member is not restarted after it.",
-        prevents: "The member runs on the old value while its file and its cmap show the new one; its next boot changes the traffic by itself, on that host alone.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage changes a key that corosync reads only at start, but a member is not \
+            restarted afterwards.",
+        prevents: "The member would use the old value while its file and cmap show the new one. \
+            Its next boot would switch the setting on that host alone.",
+        act: "This is a bug in the operator. Please report it."
     }
     StopMissing {
-        means: "A stage changes a key for which every member has to stop corosync, and they do not stop.",
-        prevents: "A reload keeps the old value; the first host that boots later starts with the new one and may be alone.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage changes a key that requires stopping corosync on all members, but only \
+            reloads.",
+        prevents: "A reload keeps the old value. The first host to reboot would start with the new \
+            one and might be isolated.",
+        act: "This is a bug in the operator. Please report it."
     }
     OutageNotNeeded {
-        means: "A stage stops corosync on every member for something that is changed without that.",
-        prevents: "Every guest's storage and network would do without a writable /etc/pve, and high availability without quorum, for nothing.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage stops corosync on all members for a change that does not require it.",
+        prevents: "/etc/pve would be read-only for all guests, and high availability would have no \
+            quorum, for no reason.",
+        act: "This is a bug in the operator. Please report it."
     }
     OldTransport {
         means: "A plan changes more than the transport of a cluster that runs on udp or udpu.",
-        prevents: "With a second link or a cipher in the file no corosync starts there; what a reload does to it was never proven.",
-        act: "Nothing if it passes: the plan was made from another state. Else report it."
+        prevents: "With a second link or a cipher in the file, corosync does not start on these \
+            transports. The effect of a reload there is untested.",
+        act: "If the refusal persists, report a bug. Otherwise the plan was only outdated."
     }
     TransportUnwanted {
-        means: "A stage moves the cluster to a transport that the spec does not name.",
-        prevents: "On udp and udpu nothing is encrypted and one link carries all; every member is stopped for a move that nobody asked for.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage changes to a transport that the spec does not request.",
+        prevents: "All members would be stopped for an unwanted change. udp and udpu also have no \
+            encryption and only one link.",
+        act: "This is a bug in the operator. Please report it."
     }
     RiskHidden {
-        means: "A stage stops corosync, or changes the encryption or its key, and calls itself less risky than that.",
-        prevents: "It would begin by itself where the rollout says that a person is asked before anything stops.",
-        act: "Report it: this is a defect of the operator."
+        means: "A stage stops corosync, or changes the encryption or the authkey, but declares a \
+            lower risk.",
+        prevents: "The change would start automatically although the rollout policy requires \
+            approval.",
+        act: "This is a bug in the operator. Please report it."
     }
     DatacenterHalf {
-        means: "A stage that changes datacenter.cfg is not the same for every member, does more than that, or comes twice in one plan.",
-        prevents: "A host that derives another file than the others confirms what is not there, or has the change undone for all.",
-        act: "Report it: this is a defect of the operator."
+        means: "A datacenter.cfg stage differs between members, has other actions, or occurs twice \
+            in one plan.",
+        prevents: "A host that derives a different file would confirm the wrong content, or cause \
+            a rollback on all hosts.",
+        act: "This is a bug in the operator. Please report it."
     }
     DatacenterReplaced {
-        means: "A member has another datacenter.cfg than the one that the plan starts from, or has not told of it.",
-        prevents: "What a person just changed there, in the web interface say, would be written over unseen.",
-        act: "Nothing: a plan for the file in force follows."
+        means: "A member's datacenter.cfg is not the file that the plan starts from, or the member \
+            has not reported it.",
+        prevents: "A recent edit, for example from the web interface, would be silently \
+            overwritten.",
+        act: "No action is needed. The operator makes a plan for the current file."
     }
     DatacenterUnwanted {
-        means: "A stage sets or takes out a line of datacenter.cfg that the spec does not speak of, or to another value.",
-        prevents: "The memory of guests, with passwords and keys in it, would travel over a network that nobody chose, or in the clear.",
-        act: "Report it with the sentence: this is a defect of the operator."
+        means: "A stage changes a line of datacenter.cfg that the spec does not manage, or sets it \
+            to a different value.",
+        prevents: "Guest memory, which contains passwords and keys, would be sent unencrypted or \
+            over an unintended network.",
+        act: "This is a bug in the operator. Report it with the condition's message."
     }
     TransferAddress {
-        means: "In the network for migration or replication, a member does not have exactly one address, or has the same address as another member.",
-        prevents: "Proxmox VE asks each node for its one address in that network. No guest could be migrated to or from that node, not even to empty a host that fails.",
-        act: "Give every node exactly one address in that network, or name another network in the spec. After that, the operator makes a new plan."
+        means: "A member does not have exactly one address in the migration or replication \
+            network, or shares that address with another member.",
+        prevents: "Proxmox VE needs exactly one address per node in that network. No guest could \
+            be migrated to or from the node, even to evacuate a failing host.",
+        act: "Give every node exactly one address in that network, or choose another network in \
+            the spec. The operator then makes a new plan."
     }
     DeviceCasts {
-        means: "A stage adds, changes or removes the QDevice while corosync-qdevice runs on a member.",
-        prevents: "While the new file spreads, one part of the cluster counts the device's votes and the other does not. If the network breaks at that moment, both parts can be quorate, and each starts the guests of the other.",
-        act: "Nothing if somebody just started corosync-qdevice by hand: the operator makes a new plan that stops it first. Otherwise report it: this is a defect of the operator."
+        means: "A stage adds, changes or removes the QDevice while corosync-qdevice runs on a \
+            member.",
+        prevents: "While the new file propagates, only some members count the QDevice's votes. If \
+            the network splits then, both partitions can be quorate, and each starts the other's \
+            guests.",
+        act: "If corosync-qdevice was just started manually, wait for a new plan that stops it \
+            first. Otherwise report a bug."
     }
     DeviceWrong {
-        means: "A stage writes a QDevice that does not work with these nodes: ffsplit without `votes: 1` or for an odd number of nodes, or nodes that do not have exactly one vote each.",
-        prevents: "corosync accepts this without an error. If corosync-qdevice then does not start, its votes are expected and never come: a cluster of two nodes loses quorum with the first failure.",
-        act: "Report it together with the condition's message: this is a defect of the operator."
+        means: "A stage configures a QDevice that does not work with these nodes: ffsplit without \
+            `votes: 1` or with an odd number of nodes, or nodes that do not have exactly one vote \
+            each.",
+        prevents: "corosync accepts this without an error. If corosync-qdevice then fails to \
+            start, its votes are always missing, and a two-node cluster loses quorum at the first \
+            failure.",
+        act: "This is a bug in the operator. Report it with the condition's message."
     }
     DeviceUnwanted {
-        means: "A stage writes a QDevice at an address that the witness of the spec does not have, or with another algorithm.",
-        prevents: "Somebody else's machine would decide which half survives a split.",
-        act: "Nothing if the witness just got another address: a plan for that follows. Else report it: this is a defect of the operator."
+        means: "A stage configures a QDevice with an address or an algorithm that does not match \
+            the spec.",
+        prevents: "An unknown machine would decide which partition survives a split.",
+        act: "If the witness's address has just changed, wait for the new plan. Otherwise report a \
+            bug."
     }
     CertificateForeign {
-        means: "A stage gives a host the wrong certificate for the QDevice: one of another witness or for another cluster, or one that the host did not request or that is not in the Secret. Or it starts corosync-qdevice without a certificate.",
-        prevents: "QNetd would reject the host, and the device's vote would be missing at the next failure. Or the host could speak there for another cluster.",
-        act: "Nothing if the witness or the Secret was just created anew: the operator makes a new plan. Otherwise report it: this is a defect of the operator."
+        means: "A stage gives a host the wrong QDevice certificate, or starts corosync-qdevice \
+            without one. The certificate must come from the spec's witness, name this cluster, and \
+            be either requested by the host or stored in the Secret.",
+        prevents: "QNetd would reject the host, so the QDevice's vote would be missing at the next \
+            failure. With another cluster's certificate, the host could impersonate that \
+            cluster.",
+        act: "If the witness or the Secret was just recreated, wait for the new plan. Otherwise \
+            report a bug."
     }
 }

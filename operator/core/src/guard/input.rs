@@ -1,7 +1,7 @@
-//! A plan with its texts read, as the guards look at it.
+//! The parsed plan that the guards read.
 //!
-//! Owns the walk from text to text: what was in force before each stage and who ran then. Reads
-//! everything from the bytes; the planner's own idea of them is not used.
+//! Replays the plan to find the configuration and the running nodes before each stage. Every
+//! corosync.conf is parsed again from its bytes, so the guards do not rely on the planner's model.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,51 +16,51 @@ use crate::quorum::{Votes, expected};
 use crate::removed_nodes::has_left;
 use crate::separation::separates;
 
-/// Everything that a guard may look at.
+/// All data that a guard may read.
 #[derive(Debug)]
 pub(super) struct GuardInput<'a> {
     pub desired: &'a DesiredCluster,
     pub observed: &'a ObservedCluster,
-    /// The nodes that the spec names no more.
+    /// The nodes that were removed from the spec.
     leaving: &'a [DesiredNode],
-    /// The wanted nodes and those that leave, by name.
+    /// The spec's nodes and the leaving nodes, by name.
     named: BTreeMap<&'a NodeName, &'a DesiredNode>,
-    /// Members that are to leave and that have stopped already.
+    /// Leaving members that have already stopped or were declared dead.
     pub stopped: BTreeSet<NodeId>,
-    /// Members that are away by a person's word and that nobody hears.
+    /// Members that were declared away and are unreachable.
     pub away: BTreeSet<NodeId>,
-    /// The text that the plan starts from.
-    pub parent: Option<Text>,
-    /// The nodes of that text which run, as far as their hosts say anything at all.
+    /// The corosync.conf that the plan starts from.
+    pub parent: Option<ParsedConfig>,
+    /// The nodes of `parent` that are expected to be running.
     pub members: BTreeSet<NodeId>,
     pub steps: Vec<Step<'a>>,
 }
 
-/// A stage with its texts read.
+/// A stage with its configurations parsed.
 #[derive(Debug)]
 pub(super) struct Step<'a> {
     /// Counted from 1.
     pub number: usize,
     pub stage: &'a Stage,
-    /// In force before the stage; nothing before a cluster is formed.
-    pub before: Option<Text>,
-    pub config: Text,
-    pub back: Option<Text>,
-    /// The nodes that are members before the stage, also the one that restarts or stops in it.
+    /// The configuration before the stage. `None` until the cluster is created.
+    pub before: Option<ParsedConfig>,
+    pub config: ParsedConfig,
+    pub back: Option<ParsedConfig>,
+    /// The members before the stage, including one that restarts or stops in it.
     pub running: BTreeSet<NodeId>,
-    /// The nodes that stop in it for good.
+    /// The nodes that stop permanently in this stage.
     pub stops: BTreeSet<NodeId>,
 }
 
-/// A text, read.
+/// A corosync.conf as bytes, as a syntax tree and as typed settings.
 #[derive(Debug, Clone)]
-pub(super) struct Text {
+pub(super) struct ParsedConfig {
     pub conf: ConfText,
     pub document: Document,
     pub config: Config,
 }
 
-impl Text {
+impl ParsedConfig {
     fn read(conf: &ConfText, stage: usize) -> Result<Self, Refusal> {
         let document = Document::parse(conf.text.as_bytes());
         let config = Config::read(&document)
@@ -76,25 +76,25 @@ impl Text {
         self.config.nodes.iter().map(|node| (node.id, node.votes())).collect()
     }
 
-    /// The votes that corosync expects of a device.
+    /// Returns the votes that corosync expects from the QDevice.
     pub fn device_votes(&self) -> u64 {
         let device = self.config.quorum.device.as_ref();
         device.map_or(0, |device| device.votes_of(expected(&self.votes())))
     }
 
-    /// Whether the `quorum` section says nothing but the provider, and what is in these keys and sections.
+    /// Whether the `quorum` section contains only `provider` and the `known` keys and subsections.
     pub fn has_only(&self, known: &[&[u8]]) -> bool {
         let section = self.document.top("quorum");
         section.is_some_and(|section| {
             let keys = section.keys().map(|(key, _)| key).filter(|key| *key != b"provider");
-            let mut said = keys.chain(section.all_sections().map(|inner| inner.name()));
-            said.all(|name| known.contains(&name))
+            let mut names = keys.chain(section.all_sections().map(|inner| inner.name()));
+            names.all(|name| known.contains(&name))
         })
     }
 }
 
 impl<'a> GuardInput<'a> {
-    /// Reads all texts of a plan.
+    /// Parses all configurations of a plan.
     pub fn read(
         plan: &'a Plan<Proposed>,
         (desired, leaving): (&'a DesiredCluster, &'a [DesiredNode]),
@@ -120,8 +120,9 @@ impl<'a> GuardInput<'a> {
         let mut before = case.parent.clone();
         let mut running = case.members.clone();
         for (number, stage) in (1..).zip(&plan.stages) {
-            let config = Text::read(&stage.config, number)?;
-            let back = stage.back.as_ref().map(|back| Text::read(back, number)).transpose()?;
+            let config = ParsedConfig::read(&stage.config, number)?;
+            let back =
+                stage.back.as_ref().map(|back| ParsedConfig::read(back, number)).transpose()?;
             let after = config.clone();
             let going = case.stopping(stage, &config);
             let members = running.clone();
@@ -141,7 +142,7 @@ impl<'a> GuardInput<'a> {
         Ok(case)
     }
 
-    /// Members that are to leave and whose hosts say that corosync does not run, or are dead by a person's word.
+    /// Returns the leaving members that report corosync as stopped or were declared dead.
     fn stopped(&self) -> BTreeSet<NodeId> {
         let listed = self.parent.iter().flat_map(|parent| &parent.config.nodes);
         let has_stopped = |view: &HostView| {
@@ -154,8 +155,8 @@ impl<'a> GuardInput<'a> {
         stopped.map(|node| node.id).collect()
     }
 
-    /// All that the parent lists, but for those that have stopped or are away and for a host that has nothing
-    /// of a cluster: a join ended before its start.
+    /// Returns the parent's nodes, except those that have stopped, are away or have no cluster
+    /// state. A listed host has no cluster state if its join ended before corosync started.
     fn members(&self) -> BTreeSet<NodeId> {
         let has_nothing =
             |name| self.node(name).and_then(|node| self.view(node)).is_some_and(HostView::is_empty);
@@ -165,8 +166,8 @@ impl<'a> GuardInput<'a> {
         run.map(|node| node.id).collect()
     }
 
-    /// The nodes whose hosts stop for good in a stage.
-    fn stopping(&self, stage: &Stage, config: &Text) -> BTreeSet<NodeId> {
+    /// Returns the nodes that stop permanently in a stage.
+    fn stopping(&self, stage: &Stage, config: &ParsedConfig) -> BTreeSet<NodeId> {
         let stops = |node: &&DesiredNode| {
             let actions = stage.actions.get(&node.host);
             actions.is_some_and(|actions| actions.iter().any(Action::stops_for_good))
@@ -176,89 +177,88 @@ impl<'a> GuardInput<'a> {
         stopping.map(|node| node.id).collect()
     }
 
-    /// The node of this name: a wanted one, or one that leaves.
+    /// Finds a node by name, among the spec's nodes and the leaving nodes.
     pub fn node(&self, name: &NodeName) -> Option<&'a DesiredNode> {
         self.named.get(name).copied()
     }
 
-    /// The wanted nodes, and those that leave.
+    /// Returns the spec's nodes and the leaving nodes.
     pub fn nodes(&self) -> impl Iterator<Item = &'a DesiredNode> {
         self.desired.nodes.iter().chain(self.leaving)
     }
 
-    /// Whether votes are taken from those who are not there: the members have no quorum, and are to have it again.
+    /// Whether the plan recovers lost quorum by lowering the expected votes.
     pub fn recovers(&self) -> bool {
         self.steps.iter().any(|step| step.lowers().next().is_some())
     }
 
-    /// Whether a text is one of before a recovery: it lists one of the dead.
-    pub fn is_before_recovery(&self, text: &Text) -> bool {
-        self.recovers() && !text.ids().is_disjoint(&self.stopped)
+    /// Whether the plan is a recovery and this configuration still lists a dead node.
+    pub fn is_before_recovery(&self, parsed: &ParsedConfig) -> bool {
+        self.recovers() && !parsed.ids().is_disjoint(&self.stopped)
     }
 
-    /// The dead, where a plan takes one of them off the list: the others wait for their turn, and their votes are missing
-    /// already.
-    pub fn dead_in_turn(&self) -> BTreeSet<NodeId> {
+    /// Returns all dead nodes if the plan removes one of them from the nodelist. The others are
+    /// removed by later plans, and their votes are already missing.
+    pub fn dead_awaiting_removal(&self) -> BTreeSet<NodeId> {
         let are_dead = self.stopped.iter().all(|id| self.is_dead(*id));
         let mut dropped = self.steps.iter().flat_map(Step::dropped);
-        let is_turn = dropped.any(|id| self.stopped.contains(&id));
-        if is_turn && are_dead { self.stopped.clone() } else { BTreeSet::new() }
+        let drops_stopped = dropped.any(|id| self.stopped.contains(&id));
+        if drops_stopped && are_dead { self.stopped.clone() } else { BTreeSet::new() }
     }
 
-    /// Whether the machine of a listed node is dead by a person's word.
+    /// Whether a listed node was declared dead.
     pub fn is_dead(&self, id: NodeId) -> bool {
         self.listed(id).is_some_and(|view| view.declared_dead().is_some())
     }
 
-    /// What the host of a listed node says.
+    /// Returns the host report of a node in the parent's nodelist.
     pub fn listed(&self, id: NodeId) -> Option<&'a HostView> {
         let listed = self.parent.as_ref()?.config.node(id)?;
         self.view(self.node(&listed.name)?)
     }
 
-    /// Whether a host is one that leaves.
+    /// Whether a host's node was removed from the spec.
     pub fn leaves(&self, host: &HostName) -> bool {
         self.leaving.iter().any(|node| node.host == *host)
     }
 
-    /// Whether a host that the spec names is one that had left before, and still has something of the
-    /// cluster.
+    /// Whether a host in the spec left the cluster earlier and still has cluster state.
     pub fn has_left(&self, host: &HostName) -> bool {
         let mut named = self.desired.nodes.iter().filter(|node| node.host == *host);
         named.any(|node| has_left(node, self.observed))
     }
 
-    /// The storages that a host may go on sharing, where it goes on alone once it has left.
+    /// Returns the storages that a host may keep sharing, if it becomes standalone after leaving.
     pub fn separates(&self, host: &HostName) -> Option<BTreeSet<String>> {
         let node = self.nodes().find(|node| node.host == *host)?;
         separates(self.desired, node, self.observed)
     }
 
-    /// Whether a host puts away in this plan what it has of the cluster, or is one that leaves.
+    /// Whether a host is leaving, or archives its cluster state in this plan without joining again.
     pub fn goes(&self, host: &HostName) -> bool {
         let own = self.steps.iter().filter_map(|step| step.stage.actions.get(host));
-        let puts_away = own.flatten().any(Action::leaves_for_good);
+        let archives = own.flatten().any(Action::leaves_for_good);
         let joins = self.joining().values().any(|joiner| *joiner == host);
-        self.leaves(host) || puts_away && !joins
+        self.leaves(host) || archives && !joins
     }
 
-    /// Whether a node is one that nobody waits for.
+    /// Whether a node is away, so that no stage waits for it.
     pub fn is_away(&self, node: &DesiredNode) -> bool {
         let mut listed = self.parent.iter().flat_map(|parent| &parent.config.nodes);
         listed.any(|listed| listed.name == node.name && self.away.contains(&listed.id))
     }
 
-    /// The host of a node.
+    /// Returns the report of a node's host.
     pub fn view(&self, node: &DesiredNode) -> Option<&'a HostView> {
         self.observed.hosts.get(&node.host)
     }
 
-    /// The stage that puts a host's disk right, counted from 1.
+    /// Returns the number of the stage that refreshes a host's stale local corosync.conf.
     pub fn refreshed(&self, host: &HostName) -> Option<usize> {
         self.stage_of(host, &Action::RefreshStaleConfig {})
     }
 
-    /// The stage after which a host's daemon runs what its disk says, counted from 1.
+    /// Returns the number of the stage in which a host reloads corosync.
     pub fn reloaded(&self, host: &HostName) -> Option<usize> {
         self.stage_of(host, &Action::Reload {})
     }
@@ -270,7 +270,7 @@ impl<'a> GuardInput<'a> {
         self.steps.iter().find(acts).map(|step| step.number)
     }
 
-    /// The nodes that become members in some stage.
+    /// Returns the nodes that join in any stage.
     pub fn joining(&self) -> BTreeMap<NodeId, &'a HostName> {
         let starts = self.steps.iter().filter(|step| step.stage.course == Course::Start);
         let all = starts.flat_map(|step| &step.stage.joining);
@@ -279,7 +279,7 @@ impl<'a> GuardInput<'a> {
 }
 
 impl Step<'_> {
-    /// Whether the members take a new text in this stage.
+    /// Whether this stage writes a new corosync.conf.
     pub fn writes(&self) -> bool {
         match self.stage.course {
             Course::Write | Course::Outage => true,
@@ -287,41 +287,45 @@ impl Step<'_> {
         }
     }
 
-    /// The actions that take votes from those who are not there, with their hosts.
+    /// Returns the actions that lower the expected votes, with their hosts.
     pub fn lowers(&self) -> impl Iterator<Item = (&HostName, &Action)> {
         let all =
             self.stage.actions.iter().flat_map(|(host, own)| own.iter().map(move |a| (host, a)));
         all.filter(|(_, action)| matches!(action, Action::SetExpectedVotes { .. }))
     }
 
-    /// The nodes that the list had before the stage and has no more.
+    /// Returns the nodes that this stage removes from the nodelist.
     pub fn dropped(&self) -> BTreeSet<NodeId> {
-        let before = self.before.as_ref().map(Text::ids).unwrap_or_default();
+        let before = self.before.as_ref().map(ParsedConfig::ids).unwrap_or_default();
         before.difference(&self.config.ids()).copied().collect()
     }
 
-    /// The nodes that are up all the time while the stage runs.
+    /// Returns the nodes that are up during the whole stage.
     pub fn staying(&self) -> BTreeSet<NodeId> {
         let mut staying = self.running.clone();
         staying.retain(|id| !self.stage.joining.contains_key(id) && !self.stops.contains(id));
         staying
     }
 
-    /// The texts that may be in force while the stage runs: its own, and the one that undoes it.
-    pub fn texts(&self) -> impl Iterator<Item = &Text> {
+    /// Returns the stage's configuration and its rollback configuration.
+    pub fn configs(&self) -> impl Iterator<Item = &ParsedConfig> {
         [&self.config].into_iter().chain(&self.back)
     }
 }
 
-fn read_parent(plan: &Plan<Proposed>, observed: &ObservedCluster) -> Result<Option<Text>, Refusal> {
+fn read_parent(
+    plan: &Plan<Proposed>,
+    observed: &ObservedCluster,
+) -> Result<Option<ParsedConfig>, Refusal> {
     let Some(parent) = plan.parent else {
         return Ok(None);
     };
     let mut files =
         observed.hosts.values().flat_map(|host| host.pmxcfs_file.iter().chain(&host.disk_file));
-    let text = files.find_map(|file| file.text.as_ref().filter(|_| file.digest == parent.digest));
-    let text = text.ok_or(Refusal::ParentUnknown)?;
-    let read = Text::read(&ConfText::new(parent.version, text.clone()), 0)?;
+    let content =
+        files.find_map(|file| file.text.as_ref().filter(|_| file.digest == parent.digest));
+    let content = content.ok_or(Refusal::ParentUnknown)?;
+    let read = ParsedConfig::read(&ConfText::new(parent.version, content.clone()), 0)?;
     if read.config.version != parent.version || read.conf.digest != parent.digest {
         return Err(Refusal::ParentUnknown);
     }

@@ -1,16 +1,16 @@
-//! Guards on links: every pair keeps one that is known to work.
+//! Guards on links: every pair of nodes keeps a link that is known to work.
 
 use std::collections::BTreeSet;
 
-use super::input::{GuardInput, Step, Text};
+use super::input::{GuardInput, ParsedConfig, Step};
 use super::refusal::Refusal;
 use crate::change::Probe;
 use crate::conf::Config;
 use crate::ids::{LinkNumber, NodeId};
 
-/// corosync refuses the whole reload when an address of an existing link changes, with exit code 0
-/// for everybody but the issuer (corosync.md 5.2): nothing else of the text would be in force either.
-pub(super) fn addresses_stay(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a reload that silently applies nothing. corosync rejects the whole file if an existing
+/// link's address changes, and reports the error only on the issuing node (corosync.md 5.2).
+pub(super) fn check_addresses_unchanged(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
         for node in &before.config.nodes {
@@ -26,9 +26,10 @@ pub(super) fn addresses_stay(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// corosync shows another port of a running link and goes on with the old one (corosync.md 5.3); a node
-/// that restarts then is alone on the new one and not quorate (corosync.md 6.4).
-pub(super) fn ports_stay(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a node from being isolated at its next restart. After a reload, corosync shows a link's
+/// new port but keeps using the old one (corosync.md 5.3). A restarted node is then alone on the
+/// new port (corosync.md 6.4).
+pub(super) fn check_ports_unchanged(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
         let (old, new) = (&before.config, &step.config.config);
@@ -41,11 +42,12 @@ pub(super) fn ports_stay(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// knet takes a link down once the last answer is older than the ping timeout. Asked more rarely than that, every link
-/// that works goes down and comes back without end, and a reload says nothing of it (corosync.md 5.3).
-pub(super) fn pings_come_in_time(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents working links from flapping. knet takes a link down when the last reply is older than
+/// the ping timeout, so the ping interval must be shorter. A reload does not warn about this
+/// (corosync.md 5.3).
+pub(super) fn check_ping_intervals(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
-        let (new, old) = (&step.config.config, step.before.as_ref().map(|text| &text.config));
+        let (new, old) = (&step.config.config, step.before.as_ref().map(|parsed| &parsed.config));
         let was =
             |link| old.is_some_and(|old| old.has_link(link) && old.is_pinged_too_rarely(link));
         let is_late = |link: &LinkNumber| new.is_pinged_too_rarely(*link) && !was(*link);
@@ -58,10 +60,10 @@ pub(super) fn pings_come_in_time(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Two links of one node with one address and one port: corosync takes that without a word and sends
-/// both through the same socket (seen with 3.1.7). One of them would count as verified by the other,
-/// and not be there when it has to carry alone.
-pub(super) fn links_have_sockets_of_their_own(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a redundant link that does not really exist. corosync 3.1.7 silently uses one socket
+/// for two links with the same address and port. One link would pass its probe through the other,
+/// and be missing when it is needed.
+pub(super) fn check_sockets_distinct(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let before = step.before.as_ref().map(|before| &before.config);
         for (node, link) in shared_sockets(&step.config.config) {
@@ -73,13 +75,13 @@ pub(super) fn links_have_sockets_of_their_own(case: &GuardInput<'_>) -> Result<(
     Ok(())
 }
 
-/// The links that have the socket of a lower one.
+/// Returns the links that share a socket with a lower-numbered link.
 fn shared_sockets(config: &Config) -> BTreeSet<(NodeId, LinkNumber)> {
     let mut shared = BTreeSet::new();
     for node in &config.nodes {
-        let mut taken = BTreeSet::new();
+        let mut used = BTreeSet::new();
         for (link, address) in &node.addresses {
-            if !taken.insert((address, config.port(*link))) {
+            if !used.insert((address, config.port(*link))) {
                 shared.insert((node.id, *link));
             }
         }
@@ -87,42 +89,42 @@ fn shared_sockets(config: &Config) -> BTreeSet<(NodeId, LinkNumber)> {
     shared
 }
 
-/// Links as the bits of their numbers: 64 nodes are 2016 pairs, and every stage looks at them all.
+/// A bit set of link numbers. It is compact because 64 nodes have 2016 pairs to check per stage.
 type Links = u8;
 
 fn links(numbers: impl IntoIterator<Item = LinkNumber>) -> Links {
     numbers.into_iter().fold(0, |links, number| links | 1 << number.get())
 }
 
-/// What a stage does to the links on which nodes have addresses, each node at its place in the list of ids.
-struct Turn {
+/// The links of each node before and after a stage, indexed like the sorted node IDs.
+struct StageLinks {
     stage: usize,
     writes: bool,
     before: Vec<Links>,
     left: Vec<Links>,
-    /// With those that join in it.
-    then: Vec<Links>,
+    /// Like `left`, but including the nodes that join in the stage.
+    with_joiners: Vec<Links>,
     proven: Links,
 }
 
-/// Removing the last link that works is taken by corosync without a word and leaves every node alone
-/// (corosync.md 6.3). So each pair that loses a link keeps one on which it was seen connected: before
-/// the plan, or by an earlier stage's probes. A pair whose links are all broken may gain one.
-pub(super) fn pairs_keep_a_verified_link(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents the isolation of every node. corosync silently accepts the removal of the last working
+/// link (corosync.md 6.3). A pair that loses a link must keep one that was seen connected, before
+/// the plan or by an earlier stage's probes. A pair without a working link may gain one.
+pub(super) fn check_pairs_keep_verified_link(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some(parent) = &case.parent else {
         return Ok(());
     };
-    let texts = case.steps.iter().map(|step| &step.config).chain([parent]);
-    let ids: BTreeSet<NodeId> = texts.flat_map(Text::ids).collect();
+    let configs = case.steps.iter().map(|step| &step.config).chain([parent]);
+    let ids: BTreeSet<NodeId> = configs.flat_map(ParsedConfig::ids).collect();
     let ids: Vec<NodeId> = ids.into_iter().collect();
-    let turns: Vec<Turn> = case.steps.iter().map(|step| turn(step, &ids)).collect();
+    let stages: Vec<StageLinks> = case.steps.iter().map(|step| stage_links(step, &ids)).collect();
     let addresses = addresses(parent, &ids, &parent.ids());
     let working: Vec<_> = ids.iter().map(|id| working(case, parent, *id, &ids)).collect();
     for one in 0..ids.len() {
         for other in one + 1..ids.len() {
             let connected = working[one][other] & working[other][one];
             let verified = addresses[one] & addresses[other] & connected;
-            if let Some(stage) = loses_all(&turns, (one, other), verified) {
+            if let Some(stage) = loses_all(&stages, (one, other), verified) {
                 let (one, other) = (ids[one], ids[other]);
                 return Err(Refusal::NoVerifiedLink { stage, one, other });
             }
@@ -131,23 +133,27 @@ pub(super) fn pairs_keep_a_verified_link(case: &GuardInput<'_>) -> Result<(), Re
     Ok(())
 }
 
-/// The stage in which a pair loses a link and has none left that was verified.
-fn loses_all(turns: &[Turn], (one, other): (usize, usize), mut verified: Links) -> Option<usize> {
-    turns.iter().find_map(|turn| {
+/// Returns the stage in which a pair loses a link and has no verified link left.
+fn loses_all(
+    stages: &[StageLinks],
+    (one, other): (usize, usize),
+    mut verified: Links,
+) -> Option<usize> {
+    stages.iter().find_map(|stage_links| {
         let of_both = |links: &[Links]| links[one] & links[other];
-        let left = of_both(&turn.left);
-        if turn.writes {
+        let left = of_both(&stage_links.left);
+        if stage_links.writes {
             verified &= left;
-            if of_both(&turn.before) & !left != 0 && verified == 0 {
-                return Some(turn.stage);
+            if of_both(&stage_links.before) & !left != 0 && verified == 0 {
+                return Some(stage_links.stage);
             }
         }
-        verified |= of_both(&turn.then) & turn.proven;
+        verified |= of_both(&stage_links.with_joiners) & stage_links.proven;
         None
     })
 }
 
-fn turn(step: &Step<'_>, ids: &[NodeId]) -> Turn {
+fn stage_links(step: &Step<'_>, ids: &[NodeId]) -> StageLinks {
     let joined = step.running.iter().chain(step.stage.joining.keys()).copied().collect();
     let proven = |probe: &Probe| match probe {
         Probe::LinkConnected { link } => Some(*link),
@@ -157,24 +163,24 @@ fn turn(step: &Step<'_>, ids: &[NodeId]) -> Turn {
         | Probe::Membership { .. } => None,
     };
     let before = step.before.as_ref().map(|before| addresses(before, ids, &step.running));
-    Turn {
+    StageLinks {
         stage: step.number,
         writes: step.writes(),
         before: before.unwrap_or_else(|| vec![0; ids.len()]),
         left: addresses(&step.config, ids, &step.running),
-        then: addresses(&step.config, ids, &joined),
+        with_joiners: addresses(&step.config, ids, &joined),
         proven: links(step.stage.probes.iter().filter_map(proven)),
     }
 }
 
-/// The links on which each node has an address, as far as it is `up`.
-fn addresses(text: &Text, ids: &[NodeId], up: &BTreeSet<NodeId>) -> Vec<Links> {
-    let of = |id| text.config.node(id).map_or(0, |node| links(node.addresses.keys().copied()));
+/// Returns the links on which each node has an address. Nodes that are not `up` have none.
+fn addresses(parsed: &ParsedConfig, ids: &[NodeId], up: &BTreeSet<NodeId>) -> Vec<Links> {
+    let of = |id| parsed.config.node(id).map_or(0, |node| links(node.addresses.keys().copied()));
     ids.iter().map(|id| if up.contains(id) { of(*id) } else { 0 }).collect()
 }
 
-/// The links that a member does not report as broken, to each node.
-fn working(case: &GuardInput<'_>, parent: &Text, id: NodeId, ids: &[NodeId]) -> Vec<Links> {
+/// Returns, for each peer, the links that a member does not report as down.
+fn working(case: &GuardInput<'_>, parent: &ParsedConfig, id: NodeId, ids: &[NodeId]) -> Vec<Links> {
     let view = parent.config.node(id).and_then(|node| case.view(case.node(&node.name)?));
     let Some(view) = view else { return vec![0; ids.len()] };
     let mut working = vec![Links::MAX; ids.len()];

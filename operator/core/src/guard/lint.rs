@@ -1,13 +1,13 @@
 //! The guard that lints every planned corosync.conf.
 
-use super::input::{GuardInput, Text};
+use super::input::{GuardInput, ParsedConfig};
 use super::refusal::Refusal;
 use crate::conf::lint::{Effect, Finding, Reader, lint};
 
-/// pmxcfs copies a file to every node even if corosync refuses it, and corosync then starts on none
-/// of them (pmxcfs.md 2). Errors that the current file already has do not count: they would block
-/// every change, including a recovery.
-pub(super) fn adds_no_error(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a corosync.conf with which no node can start. pmxcfs copies a file to every node even
+/// if corosync rejects it (pmxcfs.md 2). Errors that the current file already has are ignored,
+/// because they would block every change, including a recovery.
+pub(super) fn check_no_new_lint_errors(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let mut existing = None;
     for step in case.steps.iter().filter(|step| step.writes() || step.before.is_none()) {
         for error in errors(&step.config) {
@@ -26,7 +26,7 @@ pub(super) fn adds_no_error(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-fn errors(text: &Text) -> impl Iterator<Item = Finding> + use<> {
-    let findings = lint(&text.document, &Reader::TODAY).into_iter();
+fn errors(parsed: &ParsedConfig) -> impl Iterator<Item = Finding> + use<> {
+    let findings = lint(&parsed.document, &Reader::TODAY).into_iter();
     findings.filter(|finding| matches!(finding.effect, Effect::Refuses | Effect::Breaks))
 }

@@ -1,10 +1,11 @@
-//! The guards: every stage of a plan is proven again, from its texts and from what the hosts say,
-//! without trusting the planner.
+//! Guards: safety checks that verify every stage of a plan without trusting the planner.
 //!
-//! Owns the only way from a [`Plan`]`<`[`Proposed`]`>` to a [`Plan`]`<`[`Proven`]`>`. Each guard names the outage that
-//! it prevents and has a [`Refusal`] of its own. Never plans, never mends a plan: a wrong one is
-//! refused as a whole. Where to read next: `case` (texts read once), `texts`, `votes`, `device`, `links`,
-//! `totem`, `transport`, `datacenter`, `hosts`, `removal`, `separation`, `away`, `recovery`, `actions`, `keys`.
+//! [`guard`] is the only way to turn a [`Plan`]`<`[`Proposed`]`>` into a [`Plan`]`<`[`Proven`]`>`.
+//! The guards use only the spec, the plan and the hosts' reports. Each guard's comment names the
+//! outage that it prevents, and a [`Refusal`] reports which one failed. Guards never repair a plan.
+//! They refuse it as a whole.
+//!
+//! Start with `input`, which parses the plan once. The guards are grouped into modules by topic.
 
 mod actions;
 mod authkey;
@@ -37,7 +38,7 @@ use crate::observed::ObservedCluster;
 use crate::removed_nodes::{in_effect, leaving};
 use input::GuardInput;
 
-/// Proves a plan, or says which outage it might cause.
+/// Runs all guards on a plan. Returns the verified plan, or the first guard's refusal.
 pub fn guard(
     plan: Plan<Proposed>,
     desired: &DesiredCluster,
@@ -45,73 +46,73 @@ pub fn guard(
 ) -> Result<Plan<Proven>, Refusal> {
     let desired = &*in_effect(desired, observed);
     let leaving = leaving(desired, observed);
-    prove(&GuardInput::read(&plan, (desired, &leaving), observed)?)?;
+    run_guards(&GuardInput::read(&plan, (desired, &leaving), observed)?)?;
     Ok(plan.proven())
 }
 
-fn prove(case: &GuardInput<'_>) -> Result<(), Refusal> {
+fn run_guards(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let guards = [
-        config::digests_match,
-        config::one_cluster,
-        config::versions_ascend,
-        config::rollback_configs_are_valid,
-        hosts::view_is_consistent,
-        hosts::names_are_host_names,
-        removal::only_leaving_nodes_are_dropped,
-        removal::removes_one_node_and_adds_none,
-        removal::dead_nodes_are_offline,
-        removal::only_leaving_nodes_are_cleaned,
-        removal::leaving_nodes_are_unreferenced,
-        removal::removed_nodes_get_tombstones,
-        removal::removed_ids_are_not_reused,
-        removal::joiners_receive_tombstones,
-        removal::only_removed_nodes_are_cleaned_up,
-        separation::separation_shares_only_declared_storage,
-        away_nodes::away_nodes_are_not_needed,
-        recovery::is_needed,
-        recovery::no_witness_votes,
-        recovery::only_dead_nodes_lose_votes,
-        hosts::groups_are_the_members,
-        hosts::addresses_are_on_hosts,
-        hosts::addresses_are_unique,
-        votes::arithmetic_is_known,
-        votes::margin_is_kept,
-        votes::move_by_one,
-        qdevice::daemons_start,
-        qdevice::devices_are_asked_for,
-        qdevice::qdevice_does_not_vote_during_change,
-        qdevice::nodes_have_quorum_alone,
-        qdevice::certificates_are_of_the_witness,
-        qdevice::given_keys_go_to_their_owners,
-        links::addresses_stay,
-        links::ports_stay,
-        links::links_have_sockets_of_their_own,
-        links::pings_come_in_time,
-        links::pairs_keep_a_verified_link,
-        transport::old_ones_only_move,
-        transport::moves_are_asked_for,
-        totem::encryption_is_kept,
-        totem::token_is_kept,
-        totem::pings_follow_the_token,
-        actions::are_in_their_place,
-        authkey::keys_go_to_their_owners,
-        authkey::keys_are_the_same,
-        authkey::exchanges_are_whole,
-        datacenter::all_write_the_same,
-        datacenter::the_file_is_the_parent,
-        datacenter::lines_are_wanted,
-        datacenter::members_have_one_address,
-        actions::changes_are_proven,
-        ha::no_host_is_fenced,
-        ha::disarming_is_needed,
-        ha::disarming_ends,
-        ha::disarming_can_finish,
-        ha::token_fits_watchdog,
-        ha::rollback_fits_watchdog,
-        transport::stops_are_right,
-        actions::restarts_follow,
-        actions::risks_are_declared,
-        lint::adds_no_error,
+        config::check_digests,
+        config::check_cluster_name,
+        config::check_versions_increase,
+        config::check_rollback_configs,
+        hosts::check_host_states,
+        hosts::check_node_names,
+        removal::check_only_leaving_nodes_removed,
+        removal::check_single_removal,
+        removal::check_dead_nodes_offline,
+        removal::check_reference_cleanup,
+        removal::check_leaving_nodes_unreferenced,
+        removal::check_tombstones_recorded,
+        removal::check_node_ids_not_reused,
+        removal::check_joiners_get_tombstones,
+        removal::check_node_file_cleanup,
+        separation::check_shared_storages,
+        away_nodes::check_away_nodes_not_needed,
+        recovery::check_recovery_needed,
+        recovery::check_witness_cannot_vote,
+        recovery::check_only_dead_nodes_lose_votes,
+        hosts::check_stage_groups,
+        hosts::check_addresses_exist,
+        hosts::check_addresses_unique,
+        votes::check_quorum_options,
+        votes::check_quorum_kept,
+        votes::check_majorities_overlap,
+        qdevice::check_qdevice_can_start,
+        qdevice::check_qdevice_matches_spec,
+        qdevice::check_qdevice_stopped_for_change,
+        qdevice::check_quorum_without_qdevice,
+        qdevice::check_certificates,
+        qdevice::check_imported_key_recipients,
+        links::check_addresses_unchanged,
+        links::check_ports_unchanged,
+        links::check_sockets_distinct,
+        links::check_ping_intervals,
+        links::check_pairs_keep_verified_link,
+        transport::check_legacy_transport,
+        transport::check_transport_matches_spec,
+        totem::check_encryption_kept,
+        totem::check_token_timeout_kept,
+        totem::check_ping_times_updated,
+        actions::check_actions_allowed,
+        authkey::check_key_recipients,
+        authkey::check_authkeys_match,
+        authkey::check_rotation_complete,
+        datacenter::check_same_edit_everywhere,
+        datacenter::check_file_unchanged,
+        datacenter::check_lines_match_spec,
+        datacenter::check_one_address_per_member,
+        actions::check_changes_probed,
+        ha::check_no_host_fenced,
+        ha::check_disarm_needed,
+        ha::check_rearmed,
+        ha::check_disarm_can_finish,
+        ha::check_token_fits_watchdog,
+        ha::check_rollback_fits_watchdog,
+        transport::check_full_restarts,
+        actions::check_required_restarts,
+        actions::check_declared_risks,
+        lint::check_no_new_lint_errors,
     ];
     guards.iter().try_for_each(|guard| guard(case))
 }

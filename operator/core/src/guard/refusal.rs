@@ -6,29 +6,29 @@ use crate::conf::{Cipher, Hash, Transport};
 use crate::ha::{DisarmObstacle, MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, STOP_BY_HAND};
 use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
 
-/// The guard that refused a plan. The variant's name is the reason in the condition.
+/// Why a guard refused a plan. The variant's name is the condition's reason.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// A plan without stages would count as done at once.
-    #[error("the plan has no stage")]
+    #[error("the plan has no stages")]
     EmptyPlan,
     /// The plan was made for an older or a newer spec.
-    #[error("the plan is for generation {plan} of the spec, which is at {spec}")]
+    #[error("the plan is for generation {plan}, but the spec is at generation {spec}")]
     WrongGeneration {
         /// The plan's generation.
         plan: i64,
         /// The spec's generation.
         spec: i64,
     },
-    /// The text that the plan starts from is known to nobody.
+    /// No host has the corosync.conf that the plan starts from.
     #[error("no host has the corosync.conf that the plan starts from")]
     ParentUnknown,
-    /// A text that not every reader understands alike.
-    #[error("stage {stage}: its corosync.conf is not understood: {why}")]
+    /// A corosync.conf cannot be parsed unambiguously.
+    #[error("stage {stage}: cannot parse its corosync.conf: {why}")]
     TextNotUnderstood {
         /// The stage.
         stage: usize,
-        /// The reader's words.
+        /// The parser's error.
         why: String,
     },
     /// A planned corosync.conf has a lint error that the current file does not have.
@@ -41,52 +41,52 @@ pub enum Refusal {
         /// The linter's message.
         message: String,
     },
-    /// A digest that is not that of the text.
-    #[error("stage {stage}: the digest is not that of the text")]
+    /// A digest does not match its corosync.conf.
+    #[error("stage {stage}: the digest does not match its corosync.conf")]
     WrongDigest {
         /// The stage.
         stage: usize,
     },
-    /// A version that is not the one inside the text.
-    #[error("stage {stage}: the text is named version {named}, but says {inside}")]
+    /// A declared version differs from `config_version` in the file.
+    #[error("stage {stage} declares version {named}, but its corosync.conf has version {inside}")]
     WrongVersion {
         /// The stage.
         stage: usize,
-        /// The version that it is known under.
+        /// The declared version.
         named: ConfigVersion,
-        /// `config_version` in the text.
+        /// `config_version` in the file.
         inside: ConfigVersion,
     },
-    /// A text of another cluster.
-    #[error("stage {stage}: the text is of the cluster `{name}`")]
+    /// A corosync.conf belongs to another cluster.
+    #[error("stage {stage}: its corosync.conf belongs to another cluster, `{name}`")]
     OtherCluster {
         /// The stage.
         stage: usize,
-        /// `cluster_name` in the text.
+        /// `cluster_name` in the file.
         name: String,
     },
-    /// A version that is not above everything before it.
-    #[error("stage {stage}: version {version} is not above all that was seen or reserved")]
+    /// A version is not higher than all earlier ones.
+    #[error("stage {stage}: config_version {version} is not above all used or reserved versions")]
     VersionNotAbove {
         /// The stage.
         stage: usize,
         /// The version.
         version: ConfigVersion,
     },
-    /// A stage that writes nothing carries another text than the one in force.
-    #[error("stage {stage} writes nothing, but carries another text than the one in force")]
+    /// A stage that writes nothing carries a configuration other than the current one.
+    #[error("stage {stage} writes nothing, but its corosync.conf differs from the current one")]
     OtherText {
         /// The stage.
         stage: usize,
     },
-    /// A stage that could not be undone.
-    #[error("stage {stage} has no text to undo it with")]
+    /// A stage could not be rolled back.
+    #[error("stage {stage} has no rollback configuration")]
     NoWayBack {
         /// The stage.
         stage: usize,
     },
-    /// A stage whose undoing would not lead back.
-    #[error("stage {stage}: the text that undoes it is not the old one under a new number")]
+    /// A rollback would not restore the previous configuration.
+    #[error("stage {stage}: its rollback configuration does not restore the previous one")]
     WrongWayBack {
         /// The stage.
         stage: usize,
@@ -100,28 +100,30 @@ pub enum Refusal {
         why: &'static str,
     },
     /// A node's name is not its host's name.
-    #[error("stage {stage}: no host of the spec is named `{name}`")]
+    #[error("stage {stage}: no host in the spec has the host name `{name}`")]
     WrongName {
         /// The stage.
         stage: usize,
-        /// The node's name in the text.
+        /// The node's name in the nodelist.
         name: String,
     },
     /// The hosts that confirm a stage are not the members.
-    #[error("stage {stage}: the hosts that take part are not the members of the text in force")]
+    #[error("stage {stage}: its group of hosts does not match the current members")]
     WrongGroup {
         /// The stage.
         stage: usize,
     },
-    /// More than one node would come, one would go, or one would be listed and never start.
-    #[error("stage {stage}: node {node} is listed without being a member at the right time")]
+    /// A running node would be unlisted, or a listed node would not be started in time.
+    #[error(
+        "stage {stage}: node {node} would be listed but not running, or running but not listed"
+    )]
     MembersMove {
         /// The stage.
         stage: usize,
         /// The node.
         node: NodeId,
     },
-    /// A new address that the host does not have.
+    /// A host does not have its new address.
     #[error("stage {stage}: {host} does not have the address {address}")]
     AddressNotOnHost {
         /// The stage.
@@ -131,38 +133,38 @@ pub enum Refusal {
         /// The address.
         address: String,
     },
-    /// Two nodes with one address.
-    #[error("stage {stage}: the address {address} is on two nodes")]
+    /// Two nodes would have the same address.
+    #[error("stage {stage}: two nodes have the address {address}")]
     AddressTwice {
         /// The stage.
         stage: usize,
         /// The address.
         address: String,
     },
-    /// Votes or members change where the file says more about quorum than a list of nodes.
-    #[error("stage {stage} changes votes while the file has quorum options beside the provider")]
+    /// Votes or members change while the `quorum` section has options other than `provider`.
+    #[error("stage {stage} affects votes, but the `quorum` section has options besides `provider`")]
     ArithmeticUnknown {
         /// The stage.
         stage: usize,
     },
-    /// The members would be without quorum at some point.
-    #[error("stage {stage}: the members would hold {present} of {expected} votes")]
+    /// The members would lose quorum at some point.
+    #[error("stage {stage}: the members would have only {present} of {expected} votes")]
     NotQuorate {
         /// The stage.
         stage: usize,
-        /// The votes of those that run.
+        /// The votes of the running nodes.
         present: u64,
-        /// All votes of the text.
+        /// The expected votes.
         expected: u64,
     },
-    /// Two parts could both count themselves the majority.
-    #[error("stage {stage} moves more than one vote")]
+    /// Two partitions could both have a majority.
+    #[error("stage {stage} changes more than one vote at once")]
     VotesMoveTooFar {
         /// The stage.
         stage: usize,
     },
-    /// An address of a link that stays is edited.
-    #[error("stage {stage} edits the address of node {node} on link {link}")]
+    /// An address of an existing link would change.
+    #[error("stage {stage} changes the address of node {node} on the existing link {link}")]
     AddressMoves {
         /// The stage.
         stage: usize,
@@ -171,16 +173,16 @@ pub enum Refusal {
         /// The link.
         link: LinkNumber,
     },
-    /// The port of a link that stays is edited.
-    #[error("stage {stage} edits the port of link {link}")]
+    /// The port of an existing link would change.
+    #[error("stage {stage} changes the port of the existing link {link}")]
     PortMoves {
         /// The stage.
         stage: usize,
         /// The link.
         link: LinkNumber,
     },
-    /// A link that is another one under a second number.
-    #[error("stage {stage}: node {node} would have link {link} on the socket of another link")]
+    /// Two links of a node would share a socket.
+    #[error("stage {stage}: link {link} of node {node} has the address and port of another link")]
     SharedSocket {
         /// The stage.
         stage: usize,
@@ -189,38 +191,36 @@ pub enum Refusal {
         /// The link.
         link: LinkNumber,
     },
-    /// The traffic would be encrypted or signed in a way that nobody asked for.
-    #[error("stage {stage} changes the encryption to {cipher} and {hash}, which the spec does not")]
+    /// The cipher or hash would change to a value that is not in the spec.
+    #[error("stage {stage} sets cipher {cipher} and hash {hash}, which the spec does not request")]
     CryptoMoves {
         /// The stage.
         stage: usize,
-        /// The cipher in force afterwards.
+        /// The cipher after the stage.
         cipher: Cipher,
-        /// The hash in force afterwards.
+        /// The hash after the stage.
         hash: Hash,
     },
-    /// Nodes would be thrown out sooner than before.
+    /// Shorter stalls than before would evict nodes.
     #[error("stage {stage} shortens the token timeout from {from_millis} ms to {to_millis} ms")]
     TokenShrinks {
         /// The stage.
         stage: usize,
-        /// The timeout in force before.
+        /// The timeout before the stage.
         from_millis: u32,
-        /// The timeout in force afterwards.
+        /// The timeout after the stage.
         to_millis: u32,
     },
-    /// The ping times would stay those of the old token timeout.
-    #[error(
-        "stage {stage} changes the token timeout, and nothing proves the ping times afterwards"
-    )]
+    /// The ping times would still be derived from the old token timeout.
+    #[error("stage {stage} changes the token timeout, but no later stage checks the ping times")]
     PingsLate {
         /// The stage.
         stage: usize,
     },
     /// Links would go down between two pings.
     #[error(
-        "stage {stage} has link {link} pinged every {interval_millis} ms, and without an answer for {timeout_millis} ms \
-         it counts as down"
+        "stage {stage}: the ping interval of link {link} ({interval_millis} ms) must be shorter \
+         than its ping timeout ({timeout_millis} ms)"
     )]
     PingsTooRare {
         /// The stage.
@@ -232,73 +232,72 @@ pub enum Refusal {
         /// The longest time without an answer.
         timeout_millis: u32,
     },
-    /// A pair of nodes without a link that is known to work.
+    /// A pair of nodes would have no link that is known to work.
     #[error("stage {stage} leaves nodes {one} and {other} without a verified link")]
     NoVerifiedLink {
         /// The stage.
         stage: usize,
         /// A node.
         one: NodeId,
-        /// Another one.
+        /// The other node.
         other: NodeId,
     },
-    /// A host would do something that has no place in this stage.
-    #[error("stage {stage}: {host} is given an action that has no place there")]
+    /// An action is not allowed for this host in this stage.
+    #[error("stage {stage} gives {host} an action that is not allowed there")]
     ActionMisplaced {
         /// The stage.
         stage: usize,
         /// The host.
         host: HostName,
     },
-    /// A secret would be readable to somebody else.
-    #[error("stage {stage}: the secret for {to} is not sealed to that host's own key")]
+    /// Another machine could decrypt a secret.
+    #[error("stage {stage}: the secret for {to} is not encrypted with that host's public key")]
     WrongRecipient {
         /// The stage.
         stage: usize,
-        /// The host that shall read it.
+        /// The receiving host.
         to: HostName,
     },
-    /// A member would be thrown out by the reload.
-    #[error("{host} has another authkey than the other members, or has not said which")]
+    /// A reload would evict a member.
+    #[error("the authkey of {host} differs from the other members' key, or was not reported")]
     AuthkeysDiffer {
         /// The host.
         host: HostName,
     },
-    /// A member would be left with another authkey than the rest.
-    #[error("stage {stage} exchanges the authkey without {host}, or {host} was given none before")]
+    /// A member would be left with a different authkey.
+    #[error("stage {stage} rotates the authkey, but {host} is left out or lacks the new key")]
     ExchangeHalf {
         /// The stage.
         stage: usize,
         /// The host.
         host: HostName,
     },
-    /// A node would go that is not to leave.
-    #[error("stage {stage} takes node {node} off the list, which is not to leave")]
+    /// A node that is not leaving would be removed.
+    #[error("stage {stage} removes node {node} from the nodelist, but that node is not leaving")]
     DropsMember {
         /// The stage.
         stage: usize,
         /// The node.
         node: NodeId,
     },
-    /// More than one node would go, or one would go and another come.
-    #[error("at stage {stage} a second node goes, or one comes while another goes")]
+    /// The plan removes more than one node, or removes one and adds another.
+    #[error("stage {stage} removes a second node, or one node joins while another leaves")]
     SeveralMove {
         /// The stage.
         stage: usize,
     },
     /// Something still refers to a host that leaves.
-    #[error(
-        "{host} leaves at stage {stage}, and guests, jobs, rules or storages still refer to it"
-    )]
+    #[error("stage {stage} removes {host}, but guests, jobs, rules or storages still refer to it")]
     LeavesReferenced {
         /// The stage.
         stage: usize,
         /// The host.
         host: HostName,
     },
-    /// A host that goes on alone would share a storage, and nobody has said that it may.
+    /// A host that becomes standalone would share a storage without permission.
     #[error(
-        "{host} goes on alone at stage {stage}, and shares the storage {storage}, of which nobody has said so"
+        "stage {stage} makes {host} standalone, but it shares the storage {storage}, which is not \
+         in `spec.sharedStorages` of its PveHost"
     )]
     StorageShared {
         /// The stage.
@@ -308,29 +307,30 @@ pub enum Refusal {
         /// The storage.
         storage: String,
     },
-    /// Some member would not remember who has left.
-    #[error("stage {stage} takes a node off the list, and not every member remembers that one")]
+    /// A member would not record the tombstone of a removed node.
+    #[error("stage {stage}: the members' tombstones do not match the nodes that it removes")]
     NotBuried {
         /// The stage.
         stage: usize,
     },
-    /// The number of a node that has left would be given away.
-    #[error("stage {stage} gives a node the number {node}, which belongs to one that has left")]
+    /// The ID of a removed node would be reused.
+    #[error("stage {stage} reuses node ID {node}, which belongs to a removed node")]
     NodeIdBuried {
         /// The stage.
         stage: usize,
         /// The node.
         node: NodeId,
     },
-    /// A machine that was declared dead lives.
-    #[error("{host} was declared dead, and somebody hears it")]
+    /// A machine that was declared dead is reachable.
+    #[error("{host} was declared dead, but is still reachable")]
     DeadIsSeen {
         /// The host.
         host: HostName,
     },
-    /// More would change than what changes without everybody.
+    /// A stage needs all members, but one is away.
     #[error(
-        "stage {stage} changes more than links, timing, logging and datacenter.cfg, and {host} is away"
+        "stage {stage} needs all members, but {host} is away; until it returns, only links, \
+         timing, logging and datacenter.cfg can change"
     )]
     AwayIsNeeded {
         /// The stage.
@@ -338,61 +338,58 @@ pub enum Refusal {
         /// The host.
         host: HostName,
     },
-    /// Votes would be taken from nodes although those who are left are quorate, or would be.
-    #[error(
-        "votes are taken from the dead although {host} is quorate, or they do not hold what is missing"
-    )]
+    /// A recovery would run although the survivors are quorate, or could be.
+    #[error("quorum recovery is not needed: {host} is quorate, or the survivors have enough votes")]
     RecoveryNotNeeded {
-        /// A host that is left.
+        /// A surviving host.
         host: HostName,
     },
-    /// Votes would be taken from the dead while the witness may vote for them, or could vote for those who are left.
+    /// A recovery would run while the witness may vote for either side.
     #[error(
-        "votes are taken from the dead, and {host}, the witness, answers, or is not heard and nobody said that it is off"
+        "quorum recovery is unsafe: the witness {host} could restore quorum, or is unreachable \
+         and was not declared off"
     )]
     WitnessMayVote {
         /// The witness.
         host: HostName,
     },
-    /// Votes would be taken from others than the dead, by others than all who are left, or not for good.
-    #[error(
-        "stage {stage} takes votes from others than the dead, or leaves some of them on the list"
-    )]
+    /// A recovery would affect the wrong nodes, leave out a survivor, or keep a dead node listed.
+    #[error("stage {stage} takes votes from nodes that are not dead, or leaves a dead node listed")]
     RecoveryNotWhole {
         /// The stage.
         stage: usize,
     },
-    /// A host would join and not know who has left.
-    #[error("{host} joins at stage {stage} and is not told exactly who has left the cluster")]
+    /// A joiner would not get the cluster's tombstones.
+    #[error("stage {stage}: the tombstones given to the joiner {host} differ from the members'")]
     TombstonesNotHandedOn {
         /// The stage.
         stage: usize,
         /// The host.
         host: HostName,
     },
-    /// The files of a node would be put away that has not left.
-    #[error("stage {stage} puts away what the cluster keeps of {node}, which has not left")]
+    /// The files of a node that has not left would be archived.
+    #[error("stage {stage} archives the cluster's files for {node}, which has not left")]
     SweepsMember {
         /// The stage.
         stage: usize,
         /// The node.
         node: NodeName,
     },
-    /// A node would be taken out of the cluster's own files that does not leave, or something else than it.
-    #[error("stage {stage} takes {node} out of the cluster's own files, which is not wanted so")]
+    /// References would be removed without permission, or those of a node that is not leaving.
+    #[error("stage {stage} removes references to {node} that may not be removed")]
     CleansTooMuch {
         /// The stage.
         stage: usize,
         /// The node.
         node: NodeName,
     },
-    /// Nobody asked for another authkey.
-    #[error("stage {stage} exchanges the authkey, which the spec does not ask for")]
+    /// The spec does not request a new authkey.
+    #[error("stage {stage} rotates the authkey, which the spec does not request")]
     ExchangeUnwanted {
         /// The stage.
         stage: usize,
     },
-    /// A host would be reset if the change took quorum from it for a minute.
+    /// A host would be reset if the change cost it quorum for a minute.
     #[error(
         "high availability may reset {host} while corosync stops there: set \
          `rollout.highAvailability: Disarm`; on Proxmox VE 8, {STOP_BY_HAND}"
@@ -411,8 +408,8 @@ pub enum Refusal {
     },
     /// The failure of one node would get the others reset.
     #[error(
-        "after stage {stage}, one failed node would stall the cluster for {stall_millis} ms, and the HA \
-         watchdog on {host} allows {MAX_STALL_MILLIS} ms: lower `totem.tokenMillis`, \
+        "after stage {stage}, one failed node would stall the cluster for {stall_millis} ms, and \
+         the HA watchdog on {host} allows {MAX_STALL_MILLIS} ms: lower `totem.tokenMillis`, \
          `totem.tokenCoefficientMillis` or `totem.consensusMillis`"
     )]
     TokenOutlastsWatchdog {
@@ -425,8 +422,8 @@ pub enum Refusal {
     },
     /// The watchdog would expire before a failed reload is rolled back.
     #[error(
-        "stage {stage} is rolled back only after {seconds} s, too late for the HA watchdog on {host}: set \
-         `rollout.confirmTimeoutSeconds` to {MAX_CONFIRM_TIMEOUT_SECS} or less"
+        "stage {stage} is rolled back only after {seconds} s, too late for the HA watchdog on \
+         {host}: set `rollout.confirmTimeoutSeconds` to {MAX_CONFIRM_TIMEOUT_SECS} or less"
     )]
     RollbackOutlastsWatchdog {
         /// The stage.
@@ -436,32 +433,32 @@ pub enum Refusal {
         /// The stage's confirm timeout.
         seconds: u32,
     },
-    /// High availability would be disarmed, and armed again, though nobody's watchdog runs.
+    /// High availability would be disarmed and re-armed although no watchdog is open.
     #[error("stage {stage} disarms high availability, which is not active on any host")]
     DisarmNotNeeded {
         /// The stage.
         stage: usize,
     },
     /// Not every member would know that high availability is disarmed.
-    #[error("stage {stage} disarms or arms high availability without some member's knowledge")]
+    #[error("stage {stage} disarms or arms high availability on only some of the members")]
     DisarmHalf {
         /// The stage.
         stage: usize,
     },
     /// High availability would stay disarmed.
-    #[error("the plan disarms high availability and does not arm it again")]
+    #[error("the plan disarms high availability but does not re-arm it")]
     StaysDisarmed,
-    /// A stage would count as confirmed without proof.
-    #[error("stage {stage} does not prove `{what}`")]
+    /// A stage would be confirmed without a required probe.
+    #[error("stage {stage} has no probe for `{what}`")]
     Unproven {
         /// The stage.
         stage: usize,
         /// The cmap key, link or membership that is not probed.
         what: String,
     },
-    /// A member would go on with the old value of a key that a reload ignores.
+    /// A member would keep the old value of a key that a reload ignores.
     #[error(
-        "stage {stage} changes what corosync takes at its start, and node {node} is not restarted"
+        "stage {stage} changes a setting that needs a restart, but node {node} is not restarted"
     )]
     RestartMissing {
         /// The stage.
@@ -469,61 +466,59 @@ pub enum Refusal {
         /// The node.
         node: NodeId,
     },
-    /// A member would go on with the old value of a key that only an outage changes, or be alone with it.
-    #[error("stage {stage} changes what everybody has to stop for, and they do not stop")]
+    /// A member would keep the old value of a key that needs a full restart, or be isolated by it.
+    #[error("stage {stage} changes a setting that needs a full restart, but only reloads")]
     StopMissing {
         /// The stage.
         stage: usize,
     },
-    /// Everybody would stop for what is changed without that.
-    #[error(
-        "stage {stage} stops corosync everywhere, and something that it changes does not need that"
-    )]
+    /// All members would stop for a change that does not require it.
+    #[error("stage {stage} stops corosync on all members for a change that does not require it")]
     OutageNotNeeded {
         /// The stage.
         stage: usize,
     },
-    /// Something would be changed of a cluster on udp or udpu.
-    #[error("stage {stage} changes a cluster that is not on knet, where only the transport moves")]
+    /// A cluster on udp or udpu would get a change other than a new transport.
+    #[error("stage {stage} changes a cluster on udp or udpu; move it to knet first")]
     OldTransport {
         /// The stage.
         stage: usize,
     },
-    /// The cluster would go on with a transport that nobody asked for.
-    #[error("stage {stage} moves the cluster to {to}, which the spec does not ask for")]
+    /// The transport would change to one that is not in the spec.
+    #[error("stage {stage} changes the transport to {to}, which the spec does not request")]
     TransportUnwanted {
         /// The stage.
         stage: usize,
         /// The transport.
         to: Transport,
     },
-    /// datacenter.cfg would be another file on one host than on the rest, or one that nobody can undo.
+    /// The members would derive different files, or the change could not be rolled back.
     #[error(
-        "stage {stage}: not all members change datacenter.cfg in the same way, and nothing else"
+        "stage {stage} must make the same datacenter.cfg edit on all members, and nothing else"
     )]
     DatacenterHalf {
         /// The stage.
         stage: usize,
     },
-    /// What a person changed in datacenter.cfg meanwhile would be lost.
-    #[error("stage {stage}: {host} has another datacenter.cfg than the plan starts from")]
+    /// A recent manual edit of datacenter.cfg would be lost.
+    #[error("stage {stage}: datacenter.cfg on {host} is not the file that the plan starts from")]
     DatacenterReplaced {
         /// The stage.
         stage: usize,
         /// The host.
         host: HostName,
     },
-    /// Guests would travel in a way that nobody asked for.
-    #[error("stage {stage} changes `{key}` in datacenter.cfg to what the spec does not ask for")]
+    /// A migration or replication setting would differ from the spec.
+    #[error("stage {stage} sets `{key}` in datacenter.cfg to a value that is not in the spec")]
     DatacenterUnwanted {
         /// The stage.
         stage: usize,
         /// The key.
         key: &'static str,
     },
-    /// No guest could be moved to or from a node.
+    /// No guest could be migrated to or from a node.
     #[error(
-        "stage {stage}: {host} does not have exactly one address of its own in {network}, the network of `{key}`"
+        "stage {stage}: {host} needs exactly one unique address in the `{key}` network {network}"
     )]
     TransferAddress {
         /// The stage.
@@ -535,36 +530,36 @@ pub enum Refusal {
         /// The network.
         network: IpNet,
     },
-    /// Two parts could both be quorate.
-    #[error("stage {stage} changes the QDevice while corosync-qdevice may cast votes on {host}")]
+    /// Two partitions could both be quorate.
+    #[error("stage {stage} changes the QDevice while corosync-qdevice may be voting on {host}")]
     DeviceCasts {
         /// The stage.
         stage: usize,
         /// The host.
         host: HostName,
     },
-    /// The device's votes would be expected for ever and never come.
-    #[error("stage {stage}: no corosync-qdevice starts with the QDevice of its text")]
+    /// The QDevice's votes would be expected but never provided.
+    #[error("stage {stage}: corosync-qdevice cannot start with these QDevice settings")]
     DeviceWrong {
         /// The stage.
         stage: usize,
     },
-    /// Somebody would decide over the next split whom nobody asked for.
-    #[error("stage {stage}: its text has a QDevice that the spec does not ask for")]
+    /// A QDevice that is not in the spec would decide the next split.
+    #[error("stage {stage} configures a QDevice that the spec does not request")]
     DeviceUnwanted {
         /// The stage.
         stage: usize,
     },
-    /// A host would be let in nowhere, or by somebody else.
-    #[error("stage {stage}: {host} has no certificate of the wanted witness for this cluster")]
+    /// A host would have no certificate, or one for the wrong witness or cluster.
+    #[error("stage {stage}: {host} would have no QDevice certificate for this witness and cluster")]
     CertificateForeign {
         /// The stage.
         stage: usize,
         /// The host.
         host: HostName,
     },
-    /// A stage interrupts somebody and says that it does not.
-    #[error("stage {stage} stops corosync and calls itself less than that")]
+    /// A stage declares a lower risk than it has.
+    #[error("stage {stage} declares a lower risk than it has")]
     RiskHidden {
         /// The stage.
         stage: usize,
@@ -572,16 +567,16 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// What a sentence about a refusal begins with: a few reasons are those of blockers as well.
+    /// The prefix of every refusal message. It tells refusals from blockers with the same reason.
     pub const BEGINS: &str = "the plan is refused: ";
 
-    /// The refusal in one sentence.
+    /// Returns the message, including the prefix.
     #[must_use]
     pub fn sentence(&self) -> String {
         format!("{}{self}", Self::BEGINS)
     }
 
-    /// Whether the world may become again what the plan was made for, so that waiting is enough.
+    /// Whether the cause may be temporary, so that waiting can be enough.
     #[must_use]
     pub const fn may_pass(&self) -> bool {
         matches!(

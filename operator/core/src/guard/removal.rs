@@ -1,11 +1,11 @@
-//! Guards on members that leave.
+//! Guards on the removal of nodes.
 
 use std::collections::BTreeSet;
 
 use super::authkey;
-use super::input::{GuardInput, Step, Text};
+use super::input::{GuardInput, ParsedConfig, Step};
 use super::refusal::Refusal;
-use super::separation::is_the_last;
+use super::separation::is_last_node;
 use crate::change::{Action, Course, Tombstone};
 use crate::desired::Removal;
 use crate::ids::{HostName, NodeId};
@@ -15,9 +15,9 @@ use crate::references::Reference;
 use crate::removed_nodes::{is_listed, lacks_inventory, was_dead};
 use crate::separation::goes_along;
 
-/// A node that the spec names, or that it never named, would be thrown out with its guests. Who leaves is
-/// what the spec named once and names no more (see [`crate::removed_nodes`]).
-pub(super) fn only_leaving_nodes_are_dropped(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a working node from being cut off with its guests. Only a node that was in the spec and
+/// was deleted from it may be removed (see [`crate::removed_nodes`]).
+pub(super) fn check_only_leaving_nodes_removed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let before = step.before.iter().flat_map(|before| &before.config.nodes);
         let mut goes = before.filter(|node| step.config.config.node(node.id).is_none());
@@ -29,15 +29,15 @@ pub(super) fn only_leaving_nodes_are_dropped(case: &GuardInput<'_>) -> Result<()
     Ok(())
 }
 
-/// Two nodes that go in one plan are two votes that are missing before anybody has looked; with one that
-/// comes as well, a failure in between leaves a list that nobody has proven.
-pub(super) fn removes_one_node_and_adds_none(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    // All the dead go at once there, and nobody else does (see `recovery`).
+/// Prevents the loss of quorum through two missing votes. A plan may remove only one node, and may
+/// not add one as well: a failure in between would leave an unverified nodelist.
+pub(super) fn check_single_removal(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    // A recovery removes all dead nodes at once, and no others (see `recovery`).
     if case.recovers() {
         return Ok(());
     }
     let mut going: BTreeSet<NodeId> =
-        case.stopped.difference(&case.dead_in_turn()).copied().collect();
+        case.stopped.difference(&case.dead_awaiting_removal()).copied().collect();
     for step in &case.steps {
         going.extend(step.stops.iter().chain(&step.dropped()));
         let comes = going.first().is_some() && !case.joining().is_empty();
@@ -48,9 +48,9 @@ pub(super) fn removes_one_node_and_adds_none(case: &GuardInput<'_>) -> Result<()
     Ok(())
 }
 
-/// A person can be wrong about a machine: one that runs, and that the others throw out, is a second cluster
-/// with the same guests.
-pub(super) fn dead_nodes_are_offline(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a second cluster with the same guests. A node that was wrongly declared dead would keep
+/// running them after its removal.
+pub(super) fn check_dead_nodes_offline(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some(parent) = &case.parent else { return Ok(()) };
     let links = parent.config.links();
     for node in &parent.config.nodes {
@@ -61,7 +61,7 @@ pub(super) fn dead_nodes_are_offline(case: &GuardInput<'_>) -> Result<(), Refusa
         if dead.declared_dead().is_none() {
             continue;
         }
-        // That no member has it in the membership is a part of every view that is sound.
+        // `hosts` already checks that the node is not in any member's membership.
         let sees = |view: &HostView| {
             links.iter().any(|link| !view.link_faults.contains(&(*link, node.id)))
         };
@@ -73,28 +73,29 @@ pub(super) fn dead_nodes_are_offline(case: &GuardInput<'_>) -> Result<(), Refusa
     Ok(())
 }
 
-/// A guest's configuration lies in the database that the leaving host puts away, and in a directory of
-/// /etc/pve that then belongs to no node: both sides would lose the guest. A replication job to that node
-/// could not be removed any more. A host that goes on alone keeps its guests, and a storage that is its own.
-pub(super) fn leaving_nodes_are_unreferenced(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    // Without quorum nobody can move a guest or take a node out of a list, so that comes afterwards.
+/// Prevents lost guests and replication jobs that can never be removed. The leaving host archives
+/// its database, and the guests' directory in /etc/pve then belongs to no node. A host that becomes
+/// standalone keeps its guests and its own storages.
+pub(super) fn check_leaving_nodes_unreferenced(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    // Guests and references cannot be changed without quorum, so they are handled afterwards.
     if case.recovers() {
         return Ok(());
     }
     for step in &case.steps {
         let acts = |action: &Action| action.stops_for_good() || action.leaves_for_good();
         let leaves = |host: &HostName| {
-            step.stage.actions[host].iter().any(acts) && !is_the_last(case, step, host)
+            step.stage.actions[host].iter().any(acts) && !is_last_node(case, step, host)
         };
         let dropped = step.before.iter().flat_map(|before| &before.config.nodes);
         let dropped = dropped.filter(|node| step.config.config.node(node.id).is_none());
         let dropped = dropped.filter_map(|node| Some(&case.node(&node.name)?.host));
         let cleaned = cleaned_before(case, step.number);
-        let is_named = |view: &HostView, goes_on: bool| {
+        let is_named = |view: &HostView, separates: bool| {
             let is_cleaned = |reference| cleaned.contains(&(view.hostname.as_str(), reference));
-            let is_settled = |reference| is_cleaned(reference) || goes_on && goes_along(reference);
+            let is_settled =
+                |reference| is_cleaned(reference) || separates && goes_along(reference);
             view.inventory().is_some_and(|Inventory { guests, references, .. }| {
-                !goes_on && !guests.is_empty() || !references.iter().all(is_settled)
+                !separates && !guests.is_empty() || !references.iter().all(is_settled)
             })
         };
         let is_needed = |host: &HostName| {
@@ -112,8 +113,8 @@ pub(super) fn leaving_nodes_are_unreferenced(case: &GuardInput<'_>) -> Result<()
     Ok(())
 }
 
-/// A removed exit node cuts off its SDN zone. A host that is already off the nodelist only has an outdated copy
-/// of the settings.
+/// Whether a setting blocks the removal. For example, removing an exit node cuts off its SDN zone.
+/// Hosts that are not in the nodelist are skipped, because their copy of the settings is outdated.
 fn has_blocking_settings(case: &GuardInput<'_>, host: &HostName) -> bool {
     let view =
         case.observed.hosts.get(host).filter(|view| is_listed(case.observed, &view.hostname));
@@ -122,7 +123,8 @@ fn has_blocking_settings(case: &GuardInput<'_>, host: &HostName) -> bool {
         .is_some_and(|all| all.blocking_settings(separates).count() > 0)
 }
 
-/// While pmxcfs restarts, a host with guests reports none. Replacing its database then would lose them.
+/// While pmxcfs restarts, a host with guests reports none. Replacing its database then would lose
+/// them.
 fn refuse_unknown_guests(case: &GuardInput<'_>, host: &HostName) -> Result<(), Refusal> {
     if case.observed.hosts.get(host).is_some_and(|view| lacks_inventory(view, case.observed)) {
         return Err(Refusal::ViewNotSound { host: host.clone(), why: "cannot list its guests" });
@@ -130,7 +132,7 @@ fn refuse_unknown_guests(case: &GuardInput<'_>, host: &HostName) -> Result<(), R
     Ok(())
 }
 
-/// Where nodes are taken out before a stage, with their names.
+/// Returns the node names and references that are cleaned up before a stage.
 fn cleaned_before<'a>(case: &GuardInput<'a>, stage: usize) -> BTreeSet<(&'a str, &'a Reference)> {
     let earlier = case.steps.iter().filter(|step| step.number < stage);
     let actions = earlier.flat_map(|step| step.stage.actions.values().flatten());
@@ -141,9 +143,10 @@ fn cleaned_before<'a>(case: &GuardInput<'a>, stage: usize) -> BTreeSet<(&'a str,
     cleans.flat_map(|(node, all)| all.iter().map(move |reference| (node, reference))).collect()
 }
 
-/// A storage without any node in its list is one of all nodes, and so is a rule: what names nobody else is a
-/// person's to decide about. A member that stays needs what names it.
-pub(super) fn only_leaving_nodes_are_cleaned(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a remaining member from losing its storages or rules. It also keeps their node lists
+/// from becoming empty, which would mean "all nodes". An entry that names only the leaving node is
+/// left to the administrator.
+pub(super) fn check_reference_cleanup(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for (at, step) in case.steps.iter().enumerate() {
         for action in step.stage.actions.values().flatten() {
             let Action::CleanReferences { node, references } = action else { continue };
@@ -153,10 +156,10 @@ pub(super) fn only_leaving_nodes_are_cleaned(case: &GuardInput<'_>) -> Result<()
             };
             let listed = step.config.config.nodes.iter().find(|listed| listed.name == *node);
             let goes = |id| case.steps[at..].iter().any(|later| later.dropped().contains(&id));
-            let is_wanted = case.desired.rollout.removal == Removal::CleanReferences
+            let is_requested = case.desired.rollout.removal == Removal::CleanReferences
                 && references.iter().all(is_known)
                 && listed.is_some_and(|listed| goes(listed.id));
-            if !is_wanted {
+            if !is_requested {
                 return Err(Refusal::CleansTooMuch { stage: step.number, node: node.clone() });
             }
         }
@@ -164,18 +167,20 @@ pub(super) fn only_leaving_nodes_are_cleaned(case: &GuardInput<'_>) -> Result<()
     Ok(())
 }
 
-/// A machine that was removed and of which nobody knows is let in again when it comes back with its old
-/// files, and one removed node back can leave all the others without quorum (corosync.md 9.2).
-pub(super) fn removed_nodes_get_tombstones(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents the loss of quorum when a removed machine returns with its old files. Without a
+/// tombstone, the members would let it in again (corosync.md 9.2).
+pub(super) fn check_tombstones_recorded(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
-        let buries = |action: &Action| matches!(action, Action::Bury(_));
+        let is_tombstone = |action: &Action| matches!(action, Action::Bury(_));
         let dropped = step.dropped();
-        let wanted: Vec<_> = dropped.iter().filter_map(|id| tombstone(case, step, *id)).collect();
-        let wanted: Vec<_> = wanted.into_iter().map(Action::Bury).collect();
-        let has_all = |host: &HostName| step.stage.actions.get(host).is_some_and(|a| *a == wanted);
+        let expected: Vec<_> = dropped.iter().filter_map(|id| tombstone(case, step, *id)).collect();
+        let expected: Vec<_> = expected.into_iter().map(Action::Bury).collect();
+        let has_all =
+            |host: &HostName| step.stage.actions.get(host).is_some_and(|a| *a == expected);
         let whole = dropped.is_empty() || step.stage.group.values().all(has_all);
-        let stray = dropped.is_empty() && step.stage.actions.values().flatten().any(buries);
-        if !whole || stray || step.stage.course != Course::Write && !dropped.is_empty() {
+        let unexpected =
+            dropped.is_empty() && step.stage.actions.values().flatten().any(is_tombstone);
+        if !whole || unexpected || step.stage.course != Course::Write && !dropped.is_empty() {
             return Err(Refusal::NotBuried { stage: step.number });
         }
     }
@@ -187,29 +192,29 @@ fn tombstone(case: &GuardInput<'_>, step: &Step<'_>, id: NodeId) -> Option<Tombs
     let node = case.node(&listed.name)?;
     let (view, lives_alone) = (case.view(node)?, case.separates(&node.host).is_some());
     let machine_id = view.machine_id.clone();
-    let keeps_key = view.declared_dead().map(|_because| authkey::known(case).unwrap_or(0));
+    let keeps_key =
+        view.declared_dead().map(|_because| authkey::current_generation(case).unwrap_or(0));
     let name = listed.name.clone();
     Some(Tombstone { name, node_id: id, machine_id, keeps_key, lives_alone })
 }
 
-/// The old machine has that number in the file on its disk: two nodes under one number, and whoever comes
-/// second is rejected, or the first one loses its links (corosync.md 9.2).
-pub(super) fn removed_ids_are_not_reused(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    let buried: BTreeSet<NodeId> = case.observed.tombstones().map(|t| t.node_id).collect();
-    let known = case.parent.as_ref().map(Text::ids).unwrap_or_default();
+/// Prevents two nodes with the same ID. The removed machine still has its ID on disk. If it
+/// returns, either the second node is rejected or the first loses its links (corosync.md 9.2).
+pub(super) fn check_node_ids_not_reused(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    let removed: BTreeSet<NodeId> = case.observed.tombstones().map(|t| t.node_id).collect();
+    let known = case.parent.as_ref().map(ParsedConfig::ids).unwrap_or_default();
     for step in &case.steps {
         let listed = step.config.ids();
-        if let Some(node) = listed.difference(&known).find(|id| buried.contains(id)) {
+        if let Some(node) = listed.difference(&known).find(|id| removed.contains(id)) {
             return Err(Refusal::NodeIdBuried { stage: step.number, node: *node });
         }
     }
     Ok(())
 }
 
-/// The members that saw a node leave may leave themselves, one after the other. If those who join were not
-/// told, the last such member would take the knowledge along: the node's id would be free again, and its old
-/// machine would count as a new one.
-pub(super) fn joiners_receive_tombstones(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents tombstones from being lost as members are replaced one by one. A removed node's ID
+/// would then be reused, and its old machine would be treated as a new one.
+pub(super) fn check_joiners_get_tombstones(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let members = authkey::members(case);
     let known: BTreeSet<&Tombstone> = members.values().flat_map(|view| &view.tombstones).collect();
     for step in &case.steps {
@@ -226,26 +231,28 @@ pub(super) fn joiners_receive_tombstones(case: &GuardInput<'_>) -> Result<(), Re
     Ok(())
 }
 
-/// The folder of a member holds its certificates and the configuration of its guests: what is moved away
-/// under it stops its web interface, and its guests are nobody's.
-pub(super) fn only_removed_nodes_are_cleaned_up(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    let mut buried: BTreeSet<&Tombstone> = case.observed.tombstones().collect();
+/// Prevents a member from losing its web interface and its guests. Its directory in /etc/pve
+/// contains its certificates and guest configurations, so it must not be archived.
+pub(super) fn check_node_file_cleanup(case: &GuardInput<'_>) -> Result<(), Refusal> {
+    let mut removed: BTreeSet<&Tombstone> = case.observed.tombstones().collect();
     for step in &case.steps {
         for action in step.stage.actions.values().flatten() {
             let Action::Sweep(gone) = action else { continue };
-            let mut texts = step.before.iter().chain(step.texts());
-            let lists = |text: &Text| text.config.nodes.iter().any(|node| node.name == gone.name);
-            // Whether its key may still ask is as it is planned.
-            let is_it = |buried: &&Tombstone| {
-                **buried == Tombstone { keeps_key: buried.keeps_key, ..gone.clone() }
+            let mut configs = step.before.iter().chain(step.configs());
+            let lists = |parsed: &ParsedConfig| {
+                parsed.config.nodes.iter().any(|node| node.name == gone.name)
             };
-            if texts.any(lists) || !buried.iter().any(is_it) {
+            // Ignore `keeps_key`: the planner decides whether the node's key is still accepted.
+            let is_same_node = |removed: &&Tombstone| {
+                **removed == Tombstone { keeps_key: removed.keeps_key, ..gone.clone() }
+            };
+            if configs.any(lists) || !removed.iter().any(is_same_node) {
                 let node = gone.name.clone();
                 return Err(Refusal::SweepsMember { stage: step.number, node });
             }
         }
         let of_step = step.stage.actions.values().flatten();
-        buried.extend(of_step.filter_map(|action| match action {
+        removed.extend(of_step.filter_map(|action| match action {
             Action::Bury(gone) => Some(gone),
             _other => None,
         }));

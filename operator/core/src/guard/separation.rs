@@ -1,4 +1,4 @@
-//! Guards on hosts that go on alone.
+//! Guards on hosts that leave the cluster and become standalone.
 
 use std::collections::BTreeSet;
 
@@ -8,16 +8,15 @@ use crate::change::Action;
 use crate::ids::HostName;
 use crate::observed::HostView;
 
-/// No lock of Proxmox VE reaches from one cluster to another: two of them on one storage start one disk twice
-/// and give two guests one id (duties.md G31). The last host of a cluster shares with nobody.
-pub(super) fn separation_shares_only_declared_storage(
-    case: &GuardInput<'_>,
-) -> Result<(), Refusal> {
+/// Prevents data corruption on shared storage. Proxmox VE's locks do not work across clusters, so
+/// two clusters can use one disk twice or give two guests one ID (duties.md G31). The last host of
+/// a cluster shares nothing.
+pub(super) fn check_shared_storages(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
-        for (host, said) in separating(step) {
+        for (host, declared) in separating(step) {
             let known = case.observed.hosts.get(host).and_then(HostView::inventory);
             let mut unsaid =
-                known.into_iter().flat_map(|known| known.shared_storages.difference(said));
+                known.into_iter().flat_map(|known| known.shared_storages.difference(declared));
             if let Some(storage) = unsaid.next() {
                 let (host, storage) = (host.clone(), storage.clone());
                 return Err(Refusal::StorageShared { stage: step.number, host, storage });
@@ -43,22 +42,23 @@ fn separating<'s>(
     })
 }
 
-/// Whether a host goes on alone, and may then share exactly these storages; `None`: it does not, and puts away
-/// what it has, which with guests of its own would be the loss of them.
-pub(super) fn is_as_said(
+/// Whether an action matches how the host is meant to leave. `declared` is the action's set of
+/// shared storages. `None` means that the action archives the host's database, which would lose any
+/// guests.
+pub(super) fn matches_declaration(
     case: &GuardInput<'_>,
     host: &HostName,
-    said: Option<&BTreeSet<String>>,
+    declared: Option<&BTreeSet<String>>,
 ) -> bool {
-    match (case.separates(host), said) {
+    match (case.separates(host), declared) {
         (None, None) => true,
-        (Some(accepted), Some(said)) => accepted == *said,
+        (Some(accepted), Some(declared)) => accepted == *declared,
         (None, Some(_)) | (Some(_), None) => false,
     }
 }
 
-/// Whether a stage lists this host and nobody else, in a cluster that is to end.
-pub(super) fn is_the_last(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
+/// Whether the cluster is being dissolved and this host is the only one in the stage's nodelist.
+pub(super) fn is_last_node(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> bool {
     let [node] = step.config.config.nodes.as_slice() else { return false };
     case.desired.dissolves && case.node(&node.name).is_some_and(|node| node.host == *host)
 }

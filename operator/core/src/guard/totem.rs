@@ -1,20 +1,21 @@
-//! Guards on the keys of totem: encryption, the token timeout and what follows from it.
+//! Guards on totem settings: encryption, the token timeout and the ping times derived from it.
 
-use super::input::{GuardInput, Step, Text};
+use super::input::{GuardInput, ParsedConfig, Step};
 use super::refusal::Refusal;
 use crate::change::Probe;
 use crate::conf::derived_pings;
 use crate::ids::LinkNumber;
 
-/// A reload applies crypto keys that vanish from a text: a cluster then goes on in the clear, with exit
-/// code 0 and quorate (corosync.md 5.6). So what encrypts stays, or becomes exactly what the spec says.
-pub(super) fn encryption_is_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents an unnoticed switch to unencrypted traffic. If the crypto keys vanish from the file, a
+/// reload disables encryption and reports success (corosync.md 5.6). Encryption may change only to
+/// what the spec says.
+pub(super) fn check_encryption_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
         let (old, new) = (before.config.crypto(), step.config.config.crypto());
-        let wanted = case.desired.totem;
-        let wanted = wanted.cipher == Some(new.cipher) && wanted.hash == Some(new.hash);
-        if new != old && !wanted {
+        let desired = case.desired.totem;
+        let desired = desired.cipher == Some(new.cipher) && desired.hash == Some(new.hash);
+        if new != old && !desired {
             let (cipher, hash) = (new.cipher, new.hash);
             return Err(Refusal::CryptoMoves { stage: step.number, cipher, hash });
         }
@@ -22,10 +23,11 @@ pub(super) fn encryption_is_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// corosync counts the nodes for the token timeout by their `ring0_addr`: without link 0 a cluster of 32
-/// falls from 22.5 s to 3 s (corosync.md 6.2), and every short stall from then on throws nodes out. A
-/// timeout shrinks only where the spec sets it, and never by the loss of link 0.
-pub(super) fn token_is_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents short stalls from evicting nodes. corosync scales the token timeout by the number of
+/// nodes with a `ring0_addr`, so without link 0 it drops from 22.5 s to 3 s for 32 nodes
+/// (corosync.md 6.2). The timeout may shrink only if the spec sets it, and never through the
+/// removal of link 0.
+pub(super) fn check_token_timeout_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let totem = case.desired.totem;
     let managed = totem.token_millis.is_some() || totem.token_coefficient_millis.is_some();
     for step in &case.steps {
@@ -41,10 +43,11 @@ pub(super) fn token_is_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// corosync computes ping times from the token timeout one reload late (corosync.md 5.4). After a
-/// shorter timeout alone a link would be found dead only when the token is lost already: a broken
-/// cable costs a membership change instead of nothing. So another reload follows, and proves them.
-pub(super) fn pings_follow_the_token(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a broken cable from causing a membership change. corosync derives the ping times from
+/// the token timeout one reload late (corosync.md 5.4). With a shorter timeout and the old ping
+/// times, the token is lost before the link is found dead. A second reload must therefore follow
+/// and probe the ping times.
+pub(super) fn check_ping_times_updated(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for (at, step) in case.steps.iter().enumerate() {
         let Some(before) = &step.before else { continue };
         let same_nodes = before.ids() == step.config.ids();
@@ -66,10 +69,10 @@ fn proves_pings(step: &Step<'_>) -> bool {
     })
 }
 
-fn token(text: &Text) -> u32 {
-    text.config.token_in_force_millis()
+fn token(parsed: &ParsedConfig) -> u32 {
+    parsed.config.token_in_force_millis()
 }
 
-fn counts_nodes(text: &Text) -> bool {
-    text.config.has_link(LinkNumber::ZERO)
+fn counts_nodes(parsed: &ParsedConfig) -> bool {
+    parsed.config.has_link(LinkNumber::ZERO)
 }

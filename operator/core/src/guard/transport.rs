@@ -1,4 +1,4 @@
-//! Guards on the transport: what runs on udp or udpu, and what everybody stops for.
+//! Guards on the udp and udpu transports and on full restarts.
 
 use super::input::{GuardInput, Step};
 use super::refusal::Refusal;
@@ -6,14 +6,14 @@ use crate::change::{Action, Course};
 use crate::conf::{Config, IP_VERSION, TRANSPORT, changed_values};
 use crate::ids::NodeId;
 
-/// On udp and udpu a reload proves nothing: there is no table of links, and what their daemons do with a change
-/// of nodes or votes was never measured. With a link more in the file no daemon starts again (corosync.md 11).
-/// So an outage is all that happens to a cluster that is not on knet, and HA is disarmed for it.
-pub(super) fn old_ones_only_move(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents unverifiable changes on udp and udpu. These transports report no link status, and their
+/// handling of node or vote changes is untested. With a second link, corosync no longer starts
+/// (corosync.md 11). Only a full restart is allowed there, with HA disarmed around it.
+pub(super) fn check_legacy_transport(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
-        let before = step.before.iter().map(|text| &text.config);
-        let mut texts = before.chain([&step.config.config]);
-        let old = texts.any(|config| !config.transport().is_knet()) || runs_old(case, step);
+        let before = step.before.iter().map(|parsed| &parsed.config);
+        let mut configs = before.chain([&step.config.config]);
+        let old = configs.any(|config| !config.transport().is_knet()) || runs_old(case, step);
         let around = |action: &Action| matches!(action, Action::DisarmHa {} | Action::ArmHa {});
         let fits = match step.stage.course {
             Course::Outage => true,
@@ -27,28 +27,28 @@ pub(super) fn old_ones_only_move(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Whether a member was started on another transport than knet, and has not been stopped since.
+/// Whether a member was started with a transport other than knet and has not restarted since.
 fn runs_old(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     let earlier = &case.steps[..step.number - 1];
     let stopped = earlier.iter().any(|step| step.stage.course == Course::Outage);
     !stopped && step.running.iter().any(|id| runs_other(case, step, *id, (TRANSPORT, "knet")))
 }
 
-/// Whether a member is known to have been started with another value.
+/// Whether a member is known to have been started with a different value.
 fn runs_other(
     case: &GuardInput<'_>,
     step: &Step<'_>,
     id: NodeId,
-    (key, wanted): (&str, &str),
+    (key, expected): (&str, &str),
 ) -> bool {
     let node = step.config.config.node(id).and_then(|node| case.node(&node.name));
     let started = node.and_then(|node| case.view(node)?.started_with.get(key));
-    started.is_some_and(|started| started != wanted)
+    started.is_some_and(|started| started != expected)
 }
 
-/// A transport that nobody asked for would take encryption or a link from the cluster, or move it to where its
-/// network does not carry.
-pub(super) fn moves_are_asked_for(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents an unrequested transport, which could drop encryption or a link, or not work on this
+/// network.
+pub(super) fn check_transport_matches_spec(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let (Some(before), to) = (&step.before, step.config.config.transport()) else { continue };
         if before.config.transport() != to && case.desired.totem.transport != Some(to) {
@@ -58,11 +58,13 @@ pub(super) fn moves_are_asked_for(case: &GuardInput<'_>) -> Result<(), Refusal> 
     Ok(())
 }
 
-/// A reload keeps the old transport and the old IP version and says so in the log alone (corosync.md 5.6); a host
-/// that is restarted with another one is alone, or may look for its peers at other addresses than theirs. So
-/// everybody stops for it. Everybody stops for nothing else: each outage is one more during which a second fault
-/// is not survived.
-pub(super) fn stops_are_right(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a host from being isolated at its next restart. A reload keeps the old transport and IP
+/// version, and only logs that (corosync.md 5.6). A host that restarts with the new value may not
+/// find its peers, so all hosts must restart together.
+///
+/// Also refuses a full restart for anything else, because the cluster cannot survive a second fault
+/// during one.
+pub(super) fn check_full_restarts(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = step.before.as_ref().filter(|_| step.writes()) else { continue };
         let (stage, old, new) = (step.number, &before.config, &step.config.config);
@@ -74,8 +76,9 @@ pub(super) fn stops_are_right(case: &GuardInput<'_>) -> Result<(), Refusal> {
             continue;
         }
         let (version, transport) = (new.ip_version().to_string(), new.transport().to_string());
-        let wanted = [(IP_VERSION, version.as_str()), (TRANSPORT, transport.as_str())];
-        let others = |id: &NodeId| wanted.iter().any(|wanted| runs_other(case, step, *id, *wanted));
+        let expected = [(IP_VERSION, version.as_str()), (TRANSPORT, transport.as_str())];
+        let others =
+            |id: &NodeId| expected.iter().any(|expected| runs_other(case, step, *id, *expected));
         let is_needed = moves || step.running.iter().any(others);
         if !is_needed || changes_more(old, new) {
             return Err(Refusal::OutageNotNeeded { stage });
@@ -84,8 +87,8 @@ pub(super) fn stops_are_right(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Whether two texts differ in more than what an outage is for. With the transport come and go its encryption,
-/// and what only one of the two has of a link.
+/// Whether two configurations differ in more than the transport and the IP version. A transport
+/// change may include encryption and the link settings that only one transport has.
 fn changes_more(old: &Config, new: &Config) -> bool {
     const VERSION: &str = "totem.config_version";
     const CRYPTO: [&str; 2] = ["totem.crypto_cipher", "totem.crypto_hash"];

@@ -1,62 +1,66 @@
-//! Guards on quorum: nobody that stays loses it, and no two parts can both have it.
+//! Guards on quorum: the remaining members keep it, and two partitions never both have it.
 
 use std::collections::BTreeSet;
 
-use super::input::{GuardInput, Step, Text};
+use super::input::{GuardInput, ParsedConfig, Step};
 use super::qdevice::is_removed_with_dead_nodes;
 use super::refusal::Refusal;
 use crate::change::Course;
 use crate::ids::NodeId;
 use crate::quorum::{expected, is_quorate, majorities_meet};
 
-/// A QDevice, `two_node` or `expected_votes` changes what a majority is. Counting the nodelist alone
-/// would release a stage that makes the whole cluster read-only.
-pub(super) fn arithmetic_is_known(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents a read-only cluster caused by miscounted votes. A QDevice, `two_node` or
+/// `expected_votes` changes the majority, so counting the nodelist is not enough.
+pub(super) fn check_quorum_options(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
         let known = is_plain(before) && is_plain(&step.config);
         let moves = before.votes() != step.config.votes();
-        if rules_go_with_the_dead(case, step, before) {
+        if drops_options_with_dead_nodes(case, step, before) {
             continue;
         }
         let redefined = !is_same_but_device(before, &step.config);
-        let goes = matches!(step.stage.course, Course::Restart | Course::Outage);
-        let goes = goes || !step.stops.is_empty();
-        if redefined || (moves || goes) && !known && !is_removed_with_dead_nodes(case, step) {
+        let stops_a_node = matches!(step.stage.course, Course::Restart | Course::Outage);
+        let stops_a_node = stops_a_node || !step.stops.is_empty();
+        if redefined || (moves || stops_a_node) && !known && !is_removed_with_dead_nodes(case, step)
+        {
             return Err(Refusal::ArithmeticUnknown { stage: step.number });
         }
     }
     Ok(())
 }
 
-/// Whether a stage takes off the dead and, with them, all that gave anybody else than a majority of the nodes quorum.
-/// Those who are left have been given it before, in a recovery, or are the other one of two with `two_node`: quorate by
-/// its own vote under both texts.
-fn rules_go_with_the_dead(case: &GuardInput<'_>, step: &Step<'_>, before: &Text) -> bool {
+/// Whether a stage removes dead nodes together with all special quorum options. The survivors must
+/// already be quorate, either through a recovery or as the last node of a `two_node` cluster. That
+/// node's own vote is enough under both configurations.
+fn drops_options_with_dead_nodes(
+    case: &GuardInput<'_>,
+    step: &Step<'_>,
+    before: &ParsedConfig,
+) -> bool {
     let dropped = step.dropped();
     let is_pair = before.config.nodes.len() == 2;
-    let is_widow = is_pair && before.has_only(&[b"two_node"]) && step.staying().len() == 1;
+    let is_sole_survivor = is_pair && before.has_only(&[b"two_node"]) && step.staying().len() == 1;
     let known: &[&[u8]] = if is_pair { &[b"device", b"two_node"] } else { &[b"device"] };
     is_plain(&step.config)
         && !dropped.is_empty()
         && dropped.iter().all(|id| case.is_dead(*id))
-        && (is_widow || case.recovers() && before.has_only(known))
+        && (is_sole_survivor || case.recovers() && before.has_only(known))
 }
 
-/// From the write that lists a joiner until it is up, its votes are expected and missing: a founder with one
-/// of two votes is read-only, and with the watchdog armed it is reset (pmxcfs.md 4). The same happens to the
-/// other one of two nodes while corosync restarts on one, and to the remaining members once a leaving one has
-/// stopped. So the running nodes have to hold the majority under the stage's text and under the one that
-/// undoes it.
-pub(super) fn margin_is_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
+/// Prevents the loss of quorum while a node joins, restarts or leaves. That node's votes are
+/// expected but missing. A first node with one of two votes would be read-only, and an armed
+/// watchdog would reset it (pmxcfs.md 4). The running nodes must therefore have a majority under
+/// both the stage's configuration and its rollback configuration.
+pub(super) fn check_quorum_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
-        for text in step.texts() {
+        for text in step.configs() {
             let (votes, up) = (text.votes(), up(step, text));
             let counted = votes.iter().filter(|(id, _)| up.contains(id));
             let present = counted.map(|(_, votes)| u64::from(*votes)).sum();
             let expected = expected(&votes);
-            // With options of its own the votes do not move: the members have the quorum they had. Those who have
-            // lost it cannot lose it (see `recovery`).
+            // With special quorum options the votes do not change, so the members keep their
+            // quorum. Before a recovery there is no quorum to lose (see `recovery`).
             if is_plain(text) && !case.is_before_recovery(text) && !is_quorate(present, expected) {
                 return Err(Refusal::NotQuorate { stage: step.number, present, expected });
             }
@@ -65,8 +69,8 @@ pub(super) fn margin_is_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The nodes that are up while the stage runs. A first node is up as soon as there is a cluster.
-pub(super) fn up(step: &Step<'_>, text: &Text) -> BTreeSet<NodeId> {
+/// Returns the nodes that are up during the stage. The first node of a new cluster counts as up.
+pub(super) fn up(step: &Step<'_>, text: &ParsedConfig) -> BTreeSet<NodeId> {
     match step.before {
         Some(_) => step.staying(),
         None if text.config.nodes.len() == 1 => text.ids(),
@@ -74,38 +78,38 @@ pub(super) fn up(step: &Step<'_>, text: &Text) -> BTreeSet<NodeId> {
     }
 }
 
-/// Whether two texts agree in what a majority is, whatever votes besides the nodes. A device comes and goes only
-/// where nothing else is said.
-fn is_same_but_device(before: &Text, after: &Text) -> bool {
+/// Whether two configurations have the same quorum settings, apart from the QDevice. The QDevice
+/// may differ only if neither has other quorum options.
+fn is_same_but_device(before: &ParsedConfig, after: &ParsedConfig) -> bool {
     let [old, new] = [before, after].map(|text| {
         let mut quorum = text.config.quorum.clone();
         (quorum.device.take(), quorum)
     });
-    let says_more = |text: &Text| !text.has_only(&[b"device"]);
-    old.1 == new.1 && (old.0 == new.0 || !says_more(before) && !says_more(after))
+    let has_other_options = |text: &ParsedConfig| !text.has_only(&[b"device"]);
+    old.1 == new.1 && (old.0 == new.0 || !has_other_options(before) && !has_other_options(after))
 }
 
-/// Whether the text's `quorum` section names the provider and nothing else.
-fn is_plain(text: &Text) -> bool {
+/// Whether the `quorum` section contains only `provider`.
+fn is_plain(text: &ParsedConfig) -> bool {
     text.has_only(&[])
 }
 
-/// While a text spreads, some hosts count by the old list and some by the new one. With two votes
-/// moved at once both halves of a partition can be quorate at the same time: a split brain
+/// Prevents a split brain while a new file propagates. Some hosts then count by the old nodelist
+/// and some by the new one. If two votes change at once, two partitions can both be quorate
 /// (corosync.md 9.2).
-pub(super) fn move_by_one(case: &GuardInput<'_>) -> Result<(), Refusal> {
+pub(super) fn check_majorities_overlap(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let moves = |step: &&Step<'_>| step.writes() || step.stage.course == Course::Start;
     for step in case.steps.iter().filter(moves) {
         let Some(before) = &step.before else { continue };
-        // What the dead could do with their votes is what a person was asked about.
-        let of = |text: &Text| {
+        // Ignore dead nodes in a recovery: the administrator has confirmed that they are off.
+        let live_votes = |text: &ParsedConfig| {
             let mut votes = text.votes();
             votes.retain(|id, _| !(case.recovers() && case.stopped.contains(id)));
             votes
         };
-        let new = of(&step.config);
-        let back = step.back.as_ref().map(of);
-        let safe = majorities_meet(&of(before), &new)
+        let new = live_votes(&step.config);
+        let back = step.back.as_ref().map(live_votes);
+        let safe = majorities_meet(&live_votes(before), &new)
             && back.is_none_or(|back| majorities_meet(&new, &back));
         if !safe {
             return Err(Refusal::VotesMoveTooFar { stage: step.number });

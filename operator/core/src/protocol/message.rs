@@ -1,60 +1,61 @@
-//! What the hosts tell each other, and what each writes into its ledger.
+//! The messages between hosts, and the record that each host writes to its ledger.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{ChangeNumber, Fingerprint, NodeId};
 
-/// How far one host is with one attempt at one stage. It is persisted before anybody else sees it.
+/// One host's progress in one attempt at a stage. It is persisted before it is sent.
 ///
-/// `GaveUp` and `Going` answer "shall the stage begin?", `Sealed` and `RollingBack` answer "shall it
-/// stay?". Each is a vote: a host casts one of each pair and changes it only when the count is over.
+/// `Going` and `GaveUp` are the votes on starting. `Sealed` and `RollingBack` are the votes on
+/// committing. A host casts one vote of each pair, and changes it only after the decision.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Phase {
-    /// Ready to begin.
+    /// The checks passed, and the host is ready to start.
     Prepared {
-        /// /etc/pve took writes when the checks ran. Fixed here, since it decides who writes.
+        /// Whether /etc/pve was writable during the checks. It never changes, because it selects
+        /// the writer.
         writable: bool,
     },
-    /// Vote: do not begin.
+    /// A vote to abort before the start.
     GaveUp {
-        /// Why, one sentence.
+        /// The reason.
         sentence: String,
     },
-    /// Vote: begin. The deadline runs on this host's clock.
+    /// A vote to start. The deadline now runs on this host's clock.
     Going,
-    /// Everything that must hold held here once. Never withdrawn.
+    /// All probes have passed once on this host. This is never withdrawn.
     Holds,
-    /// Vote: stays. All hosts have said that it holds.
+    /// A vote to commit. All hosts have reported that their probes passed.
     Sealed,
-    /// Vote: undo. The writer says so only while it has no write in flight.
+    /// A vote to roll back. The writer casts it only while it has no write in flight.
     RollingBack {
-        /// Why, one sentence.
+        /// The reason.
         sentence: String,
     },
-    /// Outcome: nothing was written and nothing will be. One host whose checks failed says so by
-    /// itself: nobody votes to begin before everybody is prepared.
+    /// Outcome: aborted, with nothing written. A host whose checks failed decides this alone,
+    /// because no host votes to start until all are prepared.
     Unwritten {
-        /// Why, one sentence.
+        /// The reason.
         sentence: String,
     },
-    /// Outcome: in force for good.
+    /// Outcome: committed.
     Confirmed,
-    /// Outcome: undone, and the old content seen in force here.
+    /// Outcome: rolled back, and this host has seen the old content restored.
     RolledBack {
-        /// Why, one sentence.
+        /// The reason.
         sentence: String,
     },
-    /// Outcome: neither in force nor undone, for example because somebody else changed the file
-    /// meanwhile.
+    /// Outcome: neither committed nor rolled back, for example because the file was edited
+    /// manually.
     Failed {
-        /// Why, one sentence.
+        /// The reason.
         sentence: String,
     },
 }
 
 impl Phase {
-    /// Whether this is an outcome, after which nothing follows.
+    /// Whether this phase is final.
     #[must_use]
     pub const fn is_outcome(&self) -> bool {
         match self {
@@ -71,7 +72,7 @@ impl Phase {
         }
     }
 
-    /// Why, where a reason belongs to the phase; else empty.
+    /// Returns the reason, or an empty string if the phase has none.
     #[must_use]
     pub fn sentence(&self) -> &str {
         match self {
@@ -87,47 +88,48 @@ impl Phase {
     }
 }
 
-/// One of the two authkeys of a stage that exchanges them.
+/// One of the two authkeys in a rotation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Key {
-    /// The one in force before the stage.
+    /// The key that was active before the stage.
     Old,
-    /// The one that was laid beside it.
+    /// The staged key.
     New,
 }
 
-/// The two authkeys of a stage that exchanges them, as one host has them.
+/// One host's authkeys in a rotation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Keys {
-    /// The one in force before the stage.
+    /// The key that was active before the stage.
     pub old: Fingerprint,
-    /// The one that was laid beside it.
+    /// The staged key.
     pub new: Fingerprint,
-    /// The one that lies where corosync reads it at its next start or reload; absent: none of the two.
+    /// The installed key, which corosync reads at its next start or reload. `None` if it is
+    /// neither.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lies: Option<Key>,
 }
 
-/// What a host says of the authkeys.
+/// A host's report on its authkeys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AuthkeyState {
-    /// The key in force before the stage.
+    /// The key that was active before the stage.
     pub old: Fingerprint,
-    /// The key that was laid beside it.
+    /// The staged key.
     pub new: Fingerprint,
-    /// The one that lies where corosync reads it; absent while that is about to change, or not known.
+    /// The installed key. `None` while it is changing or unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lies: Option<Key>,
-    /// The key that all hosts are to lay now. The sender holds Proxmox VE's lock on corosync.conf, so
-    /// that nobody who respects the lock makes the daemons read their keys meanwhile. Or it has an
-    /// outcome, and reloads when all say that the key lies.
+    /// The key that all hosts should install now. The sender has Proxmox VE's lock on
+    /// corosync.conf, which keeps other writers from triggering a reload. Alternatively, the sender
+    /// has an outcome and reloads once all hosts report this key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub asks: Option<Key>,
 }
 
-/// Which attempt at which stage a message or a ledger entry belongs to.
+/// Identifies the attempt that a message or a ledger entry belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Attempt {
@@ -139,33 +141,33 @@ pub struct Attempt {
     pub attempt: u32,
 }
 
-/// One host's whole state in an attempt. Repeating it changes nothing.
+/// One host's complete state in an attempt. Messages are idempotent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Message {
-    /// What it is about.
+    /// The attempt.
     pub attempt: Attempt,
-    /// Who says it. The receiver drops a message whose sender in the process group is another.
+    /// The sender. The receiver drops the message if the process group reports a different sender.
     pub from: NodeId,
-    /// How far that host is.
+    /// The sender's phase.
     pub phase: Phase,
-    /// /etc/pve takes writes there at this moment.
+    /// Whether the sender can currently write to /etc/pve.
     pub writable: bool,
-    /// Who writes, once the sender knows; the same for everybody.
+    /// The writer, once the sender knows it. All hosts agree on it.
     pub writer: Option<NodeId>,
-    /// Undoing must put the back text over the parent too: a write of the sender may be under way,
-    /// or its own disk holds the back text already.
+    /// Whether a rollback must overwrite the parent too. This is set if the sender may have a write
+    /// in flight, or has already restored its local disk.
     pub over_parent: bool,
-    /// In a stage that exchanges the authkey.
+    /// The sender's authkeys, in a rotation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<AuthkeyState>,
-    /// What did not hold there at the last look, in words. It decides nothing: whoever undoes the stage quotes it.
+    /// The sender's last probe failure. It is only quoted in the reason for a rollback.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unheld: Option<String>,
 }
 
 impl Message {
-    /// The word of a host that has no more to say than how far it is.
+    /// Creates a message that carries only a phase.
     #[must_use]
     pub const fn bare(attempt: Attempt, from: NodeId, phase: Phase) -> Self {
         let (writable, over_parent) = (false, false);
@@ -173,20 +175,20 @@ impl Message {
     }
 }
 
-/// What goes into the ledger, fsynced before the next effect is carried out.
+/// The ledger's record of an attempt. It is fsynced before the next effect runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Record {
-    /// How far this host is.
+    /// This host's phase.
     pub phase: Phase,
-    /// Milliseconds from now to the deadline; `None` before it runs. The ledger keeps it as boot
-    /// clock and boot id, and gives 0 back after a reboot.
+    /// Milliseconds until the deadline, or `None` before the start. The ledger stores it with the
+    /// boot clock and boot ID, and returns 0 after a reboot.
     pub remaining_ms: Option<u64>,
-    /// Who writes, once known.
+    /// The writer, once known.
     pub writer: Option<NodeId>,
-    /// The back text was put on the own disk, or was about to be.
+    /// Whether the rollback configuration was written to the local disk, or was about to be.
     pub restored: bool,
-    /// In a stage for which everybody stops: all went, so this host stopped, or was about to.
+    /// In a full restart: all hosts voted to start, so this host stopped corosync or was about to.
     #[serde(default)]
     pub stopped: bool,
 }

@@ -1,124 +1,136 @@
-//! How the hosts of a cluster agree on one stage, with no control plane.
+//! The protocol by which the hosts of a cluster agree on one stage without the control plane.
 //!
-//! Owns the [`Machine`], which is one host in one [`Attempt`]: what it says to the others and what it
-//! has the host do. Never reads a clock, a file or the network: events come in, effects go out. `Local`
-//! stages need no machine.
+//! A [`Machine`] is the state machine of one host in one [`Attempt`]. It does no I/O and reads no
+//! clock: it consumes [`Event`]s and returns [`Effect`]s. `Local` stages need no machine.
 //!
-//! # Why votes
+//! # Voting
 //!
-//! corosync delivers messages in the same order to all members, but not safely: a host may be cut off
-//! just after it received a message that no other host got, and still believe itself quorate. The
-//! quorum service and the process group are also two connections without a common order, so "quorate at
-//! delivery" is not the same moment on every host. A decision can therefore not rest on delivery alone.
+//! corosync delivers messages to all members in the same order, but without safe delivery. A host
+//! may receive a message that no other host gets, be cut off, and still believe that it is quorate.
+//! The quorum service and the process group are also separate connections with no common order, so
+//! "quorate at delivery" is a different moment on each host. Delivery alone therefore cannot decide
+//! anything.
 //!
-//! So the hosts in `group` (n of them) vote on both questions of a stage:
+//! Instead, the n hosts in `group` vote on two questions:
 //!
-//! | question | yes | decided with | no | decided with |
+//! | Question | Yes | Needs | No | Needs |
 //! |---|---|---|---|---|
-//! | does it begin? | `Going` | more than n/2 | `GaveUp` | n/2 or more, or one host that never prepared |
-//! | does it stay? | `Sealed` | more than n/2 | `RollingBack` | n/2 or more |
+//! | Start? | `Going` | more than n/2 | `GaveUp` | n/2 or more, or one host's failed checks |
+//! | Commit? | `Sealed` | more than n/2 | `RollingBack` | n/2 or more |
 //!
-//! A host persists its vote before it sends it, and changes it only once the question is decided. Yes
-//! and no can therefore never both be decided, whatever is lost, cut off, reordered or restarted. Once
-//! all have voted, one of them is decided (a tie is a no). Since all hosts see the messages in one
-//! order, they cast the same vote in all but rare cases, and the second round costs a millisecond
-//! (corosync.md 7.1).
+//! A host persists its vote before sending it, and changes it only after the question is decided.
+//! Yes and no can therefore never both win, despite lost or reordered messages, partitions and
+//! restarts. Once all hosts have voted, one side has won, because a tie counts as no. All hosts see
+//! messages in the same order, so they nearly always vote alike. The second round costs about a
+//! millisecond (corosync.md 7.1).
 //!
-//! A host whose checks fail decides alone: nobody votes `Going` before everybody is prepared, and this
-//! host never is.
+//! A host whose checks fail aborts the stage on its own. This is safe because no host votes `Going`
+//! until all are prepared.
 //!
-//! Every quorate partition holds n/2 hosts or more, also with one lent vote, or with one device vote on
-//! an even number of hosts. So it can decide to undo, unless some of its hosts have voted otherwise:
-//! then it waits for the others. Two more have to wait like that: the last survivor with a
-//! last-man-standing device, and a partition that is quorate only by the vote of the joining host, or of
-//! a host that was away and came back while the stage ran without it. Once most of the voters are declared
-//! dead, the control plane ends that wait ([`Event::GivenUp`]).
+//! Every quorate partition has at least n/2 hosts, even with one temporary extra vote, or with one
+//! QDevice vote and an even number of hosts. It can therefore decide to roll back. It must wait for
+//! the other hosts only in these cases:
 //!
-//! Both questions may end in no: of two hosts, one voted to begin and the other gave up. The first then
-//! reports "rolled back" and the other "refused"; both mean that the stage is not in force.
+//! - Some of its hosts have already voted to commit.
+//! - It is the last survivor with a last-man-standing QDevice.
+//! - It is quorate only through the joiner, or through an away host that returned during the stage.
 //!
-//! A host without an outcome repeats its state every two seconds, and a host with an outcome answers it.
-//! The process group reports a quick restart as a change of its members, but that report can be lost
-//! with the ring in which it happened.
+//! Once most voters are declared dead, the control plane ends the wait ([`Event::GivenUp`]).
 //!
-//! # Who writes
+//! Both questions can end in no, for example if one of two hosts voted to start and the other to
+//! abort. The first reports "rolled back" and the second "refused". Both mean that the stage is not
+//! applied.
 //!
-//! The writer is the host with the lowest id whose `Prepared` said writable. Everybody has these
-//! messages before anybody votes to begin, and they never change, so there is one writer per attempt
-//! and no successor. It writes only when the vote to begin is won, and votes to undo only with no write
-//! in flight.
+//! A host without an outcome repeats its state every two seconds, and hosts with an outcome reply.
+//! The repetition is needed because the process group's report of a quick agent restart can be lost
+//! in a ring change.
 //!
-//! Once the writer has tried to write, or as long as it is silent (crashed, cut off), the back text is
-//! written over the parent as well: an error does not tell whether the rename happened, and a host that
-//! sees "parent" may have an old view. The higher version of the back text then fences a late rename:
-//! inside the lock a writer compares the file with its parent.
+//! # The writer
 //!
-//! # Who is away on purpose
+//! The writer is the host with the lowest ID that reported a writable /etc/pve in `Prepared`. These
+//! messages never change and precede every vote to start, so each attempt has one writer and no
+//! successor. It writes only after the vote to start is won. It votes to roll back only while it
+//! has no write in flight.
 //!
-//! In a `Start` stage a host joins; in a `Restart` stage a member stops and comes back. Neither votes, because
-//! the group has to be able to decide without it. A joiner acts by itself. A restarting member prepares with
-//! the group, which does not begin without it, and stops only when the vote to begin is won: it hears nothing
-//! while it is away, and a group that gave up meanwhile would be one host short for nothing. Its absence does
-//! not count as a loss. If it does not hold in time, both sides go back to the same text.
+//! If the writer has tried to write, or is unreachable, the rollback configuration is written even
+//! over the parent (the configuration before the stage). An error does not show whether the rename
+//! happened, and a host that sees the parent may have a stale view. The rollback's higher version
+//! then fences a late write, because a writer compares the file with the parent under the lock.
 //!
-//! A joiner that held and was then cut off stays as it is, because its `Holds` may have been the last one
-//! missing. If the members kept the stage, they list the joiner, and it learns the outcome when it is back. If
-//! they undid the stage, they no longer list the joiner, and their daemons never hear it again, so the control
-//! plane passes the outcome on. The joiner then gives up, but only if it has no quorum ten seconds after the
-//! deadline: a joiner that hears the others needs nobody else.
+//! # Joining and restarting hosts
+//!
+//! In a `Start` stage a host joins. In a `Restart` stage a member stops and returns. Neither votes,
+//! because the group must be able to decide without it. A joiner acts on its own. A restarting
+//! member prepares with the group, which waits for it, and stops only after the vote to start is
+//! won. It receives nothing while it is down, so it would otherwise miss an abort and stop for
+//! nothing. Its absence does not count as a lost member. If its probes do not pass in time, both
+//! sides roll back to the same configuration.
+//!
+//! A joiner that is cut off after its probes passed waits, because its `Holds` may have been the
+//! last one that the group needed. If the members committed, they list the joiner, and it learns
+//! the outcome when it reconnects. If they rolled back, they no longer list it and cannot reach it,
+//! so the control plane relays the outcome. The joiner then rolls back, but only if it has no
+//! quorum ten seconds after the deadline. With quorum, it learns the outcome from the members.
 //!
 //! # Without quorum
 //!
-//! Ten seconds after the deadline, a host without quorum votes to undo and puts the back text on its own disk.
-//! After that vote it can never count as one of those that keep the stage. A host that voted `Sealed` does not do
-//! this: the stage held on all hosts, so the new text is not what cut it off. If the others kept the stage, the
-//! host that went back learns so from their repeated messages and takes the cluster's file.
+//! Ten seconds after the deadline, a host without quorum votes to roll back and writes the rollback
+//! configuration to its local disk. After that vote it never counts towards a commit. A host that
+//! voted `Sealed` does not do this: the probes passed on all hosts, so the new configuration did
+//! not cut it off. If the others committed, their messages make the restored host copy the
+//! cluster's file again.
 //!
-//! If a majority died during the stage, nothing can be decided any more, and the survivors would wait forever. A
-//! person then declares these hosts dead, and the control plane ends the change. A host without quorum then ends
-//! the stage as failed and takes the file in /etc/pve.
+//! If a majority dies during the stage, the survivors can decide nothing. An administrator then
+//! declares those hosts dead, and the control plane ends the change. A host without quorum ends the
+//! stage as failed and uses the file in /etc/pve.
 //!
-//! # Outage
+//! # Full restart
 //!
-//! Some changes are taken by no reload, and no host can have them alone, so all hosts take them at once. Everybody
-//! prepares and votes. When all have voted to begin, each host persists that and stops corosync. The text of the stage
-//! is put on every host's own disk before it goes into /etc/pve, since pmxcfs would make the daemons read it live:
+//! Some settings cannot be reloaded and must match on all hosts, so an `Outage` stage restarts all
+//! hosts at once. When all have voted to start, each host persists that and stops corosync. The new
+//! configuration goes to each local disk before it goes to /etc/pve, because pmxcfs would trigger a
+//! reload:
 //!
-//! | | forward | back |
+//! | Direction | Target | Condition |
 //! |---|---|---|
-//! | own disk, corosync starts | all voted to begin, before the deadline | undone by vote, or no quorum 2 s after it |
-//! | /etc/pve | the writer has seen everybody run it | the leader runs the back text and is quorate with it |
+//! | forward | local disk, restart | all voted to start, before the deadline |
+//! | forward | /etc/pve | the writer has seen all hosts run it |
+//! | rollback | local disk, restart | rollback decided, or no quorum 2 s after the deadline |
+//! | rollback | /etc/pve | the leader runs the rollback configuration and is quorate |
 //!
-//! Hosts that run different texts may not hear each other. A host that is alone past its deadline therefore tries both
-//! texts in turn, in two turns of three the one that it voted for, until it hears what the others decided. Both texts
-//! have the same nodes and votes, so the hosts under one text and those under the other never both hold a majority. A
-//! host reports the outcome once its daemon runs the text that belongs to it, and does not touch the daemon after that.
+//! Hosts with different configurations may not reach each other. A host that is isolated after its
+//! deadline therefore alternates between both until it learns the decision. It uses the one that it
+//! voted for in two turns out of three. Both have the same nodes and votes, so the two sides never
+//! both have a majority. A host reports the outcome once corosync runs the matching configuration,
+//! and leaves corosync alone afterwards.
 //!
-//! # The authkey
+//! # Authkey rotation
 //!
-//! A daemon reads its key at each reload, whoever asked for the reload, and two daemons with different keys do not hear
-//! each other (facts/corosync.md 5.5). So either all hosts lay the same key (put it where corosync reads it), or nobody
-//! reloads. The holder of Proxmox VE's lock on corosync.conf asks for a key to be laid:
+//! corosync reads its authkey at every reload, and daemons with different keys cannot communicate
+//! (facts/corosync.md 5.5). No host may therefore reload until all have installed the same key
+//! where corosync reads it. The host with Proxmox VE's lock on corosync.conf tells the others which
+//! key to install:
 //!
-//! | | forward | back |
+//! | Step | Forward | Rollback |
 //! |---|---|---|
-//! | a host lays the key | all voted to begin | undoing is decided, and all members voted for it |
-//! | the text is written, which reloads | all say that the new key lies | all members say that the old key lies |
+//! | install the key | all voted to start | rollback decided, and all members voted for it |
+//! | write and reload | all report the new key | all members report the old key |
 //!
-//! The writer votes to undo only with no write in flight, so no write lands in between. If nothing was ever written,
-//! nobody reloads either: each host lays the old key as soon as undoing is decided.
+//! The writer votes to roll back only with no write in flight, so no write lands in between. If
+//! nothing was written, nothing reloads, and each host installs the old key as soon as the rollback
+//! is decided.
 //!
-//! The daemon of a host that is alone may have another key than the others, so it cannot hear what they decided.
-//! Without quorum ten seconds after the deadline, the host tries the old key and the new one in turn until it hears
-//! them.
+//! An isolated host may run with a different key than the others, and so miss their decision. If it
+//! has no quorum ten seconds after the deadline, it alternates between both keys until it
+//! reconnects.
 //!
 //! # datacenter.cfg
 //!
-//! A `Datacenter` stage also writes a file, but one that lies in /etc/pve alone and has no version. It is undone
-//! by writing the old bytes again, so `Parent` and `Back` look alike: a host that reads the old file sees
-//! `Parent`, and the host that wrote it back says `Back`. No host restores its own disk. Nothing fences a rename
-//! that lands after that, and nothing has to: the file is then one of two proven texts, no host's quorum depends
-//! on it, and the next plan starts from it.
+//! A `Datacenter` stage writes a file that exists only in /etc/pve and has no version. Its rollback
+//! writes the old bytes again, so `Parent` and `Back` look alike. A host that reads the old file
+//! sees `Parent`, and the host that restored it reports `Back`. No host restores its local disk.
+//! A late write is not fenced, and need not be. The file is then one of two verified versions,
+//! quorum does not depend on it, and the next plan starts from it.
 
 mod machine;
 mod message;
@@ -138,61 +150,62 @@ pub use message::{Attempt, AuthkeyState, Key, Keys, Message, Phase, Record};
 #[doc(hidden)]
 pub use crate::compat::{InForce, KeyWord};
 
-/// All that a host has to know before it takes part.
+/// The inputs that a host needs to take part in an attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Setup {
     /// This host.
     pub me: NodeId,
-    /// Which attempt.
+    /// The attempt.
     pub attempt: Attempt,
-    /// `Write`, `Start`, `Restart`, `Outage` or `Datacenter`; a `Local` stage has no use for a machine.
+    /// The stage type. Never `Local`, which needs no machine.
     pub course: Course,
     /// The members that prepare, vote and confirm. Never empty.
     pub group: BTreeSet<NodeId>,
     /// Hosts that start corosync in this stage and confirm, but do not vote.
     pub joining: BTreeSet<NodeId>,
-    /// What people call the hosts; one without a name is `host` and its number.
+    /// Host names for messages. A host without one appears as `host` and its node ID.
     pub names: BTreeMap<NodeId, HostName>,
-    /// Whether there is a text that undoes the stage.
+    /// Whether the stage has a rollback configuration.
     pub has_back: bool,
-    /// From the start of acting until the stage is undone, in milliseconds.
+    /// The time from the start of the stage until it is rolled back, in milliseconds.
     pub confirm_timeout_ms: u64,
-    /// What the file that the stage writes is now.
+    /// The current content of the file that the stage writes.
     pub in_force: WhichConfig,
-    /// Where the stage exchanges the authkey: the two keys, as they lie now.
+    /// The old and the new authkey, if the stage rotates it.
     pub keys: Option<Keys>,
-    /// The text on the own disk, if this host's daemon runs it; else `Other`. Only an outage asks.
+    /// The configuration on the local disk if corosync runs it, or else `Other`. Only a full
+    /// restart uses this.
     pub runs: WhichConfig,
-    /// What the ledger holds of this very attempt.
+    /// The ledger's record of this attempt, after an agent restart.
     pub recovered: Option<Record>,
 }
 
 impl Setup {
-    /// A host as sentences call it.
+    /// Returns a host's name for messages.
     fn name(&self, id: NodeId) -> String {
         self.names.get(&id).map_or_else(|| format!("host {id}"), HostName::to_string)
     }
 }
 
-/// Which of the texts that a stage knows its file in /etc/pve is, byte for byte: corosync.conf, or datacenter.cfg.
+/// Which of a stage's known versions a corosync.conf or datacenter.cfg matches, byte for byte.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WhichConfig {
-    /// The one before the stage.
+    /// The configuration before the stage.
     Parent,
-    /// The stage's own. In a `Start` stage, which writes none, this comes before `Parent`.
+    /// The stage's configuration. In a `Start` stage it equals the parent and takes precedence.
     New,
-    /// The one that undoes the stage.
+    /// The rollback configuration.
     Back,
-    /// None of them, or none at all.
+    /// An unknown or missing file.
     Other,
 }
 
-/// What corosync and pmxcfs say at one moment.
+/// A snapshot of the state of corosync and pmxcfs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct View {
-    /// The quorum service says so.
+    /// Whether this host is quorate.
     pub quorate: bool,
-    /// /etc/pve takes writes.
+    /// Whether /etc/pve is writable.
     pub writable: bool,
     /// Node ids in the corosync membership.
     pub members: BTreeSet<NodeId>,
@@ -200,110 +213,113 @@ pub struct View {
     pub agents: BTreeSet<NodeId>,
 }
 
-/// What the executor reports.
+/// An input to the state machine, reported by the executor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Event {
-    /// Time passed. To be sent about every 500 ms until the outcome.
+    /// Time passed. Send this about every 500 ms until the outcome.
     Tick,
     /// The membership, the process group, quorum or writability changed, or is known for the first
     /// time. Every change of the process group must be reported, in order with the messages.
     View(View),
-    /// A message was delivered, this host's own included.
+    /// A message was delivered. This includes the host's own messages.
     Delivered(Message),
-    /// [`Effect::RunChecks`] ended; an error is one sentence that names what is wrong, also when that came
-    /// later, while this host waits for the others.
+    /// [`Effect::RunChecks`] finished. An error may also arrive later, while this host waits for
+    /// the others.
     Checks(Result<(), String>),
-    /// [`Effect::Write`] ended: the new text was read back, or one sentence why not.
+    /// [`Effect::Write`] finished. `Ok` means that the new configuration was read back.
     Written(Result<(), String>),
-    /// One round of probes on this host: all hold, or the sentence of the first that does not.
+    /// A round of probes finished on this host. An error is the message of the first failed probe.
     Probes(Result<(), String>),
-    /// What is in force, after each change of /etc/pve/corosync.conf.
+    /// /etc/pve/corosync.conf changed and now has this content.
     InForce(WhichConfig),
-    /// [`Effect::Act`] ended, or one sentence why it failed.
+    /// [`Effect::Act`] finished.
     Acted(Result<(), String>),
-    /// [`Effect::WriteBack`] ended: what is in force now, or why the attempt failed (it is repeated).
+    /// [`Effect::WriteBack`] finished with this content in the file. After an error it is retried.
     WrittenBack(Result<WhichConfig, String>),
-    /// [`Effect::WriteBack`] wrote nothing: by now some host has quorum only by the stage's own text.
+    /// [`Effect::WriteBack`] wrote nothing, because a host's quorum now depends on the new
+    /// configuration.
     MustStay,
-    /// [`Effect::Undo`] ended, or one sentence why it could not.
+    /// [`Effect::Undo`] finished.
     Undone(Result<(), String>),
-    /// [`Effect::Lock`] ended: the lock is held, or one sentence why not.
+    /// [`Effect::Lock`] finished. `Ok` means that this host has the lock.
     Locked(Result<(), String>),
-    /// A key was laid where corosync reads it, or one sentence why not.
+    /// The installation of an authkey finished. `Ok` names the installed key.
     Laid(Result<Key, String>),
-    /// In an outage: the text on the own disk, if the daemon runs it; else `Other`. After each change, and
-    /// after each [`Event::Started`] also without one.
+    /// In a full restart: the configuration on the local disk if corosync runs it, or else `Other`.
+    /// Sent after each change and after each [`Event::Started`].
     Runs(WhichConfig),
-    /// [`Effect::StartWith`] ended, or one sentence why the daemon did not start.
+    /// [`Effect::StartWith`] finished. An error says why corosync did not start.
     Started(Result<(), String>),
-    /// The control plane passes on that a member has undone the stage, or that it never began, and why.
+    /// The control plane relays that a member rolled back or aborted the stage, with the reason.
     Told(String),
-    /// The control plane has ended the change without this host's word, and why.
+    /// The control plane ended the change without this host's result, with the reason.
     GivenUp(String),
 }
 
-/// What the executor has to do, in the order given, each finished before the next unless it answers
-/// by an event.
+/// An action for the executor. Effects run in order. Each must finish before the next starts,
+/// unless it answers with an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// Probes before, `corosync -t`, parent equal in all places. Answer: [`Event::Checks`].
+    /// Run the pre-flight probes and `corosync -t`, and compare all copies with the parent. Answer:
+    /// [`Event::Checks`].
     RunChecks,
-    /// Put this into the ledger and fsync it. When that fails, the agent must stop, not go on.
+    /// Write this record to the ledger and fsync it. If that fails, the agent must stop.
     Persist(Record),
-    /// Multicast this to the process group; before the group is joined it can be dropped.
+    /// Multicast this to the process group. It may be dropped before the group is joined.
     Send(Message),
-    /// Under the locks: compare with the parent, rename, read back; fine as well when the new text
-    /// is already in force. Answer: [`Event::Written`]. A lock that [`Effect::Lock`] took serves, and
-    /// stays.
+    /// Under the locks, compare the file with the parent, replace it and read it back. Succeeds if
+    /// the file is already the new one. Reuses and keeps a lock from [`Effect::Lock`]. Answer:
+    /// [`Event::Written`].
     Write,
-    /// Run the probes again and again until the outcome. Answers: [`Event::Probes`].
+    /// Run the probes repeatedly until the outcome. Answers: [`Event::Probes`].
     StartProbing,
-    /// Joining host: carry out this host's actions. Answer: [`Event::Acted`].
+    /// Run the actions of a joining or restarting host. Answer: [`Event::Acted`].
     Act,
-    /// Under the locks: write the back text over the stage's own text, and over nothing else except as
-    /// said here. Answer: [`Event::WrittenBack`] or [`Event::MustStay`].
+    /// Under the locks, replace the stage's configuration with the rollback configuration. Any
+    /// other content stays, except with `over_parent`. Answer: [`Event::WrittenBack`] or
+    /// [`Event::MustStay`].
     WriteBack {
-        /// Write it over the parent too, since a write of the new text may still be under way.
+        /// Replace the parent too, because a write of the new configuration may still be in flight.
         over_parent: bool,
     },
-    /// Put the back text on the own disk and reload only this host's daemon. Where keys are exchanged
-    /// nothing of that, if this host has quorum by now.
+    /// Write the rollback configuration to the local disk and reload only this host's corosync. In
+    /// an authkey rotation, skip this if the host has regained quorum.
     RestoreOwnDisk,
-    /// Copy the cluster's file over the own disk's and reload: this host restored alone, and the
-    /// others kept the stage; or the daemon has yet to read the old authkey, since a person's file, or
-    /// the one that undoes the stage, was in force before that lay here.
+    /// Copy the cluster's file to the local disk and reload. This is needed if this host rolled
+    /// back alone and the others committed. It is also needed if corosync has yet to read the old
+    /// authkey, because the last write preceded the key's installation.
     TakeClusterFile,
-    /// Joining host: undo its actions. Answer: [`Event::Undone`].
+    /// Roll back the actions of a joining or restarting host. Answer: [`Event::Undone`].
     Undo,
-    /// Take the locks, and keep them. Answer: [`Event::Locked`].
+    /// Acquire the locks and keep them. Answer: [`Event::Locked`].
     Lock,
-    /// Give the locks back that [`Effect::Lock`] took, or takes just now.
+    /// Release the locks that [`Effect::Lock`] acquired or is acquiring.
     Unlock,
-    /// Lay this key where corosync reads it, and keep the other one. Nobody reloads. Answer:
+    /// Install this key where corosync reads it, without a reload. Keep the other key. Answer:
     /// [`Event::Laid`].
     Lay(Key),
-    /// This host is alone: lay this key and reload its own daemon, unless it has quorum by now. Answer:
-    /// [`Event::Laid`], with the key that lies there.
+    /// On an isolated host, install this key and reload locally, unless quorum has returned.
+    /// Answer: [`Event::Laid`], with the installed key.
     TryKey(Key),
-    /// See that this key lies where corosync reads it, and remove the copies of both. Answer:
+    /// Ensure that this key is installed, and delete the staged copies of both. Answer:
     /// [`Event::Laid`].
     KeepKey(Key),
-    /// Stop corosync, put this text of the stage on the own disk and start corosync with it. Answer:
+    /// Stop corosync, write this configuration to the local disk and start corosync. Answer:
     /// [`Event::Started`].
     StartWith(WhichConfig),
-    /// The outcome. The machine goes on answering late hosts: keep it until the next attempt.
+    /// Report the outcome. Keep the machine until the next attempt, because it answers late hosts.
     Done(Outcome),
 }
 
-/// What became of an attempt.
+/// The result of an attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// In force everywhere.
+    /// The stage is applied on all hosts.
     Confirmed,
-    /// Undone, and why.
+    /// The stage was rolled back, for this reason.
     RolledBack(String),
-    /// Not begun, and why.
+    /// The stage never started, for this reason.
     Refused(String),
-    /// Neither in force nor undone, and why.
+    /// The stage was neither committed nor rolled back, for this reason.
     Failed(String),
 }

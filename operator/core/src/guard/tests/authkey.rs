@@ -1,4 +1,4 @@
-//! The authkey: who gets it, and that no reload parts those who have it.
+//! Tests of the authkey guards.
 
 use std::collections::BTreeMap;
 
@@ -9,8 +9,8 @@ use crate::ids::{Fingerprint, HostName};
 use crate::observed::KeyView;
 use crate::plan::tests::world::{World, host};
 
-/// Three nodes that exchange their key: it is laid, and then taken.
-fn exchanging() -> World {
+/// Three nodes that rotate their authkey. Stages: stage the new key, switch to it.
+fn rotating() -> World {
     let mut world = World::running(3, &[0, 1]);
     world.desired.key_generation = 2;
     world
@@ -24,25 +24,25 @@ fn receivers(stage: &mut Stage) -> &mut BTreeMap<HostName, String> {
 }
 
 #[test]
-fn an_exchange_as_the_planner_makes_it_is_proven() {
-    assert_eq!(verdict(&exchanging(), |_| ()), Ok(()));
+fn accepts_the_planners_rotation() {
+    assert_eq!(verdict(&rotating(), |_| ()), Ok(()));
 }
 
 #[test]
-fn a_new_authkey_that_a_stranger_could_read_is_refused() {
-    refuses!(exchanging(), Refusal::WrongRecipient { stage: 1, .. }, |stages| {
+fn refuses_a_new_authkey_for_the_wrong_recipient() {
+    refuses!(rotating(), Refusal::WrongRecipient { stage: 1, .. }, |stages| {
         receivers(&mut stages[0]).insert(host(2), "age1other".to_owned());
     });
-    refuses!(exchanging(), Refusal::WrongRecipient { stage: 1, .. }, |stages| {
+    refuses!(rotating(), Refusal::WrongRecipient { stage: 1, .. }, |stages| {
         receivers(&mut stages[0]).insert(host(9), "age1n9".to_owned());
     });
 }
 
 #[test]
-fn an_exchange_that_leaves_a_member_behind_is_refused() {
+fn refuses_a_rotation_that_leaves_out_a_member() {
     let half = |spoil: fn(&mut Vec<Stage>)| {
         let refused = Refusal::ExchangeHalf { stage: 2, host: host(3) };
-        assert_eq!(verdict(&exchanging(), spoil), Err(refused));
+        assert_eq!(verdict(&rotating(), spoil), Err(refused));
     };
     half(|stages| {
         stages[1].actions.remove(&host(3));
@@ -60,8 +60,8 @@ fn an_exchange_that_leaves_a_member_behind_is_refused() {
 }
 
 #[test]
-fn an_exchange_of_a_key_that_nobody_was_given_is_refused() {
-    let mut world = exchanging();
+fn refuses_a_rotation_without_a_staged_key() {
+    let mut world = rotating();
     world.desired.key_generation = 1;
     refuses!(world, Refusal::ExchangeHalf { stage: 1, .. }, |stages| {
         stages.remove(0);
@@ -69,7 +69,7 @@ fn an_exchange_of_a_key_that_nobody_was_given_is_refused() {
 }
 
 #[test]
-fn an_exchange_that_nobody_asked_for_is_refused() {
+fn refuses_an_unrequested_rotation() {
     let mut world = adding();
     world.desired.key_generation = 1;
     world.host(2).authkey.as_mut().unwrap().generation = 1;
@@ -80,33 +80,33 @@ fn an_exchange_that_nobody_asked_for_is_refused() {
 }
 
 #[test]
-fn an_exchange_that_could_be_confirmed_on_the_old_key_is_refused() {
-    refuses!(exchanging(), Refusal::Unproven { stage: 2, .. }, |stages| {
+fn refuses_a_rotation_without_an_authkey_probe() {
+    refuses!(rotating(), Refusal::Unproven { stage: 2, .. }, |stages| {
         stages[1].probes.retain(|probe| *probe != Probe::AuthkeyTaken {});
     });
 }
 
 #[test]
-fn an_exchange_that_calls_itself_live_is_refused() {
-    refuses!(exchanging(), Refusal::RiskHidden { stage: 2 }, |stages| {
+fn refuses_a_rotation_declared_as_live() {
+    refuses!(rotating(), Refusal::RiskHidden { stage: 2 }, |stages| {
         stages[1].risk = Risk::Live;
     });
 }
 
 #[test]
-fn a_key_is_exchanged_in_no_other_course_and_by_no_other_host() {
-    refuses!(exchanging(), Refusal::ActionMisplaced { stage: 1, .. }, |stages| {
+fn refuses_rotation_actions_in_the_wrong_stage() {
+    refuses!(rotating(), Refusal::ActionMisplaced { stage: 1, .. }, |stages| {
         let exchange = Action::ExchangeAuthkey { generation: 2 };
         stages[0].actions.insert(host(2), vec![exchange]);
     });
-    refuses!(exchanging(), Refusal::ActionMisplaced { stage: 2, .. }, |stages| {
+    refuses!(rotating(), Refusal::ActionMisplaced { stage: 2, .. }, |stages| {
         stages[1].actions.insert(host(2), vec![Action::LayAuthkey {}]);
     });
 }
 
 #[test]
-fn any_reload_that_would_throw_out_a_member_with_another_key_is_refused() {
-    for world in [adding(), exchanging(), starting()] {
+fn refuses_any_reload_while_authkeys_differ() {
+    for world in [adding(), rotating(), starting()] {
         let mut plan = super::proposed(&world);
         let mut world = world;
         world.host(3).authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"other");
@@ -119,7 +119,7 @@ fn any_reload_that_would_throw_out_a_member_with_another_key_is_refused() {
 }
 
 #[test]
-fn a_key_of_another_cluster_on_a_host_that_is_started_is_no_matter() {
+fn ignores_a_foreign_authkey_on_a_joiner() {
     let mut world = starting();
     let fingerprint = Fingerprint::of(b"other");
     world.host(4).authkey = Some(KeyView { fingerprint, generation: 3 });
@@ -127,9 +127,9 @@ fn a_key_of_another_cluster_on_a_host_that_is_started_is_no_matter() {
 }
 
 #[test]
-fn a_key_that_is_not_known_is_not_exchanged_and_holds_nothing_else_up() {
-    let plan = super::proposed(&exchanging());
-    let mut world = exchanging();
+fn an_unreported_authkey_blocks_only_a_rotation() {
+    let plan = super::proposed(&rotating());
+    let mut world = rotating();
     world.host(2).authkey = None;
     let refused = Err(Refusal::AuthkeysDiffer { host: host(2) });
     assert_eq!(super::guard(plan, &world.desired, &world.observed).map(drop), refused);

@@ -1,4 +1,4 @@
-//! Guards on members that are away.
+//! Tests of the guards on members that are away.
 
 use super::{edited, proposed, verdict};
 use crate::change::{Action, Course, Plan, Probe, Proposed, Stage};
@@ -7,14 +7,14 @@ use crate::guard::{Refusal, guard};
 use crate::observed::{Absence, Claim};
 use crate::plan::tests::world::{World, host, id, link, moved};
 
-/// n3 of three in repair, and a link that moves without it.
+/// Three nodes. A link moves while n3 is away.
 fn moving() -> World {
     let mut world = World::running(3, &[0]).away(3);
     moved(&mut world.desired.links[0]);
     world
 }
 
-/// What the guards say of the plan for one world in another one.
+/// Runs the guards after `spoil` has changed the cluster since planning.
 fn judged(spoil: fn(&mut World)) -> Result<(), Refusal> {
     let (plan, mut world) = (proposed(&moving()), moving());
     spoil(&mut world);
@@ -22,13 +22,13 @@ fn judged(spoil: fn(&mut World)) -> Result<(), Refusal> {
 }
 
 #[test]
-fn plans_without_one_that_is_away_are_proven() {
+fn accepts_a_plan_that_leaves_out_an_away_node() {
     assert_eq!(judged(|_| ()), Ok(()));
 }
 
-/// Its silence is known because a person says so. Without that word it may run, and would be cut off.
+/// Without the declaration, an unreachable node may still be running and would be cut off.
 #[test]
-fn nobody_is_left_out_who_is_not_away_and_silent() {
+fn leaves_out_only_nodes_that_are_away_and_unreachable() {
     let refused = |spoil: fn(&mut World)| {
         let verdict = judged(spoil);
         assert!(matches!(verdict, Err(Refusal::ViewNotSound { .. })), "{verdict:?}");
@@ -42,7 +42,7 @@ fn nobody_is_left_out_who_is_not_away_and_silent() {
     refused(|world| world.host(3).connected = true);
     refused(|world| world.host(3).claim = Claim::Other("test".to_owned()));
     refused(|world| world.host(3).witness = true);
-    // It never came: what it would start with is nothing of this cluster.
+    // The host never joined, so it has no state of this cluster to return with.
     refused(|world| {
         let absence = world.host(3).absence.clone();
         *world.host(3) = World::new(3).host(3).clone();
@@ -50,9 +50,9 @@ fn nobody_is_left_out_who_is_not_away_and_silent() {
     });
 }
 
-/// It is back in the membership and well, but no stage asked it.
+/// The node is a healthy member again, but no stage includes it.
 #[test]
-fn a_plan_without_one_that_is_there_again_is_refused() {
+fn refuses_to_leave_out_a_node_that_has_returned() {
     let plan = proposed(&moving());
     let mut world = World::running(3, &[0]);
     moved(&mut world.desired.links[0]);
@@ -62,7 +62,7 @@ fn a_plan_without_one_that_is_there_again_is_refused() {
 }
 
 #[test]
-fn a_stage_that_waits_for_one_that_is_away_is_refused() {
+fn refuses_a_stage_that_waits_for_an_away_node() {
     let refused = verdict(&moving(), |stages| {
         stages[1].group.insert(id(3), host(3));
     });
@@ -77,7 +77,7 @@ fn a_stage_that_waits_for_one_that_is_away_is_refused() {
     assert!(matches!(refused, Err(Refusal::Unproven { stage: 2, .. })), "{refused:?}");
 }
 
-/// The plan that the same cluster would get with everybody there, without the one that is away.
+/// Plans with all nodes present, then marks one as away and removes it from the stages.
 fn without(fourth: u32, spoil: fn(&mut World)) -> (World, Plan<Proposed>) {
     let make = || {
         let mut world = World::running(4, &[0]);
@@ -102,9 +102,9 @@ fn without(fourth: u32, spoil: fn(&mut World)) -> (World, Plan<Proposed>) {
     (world, plan)
 }
 
-/// One vote is missing already: the next one that moves or stops takes quorum from the rest.
+/// One vote is already missing, so another change of votes endangers quorum.
 #[test]
-fn what_moves_votes_or_keys_is_refused_while_one_is_away() {
+fn refuses_vote_and_key_changes_while_a_node_is_away() {
     type Spoil = fn(&mut World);
     let spoils: [Spoil; 4] = [
         |world| world.desired.nodes.push(World::new(5).desired.nodes[4].clone()),
@@ -125,7 +125,7 @@ fn what_moves_votes_or_keys_is_refused_while_one_is_away() {
 }
 
 #[test]
-fn nobody_restarts_or_stops_while_one_is_away() {
+fn refuses_restarts_and_stops_while_a_node_is_away() {
     type Spoil = fn(&mut Vec<Stage>);
     let spoils: [Spoil; 2] = [
         |stages| drop(stages[0].actions.insert(host(2), vec![Action::ArmHa {}])),
@@ -137,9 +137,10 @@ fn nobody_restarts_or_stops_while_one_is_away() {
     }
 }
 
-/// Nobody answers at an address that is on no card; what the machine will have, only a person knows.
+/// An address that no interface has would be unreachable. Only the spec can state an away host's
+/// future address.
 #[test]
-fn one_that_is_away_gets_an_address_that_it_had_or_that_the_spec_states() {
+fn an_away_node_gets_only_a_known_or_specified_address() {
     let plan = proposed(&moving());
     let mut world = moving();
     world.host(3).addresses.clear();
@@ -147,7 +148,7 @@ fn one_that_is_away_gets_an_address_that_it_had_or_that_the_spec_states() {
     assert!(matches!(verdict, Err(Refusal::AddressNotOnHost { .. })), "{verdict:?}");
     world.node(3).addresses = [(link(0), "10.1.0.3".to_owned())].into();
     assert_eq!(guard(plan, &world.desired, &world.observed).map(drop), Ok(()));
-    // Of those who are there the cards say it.
+    // For a connected host, only its interfaces count.
     let plan = proposed(&moving());
     let mut world = moving();
     world.node(2).addresses = [(link(0), "10.1.0.2".to_owned())].into();
@@ -157,16 +158,16 @@ fn one_that_is_away_gets_an_address_that_it_had_or_that_the_spec_states() {
 }
 
 #[test]
-fn its_entry_stays_while_it_is_away() {
+fn refuses_to_unlist_an_away_node() {
     let refused = verdict(&moving(), |stages| {
         edited(&mut stages[0].config, |text| edit::remove_node(text, id(3)).unwrap());
     });
     assert!(refused.is_err(), "{refused:?}");
 }
 
-/// Two away of five leave three votes, of six only four of six, and of four no majority.
+/// With two nodes away, a cluster of five keeps its majority and a cluster of four does not.
 #[test]
-fn the_rest_has_to_hold_the_majority_without_those_who_are_away() {
+fn the_remaining_nodes_must_have_a_majority() {
     let world = |nodes: u32| {
         let mut world = World::running(nodes, &[0]).away(nodes).away(nodes - 1);
         for number in 1..nodes - 1 {

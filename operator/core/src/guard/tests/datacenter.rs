@@ -1,4 +1,4 @@
-//! datacenter.cfg: all write the same, over what all have, and no node is left without a way for its guests.
+//! Tests of the datacenter.cfg guards.
 
 use super::verdict;
 use crate::change::{Action, ConfText, Course, Plan, Stage};
@@ -9,11 +9,11 @@ use crate::plan::plan;
 use crate::plan::tests::datacenter::line;
 use crate::plan::tests::world::{World, host};
 
-/// Three nodes whose guests are to travel over a network of their own.
+/// Three nodes that get a dedicated migration network.
 fn moving() -> World {
     let mut world = World::running(3, &[0]);
-    let wish = TransferWish::Line(line(TransferType::Secure, Some("10.1.2.0/24")));
-    world.desired.datacenter.insert(Traffic::Migration, wish);
+    let desired_line = TransferWish::Line(line(TransferType::Secure, Some("10.1.2.0/24")));
+    world.desired.datacenter.insert(Traffic::Migration, desired_line);
     world
 }
 
@@ -26,13 +26,13 @@ fn writes(stages: &mut [Stage], change: impl Fn(&mut DatacenterWrite)) {
 }
 
 #[test]
-fn a_change_as_the_planner_makes_it_is_proven_also_without_who_is_away() {
+fn accepts_the_planners_plan_even_with_a_node_away() {
     assert_eq!(verdict(&moving(), |_| ()), Ok(()));
     assert_eq!(verdict(&moving().away(3), |_| ()), Ok(()));
 }
 
 #[test]
-fn a_change_that_is_not_the_same_for_all_is_refused() {
+fn refuses_an_edit_that_differs_between_members() {
     let half = |spoil: fn(&mut Vec<Stage>)| {
         assert_eq!(verdict(&moving(), spoil), Err(Refusal::DatacenterHalf { stage: 1 }));
     };
@@ -54,7 +54,7 @@ fn a_change_that_is_not_the_same_for_all_is_refused() {
         let again = stages[0].clone();
         stages.push(again);
     });
-    // Proven is only what was in force before the plan: a text to go back to would be a second way.
+    // The stage restores the old datacenter.cfg, so it must not have a rollback corosync.conf.
     half(|stages| {
         let text = stages[0].config.text.replace("config_version: 7", "config_version: 9");
         stages[0].back = Some(ConfText::new(ConfigVersion(9), text));
@@ -62,7 +62,7 @@ fn a_change_that_is_not_the_same_for_all_is_refused() {
 }
 
 #[test]
-fn what_a_person_wrote_meanwhile_is_not_written_over() {
+fn refuses_to_overwrite_a_recent_edit() {
     let plan = plan(&moving().desired, &moving().observed).plan.unwrap();
     let mut world = moving();
     let judged = |world: &World, plan: &Plan<_>| {
@@ -73,14 +73,14 @@ fn what_a_person_wrote_meanwhile_is_not_written_over() {
     assert_eq!(judged(&world, &plan), refused);
     world.host(2).datacenter = None;
     assert_eq!(judged(&world, &plan), refused);
-    let other = Digest::of(b"what nobody has");
+    let other = Digest::of(b"an unknown file");
     refuses!(moving(), Refusal::DatacenterReplaced { .. }, |stages| {
         writes(stages, |write| write.parent = other);
     });
 }
 
 #[test]
-fn a_line_that_nobody_asked_for_is_refused() {
+fn refuses_a_line_that_is_not_in_the_spec() {
     let insecure = Some(line(TransferType::Insecure, Some("10.1.2.0/24")));
     for lines in [
         [(Traffic::Migration, insecure)],
@@ -94,7 +94,7 @@ fn a_line_that_nobody_asked_for_is_refused() {
 }
 
 #[test]
-fn a_network_in_which_a_member_has_not_exactly_one_address_of_its_own_is_refused() {
+fn refuses_a_member_without_exactly_one_unique_address() {
     let plan = plan(&moving().desired, &moving().observed).plan.unwrap();
     let judged = |spoil: fn(&mut World)| {
         let mut world = moving();
@@ -120,7 +120,7 @@ fn a_network_in_which_a_member_has_not_exactly_one_address_of_its_own_is_refused
 }
 
 #[test]
-fn it_is_done_in_no_other_course_and_by_no_stranger() {
+fn refuses_a_malformed_datacenter_stage() {
     refuses!(moving(), Refusal::ActionMisplaced { stage: 1, .. }, |stages| {
         stages[0].course = Course::Local;
         stages[0].group.clear();

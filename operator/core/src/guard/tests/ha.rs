@@ -1,4 +1,4 @@
-//! Guards on high availability: no host is reset by a change, and nothing stays disarmed.
+//! Tests of the HA guards: a change resets no host and does not leave HA disarmed.
 
 use super::{swapping, verdict};
 use crate::change::{Action, Course, Risk, Stage};
@@ -16,8 +16,8 @@ fn active(rollout: HighAvailability) -> World {
     world
 }
 
-/// A stage in which these hosts do this.
-fn asking(like: &Stage, action: &Action, hosts: &[HostName]) -> Stage {
+/// Returns a local stage in which `hosts` run `action`.
+fn local_stage(like: &Stage, action: &Action, hosts: &[HostName]) -> Stage {
     Stage {
         course: Course::Local,
         group: std::collections::BTreeMap::new(),
@@ -31,22 +31,22 @@ fn all() -> Vec<HostName> {
     (1..=3).map(host).collect()
 }
 
-/// Makes the second stage risky and puts brackets around it.
+/// Makes the second stage risky, and disarms HA before it and re-arms HA after it.
 fn bracket(stages: &mut Vec<Stage>) {
     let (before, after) = (stages[0].clone(), stages[1].clone());
     stages[1].risk = Risk::NodeRestart;
-    stages.insert(1, asking(&before, &Action::DisarmHa {}, &all()));
-    stages.push(asking(&after, &Action::ArmHa {}, &all()));
+    stages.insert(1, local_stage(&before, &Action::DisarmHa {}, &all()));
+    stages.push(local_stage(&after, &Action::ArmHa {}, &all()));
 }
 
 #[test]
-fn a_stage_that_stalls_hosts_whose_watchdog_runs_is_refused_by_name() {
+fn refuses_a_risky_stage_and_names_the_host_with_a_watchdog() {
     for risk in [Risk::NodeRestart, Risk::Outage, Risk::Recovery] {
         for rollout in [HighAvailability::RequireIdle, HighAvailability::Disarm] {
             let refused = verdict(&active(rollout), |stages| stages[1].risk = risk);
             assert_eq!(refused, Err(Refusal::HaActive { host: host(2) }));
-            let sentence = refused.unwrap_err().sentence();
-            assert!(sentence.contains("n2") && sentence.contains("Disarm"), "{sentence}");
+            let message = refused.unwrap_err().sentence();
+            assert!(message.contains("n2") && message.contains("Disarm"), "{message}");
         }
     }
     let mut world = active(HighAvailability::RequireIdle);
@@ -56,7 +56,7 @@ fn a_stage_that_stalls_hosts_whose_watchdog_runs_is_refused_by_name() {
 }
 
 #[test]
-fn what_stops_nobody_and_what_meets_no_watchdog_is_let_through() {
+fn accepts_live_stages_and_inactive_ha() {
     assert_eq!(verdict(&active(HighAvailability::RequireIdle), |_| ()), Ok(()));
     for state in [HaState::Absent, HaState::Idle, HaState::Disarmed] {
         let mut world = active(HighAvailability::RequireIdle);
@@ -66,7 +66,7 @@ fn what_stops_nobody_and_what_meets_no_watchdog_is_let_through() {
 }
 
 #[test]
-fn a_risky_stage_between_disarming_and_arming_is_let_through_and_one_beside_them_is_not() {
+fn accepts_a_risky_stage_only_while_ha_is_disarmed() {
     let world = active(HighAvailability::Disarm);
     assert_eq!(verdict(&world, bracket), Ok(()));
     let beside = verdict(&world, |stages| {
@@ -77,20 +77,20 @@ fn a_risky_stage_between_disarming_and_arming_is_let_through_and_one_beside_them
 }
 
 #[test]
-fn disarming_against_the_rollout_is_out_of_place() {
+fn refuses_to_disarm_unless_the_rollout_allows_it() {
     let refused = verdict(&active(HighAvailability::RequireIdle), bracket);
     assert_eq!(refused, Err(Refusal::ActionMisplaced { stage: 2, host: host(1) }));
 }
 
 #[test]
-fn what_a_person_disarmed_by_hand_is_not_armed_by_a_change() {
+fn does_not_rearm_manually_disarmed_ha() {
     let mut world = active(HighAvailability::Disarm);
     world.host(2).ha = HaState::Disarmed;
     assert_eq!(verdict(&world, bracket), Err(Refusal::DisarmNotNeeded { stage: 2 }));
 }
 
 #[test]
-fn a_plan_that_leaves_a_member_out_or_the_cluster_disarmed_is_refused() {
+fn refuses_partial_or_permanent_disarming() {
     let world = active(HighAvailability::Disarm);
     let half = verdict(&world, |stages| {
         bracket(stages);

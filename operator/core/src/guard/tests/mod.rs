@@ -1,4 +1,4 @@
-//! For each guard a plan that is wrong in exactly that point, made from a right one.
+//! Guard tests. Each takes a valid plan, breaks it in one respect and expects the matching refusal.
 
 use crate::change::{Action, ConfText, Plan, Probe, Proposed, Stage};
 use crate::conf::{Document, NodeEntry, edit};
@@ -8,7 +8,7 @@ use crate::observed::Claim;
 use crate::plan::plan;
 use crate::plan::tests::world::{World, host, id, link, wanted_link};
 
-/// Three nodes with one link that get a second one: one stage, version 8, back 9.
+/// Three nodes get a second link. The plan has one stage: version 8, rollback version 9.
 fn adding() -> World {
     let mut world = World::running(3, &[0]);
     world.desired.links.push(wanted_link(1, None));
@@ -24,7 +24,8 @@ fn swapping() -> World {
 
 type Spoil = fn(&mut World);
 
-/// A first node with a lent vote that gets company: key, list, start, take back.
+/// A second node joins a first node with a temporary extra vote. Stages: send the authkey, list,
+/// start, remove the extra vote.
 fn joining() -> World {
     let mut world = World::new(2);
     world.install(&[(1, 2)], &[0]);
@@ -38,10 +39,10 @@ fn voting() -> World {
 }
 
 fn proposed(world: &World) -> Plan<Proposed> {
-    plan(&world.desired, &world.observed).plan.expect("the planner proposes something")
+    plan(&world.desired, &world.observed).plan.expect("the planner should propose a plan")
 }
 
-/// What the guards say about a plan after somebody changed it.
+/// Runs the guards on the planner's plan after `spoil` has modified it.
 fn verdict(world: &World, spoil: impl FnOnce(&mut Vec<Stage>)) -> Result<(), Refusal> {
     let mut plan = proposed(world);
     spoil(&mut plan.stages);
@@ -52,7 +53,7 @@ fn verdict(world: &World, spoil: impl FnOnce(&mut Vec<Stage>)) -> Result<(), Ref
     verdict
 }
 
-/// Puts another text under the right name.
+/// Changes a configuration and recomputes its digest.
 fn rewrite(conf: &mut ConfText, change: impl FnOnce(&str) -> String) {
     *conf = ConfText::new(conf.version, change(&conf.text));
 }
@@ -77,17 +78,17 @@ mod qdevice;
 mod recovery;
 mod removal;
 mod separation;
-// Below the macro that it uses.
+// Must follow the macro that it uses.
 mod reloads;
 mod transport;
 
-/// Four nodes of which the last is listed and was never started: key, start.
+/// Four nodes, the last of which is listed but was never started. Stages: send the authkey, start.
 fn starting() -> World {
     World::running(4, &[0]).unstarted(4)
 }
 
 #[test]
-fn a_listed_node_is_started_with_a_way_back_that_takes_it_off_the_list() {
+fn start_of_a_listed_node_must_roll_back_by_unlisting_it() {
     refuses!(starting(), Refusal::WrongWayBack { stage: 2 }, |stages| {
         stages[1].back = None;
     });
@@ -98,7 +99,7 @@ fn a_listed_node_is_started_with_a_way_back_that_takes_it_off_the_list() {
             edit::set_version(&without, ConfigVersion(8)).unwrap()
         });
     });
-    // The number of the way back is taken by nobody.
+    // The rollback version must be unused.
     refuses!(starting(), Refusal::VersionNotAbove { stage: 2, .. }, |stages| {
         let conf = stages[1].back.clone().unwrap();
         let old = Document::parse(conf.text.as_bytes());
@@ -106,7 +107,7 @@ fn a_listed_node_is_started_with_a_way_back_that_takes_it_off_the_list() {
         let text = String::from_utf8(text.to_bytes()).unwrap();
         stages[1].back = Some(ConfText::new(ConfigVersion(7), text));
     });
-    // With more than one vote its going would move the majorities too far, so that it gives one up before.
+    // Removing a node with two votes could allow two majorities, so it gives up one vote first.
     let mut world = World::new(4);
     world.install(&[(1, 1), (2, 1), (3, 1), (4, 2)], &[0]);
     let world = world.unstarted(4);
@@ -121,7 +122,7 @@ fn a_listed_node_is_started_with_a_way_back_that_takes_it_off_the_list() {
 }
 
 #[test]
-fn nothing_else_is_done_while_a_listed_node_was_never_started() {
+fn refuses_other_changes_while_a_listed_node_is_unstarted() {
     let mut world = adding();
     let plan = proposed(&world);
     world = world.unstarted(3);
@@ -130,14 +131,14 @@ fn nothing_else_is_done_while_a_listed_node_was_never_started() {
 }
 
 #[test]
-fn plans_as_the_planner_makes_them_are_proven() {
+fn accepts_the_planners_plans() {
     for world in [adding(), swapping(), joining(), voting(), starting(), World::new(3)] {
         assert_eq!(verdict(&world, |_| ()), Ok(()));
     }
 }
 
 #[test]
-fn a_plan_that_does_nothing_or_what_nobody_wants_any_more_is_refused() {
+fn refuses_an_empty_or_outdated_plan() {
     refuses!(adding(), Refusal::EmptyPlan, Vec::clear);
     let mut world = adding();
     let plan = proposed(&world);
@@ -147,7 +148,7 @@ fn a_plan_that_does_nothing_or_what_nobody_wants_any_more_is_refused() {
 }
 
 #[test]
-fn overwriting_an_edit_that_nobody_here_has_seen_is_refused() {
+fn refuses_an_unknown_parent() {
     let mut plan = proposed(&adding());
     plan.parent.as_mut().unwrap().digest = Digest::of(b"other");
     let world = adding();
@@ -156,7 +157,7 @@ fn overwriting_an_edit_that_nobody_here_has_seen_is_refused() {
 }
 
 #[test]
-fn a_version_that_aborts_corosync_is_refused() {
+fn refuses_an_invalid_config_version() {
     refuses!(adding(), Refusal::TextNotUnderstood { stage: 1, .. }, |stages| {
         rewrite(&mut stages[0].config, |text| {
             text.replace("config_version: 8", "config_version: 8a")
@@ -165,7 +166,7 @@ fn a_version_that_aborts_corosync_is_refused() {
 }
 
 #[test]
-fn a_text_that_hosts_would_take_for_another_one_is_refused() {
+fn refuses_a_wrong_digest_or_version() {
     refuses!(adding(), Refusal::WrongDigest { stage: 1 }, |stages| {
         stages[0].config.digest = Digest::of(b"other");
     });
@@ -175,7 +176,7 @@ fn a_text_that_hosts_would_take_for_another_one_is_refused() {
 }
 
 #[test]
-fn a_text_that_would_leave_every_member_alone_in_another_cluster_is_refused() {
+fn refuses_another_cluster_name() {
     refuses!(adding(), Refusal::OtherCluster { stage: 1, .. }, |stages| {
         rewrite(&mut stages[0].config, |text| {
             text.replace("cluster_name: prod", "cluster_name: test")
@@ -184,7 +185,7 @@ fn a_text_that_would_leave_every_member_alone_in_another_cluster_is_refused() {
 }
 
 #[test]
-fn a_version_that_members_would_ignore_is_refused() {
+fn refuses_a_reserved_version() {
     let mut world = adding();
     let plan = proposed(&world);
     world.observed.reserved_version = ConfigVersion(8);
@@ -193,7 +194,7 @@ fn a_version_that_members_would_ignore_is_refused() {
 }
 
 #[test]
-fn two_texts_under_one_version_that_would_split_the_cluster_are_refused() {
+fn refuses_a_version_used_twice() {
     refuses!(
         swapping(),
         Refusal::VersionNotAbove { stage: 2, version: ConfigVersion(9) },
@@ -206,14 +207,14 @@ fn two_texts_under_one_version_that_would_split_the_cluster_are_refused() {
 }
 
 #[test]
-fn a_joiner_with_a_file_that_no_member_has_is_refused() {
+fn refuses_a_different_config_in_a_stage_that_writes_nothing() {
     refuses!(joining(), Refusal::OtherText { stage: 1 }, |stages| {
         rewrite(&mut stages[0].config, |text| format!("{text}# more\n"));
     });
 }
 
 #[test]
-fn a_stage_that_could_cut_members_off_for_good_is_refused() {
+fn refuses_a_missing_or_wrong_rollback_config() {
     refuses!(adding(), Refusal::NoWayBack { stage: 1 }, |stages| stages[0].back = None);
     refuses!(adding(), Refusal::WrongWayBack { stage: 1 }, |stages| {
         rewrite(stages[0].back.as_mut().unwrap(), |text| format!("{text}# more\n"));
@@ -222,7 +223,7 @@ fn a_stage_that_could_cut_members_off_for_good_is_refused() {
 }
 
 #[test]
-fn a_change_that_would_lose_a_member_that_is_already_unwell_is_refused() {
+fn refuses_a_change_while_a_member_is_unhealthy() {
     let spoils: [fn(&mut World); 10] = [
         |w| w.host(2).connected = false,
         |w| w.host(2).paused = true,
@@ -245,7 +246,7 @@ fn a_change_that_would_lose_a_member_that_is_already_unwell_is_refused() {
 }
 
 #[test]
-fn overwriting_what_a_joiner_or_founder_already_holds_is_refused() {
+fn refuses_an_unsuitable_joiner_or_first_node() {
     let mut world = joining();
     let plan = proposed(&world);
     world.host(2).guests.insert(100);
@@ -254,25 +255,25 @@ fn overwriting_what_a_joiner_or_founder_already_holds_is_refused() {
     let mut world = joining();
     let plan = proposed(&world);
     world.host(2).pmxcfs_writable = false;
-    let why = "may hide guests: its /etc/pve takes no writes";
+    let why = "has a read-only /etc/pve, so its guest list may be incomplete";
     let verdict = guard(plan, &world.desired, &world.observed);
     assert_eq!(verdict, Err(Refusal::ViewNotSound { host: host(2), why }));
 
-    // Listed, its vote would be missing: it could not start, or nobody would understand it.
-    let unfit: [(&str, Spoil); 3] = [
-        ("has a name that leads nowhere", |w| {
+    // These hosts could not start or talk to the members, so their votes would be missing.
+    let unsuitable: [(&str, Spoil); 3] = [
+        ("has a host name that resolves to no usable address", |w| {
             w.host(2).fitness.name_addresses = Some(["127.0.1.1".parse().unwrap()].into());
         }),
-        ("has another release than a member", |w| {
+        ("runs a release that is incompatible with a member's", |w| {
             w.host(1).fitness.corosync_version = Some("3.1.9".to_owned());
             w.host(2).fitness.corosync_version = Some("2.4.4".to_owned());
         }),
-        ("has another time than a member", |w| {
+        ("has a clock that differs too much from a member's", |w| {
             w.host(1).fitness.clock_ahead_secs = Some(0);
             w.host(2).fitness.clock_ahead_secs = Some(60);
         }),
     ];
-    for (why, spoil) in unfit {
+    for (why, spoil) in unsuitable {
         let mut world = joining();
         let plan = proposed(&world);
         spoil(&mut world);
@@ -284,18 +285,18 @@ fn overwriting_what_a_joiner_or_founder_already_holds_is_refused() {
     let plan = proposed(&world);
     world.host(2).running_version = Some(ConfigVersion(0));
     let verdict = guard(plan, &world.desired, &world.observed);
-    assert_eq!(verdict, Err(Refusal::ViewNotSound { host: host(2), why: "runs corosync already" }));
+    assert_eq!(verdict, Err(Refusal::ViewNotSound { host: host(2), why: "already runs corosync" }));
 }
 
 #[test]
-fn a_name_under_which_pmxcfs_would_not_start_is_refused() {
+fn refuses_a_node_name_that_is_not_the_host_name() {
     refuses!(adding(), Refusal::WrongName { stage: 1, .. }, |stages| {
         rewrite(&mut stages[0].config, |text| text.replace("name: n3", "name: x3"));
     });
 }
 
 #[test]
-fn confirming_without_a_member_that_may_be_cut_off_is_refused() {
+fn refuses_an_incomplete_group() {
     refuses!(adding(), Refusal::WrongGroup { stage: 1 }, |stages| {
         stages[0].group.remove(&id(3));
     });
@@ -303,14 +304,14 @@ fn confirming_without_a_member_that_may_be_cut_off_is_refused() {
 }
 
 #[test]
-fn votes_of_a_node_that_never_starts_are_refused() {
+fn refuses_a_listed_node_that_never_starts() {
     refuses!(joining(), Refusal::MembersMove { stage: 2, .. }, |stages| {
         stages.truncate(2);
     });
 }
 
 #[test]
-fn a_member_that_vanishes_from_the_list_is_refused() {
+fn refuses_to_drop_a_member() {
     refuses!(adding(), Refusal::DropsMember { stage: 1, .. }, |stages| {
         edited(&mut stages[0].config, |text| edit::remove_node(text, id(3)).unwrap());
         stages[0].group.remove(&id(3));
@@ -318,14 +319,14 @@ fn a_member_that_vanishes_from_the_list_is_refused() {
 }
 
 #[test]
-fn an_address_on_which_a_node_would_run_alone_is_refused() {
+fn refuses_an_address_that_the_host_lacks() {
     refuses!(adding(), Refusal::AddressNotOnHost { stage: 1, .. }, |stages| {
         rewrite(&mut stages[0].config, |text| text.replace("10.0.1.3", "10.0.1.99"));
     });
 }
 
 #[test]
-fn an_address_for_two_nodes_of_which_one_would_vanish_is_refused() {
+fn refuses_a_duplicate_address() {
     let mut world = adding();
     world.host(3).addresses.insert("10.0.2.2/24".parse().unwrap());
     refuses!(world, Refusal::AddressTwice { stage: 1, .. }, |stages| {
@@ -336,7 +337,7 @@ fn an_address_for_two_nodes_of_which_one_would_vanish_is_refused() {
 }
 
 #[test]
-fn votes_that_move_under_another_majority_than_the_proved_one_are_refused() {
+fn refuses_a_vote_change_with_other_quorum_options() {
     refuses!(voting(), Refusal::ArithmeticUnknown { stage: 1 }, |stages| {
         stages.truncate(1);
         rewrite(&mut stages[0].config, |text| {
@@ -346,23 +347,23 @@ fn votes_that_move_under_another_majority_than_the_proved_one_are_refused() {
 }
 
 #[test]
-fn a_founder_left_read_only_with_half_the_votes_is_refused() {
-    // As in `joining`, but the founder was formed with one vote and nobody lends it another.
+fn refuses_a_join_that_costs_the_first_node_quorum() {
+    // As in `joining`, but the first node has one vote and gets no temporary extra vote.
     let mut world = World::new(2);
     world.install(&[(1, 1)], &[0]);
     let mut plan = proposed(&world);
     let parent = world.host(1).pmxcfs_file.clone().unwrap().text.unwrap();
-    let lent = plan.stages.remove(1);
+    let extra_vote = plan.stages.remove(1);
     plan.stages.truncate(3);
     for stage in &mut plan.stages[1..] {
-        stage.config = lent.config.clone();
-        rewrite(&mut stage.config, |_| with_n2(&parent, lent.config.version));
+        stage.config = extra_vote.config.clone();
+        rewrite(&mut stage.config, |_| with_n2(&parent, extra_vote.config.version));
         let back = edit::set_version(
             &Document::parse(parent.as_bytes()),
-            lent.back.as_ref().unwrap().version,
+            extra_vote.back.as_ref().unwrap().version,
         );
         let back = String::from_utf8(back.unwrap().to_bytes()).unwrap();
-        stage.back = Some(ConfText::new(lent.back.as_ref().unwrap().version, back));
+        stage.back = Some(ConfText::new(extra_vote.back.as_ref().unwrap().version, back));
     }
     let verdict = guard(plan, &world.desired, &world.observed);
     assert_eq!(verdict.map(drop), Err(Refusal::NotQuorate { stage: 2, present: 1, expected: 2 }));
@@ -373,14 +374,14 @@ fn entry(n: u32) -> NodeEntry {
     NodeEntry { name: format!("n{n}").parse().unwrap(), id: id(n), votes: 1, addresses }
 }
 
-/// The text with n2 in the list, under a version.
+/// Returns the configuration with n2 added and the version set.
 fn with_n2(parent: &str, version: ConfigVersion) -> String {
     let document = edit::add_node(&Document::parse(parent.as_bytes()), &entry(2)).unwrap();
     String::from_utf8(edit::set_version(&document, version).unwrap().to_bytes()).unwrap()
 }
 
 #[test]
-fn two_votes_in_one_stage_that_allow_two_majorities_are_refused() {
+fn refuses_to_change_two_votes_in_one_stage() {
     refuses!(voting(), Refusal::VotesMoveTooFar { stage: 1 }, |stages| {
         let last = stages.pop().unwrap();
         rewrite(&mut stages[0].config, |_| {
@@ -390,7 +391,7 @@ fn two_votes_in_one_stage_that_allow_two_majorities_are_refused() {
 }
 
 #[test]
-fn an_edited_address_that_a_reload_would_not_take_is_refused() {
+fn refuses_an_address_change_on_an_existing_link() {
     let mut world = adding();
     world.host(3).addresses.insert("10.0.0.33/24".parse().unwrap());
     refuses!(world, Refusal::AddressMoves { stage: 1, .. }, |stages| {
@@ -399,8 +400,8 @@ fn an_edited_address_that_a_reload_would_not_take_is_refused() {
 }
 
 #[test]
-fn removing_the_last_link_that_works_between_two_members_is_refused() {
-    // Link 1 goes; of link 0 one pair says that it is broken, and the plan does not know.
+fn refuses_to_remove_the_last_working_link_of_a_pair() {
+    // The plan removes link 1. After planning, one pair reports link 0 as down.
     let mut world = World::running(3, &[0, 1]);
     world.desired.links.pop();
     let plan = proposed(&world);
@@ -417,7 +418,7 @@ fn a_pair_whose_only_link_is_broken_may_gain_one() {
 }
 
 #[test]
-fn removing_the_old_link_before_the_new_one_was_seen_connected_is_refused() {
+fn refuses_to_remove_the_old_link_before_the_new_one_is_verified() {
     let mut world = World::running(2, &[0]);
     world.desired.links = vec![wanted_link(1, None)];
     assert_eq!(verdict(&world, |_| ()), Ok(()));
@@ -427,7 +428,7 @@ fn removing_the_old_link_before_the_new_one_was_seen_connected_is_refused() {
 }
 
 #[test]
-fn an_action_that_would_take_a_member_out_of_its_cluster_is_refused() {
+fn refuses_misplaced_actions() {
     refuses!(adding(), Refusal::ActionMisplaced { stage: 1, .. }, |stages| {
         stages[0].actions.insert(host(2), vec![Action::FormCluster {}]);
     });
@@ -440,7 +441,7 @@ fn an_action_that_would_take_a_member_out_of_its_cluster_is_refused() {
 }
 
 #[test]
-fn an_authkey_that_a_stranger_could_read_is_refused() {
+fn refuses_an_authkey_encrypted_for_the_wrong_key() {
     refuses!(joining(), Refusal::WrongRecipient { stage: 1, .. }, |stages| {
         let seal = Action::SealAuthkey { to: host(2), recipient: "age1other".to_owned() };
         stages[0].actions.insert(host(1), vec![seal]);
@@ -448,7 +449,7 @@ fn an_authkey_that_a_stranger_could_read_is_refused() {
 }
 
 #[test]
-fn a_change_that_could_be_confirmed_on_the_old_value_is_refused() {
+fn refuses_a_stage_with_a_missing_probe() {
     let value = |probe: &Probe| matches!(probe, Probe::RunningValue { .. });
     refuses!(voting(), Refusal::Unproven { stage: 1, .. }, |stages| {
         stages[0].probes.retain(|probe| !value(probe));
@@ -465,7 +466,7 @@ fn a_change_that_could_be_confirmed_on_the_old_value_is_refused() {
 }
 
 #[test]
-fn two_new_votes_at_once_that_could_take_quorum_are_refused() {
+fn refuses_to_list_two_new_nodes_at_once() {
     let mut world = World::new(3);
     world.install(&[(1, 3)], &[0]);
     refuses!(world, Refusal::MembersMove { stage: 2, .. }, |stages| {

@@ -1,12 +1,12 @@
-//! The QDevice: its votes count on a text that all run, and nowhere else.
+//! Tests of the QDevice guards.
 
 use super::{edited, proposed, verdict};
 use crate::change::{Action, ConfText, Course, Parent, Plan, Proposed, Stage};
 use crate::conf::edit::{remove_device, remove_node, set, set_device, set_version};
 use crate::conf::{Document, LinkMode, QuorumDevice, SectionPath};
 use crate::guard::input::GuardInput;
-use crate::guard::qdevice::{nodes_have_quorum_alone, qdevice_does_not_vote_during_change};
-use crate::guard::votes::arithmetic_is_known;
+use crate::guard::qdevice::{check_qdevice_stopped_for_change, check_quorum_without_qdevice};
+use crate::guard::votes::check_quorum_options;
 use crate::guard::{Refusal, guard};
 use crate::plan::plan;
 use crate::plan::tests::qdevice::widowed;
@@ -14,12 +14,12 @@ use crate::plan::tests::world::{World, host, id, read};
 use crate::qdevice::{AlgorithmWish, DeviceWish, SecretView, Voter};
 use crate::removed_nodes::{in_effect, leaving};
 
-/// Two nodes that are to have a device: request, take, write, start.
+/// Two nodes that get a QDevice. Stages: request certificates, install them, write, start.
 fn coming() -> World {
     World::running(2, &[0]).witnessed(AlgorithmWish::Auto)
 }
 
-/// Four nodes whose device is to become another one: stop, write, start.
+/// Four nodes whose QDevice changes. Stages: stop, write, start.
 fn changing() -> World {
     let mut world = World::running(4, &[0]).voting(AlgorithmWish::FfSplit);
     world = world.witnessed(AlgorithmWish::Lms);
@@ -30,8 +30,8 @@ fn device(stage: &Stage) -> QuorumDevice {
     read(&stage.config).quorum.device.unwrap()
 }
 
-/// Puts another device into the text of a stage, and of those behind it.
-fn another(stages: &mut [Stage], from: usize, change: impl Fn(&mut QuorumDevice)) {
+/// Changes the QDevice in stage `from` and all later stages.
+fn change_qdevice(stages: &mut [Stage], from: usize, change: impl Fn(&mut QuorumDevice)) {
     let mut new = device(&stages[from]);
     change(&mut new);
     for stage in &mut stages[from..] {
@@ -40,27 +40,27 @@ fn another(stages: &mut [Stage], from: usize, change: impl Fn(&mut QuorumDevice)
 }
 
 #[test]
-fn a_device_as_the_planner_puts_it_on_and_changes_it_is_proven() {
+fn accepts_the_planners_qdevice_changes() {
     assert_eq!(verdict(&coming(), |_| ()), Ok(()));
     assert_eq!(verdict(&changing(), |_| ()), Ok(()));
 }
 
 #[test]
-fn a_text_spreads_only_while_no_daemon_casts() {
+fn refuses_a_qdevice_change_while_it_votes() {
     let casts = |world: &World, at, spoil: fn(&mut Vec<Stage>)| {
         let verdict = verdict(world, spoil);
         assert_eq!(verdict, Err(Refusal::DeviceCasts { stage: at, host: host(1) }));
     };
-    // Not stopped at all, and on one host only.
+    // corosync-qdevice keeps running on all hosts, or on one.
     casts(&changing(), 1, |stages| drop(stages.remove(0)));
     casts(&changing(), 2, |stages| drop(stages[0].actions.remove(&host(1))));
-    // Started before the text is there.
+    // It starts before the configuration is written.
     casts(&coming(), 4, |stages| {
         let mut start = stages[3].clone();
         start.config = stages[1].config.clone();
         stages.insert(2, start);
     });
-    // Somebody started it beside us.
+    // It was started manually.
     let mut world = coming();
     let mut plan = plan(&world.desired, &world.observed).plan.unwrap();
     world.host(2).device.alive = true;
@@ -71,7 +71,7 @@ fn a_text_spreads_only_while_no_daemon_casts() {
 }
 
 #[test]
-fn a_restart_with_a_device_is_not_a_matter_of_nodes_alone() {
+fn refuses_a_restart_while_the_qdevice_runs() {
     let mut world = World::running(2, &[0]).voting(AlgorithmWish::Auto);
     world.desired.totem.link_mode = Some(LinkMode::Active);
     refuses!(world, Refusal::DeviceCasts { .. } | Refusal::ArithmeticUnknown { .. }, |stages| {
@@ -80,12 +80,12 @@ fn a_restart_with_a_device_is_not_a_matter_of_nodes_alone() {
 }
 
 #[test]
-fn a_device_by_whose_votes_alone_there_is_quorum_is_not_stopped() {
+fn refuses_to_stop_a_qdevice_that_quorum_depends_on() {
     let alone = |world: &World, plan: &Plan<Proposed>| {
         let desired = in_effect(&world.desired, &world.observed);
         let leaving = leaving(&desired, &world.observed);
         let case = GuardInput::read(plan, (&desired, &leaving), &world.observed).unwrap();
-        nodes_have_quorum_alone(&case)
+        check_quorum_without_qdevice(&case)
     };
     for (algorithm, expected) in [(AlgorithmWish::FfSplit, 5), (AlgorithmWish::Lms, 7)] {
         let mut world = World::running(4, &[0]).voting(algorithm);
@@ -98,13 +98,16 @@ fn a_device_by_whose_votes_alone_there_is_quorum_is_not_stopped() {
     }
 }
 
-/// A node and its device taken off in one text.
-fn is_removed_with_dead_nodes(world: &World, number: u32) -> Result<(), Refusal> {
-    taken_off(world, |text| remove_node(&remove_device(text).unwrap(), id(number)).unwrap())
+/// Checks a stage that removes a node and the QDevice together.
+fn remove_node_and_qdevice(world: &World, number: u32) -> Result<(), Refusal> {
+    check_votes_after(world, |text| remove_node(&remove_device(text).unwrap(), id(number)).unwrap())
 }
 
-/// What the guards that count say of a text.
-fn taken_off(world: &World, edit: impl FnOnce(&Document) -> Document) -> Result<(), Refusal> {
+/// Runs the vote-counting guards on a single stage that applies `edit`.
+fn check_votes_after(
+    world: &World,
+    edit: impl FnOnce(&Document) -> Document,
+) -> Result<(), Refusal> {
     let parent = world.observed.hosts[&host(1)].pmxcfs_file.clone().unwrap();
     let document = Document::parse(parent.text.unwrap().as_bytes());
     let named = |document: &Document, version| {
@@ -126,36 +129,36 @@ fn taken_off(world: &World, edit: impl FnOnce(&Document) -> Document) -> Result<
     let desired = in_effect(&world.desired, &world.observed);
     let leaving = leaving(&desired, &world.observed);
     let case = GuardInput::read(&plan, (&desired, &leaving), &world.observed).unwrap();
-    arithmetic_is_known(&case)?;
-    qdevice_does_not_vote_during_change(&case).and_then(|()| nodes_have_quorum_alone(&case))
+    check_quorum_options(&case)?;
+    check_qdevice_stopped_for_change(&case).and_then(|()| check_quorum_without_qdevice(&case))
 }
 
 #[test]
-fn a_dead_node_goes_together_with_votes_that_two_parts_cannot_both_have() {
-    assert_eq!(is_removed_with_dead_nodes(&widowed(2, &[2], AlgorithmWish::Auto), 2), Ok(()));
-    // Of four with three votes of the device, one node with them and two without could both be quorate.
+fn removes_the_qdevice_with_a_dead_node_only_if_quorums_overlap() {
+    assert_eq!(remove_node_and_qdevice(&widowed(2, &[2], AlgorithmWish::Auto), 2), Ok(()));
+    // Four nodes, three QDevice votes: one node with them and two without could both be quorate.
     let unknown = Err(Refusal::ArithmeticUnknown { stage: 1 });
     let lms = World::running(4, &[0]).voting(AlgorithmWish::Lms).without(&[4]);
-    assert_eq!(is_removed_with_dead_nodes(&lms, 4), unknown);
-    // Nor where the node may be alive, the votes are not cast, or they stay.
+    assert_eq!(remove_node_and_qdevice(&lms, 4), unknown);
+    // Also refused if the node may be alive, the QDevice is not voting, or the QDevice stays.
     let mut lives = widowed(2, &[2], AlgorithmWish::Auto);
     lives.host(2).absence = None;
-    assert_eq!(is_removed_with_dead_nodes(&lives, 2), unknown);
-    let mut silent = widowed(2, &[2], AlgorithmWish::Auto);
-    silent.host(1).device.casts = false;
-    assert_eq!(is_removed_with_dead_nodes(&silent, 2), unknown);
+    assert_eq!(remove_node_and_qdevice(&lives, 2), unknown);
+    let mut not_voting = widowed(2, &[2], AlgorithmWish::Auto);
+    not_voting.host(1).device.casts = false;
+    assert_eq!(remove_node_and_qdevice(&not_voting, 2), unknown);
     let stays = |text: &Document| remove_node(text, id(2)).unwrap();
-    assert_eq!(taken_off(&widowed(2, &[2], AlgorithmWish::Auto), stays), unknown);
-    // A device that goes alone is stopped before, whatever its votes.
+    assert_eq!(check_votes_after(&widowed(2, &[2], AlgorithmWish::Auto), stays), unknown);
+    // A QDevice that is removed on its own must always be stopped first.
     let four = World::running(4, &[0]).voting(AlgorithmWish::FfSplit);
-    let alone = taken_off(&four, |text| remove_device(text).unwrap());
+    let alone = check_votes_after(&four, |text| remove_device(text).unwrap());
     assert_eq!(alone, Err(Refusal::DeviceCasts { stage: 1, host: host(1) }));
 }
 
 #[test]
-fn a_device_with_which_no_daemon_starts_is_not_written() {
+fn refuses_settings_with_which_corosync_qdevice_cannot_start() {
     let wrong = |spoil: fn(&mut QuorumDevice)| {
-        let refusal = verdict(&coming(), |stages| another(stages, 2, spoil));
+        let refusal = verdict(&coming(), |stages| change_qdevice(stages, 2, spoil));
         assert_eq!(refusal, Err(Refusal::DeviceWrong { stage: 3 }));
     };
     wrong(|device| device.votes = None);
@@ -164,20 +167,20 @@ fn a_device_with_which_no_daemon_starts_is_not_written() {
     wrong(|device| device.algorithm = Some("lms".to_owned()));
     wrong(|device| device.model = "none".to_owned());
     wrong(|device| device.tls = Some("off".to_owned()));
-    // Nodes that are an odd number.
+    // An odd number of nodes.
     let world = World::running(3, &[0]).witnessed(AlgorithmWish::Lms);
     let ffsplit = |device: &mut QuorumDevice| {
         device.algorithm = Some("ffsplit".to_owned());
         device.votes = Some(1);
     };
-    let refusal = verdict(&world, |stages| another(stages, 2, ffsplit));
+    let refusal = verdict(&world, |stages| change_qdevice(stages, 2, ffsplit));
     assert_eq!(refusal, Err(Refusal::DeviceWrong { stage: 3 }));
 }
 
 #[test]
-fn a_device_that_nobody_asked_for_is_not_written() {
+fn refuses_a_qdevice_that_is_not_in_the_spec() {
     let unwanted = |world: &World, spoil: fn(&mut QuorumDevice)| {
-        let refusal = verdict(world, |stages| another(stages, 2, spoil));
+        let refusal = verdict(world, |stages| change_qdevice(stages, 2, spoil));
         assert_eq!(refusal, Err(Refusal::DeviceUnwanted { stage: 3 }));
     };
     unwanted(&coming(), |device| device.host = Some("10.9.0.8".to_owned()));
@@ -185,7 +188,7 @@ fn a_device_that_nobody_asked_for_is_not_written() {
         device.algorithm = Some("lms".to_owned());
         device.votes = None;
     });
-    // The spec speaks of none any more.
+    // The spec no longer has a QDevice.
     let mut world = coming();
     let plan = plan(&world.desired, &world.observed).plan.unwrap();
     world.desired.device = None;
@@ -194,7 +197,7 @@ fn a_device_that_nobody_asked_for_is_not_written() {
 }
 
 #[test]
-fn only_certificates_of_the_wanted_witness_for_this_cluster_are_asked_for() {
+fn requests_certificates_only_for_this_witness_and_cluster() {
     let foreign = |stage, spoil: fn(&mut Vec<Stage>)| {
         let refusal = verdict(&coming(), spoil);
         assert_eq!(refusal, Err(Refusal::CertificateForeign { stage, host: host(1) }));
@@ -210,12 +213,12 @@ fn only_certificates_of_the_wanted_witness_for_this_cluster_are_asked_for() {
         };
     }
     asks!(cluster = "other".parse().unwrap());
-    asks!(authority = "somebody else's".to_owned());
+    asks!(authority = "another authority".to_owned());
     asks!(witness = "10.9.0.8".parse().unwrap());
-    // Taken without having asked, and started without having one.
+    // A certificate is installed without a request, and the daemon starts without a certificate.
     foreign(2, |stages| drop(stages[0].actions.remove(&host(1))));
     foreign(4, |stages| drop(stages[1].actions.remove(&host(1))));
-    // The name was taken by another cluster meanwhile.
+    // Another cluster has registered the name since planning.
     let mut world = coming();
     let plan = plan(&world.desired, &world.observed).plan.unwrap();
     let name = world.desired.name.clone();
@@ -224,9 +227,10 @@ fn only_certificates_of_the_wanted_witness_for_this_cluster_are_asked_for() {
     assert_eq!(refusal, Err(Refusal::CertificateForeign { stage: 1, host: host(1) }));
 }
 
-/// The outage: the key of the cluster, readable to another machine, or of another cluster's certificate.
+/// Otherwise another machine could read the cluster's key, or a host could get another cluster's
+/// certificate.
 #[test]
-fn only_what_the_secret_holds_for_this_cluster_is_given_and_to_each_host_by_its_own_key() {
+fn imports_only_the_secrets_certificate_encrypted_for_each_host() {
     let lent = || coming().lent();
     assert_eq!(verdict(&lent(), |_| ()), Ok(()));
     let spoilt = |spoil: fn(&mut Action)| {
@@ -243,10 +247,10 @@ fn only_what_the_secret_holds_for_this_cluster_is_given_and_to_each_host_by_its_
         };
     }
     given!(cluster = "other".parse().unwrap(), CertificateForeign { host });
-    given!(authority = "somebody else's".to_owned(), CertificateForeign { host });
+    given!(authority = "another authority".to_owned(), CertificateForeign { host });
     given!(witness = "10.9.0.8".parse().unwrap(), CertificateForeign { host });
     given!(recipient = "age1n2".to_owned(), WrongRecipient { to });
-    // The Secret was taken away, or another QNetd's was put in its place, since the plan was made.
+    // The Secret was deleted or became unusable after planning.
     for secret in [None, Some(SecretView::Unusable("it is gone".to_owned()))] {
         let mut world = lent();
         let plan = plan(&world.desired, &world.observed).plan.unwrap();
@@ -254,7 +258,7 @@ fn only_what_the_secret_holds_for_this_cluster_is_given_and_to_each_host_by_its_
         let refusal = guard(plan, &world.desired, &world.observed).map(drop);
         assert_eq!(refusal, Err(Refusal::CertificateForeign { stage: 1, host: host(1) }));
     }
-    // At another address than the spec says.
+    // The spec now has a different address.
     let mut world = lent();
     let plan = plan(&world.desired, &world.observed).plan.unwrap();
     let address = "10.9.0.78".parse().unwrap();
@@ -264,7 +268,7 @@ fn only_what_the_secret_holds_for_this_cluster_is_given_and_to_each_host_by_its_
 }
 
 #[test]
-fn what_else_makes_a_majority_does_not_go_with_a_device() {
+fn refuses_a_qdevice_together_with_two_node() {
     let mut world = coming();
     let quorum = SectionPath::top("quorum");
     let two_node = |text: &Document| set(text, &quorum, "two_node", "1").unwrap();
@@ -280,9 +284,9 @@ fn what_else_makes_a_majority_does_not_go_with_a_device() {
     assert!(plan(&world.desired, &world.observed).plan.is_none());
 }
 
-/// What nothing of the model reads, and corosync does.
+/// corosync reads `wait_for_all`, although the typed configuration does not model it.
 #[test]
-fn a_device_is_not_added_beside_an_option_that_changes_who_has_quorum() {
+fn refuses_a_qdevice_together_with_wait_for_all() {
     let waiting =
         |text: &Document| set(text, &SectionPath::top("quorum"), "wait_for_all", "1").unwrap();
     let mut world = coming();
@@ -301,7 +305,7 @@ fn a_device_is_not_added_beside_an_option_that_changes_who_has_quorum() {
 }
 
 #[test]
-fn the_way_back_from_a_restart_has_no_device_either() {
+fn restart_rollback_must_not_restore_the_qdevice() {
     let mut world = World::running(3, &[0]).voting(AlgorithmWish::Lms);
     world.desired.totem.link_mode = Some(LinkMode::Active);
     let parent = world.text().quorum.device.unwrap();

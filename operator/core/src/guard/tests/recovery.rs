@@ -1,4 +1,4 @@
-//! Guards on votes that are taken from the dead.
+//! Tests of the guards on quorum recovery.
 
 use super::{proposed, verdict};
 use crate::change::{Action, ConfText, Course, Parent, Risk, Stage};
@@ -9,12 +9,12 @@ use crate::plan::tests::recovery::{bereft, waiting};
 use crate::plan::tests::world::{World, host, id};
 use crate::qdevice::AlgorithmWish;
 
-/// Two of five are left, and hold 2 of 5 votes.
+/// Two of five nodes survive, with 2 of 5 votes.
 fn lost() -> World {
     World::running(5, &[0]).without(&[2, 4, 5])
 }
 
-/// What the guards say of a plan in a world that has changed since it was made.
+/// Runs the guards after `spoil` has changed the cluster since planning.
 fn after(spoil: impl FnOnce(&mut World)) -> Result<(), Refusal> {
     let mut world = lost();
     let plan = proposed(&world);
@@ -32,7 +32,7 @@ fn lowering(
 }
 
 #[test]
-fn recoveries_as_the_planner_makes_them_are_proven() {
+fn accepts_the_planners_recoveries() {
     let worlds = [
         lost(),
         World::running(2, &[0]).without(&[1]),
@@ -46,16 +46,16 @@ fn recoveries_as_the_planner_makes_them_are_proven() {
     }
 }
 
-/// Two quorate parts: each starts the guests of the other.
+/// Two quorate partitions would each start the other's guests.
 #[test]
-fn a_cluster_that_is_quorate_is_taken_no_vote_from() {
+fn refuses_to_recover_a_cluster_with_enough_votes() {
     let quorate = after(|world| {
         for number in [1, 3] {
             world.host(number).quorate = true;
         }
     });
     assert_eq!(quorate, Err(Refusal::RecoveryNotNeeded { host: host(1) }));
-    // The votes of three of four are enough: what they lack is something else.
+    // Three of four votes are enough, so quorum is missing for another reason.
     let mut world = World::running(4, &[0]).without(&[4]);
     let mut plan = proposed(&world);
     let votes = Action::SetExpectedVotes { votes: 3, dead: [id(4)].into() };
@@ -71,12 +71,12 @@ fn a_cluster_that_is_quorate_is_taken_no_vote_from() {
     assert_eq!(enough, Err(Refusal::RecoveryNotNeeded { host: host(1) }));
 }
 
-/// A machine that runs on behind a cut would be a second cluster with the same guests.
+/// A machine that still runs in another partition would be a second cluster with the same guests.
 #[test]
-fn who_is_not_declared_dead_keeps_the_vote() {
+fn a_node_that_is_not_declared_dead_keeps_its_vote() {
     let taken_back = after(|world| world.host(2).absence = None);
     assert!(matches!(taken_back, Err(Refusal::ViewNotSound { .. })), "{taken_back:?}");
-    // One that has stopped to leave comes back when somebody lists it again.
+    // A node that only stopped in order to leave could come back if it is listed again.
     let leaves = after(|world| {
         let view = world.host(4);
         (view.absence, view.connected, view.running_version) = (None, true, None);
@@ -93,7 +93,7 @@ fn who_is_not_declared_dead_keeps_the_vote() {
 }
 
 #[test]
-fn a_dead_one_that_is_seen_since_the_plan_was_made_refuses_it() {
+fn refuses_a_recovery_when_a_dead_node_reappears() {
     let seen = Err(Refusal::DeadIsSeen { host: host(4) });
     assert_eq!(after(|world| world.host(4).connected = true), seen);
     let link = |world: &mut World| world.host(3).link_faults.retain(|(_, node)| *node != id(4));
@@ -102,21 +102,20 @@ fn a_dead_one_that_is_seen_since_the_plan_was_made_refuses_it() {
     assert!(matches!(member, Err(Refusal::ViewNotSound { .. })), "{member:?}");
 }
 
-/// One that is left out goes on counting by the old list.
+/// A survivor that is left out would keep counting by the old nodelist.
 #[test]
-fn all_survivors_lower_what_they_expect_in_one_membership() {
+fn all_survivors_must_take_part_in_one_membership() {
     let left_out = verdict(&lost(), |stages| drop(stages[0].actions.remove(&host(3))));
     assert_eq!(left_out, Err(Refusal::RecoveryNotWhole { stage: 1 }));
     let apart = after(|world| world.host(3).ring = Some("3.7".to_owned()));
     assert!(matches!(apart, Err(Refusal::ViewNotSound { .. })), "{apart:?}");
-    let silent = after(|world| world.host(3).connected = false);
-    assert!(matches!(silent, Err(Refusal::ViewNotSound { .. })), "{silent:?}");
+    let disconnected = after(|world| world.host(3).connected = false);
+    assert!(matches!(disconnected, Err(Refusal::ViewNotSound { .. })), "{disconnected:?}");
 }
 
-/// The reload would set the expected votes back to those of the list: quorum is lost again, with high
-/// availability armed meanwhile.
+/// The reload would reset the expected votes. Quorum would be lost again, with HA armed by then.
 #[test]
-fn none_of_the_dead_stays_on_the_list() {
+fn refuses_to_leave_a_dead_node_listed() {
     let stays = verdict(&lost(), |stages| {
         let parent = Document::parse(stages[0].config.text.as_bytes());
         let kept =
@@ -135,7 +134,7 @@ fn none_of_the_dead_stays_on_the_list() {
 }
 
 #[test]
-fn votes_are_lowered_first_once_and_never_in_another_plan() {
+fn expected_votes_are_lowered_only_in_a_recoverys_first_stage() {
     let again = verdict(&lost(), |stages| {
         let config = stages[1].config.clone();
         stages.push(Stage { config, ..stages[0].clone() });
@@ -150,9 +149,9 @@ fn votes_are_lowered_first_once_and_never_in_another_plan() {
     assert!(matches!(elsewhere, Err(Refusal::RecoveryNotNeeded { .. })), "{elsewhere:?}");
 }
 
-/// Whoever allows restarts has not allowed this.
+/// Permission for restarts does not cover a recovery.
 #[test]
-fn the_risk_is_told() {
+fn recovery_must_declare_its_risk() {
     for stage in [0, 1] {
         let hidden = verdict(&lost(), |stages| stages[stage].risk = Risk::Outage);
         assert_eq!(hidden, Err(Refusal::RiskHidden { stage: stage + 1 }));
@@ -160,7 +159,7 @@ fn the_risk_is_told() {
 }
 
 #[test]
-fn without_a_recovery_no_two_leave_at_once() {
+fn only_a_recovery_removes_several_nodes_at_once() {
     let refused = verdict(&lost(), |stages| {
         stages.remove(0);
         assert_eq!(stages[0].course, Course::Write);
@@ -168,9 +167,9 @@ fn without_a_recovery_no_two_leave_at_once() {
     assert!(refused.is_err(), "{refused:?}");
 }
 
-/// The outage: a cut between the one node and the other one with the witness, which are quorate.
+/// The other node and the witness may be a quorate partition.
 #[test]
-fn no_vote_is_taken_while_a_witness_may_vote_for_the_dead_or_could_for_the_living() {
+fn refuses_a_recovery_while_the_witness_may_vote() {
     let verdict = |world: World, spoil: fn(&mut World)| {
         let mut world = world;
         let plan = proposed(&world);
@@ -183,7 +182,7 @@ fn no_vote_is_taken_while_a_witness_may_vote_for_the_dead_or_could_for_the_livin
     assert_eq!(verdict(two(), |world| world.witness().connected = true), may_vote);
     let four = || bereft(4, &[2, 3, 4], AlgorithmWish::FfSplit);
     assert_eq!(verdict(four(), |world| world.witness().connected = true), Ok(()));
-    // Unless it says that one of them is there.
+    // Refused if the witness reports a dead node as connected.
     let there = |world: &mut World| {
         world.witness().connected = true;
         world.witness().voters.insert("10.0.0.4".parse().unwrap());
@@ -191,9 +190,9 @@ fn no_vote_is_taken_while_a_witness_may_vote_for_the_dead_or_could_for_the_livin
     assert_eq!(verdict(four(), there), Err(Refusal::DeadIsSeen { host: host(4) }));
 }
 
-/// With the device expected yet, the one that is left has one vote of two.
+/// If the QDevice were still expected, the survivor would have only one of two votes.
 #[test]
-fn what_else_had_votes_goes_with_the_dead() {
+fn recovery_must_remove_the_qdevice_and_two_node() {
     let world = bereft(2, &[2], AlgorithmWish::Auto);
     let device = world.text().quorum.device.unwrap();
     let stays = verdict(&world, |stages| {
@@ -213,9 +212,9 @@ fn what_else_had_votes_goes_with_the_dead() {
     assert_eq!(more, Err(Refusal::RecoveryNotWhole { stage: 3 }));
 }
 
-/// A daemon goes on with such an option, whatever text it reads.
+/// corosync keeps `wait_for_all` across a reload, even if the file no longer has it.
 #[test]
-fn an_option_that_no_reload_takes_back_does_not_go_with_the_dead() {
+fn refuses_a_recovery_that_drops_wait_for_all() {
     let mut world = lost();
     let mut plan = proposed(&world);
     let conf = world.rewrite(|text| text.replace("quorum {", "quorum {\n  wait_for_all: 1"));
@@ -229,9 +228,10 @@ fn an_option_that_no_reload_takes_back_does_not_go_with_the_dead() {
     assert_eq!(refusal, Err(Refusal::ArithmeticUnknown { stage: 2 }));
 }
 
-/// Both of two with `two_node` have quorum alone: one that only stopped has it again when it is started.
+/// With `two_node`, each node is quorate alone. A node that merely stopped is quorate again when it
+/// starts.
 #[test]
-fn two_node_goes_only_with_a_node_that_is_dead() {
+fn two_node_is_removed_only_with_a_dead_node() {
     let mut world = waiting();
     (world.host(1).quorate, world.host(1).pmxcfs_writable) = (true, true);
     assert_eq!(verdict(&world, |_| ()), Ok(()));

@@ -1,4 +1,4 @@
-//! Guards on what a reload does with links that move and with the keys of totem.
+//! Tests of the guards on link moves, totem settings and restarts.
 
 use super::{adding, edited, rewrite, verdict};
 use crate::change::{Action, Course, Probe, Risk, Stage};
@@ -10,14 +10,14 @@ use crate::guard::Refusal;
 use crate::ids::NodeId;
 use crate::plan::tests::world::{World, host, id, link, moved};
 
-/// Three nodes whose only link goes to another network, by way of link 1.
+/// Three nodes whose only link moves to another network, with link 1 as the temporary link.
 fn moving() -> World {
     let mut world = World::running(3, &[0]);
     moved(&mut world.desired.links[0]);
     world
 }
 
-/// Three nodes that lose link 0 for good.
+/// Three nodes that remove link 0 permanently.
 fn losing_zero() -> World {
     let mut world = World::running(3, &[0, 1]);
     world.desired.links.remove(0);
@@ -37,46 +37,50 @@ fn timing() -> World {
     world
 }
 
-/// Two nodes that get another link mode: the text, then for each a vote for the other, restart, back.
+/// Two nodes that change the link mode. After the write, each restarts while the other has a
+/// temporary extra vote.
 fn restarting() -> World {
     let mut world = World::running(2, &[0]);
     world.desired.totem.link_mode = Some(LinkMode::Active);
     world
 }
 
-/// Three nodes that get another order of address families.
+/// Three nodes that change `ip_version`, which needs a full restart.
 fn stopping() -> World {
     let mut world = World::running(3, &[0]);
     world.desired.totem.ip_version = Some(IpVersion::Ipv4);
     world
 }
 
-fn telling_more() -> World {
+fn debug_logging() -> World {
     let mut world = World::running(2, &[0]);
     world.desired.logging.debug = Some(Debugging::Trace);
     world
 }
 
 #[test]
-fn a_key_of_logging_that_no_daemon_is_asked_for_is_refused() {
-    refuses!(telling_more(), Refusal::Unproven { stage: 1, .. }, |stages| {
-        let asks = |probe: &Probe| matches!(probe, Probe::RunningValue { key, .. } if key == "logging.debug");
+fn refuses_a_logging_change_without_a_probe() {
+    refuses!(debug_logging(), Refusal::Unproven { stage: 1, .. }, |stages| {
+        let asks = |probe: &Probe| match probe {
+            Probe::RunningValue { key, .. } => key == "logging.debug",
+            _other => false,
+        };
         assert!(stages[0].probes.iter().any(asks));
         stages[0].probes.retain(|probe| !asks(probe));
     });
 }
 
 #[test]
-fn moves_and_keys_as_the_planner_plans_them_are_proven() {
+fn accepts_the_planners_link_and_totem_changes() {
     for world in
-        [moving(), losing_zero(), encrypting(), timing(), restarting(), telling_more(), stopping()]
+        [moving(), losing_zero(), encrypting(), timing(), restarting(), debug_logging(), stopping()]
     {
         assert_eq!(verdict(&world, |_| ()), Ok(()));
     }
 }
 
 #[test]
-fn a_move_in_which_the_helper_was_not_seen_everywhere_is_refused() {
+fn refuses_a_move_over_an_unverified_link() {
     let unseen =
         |number| move |probe: &Probe| *probe != Probe::LinkConnected { link: link(number) };
     refuses!(moving(), Refusal::NoVerifiedLink { stage: 2, .. }, |stages| {
@@ -88,7 +92,7 @@ fn a_move_in_which_the_helper_was_not_seen_everywhere_is_refused() {
 }
 
 #[test]
-fn a_move_that_edits_the_addresses_in_place_is_refused() {
+fn refuses_a_move_that_edits_addresses_in_place() {
     refuses!(moving(), Refusal::AddressMoves { stage: 2, .. }, |stages| {
         stages.truncate(2);
         let addresses = (1..=3).map(|n| (id(n), format!("10.1.0.{n}"))).collect();
@@ -106,7 +110,7 @@ fn a_move_that_edits_the_addresses_in_place_is_refused() {
 }
 
 #[test]
-fn a_port_that_is_edited_on_a_running_link_is_refused() {
+fn refuses_a_port_change_on_an_existing_link() {
     refuses!(adding(), Refusal::PortMoves { stage: 1, link: l } if l == link(0), |stages| {
         rewrite(&mut stages[0].config, |text| {
             text.replace("linknumber: 0", "linknumber: 0\n    mcastport: 5500")
@@ -115,7 +119,7 @@ fn a_port_that_is_edited_on_a_running_link_is_refused() {
 }
 
 #[test]
-fn a_link_on_the_socket_of_another_one_is_refused() {
+fn refuses_two_links_on_one_socket() {
     let n1: NodeId = id(1);
     refuses!(adding(), Refusal::SharedSocket { stage: 1, node, .. } if node == n1, |stages| {
         rewrite(&mut stages[0].config, |text| {
@@ -126,7 +130,7 @@ fn a_link_on_the_socket_of_another_one_is_refused() {
 }
 
 #[test]
-fn encryption_that_vanishes_or_is_another_one_than_wanted_is_refused() {
+fn refuses_lost_or_unrequested_encryption() {
     let plain = Refusal::CryptoMoves { stage: 1, cipher: Cipher::None, hash: Hash::None };
     let lost = verdict(&adding(), |stages| {
         rewrite(&mut stages[0].config, |text| text.replace("  secauth: on\n", ""));
@@ -138,13 +142,13 @@ fn encryption_that_vanishes_or_is_another_one_than_wanted_is_refused() {
 }
 
 #[test]
-fn a_token_timeout_that_shrinks_with_link_0_or_unasked_is_refused() {
+fn refuses_an_unrequested_shorter_token_timeout() {
     let refusal = Refusal::TokenShrinks { stage: 1, from_millis: 3125, to_millis: 3000 };
     let with_zero = |stages: &mut Vec<Stage>| {
         rewrite(&mut stages[0].config, |text| text.replace("  token: 3125\n", ""));
     };
     assert_eq!(verdict(&losing_zero(), with_zero), Err(refusal.clone()));
-    // Also where the spec sets the timeout: what it sets counts the nodes.
+    // Also refused if the spec sets the timeout, because that value is scaled by the node count.
     let mut managed = losing_zero();
     managed.desired.totem.token_millis = Some(3000);
     assert_eq!(verdict(&managed, with_zero), Err(refusal.clone()));
@@ -157,24 +161,30 @@ fn a_token_timeout_that_shrinks_with_link_0_or_unasked_is_refused() {
 }
 
 #[test]
-fn a_token_timeout_without_ping_times_that_follow_is_refused() {
+fn refuses_a_token_change_without_a_later_ping_probe() {
     refuses!(timing(), Refusal::PingsLate { stage: 1 }, |stages| stages.truncate(1));
     refuses!(timing(), Refusal::PingsLate { stage: 1 }, |stages| {
-        let ping = |probe: &Probe| matches!(probe, Probe::RunningValue { key, .. } if key.ends_with("knet_ping_timeout"));
+        let ping = |probe: &Probe| match probe {
+            Probe::RunningValue { key, .. } => key.ends_with("knet_ping_timeout"),
+            _other => false,
+        };
         stages[1].probes.retain(|probe| !ping(probe));
     });
 }
 
 #[test]
-fn a_token_timeout_that_is_held_is_proven_by_what_is_in_force() {
+fn a_pinned_token_timeout_needs_a_runtime_probe() {
     refuses!(losing_zero(), Refusal::Unproven { stage: 1, .. }, |stages| {
-        let token = |probe: &Probe| matches!(probe, Probe::RunningValue { key, .. } if key == "runtime.config.totem.token");
+        let token = |probe: &Probe| match probe {
+            Probe::RunningValue { key, .. } => key == "runtime.config.totem.token",
+            _other => false,
+        };
         stages[0].probes.retain(|probe| !token(probe));
     });
 }
 
 #[test]
-fn a_restart_that_leaves_the_others_with_half_the_votes_is_refused() {
+fn refuses_a_restart_that_costs_quorum() {
     refuses!(restarting(), Refusal::NotQuorate { stage: 2, present: 1, expected: 2 }, |stages| {
         stages.remove(1);
         stages.truncate(2);
@@ -185,7 +195,7 @@ fn a_restart_that_leaves_the_others_with_half_the_votes_is_refused() {
 }
 
 #[test]
-fn a_restart_whose_undoing_takes_the_lent_vote_away_is_refused() {
+fn restart_rollback_must_keep_the_temporary_vote() {
     refuses!(restarting(), Refusal::WrongWayBack { stage: 3 }, |stages| {
         edited(stages[2].back.as_mut().unwrap(), |text| edit::set_votes(text, id(2), 1).unwrap());
     });
@@ -193,7 +203,7 @@ fn a_restart_whose_undoing_takes_the_lent_vote_away_is_refused() {
 }
 
 #[test]
-fn restarts_where_the_file_changes_what_a_majority_is_are_refused() {
+fn refuses_restarts_with_other_quorum_options() {
     let mut world = World::running(3, &[0]);
     world.desired.totem.link_mode = Some(LinkMode::Active);
     let plan = crate::plan::plan(&world.desired, &world.observed).plan.unwrap();
@@ -212,27 +222,27 @@ fn restarts_where_the_file_changes_what_a_majority_is_are_refused() {
 }
 
 #[test]
-fn a_member_that_would_keep_the_old_value_of_a_key_that_reloads_ignore_is_refused() {
+fn refuses_a_start_time_change_that_skips_a_restart() {
     let missing = Refusal::RestartMissing { stage: 1, node: id(2) };
     assert_eq!(verdict(&restarting(), |stages| stages.truncate(4)), Err(missing));
 }
 
 #[test]
-fn a_restart_that_calls_itself_live_is_refused() {
+fn refuses_a_restart_declared_as_live() {
     refuses!(restarting(), Refusal::RiskHidden { stage: 3 }, |stages| {
         stages[2].risk = Risk::Live;
     });
 }
 
 #[test]
-fn new_encryption_that_calls_itself_live_is_refused() {
+fn refuses_new_encryption_declared_as_live() {
     refuses!(encrypting(), Refusal::RiskHidden { stage: 1 }, |stages| {
         stages[0].risk = Risk::Live;
     });
 }
 
 #[test]
-fn a_restart_that_is_not_seen_to_have_happened_is_refused() {
+fn refuses_a_restart_without_a_probe() {
     let started = |probe: &Probe| matches!(probe, Probe::StartedWith { .. });
     refuses!(restarting(), Refusal::Unproven { stage: 3, .. }, |stages| {
         stages[2].probes.retain(|probe| !started(probe));
@@ -240,25 +250,25 @@ fn a_restart_that_is_not_seen_to_have_happened_is_refused() {
 }
 
 #[test]
-fn a_restart_beside_its_stage_or_of_more_than_one_host_is_refused() {
+fn refuses_a_restart_in_the_wrong_stage_or_of_two_hosts() {
     let restart = || vec![Action::RestartCorosync {}];
     let misplaced = |stage: usize, spoil: fn(&mut Stage)| {
-        let seen = verdict(&restarting(), |stages| spoil(&mut stages[stage - 1]));
+        let result = verdict(&restarting(), |stages| spoil(&mut stages[stage - 1]));
         assert!(
-            matches!(seen, Err(Refusal::ActionMisplaced { .. } | Refusal::WrongGroup { .. })),
-            "{seen:?}"
+            matches!(result, Err(Refusal::ActionMisplaced { .. } | Refusal::WrongGroup { .. })),
+            "{result:?}"
         );
     };
     misplaced(3, |stage| _ = stage.actions.insert(host(2), vec![Action::RestartCorosync {}]));
     misplaced(3, |stage| _ = stage.joining.insert(id(2), host(2)));
-    let seen = verdict(&restarting(), |stages| {
+    let result = verdict(&restarting(), |stages| {
         stages[1].actions.insert(host(1), restart());
     });
-    assert_eq!(seen, Err(Refusal::ActionMisplaced { stage: 2, host: host(1) }));
+    assert_eq!(result, Err(Refusal::ActionMisplaced { stage: 2, host: host(1) }));
 }
 
 #[test]
-fn a_restart_whose_way_back_has_a_number_that_was_used_is_refused() {
+fn refuses_a_restart_with_a_reused_rollback_version() {
     refuses!(restarting(), Refusal::VersionNotAbove { stage: 3, .. }, |stages| {
         let version = stages[2].config.version;
         let back = stages[2].back.as_mut().unwrap();
@@ -268,14 +278,14 @@ fn a_restart_whose_way_back_has_a_number_that_was_used_is_refused() {
 }
 
 #[test]
-fn what_everybody_has_to_stop_for_is_refused_where_they_do_not_stop() {
+fn refuses_a_reload_where_a_full_restart_is_needed() {
     refuses!(stopping(), Refusal::StopMissing { stage: 1 }, |stages| {
         stages[0].course = Course::Write;
     });
 }
 
 #[test]
-fn an_outage_for_what_is_changed_without_one_is_refused() {
+fn refuses_a_needless_full_restart() {
     refuses!(timing(), Refusal::OutageNotNeeded { stage: 1 }, |stages| {
         (stages[0].course, stages[0].risk) = (Course::Outage, Risk::Outage);
         let started = values_at_start(
@@ -298,7 +308,7 @@ fn an_outage_for_what_is_changed_without_one_is_refused() {
 }
 
 #[test]
-fn a_second_outage_for_the_same_is_proven_only_where_a_daemon_runs_without_it() {
+fn repeats_a_full_restart_only_if_a_daemon_has_the_old_value() {
     let mut world = stopping();
     let planned = crate::plan::plan(&world.desired, &world.observed);
     world.apply(&planned.plan.unwrap());
@@ -313,21 +323,21 @@ fn a_second_outage_for_the_same_is_proven_only_where_a_daemon_runs_without_it() 
 }
 
 #[test]
-fn an_outage_that_calls_itself_less_is_refused() {
+fn refuses_a_full_restart_with_a_lower_risk() {
     for risk in [Risk::Live, Risk::NodeRestart] {
         refuses!(stopping(), Refusal::RiskHidden { stage: 1 }, |stages| stages[0].risk = risk);
     }
 }
 
 #[test]
-fn an_outage_that_is_not_seen_to_have_happened_is_refused() {
+fn refuses_a_full_restart_without_a_probe() {
     refuses!(stopping(), Refusal::Unproven { stage: 1, .. }, |stages| {
         stages[0].probes.retain(|probe| !matches!(probe, Probe::StartedWith { .. }));
     });
 }
 
 #[test]
-fn an_outage_that_could_not_be_undone_or_leaves_a_member_out_is_refused() {
+fn refuses_a_full_restart_without_rollback_or_without_a_member() {
     refuses!(stopping(), Refusal::NoWayBack { stage: 1 }, |stages| stages[0].back = None);
     refuses!(stopping(), Refusal::WrongGroup { stage: 1 }, |stages| {
         stages[0].group.remove(&id(3));
@@ -335,7 +345,7 @@ fn an_outage_that_could_not_be_undone_or_leaves_a_member_out_is_refused() {
 }
 
 #[test]
-fn an_outage_where_the_file_changes_what_a_majority_is_is_refused() {
+fn refuses_a_full_restart_with_other_quorum_options() {
     let mut world = stopping();
     let mut plan = crate::plan::plan(&world.desired, &world.observed).plan.unwrap();
     world.rewrite(|text| text.replace("votequorum\n", "votequorum\n  two_node: 1\n"));

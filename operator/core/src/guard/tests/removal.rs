@@ -1,7 +1,7 @@
-//! Guards on members that leave.
+//! Tests of the guards on node removal.
 
 use super::{joining, proposed, verdict};
-use crate::change::{Action, ConfText, Risk, Stage, Tombstone};
+use crate::change::{Action, ConfText, Course, Risk, Stage, Tombstone};
 use crate::conf::{Document, edit};
 use crate::desired::Removal;
 use crate::guard::{Refusal, guard};
@@ -11,14 +11,14 @@ use crate::observed::KeyView;
 use crate::plan::tests::world::{World, host, id};
 use crate::references::{Reference, ReferenceKind};
 
-/// Three of four stay: stop, off the list, put away.
+/// One of four nodes leaves. Stages: stop, unlist, archive.
 fn leaving() -> World {
     let mut world = World::running(4, &[0]);
     world.desired.nodes.pop();
     world
 }
 
-/// One of two stays: lend, stop, off the list, put away.
+/// One of two nodes leaves. Stages: add a temporary vote, stop, unlist, archive.
 fn halving() -> World {
     let mut world = World::running(2, &[0]);
     world.desired.nodes.pop();
@@ -26,14 +26,14 @@ fn halving() -> World {
 }
 
 #[test]
-fn removals_as_the_planner_makes_them_are_proven() {
+fn accepts_the_planners_removals() {
     for world in [leaving(), halving()] {
         assert_eq!(verdict(&world, |_| ()), Ok(()));
     }
 }
 
 #[test]
-fn a_node_that_the_spec_names_is_never_dropped() {
+fn refuses_to_remove_a_node_that_is_in_the_spec() {
     let mut world = leaving();
     let plan = proposed(&world);
     world.desired.nodes.push(World::new(4).desired.nodes[3].clone());
@@ -42,29 +42,29 @@ fn a_node_that_the_spec_names_is_never_dropped() {
 }
 
 #[test]
-fn a_node_that_this_cluster_never_claimed_is_never_dropped() {
+fn refuses_to_remove_an_unclaimed_node() {
     let mut world = leaving();
     let plan = proposed(&world);
     world.host(4).claim = crate::observed::Claim::Free;
-    // Nobody knows whose name that is.
+    // No claimed host has this name.
     let verdict = guard(plan, &world.desired, &world.observed);
     assert_eq!(verdict, Err(Refusal::WrongName { stage: 1, name: "n4".to_owned() }));
 }
 
 #[test]
-fn a_node_that_runs_is_not_taken_off_the_list() {
+fn refuses_to_unlist_a_running_node() {
     let refused = verdict(&leaving(), |stages| drop(stages.remove(0)));
     assert_eq!(refused, Err(Refusal::MembersMove { stage: 1, node: id(4) }));
 }
 
 #[test]
-fn a_node_that_stops_and_stays_on_the_list_takes_the_margin_for_good() {
+fn refuses_to_leave_a_stopped_node_listed() {
     let refused = verdict(&leaving(), |stages| stages.truncate(1));
     assert_eq!(refused, Err(Refusal::MembersMove { stage: 1, node: id(4) }));
 }
 
-/// The plan without the stage that lends.
-fn without_lending(world: &World, stages: &mut Vec<Stage>) {
+/// Removes the stages for the temporary extra vote from the plan.
+fn without_extra_vote(world: &World, stages: &mut Vec<Stage>) {
     let file = world.observed.hosts[&host(1)].pmxcfs_file.clone().unwrap();
     let old = ConfText::new(file.version.unwrap(), file.text.unwrap());
     let document = Document::parse(old.text.as_bytes());
@@ -73,7 +73,7 @@ fn without_lending(world: &World, stages: &mut Vec<Stage>) {
         let text = edit::set_version(&document, version).unwrap().to_bytes();
         ConfText::new(version, String::from_utf8(text).unwrap())
     };
-    stages.retain(|stage| !stage.summary.contains("lent") && !stage.summary.contains("Lend"));
+    stages.retain(|stage| stage.course != Course::Write || !stage.actions.is_empty());
     stages[0].config = old;
     stages[1].config = text(edit::remove_node(&document, id(2)).unwrap(), 8);
     stages[1].back = Some(text(document, 9));
@@ -83,14 +83,14 @@ fn without_lending(world: &World, stages: &mut Vec<Stage>) {
 }
 
 #[test]
-fn a_stop_that_leaves_the_others_with_half_the_votes_is_refused() {
+fn refuses_a_stop_that_costs_quorum() {
     let world = halving();
-    let refused = verdict(&world, |stages| without_lending(&world, stages));
+    let refused = verdict(&world, |stages| without_extra_vote(&world, stages));
     assert_eq!(refused, Err(Refusal::NotQuorate { stage: 1, present: 1, expected: 2 }));
 }
 
 #[test]
-fn a_second_member_that_stops_is_refused() {
+fn refuses_a_second_stopping_member() {
     let mut world = World::running(6, &[0]);
     world.desired.nodes.truncate(4);
     let refused = verdict(&world, |stages| {
@@ -101,7 +101,7 @@ fn a_second_member_that_stops_is_refused() {
     assert_eq!(refused, Err(Refusal::SeveralMove { stage: 1 }));
     let mut world = leaving();
     let plan = proposed(&world);
-    // Somebody else who is to leave has stopped since the plan was made.
+    // Another leaving node has stopped since planning.
     world.desired.nodes.truncate(2);
     world.host(3).stop();
     for number in [1, 2, 4] {
@@ -112,7 +112,7 @@ fn a_second_member_that_stops_is_refused() {
 }
 
 #[test]
-fn while_one_goes_nobody_comes() {
+fn refuses_a_join_during_a_removal() {
     let mut world = World::new(4);
     world.install(&[(1, 1), (2, 1), (3, 1)], &[0]);
     let mut start = proposed(&world).stages.pop().unwrap();
@@ -127,7 +127,7 @@ fn while_one_goes_nobody_comes() {
 }
 
 #[test]
-fn what_refers_to_the_leaving_host_since_the_plan_was_made_refuses_it() {
+fn refuses_a_removal_when_new_references_appear() {
     let spoils: [fn(&mut World); 2] = [
         |world| world.host(4).guests = [100].into(),
         |world| {
@@ -145,7 +145,7 @@ fn what_refers_to_the_leaving_host_since_the_plan_was_made_refuses_it() {
 }
 
 #[test]
-fn every_member_buries_exactly_the_one_that_goes() {
+fn every_member_must_record_exactly_the_removed_node() {
     let refused = |spoil: fn(&mut Vec<Stage>)| {
         let verdict = verdict(&leaving(), spoil);
         assert_eq!(verdict, Err(Refusal::NotBuried { stage: 2 }));
@@ -170,41 +170,41 @@ fn every_member_buries_exactly_the_one_that_goes() {
 }
 
 #[test]
-fn nobody_who_stays_is_buried() {
+fn refuses_a_tombstone_for_a_remaining_node() {
     let world = World::running(3, &[0]);
     let mut world = World { desired: world.desired, observed: world.observed };
     world.node(1).votes = Some(2);
     let refused = verdict(&world, |stages| {
-        let stone = Tombstone {
+        let tombstone = Tombstone {
             name: "n3".parse().unwrap(),
             node_id: id(3),
             machine_id: None,
             keeps_key: None,
             lives_alone: false,
         };
-        stages[0].actions.insert(host(1), vec![Action::Bury(stone)]);
+        stages[0].actions.insert(host(1), vec![Action::Bury(tombstone)]);
     });
     assert_eq!(refused, Err(Refusal::NotBuried { stage: 1 }));
 }
 
 #[test]
-fn the_number_of_one_that_has_left_is_given_to_nobody() {
+fn refuses_to_reuse_a_removed_node_id() {
     let mut world = joining();
     let plan = proposed(&world);
-    let stone = Tombstone {
+    let tombstone = Tombstone {
         name: "old".parse().unwrap(),
         node_id: id(2),
         machine_id: None,
         keeps_key: None,
         lives_alone: false,
     };
-    world.host(1).tombstones.insert(stone);
+    world.host(1).tombstones.insert(tombstone);
     let verdict = guard(plan, &world.desired, &world.observed);
     assert_eq!(verdict, Err(Refusal::NodeIdBuried { stage: 2, node: id(2) }));
 }
 
 #[test]
-fn only_the_one_that_leaves_stops_and_only_off_the_list_it_puts_its_files_away() {
+fn only_the_leaving_node_archives_and_only_once_unlisted() {
     let misplaced = |stage, spoil: fn(&mut Vec<Stage>)| {
         let verdict = verdict(&leaving(), spoil);
         assert!(
@@ -220,7 +220,7 @@ fn only_the_one_that_leaves_stops_and_only_off_the_list_it_puts_its_files_away()
     });
 }
 
-/// n4, declared dead and heard by nobody.
+/// Four nodes. n4 is declared dead and is unreachable.
 fn dead() -> World {
     let mut world = World::running(4, &[0]);
     let because = "PDU port 7 off".to_owned();
@@ -234,7 +234,7 @@ fn dead() -> World {
 }
 
 #[test]
-fn the_dead_are_removed_only_while_nobody_hears_them() {
+fn removes_a_dead_node_only_while_it_is_unreachable() {
     let plan = proposed(&dead());
     let judged = |spoil: fn(&mut World)| {
         let mut world = dead();
@@ -246,11 +246,11 @@ fn the_dead_are_removed_only_while_nobody_hears_them() {
     assert_eq!(judged(|world| world.host(4).connected = true), seen);
     assert_eq!(judged(|world| world.host(3).link_faults.clear()), seen);
     let missed = judged(|world| world.host(4).absence = None);
-    assert!(missed.is_err(), "nobody says that it is dead");
+    assert!(missed.is_err(), "the node is not declared dead");
 }
 
 #[test]
-fn what_names_the_dead_is_cleaned_as_of_any_other() {
+fn cleans_up_references_to_a_dead_node() {
     let mut world = dead();
     world.desired.rollout.removal = Removal::CleanReferences;
     world.host(4).references = cleaning().host(4).references.clone();
@@ -260,7 +260,7 @@ fn what_names_the_dead_is_cleaned_as_of_any_other() {
 }
 
 #[test]
-fn a_key_that_the_dead_have_is_replaced_and_by_the_next_one_only() {
+fn rotates_the_authkey_only_if_a_dead_node_has_it() {
     let mut world = dead();
     let plan = proposed(&world);
     world.apply(&plan);
@@ -282,7 +282,7 @@ fn a_key_that_the_dead_have_is_replaced_and_by_the_next_one_only() {
 }
 
 #[test]
-fn a_key_that_was_replaced_since_a_machine_died_is_not_replaced_for_it_again() {
+fn does_not_rotate_twice_for_the_same_dead_node() {
     let mut world = dead();
     let plan = proposed(&world);
     world.apply(&plan);
@@ -296,9 +296,10 @@ fn a_key_that_was_replaced_since_a_machine_died_is_not_replaced_for_it_again() {
     assert!(matches!(verdict, Err(Refusal::ExchangeUnwanted { .. })), "{verdict:?}");
 }
 
-/// What it has is still there while the plan is made: a join would set aside a database with guests in it.
+/// The host still has its cluster state at planning time, so a join could replace a database with
+/// guests.
 #[test]
-fn nobody_leaves_for_good_and_joins_in_one_plan() {
+fn refuses_to_leave_and_rejoin_in_one_plan() {
     let mut world = leaving();
     let mut plan = proposed(&world);
     plan.stages.truncate(2);
@@ -312,18 +313,18 @@ fn nobody_leaves_for_good_and_joins_in_one_plan() {
     gone.inventory_state = InventoryState::Read;
     both.stages.extend(proposed(&empty).stages);
     let verdict = guard(both, &world.desired, &world.observed);
-    let why = "has a corosync.conf already";
+    let why = "already has a corosync.conf";
     assert_eq!(verdict, Err(Refusal::ViewNotSound { host: host(4), why }));
 }
 
 #[test]
-fn a_stop_that_calls_itself_live_is_refused() {
+fn refuses_a_stop_declared_as_live() {
     let refused = verdict(&leaving(), |stages| stages[0].risk = Risk::Live);
     assert_eq!(refused, Err(Refusal::RiskHidden { stage: 1 }));
 }
 
 #[test]
-fn a_view_that_went_bad_since_the_plan_was_made_refuses_it() {
+fn refuses_a_removal_when_a_host_became_unhealthy() {
     let spoils: [fn(&mut World); 4] = [
         |w| w.host(4).connected = false,
         |w| w.host(4).paused = true,
@@ -340,8 +341,8 @@ fn a_view_that_went_bad_since_the_plan_was_made_refuses_it() {
 }
 
 #[test]
-fn who_joins_is_told_of_exactly_those_who_have_left() {
-    let stone = |number: u32| Tombstone {
+fn a_joiner_must_receive_exactly_the_members_tombstones() {
+    let tombstone = |number: u32| Tombstone {
         name: format!("old{number}").parse().unwrap(),
         node_id: id(number),
         machine_id: None,
@@ -349,27 +350,27 @@ fn who_joins_is_told_of_exactly_those_who_have_left() {
         lives_alone: false,
     };
     let mut world = joining();
-    world.host(1).tombstones.insert(stone(8));
+    world.host(1).tombstones.insert(tombstone(8));
     assert_eq!(verdict(&world, |_| ()), Ok(()));
-    for told in [vec![], vec![stone(9)], vec![stone(8), stone(9)]] {
+    for given in [vec![], vec![tombstone(9)], vec![tombstone(8), tombstone(9)]] {
         let refused = verdict(&world, |stages| {
             let start = stages.iter_mut().find(|stage| !stage.joining.is_empty()).unwrap();
-            let join = Action::Join { tombstones: told.into_iter().collect() };
+            let join = Action::Join { tombstones: given.into_iter().collect() };
             start.actions.insert(host(2), vec![join]);
         });
         assert_eq!(refused, Err(Refusal::TombstonesNotHandedOn { stage: 3, host: host(2) }));
     }
     let plan = proposed(&world);
-    world.host(1).tombstones.insert(stone(7));
+    world.host(1).tombstones.insert(tombstone(7));
     let verdict = guard(plan, &world.desired, &world.observed);
     assert!(matches!(verdict, Err(Refusal::TombstonesNotHandedOn { .. })), "{verdict:?}");
 }
 
 #[test]
-fn only_one_that_has_left_and_is_remembered_is_swept() {
+fn cleans_up_only_unlisted_nodes_with_a_tombstone() {
     let refused = |spoil: fn(&mut Vec<Stage>)| verdict(&leaving(), spoil);
     let swept = |stage| Err(Refusal::SweepsMember { stage, node: "n4".parse().unwrap() });
-    // Before it is off the list.
+    // The node is still listed.
     assert_eq!(
         refused(|stages| {
             let sweep = stages[2].actions[&host(1)].clone();
@@ -391,7 +392,7 @@ fn only_one_that_has_left_and_is_remembered_is_swept() {
         }),
         swept(3)
     );
-    // One that stays, though an older machine of its name is buried.
+    // A remaining node, although an older machine with its name has a tombstone.
     let mut world = leaving();
     let old = Tombstone {
         name: "n2".parse().unwrap(),
@@ -408,7 +409,7 @@ fn only_one_that_has_left_and_is_remembered_is_swept() {
 }
 
 #[test]
-fn only_a_member_that_stays_sweeps_and_cleans_and_beside_the_group() {
+fn only_a_remaining_member_may_clean_up() {
     let refused = verdict(&leaving(), |stages| {
         let sweep = stages[2].actions.remove(&host(1)).unwrap();
         stages[2].actions.insert(host(4), sweep);
@@ -421,7 +422,7 @@ fn only_a_member_that_stays_sweeps_and_cleans_and_beside_the_group() {
     assert_eq!(refused, Err(Refusal::ActionMisplaced { stage: 1, host: host(4) }));
 }
 
-/// The same with a storage that names n4 and others, which is to be cleaned: clean, stop, off the list ...
+/// Like `leaving`, with a storage that names n4 and other nodes. A cleanup stage comes first.
 fn cleaning() -> World {
     let mut world = leaving();
     world.desired.rollout.removal = Removal::CleanReferences;
@@ -431,7 +432,7 @@ fn cleaning() -> World {
 }
 
 #[test]
-fn only_what_names_the_leaving_node_and_others_is_cleaned_and_only_where_that_is_wanted() {
+fn cleans_only_allowed_references_to_the_leaving_node() {
     assert_eq!(verdict(&cleaning(), |_| ()), Ok(()));
     let refused = |node: &str, verdict| {
         let node = node.parse().unwrap();
@@ -459,7 +460,7 @@ fn only_what_names_the_leaving_node_and_others_is_cleaned_and_only_where_that_is
         stages[0].actions.insert(host(1), with("n4", "other", true));
     });
     refused("n4", other);
-    // Somebody has taken the others out of it meanwhile.
+    // The other nodes were removed from the storage after planning.
     let mut world = cleaning();
     let mut plan = proposed(&world);
     let alone = with("n4", "fast", false);
@@ -469,17 +470,17 @@ fn only_what_names_the_leaving_node_and_others_is_cleaned_and_only_where_that_is
     refused("n4", verdict_of(plan.clone()));
     plan.stages[0].actions.insert(host(1), alone);
     refused("n4", verdict_of(plan));
-    // Nobody goes.
+    // No node leaves.
     refused("n4", verdict(&cleaning(), |stages| stages.truncate(1)));
 }
 
 #[test]
-fn what_is_not_cleaned_before_the_stop_still_refuses_it() {
+fn references_must_be_cleaned_before_the_stop() {
     let refused = verdict(&cleaning(), |stages| drop(stages.remove(0)));
     assert_eq!(refused, Err(Refusal::LeavesReferenced { stage: 1, host: host(4) }));
     let refused = verdict(&cleaning(), |stages| stages.swap(0, 1));
     assert_eq!(refused, Err(Refusal::LeavesReferenced { stage: 1, host: host(4) }));
-    // While it stops.
+    // The cleanup runs in the same stage as the stop.
     let refused = verdict(&cleaning(), |stages| {
         let clean = stages.remove(0).actions;
         stages[0].actions.extend(clean);

@@ -1,4 +1,4 @@
-//! Guards on hosts that go on alone.
+//! Tests of the guards on hosts that become standalone.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ fn names(all: &[&str]) -> BTreeSet<String> {
     all.iter().map(ToString::to_string).collect()
 }
 
-/// n4 of four goes on alone, with a guest: stop, off the list, separate, sweep.
+/// n4 of four nodes becomes standalone with a guest. Stages: stop, unlist, separate, clean up.
 fn separating() -> World {
     let mut world = World::running(4, &[0]);
     world.desired.nodes.pop();
@@ -22,13 +22,13 @@ fn separating() -> World {
 }
 
 #[test]
-fn a_separation_as_the_planner_makes_it_is_proven() {
+fn accepts_the_planners_separation() {
     assert_eq!(verdict(&separating(), |_| ()), Ok(()));
 }
 
-/// A storage that came since the plan was made: two clusters on it start one disk twice.
+/// Two clusters on one storage can use the same disk twice.
 #[test]
-fn a_storage_that_nobody_spoke_of_when_the_plan_was_made_refuses_it() {
+fn refuses_a_shared_storage_added_after_planning() {
     let mut world = separating();
     let plan = proposed(&world);
     world.host(4).shared_storages = names(&["new", "san"]);
@@ -37,10 +37,10 @@ fn a_storage_that_nobody_spoke_of_when_the_plan_was_made_refuses_it() {
     assert_eq!(verdict, Err(Refusal::StorageShared { stage: 1, host: host(4), storage }));
 }
 
-/// The same host, told the wrong thing: its guests would go with the database that it puts away, or it would
-/// share what nobody allowed.
+/// With the wrong action, the host would archive its guests with its database or share an
+/// undeclared storage.
 #[test]
-fn a_host_goes_as_its_person_said_and_shares_what_that_one_named() {
+fn actions_must_match_the_declared_way_of_leaving() {
     let misplaced = |at: usize, spoil: fn(&mut Vec<Stage>)| {
         let refused = verdict(&separating(), spoil);
         assert_eq!(refused, Err(Refusal::ActionMisplaced { stage: at, host: host(4) }));
@@ -59,7 +59,7 @@ fn a_host_goes_as_its_person_said_and_shares_what_that_one_named() {
         let shared_storages = BTreeSet::new();
         stages[2].actions.insert(host(4), vec![Action::Separate { shared_storages }]);
     });
-    // Who was to put its files away, and has guests since then that nobody saw.
+    // The plan archives the host's database, but the host has since been set to become standalone.
     let mut world = separating();
     world.host(4).lives_alone = false;
     world.host(4).guests.clear();
@@ -74,7 +74,7 @@ fn a_host_goes_as_its_person_said_and_shares_what_that_one_named() {
 }
 
 #[test]
-fn a_host_that_is_listed_beside_others_is_not_separated() {
+fn refuses_to_separate_a_host_that_is_still_listed() {
     let refused = verdict(&separating(), |stages| {
         let separate = stages[3].actions[&host(4)].clone();
         stages[0].actions.get_mut(&host(4)).unwrap().extend(separate);
@@ -83,7 +83,7 @@ fn a_host_that_is_listed_beside_others_is_not_separated() {
 }
 
 #[test]
-fn every_member_remembers_that_the_guests_went_along() {
+fn tombstones_must_record_the_separation() {
     let refused = verdict(&separating(), |stages| {
         for action in stages[1].actions.values_mut().flatten() {
             if let Action::Bury(gone) = action {
@@ -94,9 +94,9 @@ fn every_member_remembers_that_the_guests_went_along() {
     assert_eq!(refused, Err(Refusal::NotBuried { stage: 2 }));
 }
 
-/// Its guests go along; what the cluster does for one of them does not.
+/// The host keeps its guests, but not their cluster-wide settings such as HA resources.
 #[test]
-fn what_the_cluster_does_for_its_guests_since_the_plan_was_made_refuses_it() {
+fn refuses_a_separation_when_new_references_appear() {
     let judged = |kind, names_others| {
         let mut world = separating();
         let plan = proposed(&world);
@@ -110,7 +110,7 @@ fn what_the_cluster_does_for_its_guests_since_the_plan_was_made_refuses_it() {
     assert_eq!(judged(ReferenceKind::Storage, false), Ok(()));
 }
 
-/// Three whose cluster is to end.
+/// Three nodes whose cluster is to be dissolved.
 fn ending() -> World {
     let mut world = World::running(3, &[0]);
     world.desired.dissolves = true;
@@ -118,7 +118,7 @@ fn ending() -> World {
 }
 
 #[test]
-fn the_end_of_a_cluster_never_begins_by_itself() {
+fn dissolution_must_declare_its_risk() {
     for stage in [0, 1] {
         let refused = verdict(&ending(), |stages| stages[stage].risk = Risk::NodeRestart);
         assert_eq!(refused, Err(Refusal::RiskHidden { stage: stage + 1 }));

@@ -1,4 +1,4 @@
-//! Guards on the transport: each plan is wrong in exactly one point.
+//! Tests of the transport guards.
 
 use super::{edited, rewrite, verdict};
 use crate::change::{Course, Probe, Risk};
@@ -15,7 +15,7 @@ fn timing() -> World {
     world
 }
 
-/// The verdict on a plan for knet where the hosts say that they are on udpu.
+/// Plans for knet, then runs the guards while the hosts report udpu.
 fn on_old(world: &World) -> Result<(), Refusal> {
     let proposed = plan(&world.desired, &world.observed).plan.unwrap();
     let mut world = world.clone();
@@ -26,15 +26,15 @@ fn on_old(world: &World) -> Result<(), Refusal> {
 }
 
 #[test]
-fn moves_as_the_planner_plans_them_are_proven() {
+fn accepts_the_planners_transport_changes() {
     for world in [to_knet(3), to_udpu()] {
         assert_eq!(verdict(&world, |_| ()), Ok(()));
     }
 }
 
-/// A reload there proves nothing, and with more in the file no daemon starts again.
+/// A reload cannot be verified there, and knet settings would keep corosync from starting.
 #[test]
-fn a_live_change_of_a_cluster_that_is_not_on_knet_is_refused() {
+fn refuses_a_live_change_on_udpu() {
     assert_eq!(on_old(&timing()), Err(Refusal::OldTransport { stage: 1 }));
     refuses!(to_knet(3), Refusal::OldTransport { stage: 1 }, |stages| {
         let udpu = stages[0].back.clone().unwrap();
@@ -47,9 +47,9 @@ fn a_live_change_of_a_cluster_that_is_not_on_knet_is_refused() {
     assert_eq!(on_old(&leaving), Err(Refusal::OldTransport { stage: 1 }));
 }
 
-/// Every member stops for it, and on udp and udpu anybody reads along.
+/// The change stops every member, and udp and udpu are unencrypted.
 #[test]
-fn a_transport_that_the_spec_does_not_name_is_refused() {
+fn refuses_a_transport_that_is_not_in_the_spec() {
     let mut stays = to_knet(3);
     stays.desired.totem.transport = None;
     let proposed = plan(&to_knet(3).desired, &to_knet(3).observed).plan.unwrap();
@@ -57,9 +57,9 @@ fn a_transport_that_the_spec_does_not_name_is_refused() {
     assert_eq!(verdict, Err(Refusal::TransportUnwanted { stage: 1, to: Transport::Knet }));
 }
 
-/// corosync.md 5.6: the reload keeps the transport and drops the keys.
+/// A reload keeps the transport but drops the encryption (corosync.md 5.6).
 #[test]
-fn a_transport_for_which_nobody_stops_is_refused() {
+fn refuses_a_transport_change_by_reload() {
     refuses!(to_udpu(), Refusal::OldTransport { stage: 1 }, |stages| {
         stages[0].course = Course::Write;
     });
@@ -70,12 +70,12 @@ fn a_transport_for_which_nobody_stops_is_refused() {
     refuses!(world, Refusal::OldTransport { stage: 1 }, |stages| stages[0].course = Course::Write);
 }
 
-/// A second fault is not survived meanwhile, so that an outage is for nothing else.
+/// The cluster cannot survive a second fault during a full restart, so it must change nothing else.
 #[test]
-fn what_does_not_belong_to_the_move_is_refused_in_it() {
+fn refuses_unrelated_edits_in_a_transport_change() {
     refuses!(to_knet(3), Refusal::OutageNotNeeded { stage: 1 }, |stages| {
-        let wanted = TotemOptions { consensus_millis: Some(9000), ..TotemOptions::default() };
-        edited(&mut stages[0].config, |text| edit::set_totem(text, &wanted).unwrap());
+        let options = TotemOptions { consensus_millis: Some(9000), ..TotemOptions::default() };
+        edited(&mut stages[0].config, |text| edit::set_totem(text, &options).unwrap());
         let value = |key: &str, value: &str| Probe::RunningValue {
             key: key.to_owned(),
             value: Some(value.to_owned()),
@@ -90,9 +90,9 @@ fn what_does_not_belong_to_the_move_is_refused_in_it() {
     });
 }
 
-/// A daemon that starts without the key, or with another one, hears nobody.
+/// A daemon that starts without the right authkey reaches no peer.
 #[test]
-fn encryption_that_begins_where_a_member_has_no_key_is_refused() {
+fn refuses_to_enable_encryption_if_a_member_has_no_authkey() {
     let world = to_knet(3);
     let proposed = plan(&world.desired, &world.observed).plan.unwrap();
     let mut lacking = world;
@@ -101,9 +101,9 @@ fn encryption_that_begins_where_a_member_has_no_key_is_refused() {
     assert_eq!(verdict, Err(Refusal::AuthkeysDiffer { host: host(2) }));
 }
 
-/// corosync.md 5.6: a cluster that goes on in the clear, with exit code 0 and quorate.
+/// The cluster would silently continue unencrypted (corosync.md 5.6).
 #[test]
-fn encryption_that_nobody_gave_up_is_not_lost_on_the_way() {
+fn refuses_to_drop_encryption_unless_the_spec_says_so() {
     let kept = TotemOptions { cipher: None, hash: None, ..to_udpu().desired.totem };
     let mut world = to_udpu();
     let proposed = plan(&world.desired, &world.observed).plan.unwrap();
@@ -113,16 +113,16 @@ fn encryption_that_nobody_gave_up_is_not_lost_on_the_way() {
     assert_eq!(verdict, Err(Refusal::CryptoMoves { stage: 1, cipher, hash }));
 }
 
-/// corosync does not start with it.
+/// corosync does not start with encryption on udpu.
 #[test]
-fn a_text_that_no_daemon_starts_with_is_refused() {
+fn refuses_encryption_on_udpu() {
     refuses!(to_udpu(), Refusal::TextNotUnderstood { stage: 1, .. }, |stages| {
         rewrite(&mut stages[0].config, |text| text.replace("secauth: off", "secauth: on"));
     });
 }
 
 #[test]
-fn a_move_that_calls_itself_less_than_an_outage_or_is_not_seen_is_refused() {
+fn refuses_a_transport_change_with_a_lower_risk_or_without_probes() {
     refuses!(to_knet(3), Refusal::RiskHidden { stage: 1 }, |stages| {
         stages[0].risk = Risk::NodeRestart;
     });
@@ -139,7 +139,7 @@ fn a_move_that_calls_itself_less_than_an_outage_or_is_not_seen_is_refused() {
 }
 
 #[test]
-fn a_second_stop_is_proven_only_where_a_daemon_runs_on_another_transport() {
+fn repeats_a_transport_change_only_if_a_daemon_has_the_old_one() {
     let mut world = on_udpu(3);
     world.desired.totem.transport = Some(Transport::Knet);
     let first = plan(&world.desired, &world.observed).plan.unwrap();

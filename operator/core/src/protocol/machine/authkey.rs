@@ -1,16 +1,16 @@
-//! The exchange of the authkey: when a host lays which key, and what nobody may do before all have.
+//! Authkey rotation: when a host installs which key, and what must wait until all hosts have.
 
 use super::super::message::{AuthkeyState, Key, Keys, Phase};
 use super::super::{Effect, WhichConfig};
 use super::{ALONE_MS, Machine, RETRY_MS};
 use crate::ids::NodeId;
 
-/// How long the writer waits until the new key lies everywhere. Meanwhile they are mixed, and a reload that
-/// a person asks for would part the hosts.
-const LAY_MS: u64 = 3_000;
-/// How long the lock is kept for others who have yet to lay the old key.
+/// How long the writer waits for all hosts to install the new key. During this time the keys
+/// differ, and a manual reload would split the cluster.
+const INSTALL_MS: u64 = 3_000;
+/// How long the lock is kept for hosts that have yet to install the old key.
 const BACK_MS: u64 = 10_000;
-/// How long a host that is alone tries one key: 32 nodes need 28 s to find each other (facts/corosync.md 3).
+/// How long an isolated host tries one key. 32 nodes need 28 s to reconnect (facts/corosync.md 3).
 const TRY_MS: u64 = 30_000;
 
 /// Proxmox VE's lock on corosync.conf.
@@ -21,25 +21,25 @@ pub(super) enum Lock {
     Held,
 }
 
-/// This host's part in an exchange.
+/// This host's state in a rotation.
 #[derive(Debug, Clone)]
 pub(super) struct Exchange {
     keys: Keys,
-    /// The key that lies where corosync reads it; `None`: nobody knows, since laying one failed.
+    /// The installed key. `None` if it is unknown because an installation failed.
     lies: Option<Key>,
     lock: Lock,
     lock_again_at: u64,
-    /// A key is being laid.
-    laying: bool,
-    lay_again_at: u64,
-    /// The key lies here that stays, and the daemon has yet to read it: no reload of anybody's follows.
+    /// Whether a key is being installed.
+    installing: bool,
+    install_again_at: u64,
+    /// Whether corosync has yet to read the final key, and no other reload will follow.
     late: bool,
-    /// Since when the new key should lie everywhere.
+    /// When the hosts were asked to install the new key.
     asked_at: Option<u64>,
-    /// Since when the old key lies here again.
+    /// When the old key was installed here again.
     back_at: Option<u64>,
-    /// What was said last.
-    said: Option<AuthkeyState>,
+    /// The last state that was sent.
+    sent: Option<AuthkeyState>,
 }
 
 impl Exchange {
@@ -49,43 +49,43 @@ impl Exchange {
             lies: keys.lies,
             lock: Lock::Free,
             lock_again_at: 0,
-            laying: false,
-            lay_again_at: 0,
+            installing: false,
+            install_again_at: 0,
             late: false,
             asked_at: None,
             back_at: None,
-            said: None,
+            sent: None,
         }
     }
 }
 
 impl Machine {
-    /// What this host says of its keys.
+    /// Returns the authkey state for a message, and records it as sent.
     pub(super) fn authkey_state(&mut self) -> Option<AuthkeyState> {
-        let word = self.key_word_now();
+        let state = self.current_key_state();
         if let Some(exchange) = &mut self.exchange {
-            exchange.said = word;
+            exchange.sent = state;
         }
-        word
+        state
     }
 
-    fn key_word_now(&self) -> Option<AuthkeyState> {
+    fn current_key_state(&self) -> Option<AuthkeyState> {
         let Keys { old, new, .. } = self.exchange.as_ref()?.keys;
         Some(AuthkeyState { old, new, lies: self.lies(), asks: self.asks() })
     }
 
-    /// The key that lies here for sure.
+    /// Returns the installed key, if it is certain.
     fn lies(&self) -> Option<Key> {
-        self.exchange.as_ref().filter(|exchange| !exchange.laying)?.lies
+        self.exchange.as_ref().filter(|exchange| !exchange.installing)?.lies
     }
 
-    /// Whether the others do not know yet what is so here.
+    /// Whether the authkey state has changed since it was last sent.
     pub(super) fn has_key_news(&self) -> bool {
         self.phase.is_some()
-            && self.exchange.as_ref().is_some_and(|e| e.said != self.key_word_now())
+            && self.exchange.as_ref().is_some_and(|e| e.sent != self.current_key_state())
     }
 
-    /// The key that this host asks all to lay.
+    /// Returns the key that this host asks all hosts to install.
     fn asks(&self) -> Option<Key> {
         if self.to_take_file {
             return Some(self.final_key());
@@ -95,29 +95,32 @@ impl Machine {
         }
         match self.phase {
             Some(Phase::Going | Phase::Holds) => Some(Key::New),
-            Some(Phase::RollingBack { .. }) if self.tally.undone() && self.all_members_undo() => {
+            Some(Phase::RollingBack { .. })
+                if self.tally.rolls_back() && self.all_members_undo() =>
+            {
                 Some(Key::Old)
             }
             Some(_) | None => None,
         }
     }
 
-    /// Why the hosts cannot exchange their keys: they do not have the same two.
+    /// Returns why the rotation cannot start, if the hosts' old or new keys differ.
     pub(super) fn keys_differ(&self) -> Option<String> {
         self.exchange.as_ref()?;
-        let mut words = self.tally.keys();
-        let (lowest, first, _) = words.next()?;
-        words.find_map(|(id, word, _)| {
-            let other = match (word.old == first.old, word.new == first.new) {
+        let mut states = self.tally.keys();
+        let (lowest, first, _) = states.next()?;
+        states.find_map(|(id, state, _)| {
+            let other = match (state.old == first.old, state.new == first.new) {
                 (true, true) => return None,
-                (false, _) => "another authkey",
-                (true, false) => "another new authkey",
+                (false, _) => "a different authkey",
+                (true, false) => "a different new authkey",
             };
             Some(format!("{} has {other} than {}", self.setup.name(id), self.setup.name(lowest)))
         })
     }
 
-    /// Whether the writer may begin; where keys are exchanged, only with the lock.
+    /// Requests the lock if needed and returns whether this host has it. Always true outside a
+    /// rotation.
     pub(super) fn has_lock(&mut self) -> bool {
         let Some(exchange) = &mut self.exchange else { return true };
         if exchange.lock == Lock::Free && self.now >= exchange.lock_again_at {
@@ -138,7 +141,7 @@ impl Machine {
                 (exchange.lock, exchange.lock_again_at) = (Lock::Free, again_at);
                 self.leave_to_others();
                 if matches!(self.phase, Some(Phase::Prepared { .. })) {
-                    let sentence = format!("{} could not take the lock: {why}", self.me());
+                    let sentence = format!("{} could not lock corosync.conf: {why}", self.me());
                     self.enter(Phase::GaveUp { sentence });
                 }
             }
@@ -153,55 +156,55 @@ impl Machine {
         }
     }
 
-    pub(super) fn laid(&mut self, result: Result<Key, String>) {
+    pub(super) fn on_key_installed(&mut self, result: Result<Key, String>) {
         let (again_at, unfinished) = (self.now + RETRY_MS, self.unfinished());
         let Some(exchange) = &mut self.exchange else { return };
-        exchange.laying = false;
+        exchange.installing = false;
         match result {
             Ok(key) => exchange.lies = Some(key),
-            // Nothing was laid: with the outcome the copies went.
+            // Nothing was installed, because the staged copies were deleted with the outcome.
             Err(_) if !unfinished => {}
             Err(why) => {
-                (exchange.lies, exchange.lay_again_at) = (None, again_at);
-                self.lost = Some(format!("{} could not lay the authkey: {why}", self.me()));
+                (exchange.lies, exchange.install_again_at) = (None, again_at);
+                self.lost = Some(format!("{} could not install the authkey: {why}", self.me()));
                 self.own_loss = true;
             }
         }
     }
 
-    fn lay(&mut self, key: Key, effect: fn(Key) -> Effect) {
+    fn install(&mut self, key: Key, effect: fn(Key) -> Effect) {
         let now = self.now;
-        let due = |exchange: &&mut Exchange| {
-            !exchange.laying && exchange.lies != Some(key) && now >= exchange.lay_again_at
+        let needed = |exchange: &&mut Exchange| {
+            !exchange.installing && exchange.lies != Some(key) && now >= exchange.install_again_at
         };
-        if let Some(exchange) = self.exchange.as_mut().filter(due) {
-            exchange.laying = true;
+        if let Some(exchange) = self.exchange.as_mut().filter(needed) {
+            exchange.installing = true;
             self.out.push(effect(key));
         }
     }
 
-    /// The writer, from the moment that all went until it has written.
+    /// Whether this host is the writer, all hosts voted to start, and it has not written yet.
     fn waits_for_keys(&self) -> bool {
         let writes = self.writer == Some(self.setup.me) && !self.wrote;
-        writes && self.setup.in_force == WhichConfig::Parent && self.tally.all_went()
+        writes && self.setup.in_force == WhichConfig::Parent && self.tally.all_voted_to_start()
     }
 
-    /// Notices a host that does not lay the new key.
+    /// Records a failure if a host does not install the new key in time.
     pub(super) fn notice_late_keys(&mut self) {
         if !self.waits_for_keys() {
             return;
         }
         let (now, without) = (self.now, self.tally.without(Key::New));
         let asked_at = self.exchange.as_mut().map(|e| *e.asked_at.get_or_insert(now));
-        let late = asked_at.is_some_and(|asked_at| now >= asked_at + LAY_MS);
+        let late = asked_at.is_some_and(|asked_at| now >= asked_at + INSTALL_MS);
         if let Some(without) = without.filter(|_| late) {
             let without = self.setup.name(without);
-            self.lost.get_or_insert(format!("{without} did not lay the new authkey in time"));
+            self.lost.get_or_insert(format!("{without} did not install the new authkey in time"));
             self.own_loss = true;
         }
     }
 
-    /// Lays the new key, and says whether it lies everywhere. The text is written only then.
+    /// Installs the new key and returns whether all hosts have it. The write must wait for that.
     pub(super) fn new_key_is_on_disk(&mut self) -> bool {
         if self.exchange.is_none() {
             return true;
@@ -209,50 +212,50 @@ impl Machine {
         if self.waits_for_keys() && !self.has_lock() {
             return false;
         }
-        if self.tally.all_went() && self.tally.asks_for(Key::New) {
-            self.lay(Key::New, Effect::Lay);
+        if self.tally.all_voted_to_start() && self.tally.asks_for(Key::New) {
+            self.install(Key::New, Effect::Lay);
         }
         self.tally.without(Key::New).is_none()
     }
 
-    /// Lays the old key, and says whether it lies everywhere where a daemon can be asked to read it. What
-    /// undoes the stage is written only then.
+    /// Installs the old key and returns whether every host that could reload has it. The rollback
+    /// write must wait for that.
     pub(super) fn old_key_is_on_disk(&mut self, over_parent: bool) -> bool {
         if self.exchange.is_none() {
             return true;
         }
         let unwritten = !over_parent && self.setup.in_force == WhichConfig::Parent;
-        // Either nothing was written, or somebody has asked before.
+        // Install at once if nothing was written, or if the old key was already requested.
         let others = self.tally.any(|p| matches!(p, Phase::RolledBack { .. }));
-        let is_back = |(id, word, against): (NodeId, AuthkeyState, bool)| {
-            id != self.setup.me && against && word.lies == Some(Key::Old) && self.is_member(id)
+        let is_back = |(id, state, against): (NodeId, AuthkeyState, bool)| {
+            id != self.setup.me && against && state.lies == Some(Key::Old) && self.is_member(id)
         };
         let under_way = self.tally.keys().any(is_back);
         if unwritten || others || under_way || self.tally.asks_for(Key::Old) {
             if self.lies() != Some(Key::Old) && self.was_read_since() {
                 self.note_late();
             }
-            self.lay(Key::Old, Effect::Lay);
+            self.install(Key::Old, Effect::Lay);
         } else if self.leads() && self.all_members_undo() {
             self.has_lock();
         }
         let lies = self.lies() == Some(Key::Old);
         let all = self.all_members_undo() && self.members_without_old().next().is_none();
         if lies && all && !self.leads() {
-            // Whoever leads needs it to write.
+            // The leader needs the lock to write.
             self.unlock();
         }
         lies && (all || ((unwritten || others) && !self.waits_for_others()))
     }
 
-    /// Whether the stage's text has been replaced since, by the text that undoes the stage or by a person's: all
-    /// daemons read their files and keys with that write.
+    /// Whether a rollback or a manual edit has replaced the stage's configuration. That write made
+    /// all daemons re-read their keys.
     fn was_read_since(&self) -> bool {
         matches!(self.setup.in_force, WhichConfig::Back | WhichConfig::Other)
     }
 
-    /// Whoever holds the lock keeps it until all members have laid the old key, also one whose agent starts
-    /// just now, but not for ever.
+    /// Whether to keep the lock for members that have yet to install the old key, including one
+    /// whose agent is just starting. The wait ends after [`BACK_MS`].
     fn waits_for_others(&mut self) -> bool {
         let now = self.now;
         let Some(exchange) = self.exchange.as_mut().filter(|e| e.lock == Lock::Held) else {
@@ -260,9 +263,9 @@ impl Machine {
         };
         let back_at = *exchange.back_at.get_or_insert(now);
         let is_back = |id: &NodeId| {
-            let mut words = self.tally.keys();
-            words.any(|(other, word, against)| {
-                other == *id && against && word.lies == Some(Key::Old)
+            let mut states = self.tally.keys();
+            states.any(|(other, state, against)| {
+                other == *id && against && state.lies == Some(Key::Old)
             })
         };
         let others = self.setup.group.iter().filter(|id| **id != self.setup.me);
@@ -274,8 +277,8 @@ impl Machine {
         self.view.members.contains(&id)
     }
 
-    /// Every member of the group that corosync sees has an agent that voted to undo. The writer's vote
-    /// says that it has no write in flight.
+    /// Whether every group host in the corosync membership has an agent that voted to roll back.
+    /// The writer's vote implies that it has no write in flight.
     fn all_members_undo(&self) -> bool {
         let voted: Vec<NodeId> =
             self.tally.keys().filter(|(.., against)| *against).map(|(id, ..)| id).collect();
@@ -284,18 +287,18 @@ impl Machine {
     }
 
     fn members_without_old(&self) -> impl Iterator<Item = NodeId> {
-        let without = |(id, word, _): &(NodeId, AuthkeyState, bool)| {
-            word.lies != Some(Key::Old) && self.is_member(*id)
+        let without = |(id, state, _): &(NodeId, AuthkeyState, bool)| {
+            state.lies != Some(Key::Old) && self.is_member(*id)
         };
         self.tally.keys().filter(without).map(|(id, ..)| id)
     }
 
-    /// Alone for long: the old key and the new one in turn, until the others are heard.
+    /// Alternates between the old and the new key on an isolated host until it reconnects.
     pub(super) fn try_keys(&mut self) {
         let tries = self.exchange.is_some() && self.alone_too_long();
         let Some(since) = self.deadline.filter(|_| tries) else { return };
         let turn = (self.now - since - ALONE_MS) / TRY_MS;
-        self.lay(if turn.is_multiple_of(2) { Key::Old } else { Key::New }, Effect::TryKey);
+        self.install(if turn.is_multiple_of(2) { Key::Old } else { Key::New }, Effect::TryKey);
     }
 
     pub(super) fn note_late(&mut self) {
@@ -304,22 +307,22 @@ impl Machine {
         }
     }
 
-    /// Whether this host's daemon has yet to read the key that lies there.
+    /// Whether this host's corosync has yet to read the installed key.
     pub(super) fn is_late(&self) -> bool {
         self.exchange.as_ref().is_some_and(|exchange| exchange.late)
     }
 
-    /// After the outcome: whether all who would read their keys again have the one that belongs to it.
+    /// Whether every member that would reload has installed the key that matches the outcome.
     pub(super) fn may_reload(&self) -> bool {
         if self.exchange.is_none() {
             return true;
         }
         let key = self.final_key();
-        // What was said before the outcome was decided counts for nothing.
+        // Ignore reports from before the decision.
         let says = |id: &NodeId| {
-            let mut words = self.tally.keys();
-            words.any(|(other, word, against)| {
-                other == *id && word.lies == Some(key) && against == (key == Key::Old)
+            let mut states = self.tally.keys();
+            states.any(|(other, state, against)| {
+                other == *id && state.lies == Some(key) && against == (key == Key::Old)
             })
         };
         let mut others = self.setup.group.iter().filter(|id| **id != self.setup.me);
@@ -330,17 +333,18 @@ impl Machine {
         if matches!(self.phase, Some(Phase::Confirmed)) { Key::New } else { Key::Old }
     }
 
-    /// The end of the exchange. Whoever has another key by then has it since it was alone, and so has its
-    /// daemon.
+    /// Ends the rotation. A host with the wrong key got it while isolated, and its corosync uses it
+    /// too.
     pub(super) fn keep_key(&mut self) {
         self.unlock();
         let key = self.final_key();
         let Some(exchange) = &mut self.exchange else { return };
-        // The stage's text brought the new key, and no text has followed with which the old one was read.
+        // corosync read the new key with the stage's write, and no later write made it read the old
+        // one.
         exchange.late |= key == Key::Old && self.setup.in_force == WhichConfig::New;
         if exchange.lies != Some(key) {
             exchange.late = true;
-            exchange.laying = true;
+            exchange.installing = true;
         }
         self.out.push(Effect::KeepKey(key));
     }

@@ -1,4 +1,4 @@
-//! The steps that are open now: begin, write, hold, seal. Every one follows from what was heard.
+//! The forward path: start, write, verify, commit. Each step follows from the received messages.
 
 use super::super::message::Phase;
 use super::super::tally::{has_gone, is_against};
@@ -7,7 +7,7 @@ use super::{ALONE_MS, LEADER_SILENT_MS, Machine, PREPARE_MS};
 use crate::change::Course;
 
 impl Machine {
-    /// Takes every step that is open now. Each step moves the phase forward, so this ends.
+    /// Takes steps until the phase is stable. This terminates because phases only advance.
     pub(super) fn settle_all(&mut self) {
         loop {
             let before = self.phase.clone();
@@ -18,7 +18,7 @@ impl Machine {
                 break;
             }
         }
-        self.steer();
+        self.control_daemon();
     }
 
     pub(super) fn unfinished(&self) -> bool {
@@ -39,7 +39,7 @@ impl Machine {
         }
     }
 
-    /// Follows what the votes have decided, whatever this host voted.
+    /// Follows the group's decision, regardless of this host's vote.
     fn adopt(&mut self) -> bool {
         if self.tally.never_begins() {
             let no = |p: &Phase| matches!(p, Phase::GaveUp { .. } | Phase::Unwritten { .. });
@@ -52,7 +52,7 @@ impl Machine {
             let failed = |p: &Phase| matches!(p, Phase::Failed { .. });
             let sentence = self.tally.reason(failed).unwrap_or_default().to_owned();
             self.finish(&Phase::Failed { sentence });
-        } else if self.tally.undone() && !self.phase.as_ref().is_some_and(is_against) {
+        } else if self.tally.rolls_back() && !self.phase.as_ref().is_some_and(is_against) {
             self.follow_rollback();
         } else {
             return false;
@@ -60,10 +60,12 @@ impl Machine {
         true
     }
 
-    /// Ends the stage as failed after the control plane has ended the change without this host: the hosts that would
-    /// decide are dead, or this one was taken for dead. Only where it has nobody to decide with, and only some time after
-    /// the deadline, so that a host that has just booted can find them. Hosts are counted here, not corosync's votes: with
-    /// several of those, or a QDevice, a few hosts keep quorum and can still decide nothing.
+    /// Fails the stage after the control plane ended the change without this host. Either the other
+    /// voters are dead, or this host was declared dead.
+    ///
+    /// Applies only if too few voters are reachable, and only some time after the deadline, so that
+    /// a host that has just booted can find them. It counts hosts as well as quorum. With extra
+    /// votes or a QDevice, a few hosts can be quorate and still unable to decide.
     pub(super) fn give_up(&mut self) -> bool {
         let deadline = self.deadline.unwrap_or(self.prepared_at + PREPARE_MS);
         let group = &self.setup.group;
@@ -85,7 +87,7 @@ impl Machine {
         } else if self.now >= self.prepared_at + PREPARE_MS {
             let sentence = match self.tally.unprepared() {
                 Some(id) => format!("{} was not prepared in time", self.setup.name(id)),
-                None => "nobody could write when all were prepared".to_owned(),
+                None => "no host was able to write to /etc/pve".to_owned(),
             };
             self.enter(Phase::GaveUp { sentence });
         } else if self.tally.unprepared().is_none() {
@@ -93,7 +95,7 @@ impl Machine {
         }
     }
 
-    /// All are prepared.
+    /// Votes on the start, once all hosts are prepared.
     fn begin(&mut self) {
         if let Some(sentence) = self.keys_differ() {
             self.enter(Phase::GaveUp { sentence });
@@ -102,14 +104,15 @@ impl Machine {
         }
     }
 
-    /// Somebody wrote, so the vote to begin was won, even where this host slept through it.
+    /// Whether the new file is in place. If so, the vote to start was won, even if this host missed
+    /// it.
     fn was_written(&self) -> bool {
         let writes = matches!(self.setup.course, Course::Write | Course::Datacenter);
         writes && self.setup.in_force == WhichConfig::New
     }
 
-    /// Whether a text goes into /etc/pve in this stage.
-    pub(super) fn writes_text(&self) -> bool {
+    /// Whether this stage writes a file to /etc/pve.
+    pub(super) fn writes_file(&self) -> bool {
         matches!(self.setup.course, Course::Write | Course::Outage | Course::Datacenter)
     }
 
@@ -119,7 +122,7 @@ impl Machine {
 
     fn step_acting(&mut self) {
         self.notice_late_keys();
-        self.stop_if_all_went();
+        self.stop_if_all_voted();
         if self.tally.any(is_against) {
             self.follow_rollback();
         } else if let Some(why) = self.reason_to_undo() {
@@ -130,11 +133,12 @@ impl Machine {
         {
             self.enter(Phase::Sealed);
         } else if self.new_key_is_on_disk() {
-            self.write_if_due();
+            self.write_if_ready();
         }
     }
 
-    /// Only the leader starts the undoing for what all can see, so that the votes do not split.
+    /// Returns a reason to vote for a rollback. Only the leader reacts at once to failures that all
+    /// hosts see, so that the votes do not split.
     fn reason_to_undo(&self) -> Option<String> {
         if !self.view.quorate {
             return self.alone_too_long().then(|| self.loss_or_deadline());
@@ -147,24 +151,24 @@ impl Machine {
 
     fn loss_or_deadline(&self) -> String {
         let late = || match (&self.unheld, self.tally.unheld()) {
-            (Some(why), _) => format!("{}: not in time: {why}", self.me()),
+            (Some(why), _) => format!("{}: timed out: {why}", self.me()),
             (None, Some(id)) => match self.tally.missed_by(id) {
-                Some(why) => format!("{}: not in time: {why}", self.setup.name(id)),
-                None => format!("not everything held in time on {}", self.setup.name(id)),
+                Some(why) => format!("{}: timed out: {why}", self.setup.name(id)),
+                None => format!("timed out waiting for the probes on {}", self.setup.name(id)),
             },
-            (None, None) => "not everything held in time".to_owned(),
+            (None, None) => "timed out before the stage was confirmed".to_owned(),
         };
         self.lost.clone().unwrap_or_else(late)
     }
 
-    fn write_if_due(&mut self) {
-        let due = self.writes_text()
-            && self.may_write_text()
+    fn write_if_ready(&mut self) {
+        let ready = self.writes_file()
+            && self.may_write_file()
             && !self.wrote
             && self.setup.in_force == WhichConfig::Parent
             && self.tally.begins()
             && self.may_begin();
-        if due {
+        if ready {
             self.wrote = true;
             self.writing = true;
             self.out.push(Effect::Write);

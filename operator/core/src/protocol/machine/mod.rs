@@ -1,4 +1,4 @@
-//! One host's part in one attempt: which events move it on, and what it has done then.
+//! The state machine of one host in one attempt: its state and event handlers.
 
 use super::message::{Message, Phase, Record};
 use super::tally::{Tally, has_gone};
@@ -16,25 +16,26 @@ use full_restart::FullRestart;
 
 /// How long a prepared host waits for the others.
 const PREPARE_MS: u64 = 10_000;
-/// How long after the deadline hosts other than the leader vote to undo: the leader's agent is dead.
+/// How long after the deadline other hosts assume that the leader is dead and vote to roll back.
 const LEADER_SILENT_MS: u64 = 2_000;
-/// How long after the deadline a host without quorum puts the back text on its own disk.
+/// How long after the deadline a host without quorum restores its local disk.
 const ALONE_MS: u64 = 10_000;
-/// How long after a failed attempt to write back it is made again.
+/// The delay before a failed rollback write is retried.
 const RETRY_MS: u64 = 2_000;
-/// How long a host whose write failed leaves writing to the others. A pmxcfs that met a full disk refuses every write until
-/// it is started anew, and shows a writable /etc/pve all the same (pve.md 3.4).
+/// How long a host whose write failed leaves writing to the others. After a full disk, pmxcfs
+/// rejects all writes until it restarts, but /etc/pve still looks writable (pve.md 3.4).
 const UNABLE_MS: u64 = 30_000;
-/// How often a host without outcome says again where it is. The change of the group that a quick restart
-/// makes can be lost with the ring that it happened in, and nobody would know that somebody forgot.
+/// How often a host without an outcome repeats its state. The group change from a quick agent
+/// restart can be lost in a ring change, so peers may not know that the agent lost its messages.
 const REPEAT_MS: u64 = 2_000;
 
-/// One host in one attempt. Time is any monotonic clock in milliseconds, the same in every call.
+/// The state machine of one host in one attempt. All calls must use the same monotonic clock, in
+/// milliseconds.
 #[derive(Debug, Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts, not states of one thing")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Machine {
     pub(super) setup: Setup,
-    /// `None`: the checks run.
+    /// `None` while the checks run.
     pub(super) phase: Option<Phase>,
     tally: Tally,
     view: View,
@@ -43,39 +44,39 @@ pub struct Machine {
     deadline: Option<u64>,
     writer: Option<NodeId>,
     restored: bool,
-    /// [`Effect::Write`] is under way.
+    /// Whether [`Effect::Write`] is in flight.
     writing: bool,
-    /// This life has written, or tried to.
+    /// Whether this run of the agent has tried to write.
     wrote: bool,
-    /// An earlier life went: its rename may still be in the kernel.
-    went_before: bool,
+    /// Whether the agent voted to start before it restarted. Its rename may still be in the kernel.
+    started_before_restart: bool,
     writing_back: bool,
     write_back_again_at: u64,
-    /// Until then others are to write, if there are any who can.
+    /// Until this time, other hosts are preferred as the leader.
     unable_until: u64,
     undoing: bool,
     said_at: u64,
-    /// What was lost after the start, in words.
+    /// The failure that occurred after the start, such as a lost member.
     lost: Option<String>,
-    /// What did not hold at the last look, in words.
+    /// The last probe failure.
     unheld: Option<String>,
-    /// What was lost is this host's own: nobody else may have noticed.
+    /// Whether `lost` is a local failure that other hosts may not have noticed.
     own_loss: bool,
-    /// Why a member undid the stage, as the control plane passed it on.
-    told: Option<String>,
-    /// Why the control plane has ended the change without this host.
+    /// The reason for a member's rollback, as relayed by the control plane.
+    relayed: Option<String>,
+    /// The reason why the control plane ended the change without this host.
     given_up: Option<String>,
-    /// The outcome is there, and the cluster's file is to be taken over the own disk's.
+    /// Whether the cluster's file still has to be copied to the local disk after the outcome.
     to_take_file: bool,
-    /// Where the stage exchanges the authkey.
+    /// Set in an authkey rotation.
     exchange: Option<Exchange>,
-    /// Where everybody stops.
+    /// Set in a full restart.
     outage: Option<FullRestart>,
     out: Vec<Effect>,
 }
 
 impl Machine {
-    /// Starts, or goes on from what the ledger holds. The effects are to be carried out first.
+    /// Starts an attempt, or resumes it from the ledger's record. Run the returned effects first.
     #[must_use]
     pub fn new(setup: Setup, now_ms: u64) -> (Self, Vec<Effect>) {
         let mut machine = Self::at_record(setup, now_ms);
@@ -85,7 +86,7 @@ impl Machine {
         (machine, effects)
     }
 
-    /// Where the ledger's record is, or at the beginning.
+    /// Builds the state from the ledger's record, or the initial state if there is none.
     fn at_record(setup: Setup, now_ms: u64) -> Self {
         let recovered = setup.recovered.clone();
         let stopped = recovered.as_ref().is_some_and(|record| record.stopped);
@@ -101,7 +102,9 @@ impl Machine {
             restored: recovered.as_ref().is_some_and(|record| record.restored),
             writing: false,
             wrote: false,
-            went_before: recovered.as_ref().is_some_and(|record| has_gone(&record.phase)),
+            started_before_restart: recovered
+                .as_ref()
+                .is_some_and(|record| has_gone(&record.phase)),
             writing_back: false,
             write_back_again_at: now_ms,
             unable_until: now_ms,
@@ -110,7 +113,7 @@ impl Machine {
             lost: None,
             unheld: None,
             own_loss: false,
-            told: None,
+            relayed: None,
             given_up: None,
             to_take_file: false,
             exchange: setup.keys.map(Exchange::new),
@@ -120,41 +123,41 @@ impl Machine {
         }
     }
 
-    /// After the outcome: does nothing but answer hosts that are late.
+    /// Creates a machine for a finished attempt. It only answers late hosts.
     #[must_use]
     pub fn over(setup: Setup, now_ms: u64) -> Self {
         let mut machine = Self::at_record(setup, now_ms);
-        machine.hands_off();
+        machine.release_daemon();
         machine
     }
 
-    /// Whether everybody in the stage has been heard to know its outcome.
+    /// Whether every host in the stage has reported an outcome.
     #[must_use]
     pub fn all_know(&self) -> bool {
         self.tally.all_know()
     }
 
-    /// Takes an event in, and says what to do.
+    /// Handles an event and returns the effects to run.
     #[must_use]
     pub fn on(&mut self, event: Event, now_ms: u64) -> Vec<Effect> {
         self.now = now_ms;
         match event {
             Event::Tick => {}
-            Event::View(view) => self.see(view),
-            Event::Delivered(message) => self.hear(message),
-            Event::Checks(result) => self.checked(result),
-            Event::Written(result) => self.written(result),
-            Event::Probes(result) => self.probed(&result),
+            Event::View(view) => self.on_view(view),
+            Event::Delivered(message) => self.on_message(message),
+            Event::Checks(result) => self.on_checks(result),
+            Event::Written(result) => self.on_written(result),
+            Event::Probes(result) => self.on_probes(&result),
             Event::InForce(what) => self.setup.in_force = what,
-            Event::Acted(result) => self.acted(result),
-            Event::WrittenBack(result) => self.written_back(&result),
+            Event::Acted(result) => self.on_acted(result),
+            Event::WrittenBack(result) => self.on_written_back(&result),
             Event::MustStay => self.must_stay(),
-            Event::Undone(result) => self.was_undone(result),
+            Event::Undone(result) => self.on_rolled_back(result),
             Event::Locked(result) => self.locked(result),
-            Event::Laid(result) => self.laid(result),
+            Event::Laid(result) => self.on_key_installed(result),
             Event::Runs(text) => self.daemon_runs(text),
             Event::Started(result) => self.daemon_started(&result),
-            Event::Told(why) => self.told = Some(why),
+            Event::Told(why) => self.relayed = Some(why),
             Event::GivenUp(why) => self.given_up = Some(why),
         }
         self.settle_all();
@@ -170,14 +173,14 @@ impl Machine {
         match self.phase.clone() {
             None => self.out.push(Effect::RunChecks),
             Some(Phase::Going) => {
-                // With no time left it is undone, and what it would do is of the past.
+                // After the deadline the actions are obsolete, and a rollback follows.
                 if !self.votes() && !self.past(0) {
                     self.out.push(Effect::Act);
                 }
                 self.out.push(Effect::StartProbing);
             }
             Some(Phase::RollingBack { .. }) if !self.votes() => self.undo(),
-            // Persisted first, done next: the life before may have ended in between.
+            // The agent may have died between persisting `restored` and restoring the disk.
             Some(Phase::RollingBack { .. }) if self.restored && !self.is_outage() => {
                 self.out.push(Effect::RestoreOwnDisk);
             }
@@ -192,7 +195,7 @@ impl Machine {
 
     // ---- events ----
 
-    fn see(&mut self, view: View) {
+    fn on_view(&mut self, view: View) {
         let regrouped = view.agents != self.view.agents;
         let changed = view.writable != self.view.writable;
         let stays = self.votes() && !self.is_outage();
@@ -212,7 +215,7 @@ impl Machine {
     fn notice_loss(&mut self, view: &View) {
         if self.view.writable && !view.writable {
             self.own_loss = true;
-            self.lost = Some(format!("{} lost its writable /etc/pve", self.me()));
+            self.lost = Some(format!("{} can no longer write to /etc/pve", self.me()));
         }
         if !view.quorate {
             self.lost = Some(format!("{} lost quorum", self.me()));
@@ -221,15 +224,15 @@ impl Machine {
         }
     }
 
-    fn hear(&mut self, message: Message) {
+    fn on_message(&mut self, message: Message) {
         if message.attempt != self.setup.attempt {
             return;
         }
-        let asks = message.key.is_some_and(|word| word.asks.is_some());
+        let asks = message.key.is_some_and(|state| state.asks.is_some());
         let asks = message.from != self.setup.me && (!message.phase.is_outcome() || asks);
         self.writer = self.writer.or(message.writer);
-        self.tally.hear(message);
-        // Who has an outcome is silent until somebody without one speaks.
+        self.tally.record(message);
+        // A host with an outcome speaks only in reply to one that still needs it.
         if asks && !self.unfinished() {
             self.say();
         }
@@ -242,16 +245,17 @@ impl Machine {
         }
     }
 
-    fn checked(&mut self, result: Result<(), String>) {
+    fn on_checks(&mut self, result: Result<(), String>) {
         let sentence = |why: String| format!("{}: {why}", self.me());
         match (&self.phase, result) {
             (None, Err(why)) => self.finish(&Phase::Unwritten { sentence: sentence(why) }),
-            // What a person does while the others prepare is no different from what was done before.
+            // A manual edit while the others prepare aborts the stage, as an earlier one would.
             (Some(Phase::Prepared { .. }), Err(why)) => {
                 self.enter(Phase::GaveUp { sentence: sentence(why) });
             }
             (Some(_), _) => {}
-            // A member that restarts goes when the group has: until then it can still stay up.
+            // A restarting member waits for the group's vote, so that it can stay up after an
+            // abort.
             (None, Ok(())) if self.votes() || self.setup.course == Course::Restart => {
                 self.prepared_at = self.now;
                 self.enter(Phase::Prepared { writable: self.can_write() });
@@ -260,14 +264,14 @@ impl Machine {
         }
     }
 
-    fn written(&mut self, result: Result<(), String>) {
+    fn on_written(&mut self, result: Result<(), String>) {
         self.writing = false;
         self.unlock();
         match result {
             Ok(()) => self.setup.in_force = WhichConfig::New,
             Err(why) => {
                 self.own_loss = true;
-                self.lost = Some(format!("{} could not write: {why}", self.me()));
+                self.lost = Some(format!("{} could not write to /etc/pve: {why}", self.me()));
                 self.leave_to_others();
             }
         }
@@ -278,13 +282,13 @@ impl Machine {
         self.say();
     }
 
-    /// Whether this host's writes are expected to arrive.
+    /// Whether this host's writes are expected to succeed.
     fn can_write(&self) -> bool {
         self.view.writable && self.now >= self.unable_until
     }
 
-    /// A joiner that cannot start has nothing to wait for. Once everything held, it has started.
-    fn acted(&mut self, result: Result<(), String>) {
+    /// Rolls back at once if a joiner fails to start. An error after its probes passed is ignored.
+    fn on_acted(&mut self, result: Result<(), String>) {
         if let (Some(Phase::Going), Err(why)) = (&self.phase, result) {
             let sentence = format!("{}: {why}", self.me());
             self.enter(Phase::RollingBack { sentence });
@@ -292,9 +296,9 @@ impl Machine {
         }
     }
 
-    fn probed(&mut self, result: &Result<(), String>) {
+    fn on_probes(&mut self, result: &Result<(), String>) {
         self.unheld = result.as_ref().err().cloned();
-        self.found_fit(result.is_ok());
+        self.record_probe_result(result.is_ok());
         let written = !self.is_outage() || self.setup.in_force == WhichConfig::New;
         let holds = result.is_ok() && self.view.quorate && written;
         if matches!(self.phase, Some(Phase::Going)) && holds {
@@ -302,7 +306,7 @@ impl Machine {
         }
     }
 
-    fn written_back(&mut self, result: &Result<WhichConfig, String>) {
+    fn on_written_back(&mut self, result: &Result<WhichConfig, String>) {
         self.writing_back = false;
         self.write_back_again_at = self.now + RETRY_MS;
         let Ok(what) = *result else { return self.leave_to_others() };
@@ -310,13 +314,12 @@ impl Machine {
         if what == WhichConfig::Other && self.unfinished() {
             self.note_late();
             self.finish(&Phase::Failed {
-                sentence: "the file was changed by somebody else while the stage was undone"
-                    .to_owned(),
+                sentence: "the file was edited out of band during the rollback".to_owned(),
             });
         }
     }
 
-    fn was_undone(&mut self, result: Result<(), String>) {
+    fn on_rolled_back(&mut self, result: Result<(), String>) {
         self.undoing = false;
         if !self.unfinished() {
             return;
@@ -328,7 +331,7 @@ impl Machine {
         }
     }
 
-    // ---- saying so ----
+    // ---- transitions and messages ----
 
     fn go(&mut self) {
         self.deadline = Some(self.now + self.setup.confirm_timeout_ms);
@@ -386,7 +389,7 @@ impl Machine {
         self.report_when_running(outcome);
     }
 
-    /// With a reload, so only where it parts nobody.
+    /// Copies the cluster's file once the reload can no longer split the cluster.
     fn take_file(&mut self) {
         if self.to_take_file && self.may_reload() {
             self.to_take_file = false;

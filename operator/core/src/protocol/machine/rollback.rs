@@ -1,4 +1,4 @@
-//! The way back: the vote to undo, the back text, the own disk, and the host that was to join.
+//! The rollback path, and the steps of a joining or restarting host.
 
 use super::super::message::Phase;
 use super::super::tally::is_against;
@@ -12,18 +12,18 @@ impl Machine {
         self.vote_rollback(why);
     }
 
-    /// The writer's vote says that it has no write in flight, so it waits for that.
+    /// Votes to roll back, unless a write is in flight. The writer's vote promises that none is.
     pub(super) fn vote_rollback(&mut self, sentence: String) {
         if !self.writing {
-            // A host that never went has no deadline yet, and may be cut off by the new text all the
-            // same: its way back to its own disk begins now.
+            // A host that never voted to start has no deadline, but the new configuration can still
+            // cut it off. Start the timer for restoring its local disk now.
             self.deadline.get_or_insert(self.now);
             self.enter(Phase::RollingBack { sentence });
         }
     }
 
     pub(super) fn step_rollback(&mut self) {
-        let restores = !self.restored && self.lies_on_disks() && !self.is_outage();
+        let restores = !self.restored && self.can_restore_locally() && !self.is_outage();
         if self.alone_too_long() && restores {
             self.restored = true;
             self.out.push(Effect::Persist(self.record()));
@@ -31,7 +31,7 @@ impl Machine {
             self.out.push(Effect::RestoreOwnDisk);
         }
         self.try_keys();
-        if !self.tally.undone() {
+        if !self.tally.rolls_back() {
             return;
         }
         let over_parent = self.over_parent();
@@ -51,13 +51,14 @@ impl Machine {
         }
     }
 
-    /// Whether pmxcfs brings what undoes the stage to the own disk too, so that a host which is alone can put it
-    /// there by itself. datacenter.cfg is in /etc/pve alone, and nobody is cut off by it.
-    fn lies_on_disks(&self) -> bool {
+    /// Whether an isolated host can roll back on its local disk. datacenter.cfg has no local copy,
+    /// and cannot cut a host off.
+    fn can_restore_locally(&self) -> bool {
         self.setup.has_back && self.setup.course != Course::Datacenter
     }
 
-    /// Quorum comes before undoing. The next plan starts from the text that stays.
+    /// Fails the stage because a rollback would cost quorum. The next plan starts from the new
+    /// file.
     pub(super) fn must_stay(&mut self) {
         self.writing_back = false;
         if let Some(Phase::RollingBack { sentence: why }) = &self.phase {
@@ -75,27 +76,31 @@ impl Machine {
         let others = self.tally.any(|p| matches!(p, Phase::RolledBack { .. }));
         match self.setup.in_force {
             WhichConfig::Back => true,
-            // A host that stopped has to go on with a text above both, so somebody writes it.
+            // After a full restart began, the rollback version must be written, as it is the
+            // highest.
             WhichConfig::Parent => !over_parent || (others && !self.is_outage()),
-            // Others undid it, and what is there now came later.
+            // The others rolled back, and the current file is from a later change.
             WhichConfig::Other => !self.setup.has_back || others,
             WhichConfig::New => !self.setup.has_back,
         }
     }
 
     pub(super) fn over_parent(&self) -> bool {
-        self.writes_text() && (self.tally.over_parent(self.writer) || self.must_write_over_parent())
+        self.writes_file() && (self.tally.over_parent(self.writer) || self.must_write_over_parent())
     }
 
-    /// A writer that ever tried cannot be sure of "parent": an error says nothing of the rename, a
-    /// rename of an earlier life may be in the kernel, and another host may not have looked yet.
+    /// Whether this host cannot trust that the file is still the parent. A failed write may have
+    /// renamed the file, a rename from before an agent restart may be pending, and other hosts may
+    /// have stale views.
     pub(super) fn must_write_over_parent(&self) -> bool {
         let writes = self.writer == Some(self.setup.me);
-        self.restored || self.has_stopped() || (writes && (self.wrote || self.went_before))
+        self.restored
+            || self.has_stopped()
+            || (writes && (self.wrote || self.started_before_restart))
     }
 
-    /// The lowest id among the voters with a running agent and a writable /etc/pve. Who failed to write comes after all
-    /// others.
+    /// Whether this host leads the rollback. The leader is the voter with the lowest ID, a running
+    /// agent and a writable /etc/pve. A host whose write failed comes last.
     pub(super) fn leads(&self) -> bool {
         let me = self.setup.me;
         let is_able = self.can_write();
@@ -113,13 +118,13 @@ impl Machine {
     }
 
     pub(super) fn alone_too_long(&self) -> bool {
-        // With everybody stopped there is no leader to be waited for.
+        // In a full restart there is no leader to wait for.
         let grace = if self.is_outage() { LEADER_SILENT_MS } else { ALONE_MS };
         !self.view.quorate && self.past(grace)
     }
 
     pub(super) fn step_joining(&mut self) {
-        let no = self.tally.undone() || self.tally.never_begins();
+        let no = self.tally.rolls_back() || self.tally.never_begins();
         let member = self.view.quorate && self.view.members.contains(&self.setup.me);
         let undoing = self.phase.as_ref().is_some_and(is_against);
         if matches!(self.phase, Some(Phase::Prepared { .. })) {
@@ -132,10 +137,10 @@ impl Machine {
             self.follow_rollback();
             self.undo();
         } else if matches!(self.phase, Some(Phase::Going)) && self.past(0) && !member {
-            let sentence = "not a quorate member in time".to_owned();
+            let sentence = "timed out waiting to become a quorate member".to_owned();
             self.enter(Phase::RollingBack { sentence });
             self.undo();
-        } else if let Some(sentence) = self.told_alone() {
+        } else if let Some(sentence) = self.relayed_reason() {
             self.enter(Phase::RollingBack { sentence });
             self.undo();
         } else if self.setup.course == Course::Restart {
@@ -143,22 +148,22 @@ impl Machine {
         }
     }
 
-    /// Why the members undid the stage, or go on without this host, as the control plane passed it on. Only for a
-    /// joiner that is cut off: the members took it off their list and cannot tell it. A member that restarts stays on
-    /// the list and hears them.
-    fn told_alone(&self) -> Option<String> {
+    /// Returns the control plane's reason for an isolated joiner to roll back. The members have
+    /// unlisted the joiner and cannot reach it. A restarting member stays listed and learns the
+    /// outcome from them.
+    fn relayed_reason(&self) -> Option<String> {
         let is_cut_off = self.setup.course == Course::Start && self.alone_too_long();
-        self.told.clone().or_else(|| self.given_up.clone()).filter(|_| is_cut_off)
+        self.relayed.clone().or_else(|| self.given_up.clone()).filter(|_| is_cut_off)
     }
 
-    /// A member that is to restart and has not: it goes only when the group is sure to be prepared,
-    /// because nobody can tell it anything while it is away.
+    /// Steps a member that has yet to restart. It waits for the vote to start, because it receives
+    /// no messages while it is down.
     fn step_restarting(&mut self) {
         let no = |p: &Phase| matches!(p, Phase::GaveUp { .. } | Phase::Unwritten { .. });
         if self.tally.never_begins() {
             let sentence = self.tally.reason(no).unwrap_or_default().to_owned();
             self.finish(&Phase::Unwritten { sentence });
-        } else if self.tally.undone() {
+        } else if self.tally.rolls_back() {
             let sentence = self.tally.reason(is_against).unwrap_or_default().to_owned();
             self.finish(&Phase::RolledBack { sentence });
         } else if self.tally.begins() && self.view.quorate && !self.tally.any(is_against) {

@@ -1,4 +1,4 @@
-//! One test per rule of a stage for which everybody stops, on one machine of three.
+//! One test per rule of the full restart, on one machine of three.
 
 use super::harness::{Harness, recovered, setup, undo, view};
 use crate::change::Course;
@@ -8,42 +8,42 @@ const READY: Phase = Phase::Prepared { writable: true };
 const NEW: Effect = Effect::StartWith(WhichConfig::New);
 const BACK: Effect = Effect::StartWith(WhichConfig::Back);
 const WRITE_BACK: Effect = Effect::WriteBack { over_parent: true };
-/// The deadline, and the time that the leader has after it.
+/// The deadline plus the leader's grace period.
 const LATE: u64 = 30_000 + 2_000;
-/// How long host 2 tries one text.
+/// How long host 2 tries one configuration.
 const TURN: u64 = 60_000 + 2 * 5_000;
 
 fn outage(me: u32) -> Setup {
     Setup { course: Course::Outage, ..setup(me, 3) }
 }
 
-/// All are prepared, and these have voted to begin.
-fn gone(me: u32, voted: &[u32]) -> Harness {
-    let mut bench = Harness::start(outage(me));
-    bench.on(Event::Checks(Ok(())));
-    (1..=3).for_each(|from| bench.hear(from, READY));
+/// All hosts are prepared, and those in `voted` have voted to start.
+fn started(me: u32, voted: &[u32]) -> Harness {
+    let mut harness = Harness::start(outage(me));
+    harness.on(Event::Checks(Ok(())));
+    (1..=3).for_each(|from| harness.deliver(from, READY));
     for from in voted {
-        bench.hear(*from, Phase::Going);
+        harness.deliver(*from, Phase::Going);
     }
-    bench
+    harness
 }
 
-/// This host has stopped, nobody is heard.
+/// This host has stopped corosync and sees no peers.
 fn stopped(me: u32) -> Harness {
-    let mut bench = gone(me, &[1, 2, 3]);
-    bench.on(Event::View(view([], false)));
-    bench.on(Event::Runs(WhichConfig::Other));
-    bench
+    let mut harness = started(me, &[1, 2, 3]);
+    harness.on(Event::View(view([], false)));
+    harness.on(Event::Runs(WhichConfig::Other));
+    harness
 }
 
-/// All are back with the new text, which is not in /etc/pve yet.
+/// All hosts run the new configuration, which is not in /etc/pve yet.
 fn back_again(me: u32) -> Harness {
-    let mut bench = stopped(me);
-    bench.on(Event::Started(Ok(())));
-    bench.on(Event::Runs(WhichConfig::New));
-    bench.on(Event::View(view([1, 2, 3], true)));
-    bench.forget();
-    bench
+    let mut harness = stopped(me);
+    harness.on(Event::Started(Ok(())));
+    harness.on(Event::Runs(WhichConfig::New));
+    harness.on(Event::View(view([1, 2, 3], true)));
+    harness.forget();
+    harness
 }
 
 fn after_a_restart(me: u32, phase: Phase, runs: WhichConfig) -> Setup {
@@ -53,177 +53,177 @@ fn after_a_restart(me: u32, phase: Phase, runs: WhichConfig) -> Setup {
 }
 
 #[test]
-fn nobody_stops_before_everybody_has_voted_to_begin() {
-    let mut bench = gone(2, &[1, 2]);
-    assert!(!bench.did(&NEW));
-    bench.hear(3, Phase::Going);
+fn stops_only_after_all_voted_to_start() {
+    let mut harness = started(2, &[1, 2]);
+    assert!(!harness.did(&NEW));
+    harness.deliver(3, Phase::Going);
     let persisted = |e: &Effect| matches!(e, Effect::Persist(record) if record.stopped);
-    let at = bench.done.iter().position(persisted).expect("the ledger knows of it");
-    assert!(bench.done[at..].contains(&NEW), "only then");
+    let at = harness.done.iter().position(persisted).expect("the stop should be persisted");
+    assert!(harness.done[at..].contains(&NEW), "the restart should follow the ledger write");
 }
 
 #[test]
-fn nobody_stops_for_what_a_person_changed_meanwhile() {
-    let mut bench = gone(2, &[1, 2]);
-    bench.on(Event::InForce(WhichConfig::Other));
-    bench.hear(3, Phase::Going);
-    assert!(!bench.did(&NEW) && matches!(bench.phase(), Phase::RollingBack { .. }));
+fn does_not_stop_after_a_manual_edit() {
+    let mut harness = started(2, &[1, 2]);
+    harness.on(Event::InForce(WhichConfig::Other));
+    harness.deliver(3, Phase::Going);
+    assert!(!harness.did(&NEW) && matches!(harness.phase(), Phase::RollingBack { .. }));
 }
 
 #[test]
-fn nobody_stops_when_it_is_too_late() {
-    let mut bench = gone(2, &[1, 2]);
-    bench.now = LATE - 1_000;
-    bench.hear(3, Phase::Going);
-    assert!(!bench.did(&NEW));
+fn does_not_stop_after_the_deadline() {
+    let mut harness = started(2, &[1, 2]);
+    harness.now = LATE - 1_000;
+    harness.deliver(3, Phase::Going);
+    assert!(!harness.did(&NEW));
 }
 
 #[test]
-fn that_the_others_leave_is_no_loss() {
-    let mut bench = gone(1, &[1, 2, 3]);
-    bench.on(Event::View(view([1, 2], true)));
-    bench.on(Event::View(view([1], false)));
-    bench.tick_at(LATE - 1);
-    assert_eq!(bench.phase(), Phase::Going);
+fn stopping_peers_do_not_count_as_lost() {
+    let mut harness = started(1, &[1, 2, 3]);
+    harness.on(Event::View(view([1, 2], true)));
+    harness.on(Event::View(view([1], false)));
+    harness.tick_at(LATE - 1);
+    assert_eq!(harness.phase(), Phase::Going);
 }
 
 #[test]
-fn the_text_goes_to_etc_pve_when_everybody_runs_it_and_only_then_it_holds() {
-    let mut bench = back_again(1);
-    assert!(!bench.did(&Effect::Write), "nobody has looked yet");
-    bench.on(Event::Probes(Err("node 3 has not joined yet".to_owned())));
-    assert!(!bench.did(&Effect::Write));
-    bench.on(Event::Probes(Ok(())));
-    assert!(bench.did(&Effect::Write));
-    assert!(!bench.done.iter().any(|e| matches!(e, Effect::Persist(_))), "not in /etc/pve yet");
-    bench.on(Event::Written(Ok(())));
-    bench.on(Event::Probes(Ok(())));
-    assert_eq!(bench.phase(), Phase::Holds);
+fn writes_etc_pve_once_all_run_the_config_and_then_verifies() {
+    let mut harness = back_again(1);
+    assert!(!harness.did(&Effect::Write), "no probe has run yet");
+    harness.on(Event::Probes(Err("node 3 has not joined yet".to_owned())));
+    assert!(!harness.did(&Effect::Write));
+    harness.on(Event::Probes(Ok(())));
+    assert!(harness.did(&Effect::Write));
+    assert!(!harness.done.iter().any(|e| matches!(e, Effect::Persist(_))), "not in /etc/pve yet");
+    harness.on(Event::Written(Ok(())));
+    harness.on(Event::Probes(Ok(())));
+    assert_eq!(harness.phase(), Phase::Holds);
 }
 
 #[test]
-fn a_host_without_quorum_by_its_deadline_goes_back_by_its_own_clock() {
-    let mut bench = stopped(2);
-    bench.on(Event::Started(Ok(())));
-    bench.on(Event::Runs(WhichConfig::New));
-    bench.tick_at(LATE - 1);
-    assert!(!bench.did(&BACK));
-    bench.tick_at(LATE);
-    assert!(matches!(bench.phase(), Phase::RollingBack { .. }));
+fn host_without_quorum_rolls_back_after_its_deadline() {
+    let mut harness = stopped(2);
+    harness.on(Event::Started(Ok(())));
+    harness.on(Event::Runs(WhichConfig::New));
+    harness.tick_at(LATE - 1);
+    assert!(!harness.did(&BACK));
+    harness.tick_at(LATE);
+    assert!(matches!(harness.phase(), Phase::RollingBack { .. }));
     let restored = |e: &Effect| matches!(e, Effect::Persist(record) if record.restored);
-    let at = bench.done.iter().position(restored).expect("the ledger knows of it");
-    assert!(bench.done[at..].contains(&BACK), "only then");
+    let at = harness.done.iter().position(restored).expect("the restore should be persisted");
+    assert!(harness.done[at..].contains(&BACK), "the restart should follow the ledger write");
 }
 
 #[test]
 fn a_host_that_never_stopped_leaves_its_daemon_alone() {
-    let mut bench = gone(2, &[1, 2]);
-    bench.on(Event::View(view([2], false)));
-    bench.tick_at(LATE);
-    assert!(matches!(bench.phase(), Phase::RollingBack { .. }));
-    assert!(!bench.did(&BACK));
-    bench.on(Event::Runs(WhichConfig::Other));
-    assert!(bench.did(&BACK), "unless it does not run");
+    let mut harness = started(2, &[1, 2]);
+    harness.on(Event::View(view([2], false)));
+    harness.tick_at(LATE);
+    assert!(matches!(harness.phase(), Phase::RollingBack { .. }));
+    assert!(!harness.did(&BACK));
+    harness.on(Event::Runs(WhichConfig::Other));
+    assert!(harness.did(&BACK), "a stopped corosync should be started");
 }
 
 #[test]
-fn a_host_that_is_alone_tries_the_other_text_in_turn() {
+fn isolated_host_alternates_between_both_configs() {
     for (phase, own, other) in [(undo(), BACK, NEW), (Phase::Sealed, NEW, BACK)] {
-        let mut bench = Harness::start(after_a_restart(2, phase, WhichConfig::Other));
-        bench.on(Event::View(view([2], false)));
+        let mut harness = Harness::start(after_a_restart(2, phase, WhichConfig::Other));
+        harness.on(Event::View(view([2], false)));
         let deadline = 20_000 + 2_000;
-        for (turn, wanted) in [(0, &own), (1, &own), (2, &other), (3, &own)] {
-            bench.forget();
-            bench.on(Event::Started(Err("still alone".to_owned())));
-            bench.tick_at(deadline + turn * TURN + 10_000);
-            assert!(bench.did(wanted), "turn {turn}: {:?}", bench.done);
+        for (turn, expected) in [(0, &own), (1, &own), (2, &other), (3, &own)] {
+            harness.forget();
+            harness.on(Event::Started(Err("still alone".to_owned())));
+            harness.tick_at(deadline + turn * TURN + 10_000);
+            assert!(harness.did(expected), "turn {turn}: {:?}", harness.done);
         }
     }
 }
 
 #[test]
-fn what_undoes_the_stage_goes_to_etc_pve_when_the_leader_runs_it() {
-    let mut bench = back_again(1);
-    bench.hear(1, undo());
-    bench.hear(2, undo());
-    assert!(bench.did(&BACK) && !bench.did(&WRITE_BACK), "pmxcfs would have it read live");
-    bench.on(Event::Started(Ok(())));
-    bench.on(Event::Runs(WhichConfig::Back));
-    assert!(bench.did(&WRITE_BACK));
-    bench.on(Event::WrittenBack(Ok(WhichConfig::Back)));
-    assert!(matches!(bench.outcome(), Some(Outcome::RolledBack(_))));
+fn writes_the_rollback_to_etc_pve_once_the_leader_runs_it() {
+    let mut harness = back_again(1);
+    harness.deliver(1, undo());
+    harness.deliver(2, undo());
+    assert!(harness.did(&BACK) && !harness.did(&WRITE_BACK), "a write now would trigger a reload");
+    harness.on(Event::Started(Ok(())));
+    harness.on(Event::Runs(WhichConfig::Back));
+    assert!(harness.did(&WRITE_BACK));
+    harness.on(Event::WrittenBack(Ok(WhichConfig::Back)));
+    assert!(matches!(harness.outcome(), Some(Outcome::RolledBack(_))));
 }
 
 #[test]
-fn a_host_that_stopped_is_not_left_with_a_higher_number_than_the_others() {
-    let mut bench = Harness::start(after_a_restart(2, undo(), WhichConfig::Back));
-    bench.hear(2, undo());
-    bench.hear(1, Phase::RolledBack { sentence: String::new() });
-    assert_eq!(bench.outcome(), None);
-    bench.hear(3, Phase::RolledBack { sentence: String::new() });
-    assert!(bench.did(&WRITE_BACK), "the others are done, and it leads");
+fn writes_the_rollback_so_that_no_local_version_is_higher() {
+    let mut harness = Harness::start(after_a_restart(2, undo(), WhichConfig::Back));
+    harness.deliver(2, undo());
+    harness.deliver(1, Phase::RolledBack { sentence: String::new() });
+    assert_eq!(harness.outcome(), None);
+    harness.deliver(3, Phase::RolledBack { sentence: String::new() });
+    assert!(harness.did(&WRITE_BACK), "the others are done, and it leads");
 }
 
 #[test]
-fn an_outcome_is_told_when_the_daemon_runs_what_belongs_to_it() {
-    let mut bench = Harness::start(after_a_restart(2, undo(), WhichConfig::Back));
-    bench.on(Event::InForce(WhichConfig::New));
-    bench.hear(1, Phase::Confirmed);
-    assert!(bench.did(&NEW) && bench.outcome().is_none());
-    bench.on(Event::Started(Ok(())));
-    bench.on(Event::Runs(WhichConfig::New));
-    assert_eq!(bench.outcome(), Some(Outcome::Confirmed));
+fn reports_the_outcome_once_corosync_runs_the_matching_config() {
+    let mut harness = Harness::start(after_a_restart(2, undo(), WhichConfig::Back));
+    harness.on(Event::InForce(WhichConfig::New));
+    harness.deliver(1, Phase::Confirmed);
+    assert!(harness.did(&NEW) && harness.outcome().is_none());
+    harness.on(Event::Started(Ok(())));
+    harness.on(Event::Runs(WhichConfig::New));
+    assert_eq!(harness.outcome(), Some(Outcome::Confirmed));
 }
 
 #[test]
-fn after_the_outcome_the_daemon_is_left_to_whoever_stops_it() {
+fn leaves_corosync_alone_after_the_outcome() {
     for (phase, runs) in [(Phase::Confirmed, WhichConfig::New), (undo(), WhichConfig::Back)] {
-        let mut bench = Harness::start(after_a_restart(2, phase, runs));
-        bench.on(Event::InForce(runs));
-        bench.hear(1, undo());
-        bench.hear(2, undo());
-        assert!(bench.outcome().is_some(), "{runs:?}");
-        bench.forget();
-        bench.on(Event::Runs(WhichConfig::Other));
-        bench.tick_at(600_000);
+        let mut harness = Harness::start(after_a_restart(2, phase, runs));
+        harness.on(Event::InForce(runs));
+        harness.deliver(1, undo());
+        harness.deliver(2, undo());
+        assert!(harness.outcome().is_some(), "{runs:?}");
+        harness.forget();
+        harness.on(Event::Runs(WhichConfig::Other));
+        harness.tick_at(600_000);
         let acts = |e: &Effect| matches!(e, Effect::StartWith(_) | Effect::Persist(_));
-        assert!(!bench.done.iter().any(acts), "{:?}", bench.done);
+        assert!(!harness.done.iter().any(acts), "{:?}", harness.done);
     }
 }
 
-/// What ran before a start says nothing of what runs after it.
+/// An observation from before a start says nothing about what runs after it.
 #[test]
-fn an_outcome_that_comes_while_the_daemon_starts_with_another_text_waits() {
-    let mut bench = Harness::start(after_a_restart(2, undo(), WhichConfig::Back));
-    bench.on(Event::View(view([2], false)));
-    bench.tick_at(20_000 + 2_000 + 2 * TURN);
-    assert!(bench.did(&NEW), "its turn");
-    bench.on(Event::InForce(WhichConfig::Back));
-    bench.hear(1, Phase::RolledBack { sentence: String::new() });
-    assert_eq!(bench.outcome(), None);
-    bench.on(Event::Started(Ok(())));
-    bench.on(Event::Runs(WhichConfig::New));
-    assert!(bench.did(&BACK) && bench.outcome().is_none());
-    bench.on(Event::Started(Ok(())));
-    assert_eq!(bench.outcome(), None, "nobody has looked");
-    bench.on(Event::Runs(WhichConfig::Back));
-    assert!(matches!(bench.outcome(), Some(Outcome::RolledBack(_))));
+fn defers_an_outcome_while_corosync_starts_with_another_config() {
+    let mut harness = Harness::start(after_a_restart(2, undo(), WhichConfig::Back));
+    harness.on(Event::View(view([2], false)));
+    harness.tick_at(20_000 + 2_000 + 2 * TURN);
+    assert!(harness.did(&NEW), "the third turn should try the other configuration");
+    harness.on(Event::InForce(WhichConfig::Back));
+    harness.deliver(1, Phase::RolledBack { sentence: String::new() });
+    assert_eq!(harness.outcome(), None);
+    harness.on(Event::Started(Ok(())));
+    harness.on(Event::Runs(WhichConfig::New));
+    assert!(harness.did(&BACK) && harness.outcome().is_none());
+    harness.on(Event::Started(Ok(())));
+    assert_eq!(harness.outcome(), None, "the running configuration was not observed yet");
+    harness.on(Event::Runs(WhichConfig::Back));
+    assert!(matches!(harness.outcome(), Some(Outcome::RolledBack(_))));
 }
 
 #[test]
-fn who_began_alone_goes_on_with_the_text_before_the_stage() {
+fn host_that_started_alone_returns_to_the_parent() {
     let mut setup = after_a_restart(2, undo(), WhichConfig::Back);
     setup.recovered = setup.recovered.map(|record| Record { restored: true, ..record });
-    let mut bench = Harness::start(setup);
-    bench.hear(1, Phase::Unwritten { sentence: "no".to_owned() });
-    assert!(bench.did(&Effect::StartWith(WhichConfig::Parent)) && bench.outcome().is_none());
-    bench.on(Event::Started(Ok(())));
-    bench.on(Event::Runs(WhichConfig::Parent));
-    assert_eq!(bench.outcome(), Some(Outcome::Refused("no".to_owned())));
+    let mut harness = Harness::start(setup);
+    harness.deliver(1, Phase::Unwritten { sentence: "no".to_owned() });
+    assert!(harness.did(&Effect::StartWith(WhichConfig::Parent)) && harness.outcome().is_none());
+    harness.on(Event::Started(Ok(())));
+    harness.on(Event::Runs(WhichConfig::Parent));
+    assert_eq!(harness.outcome(), Some(Outcome::Refused("no".to_owned())));
 }
 
 #[test]
-fn an_agent_that_was_killed_goes_on_where_it_was() {
+fn restarted_agent_resumes_the_stage() {
     let dead = Harness::start(after_a_restart(2, Phase::Going, WhichConfig::Other));
     assert!(dead.did(&NEW));
     let up = Harness::start(after_a_restart(2, Phase::Going, WhichConfig::New));
@@ -234,19 +234,19 @@ fn an_agent_that_was_killed_goes_on_where_it_was() {
 fn after_a_reboot_there_is_no_time_left() {
     let mut setup = after_a_restart(2, Phase::Going, WhichConfig::New);
     setup.recovered = setup.recovered.map(|record| Record { remaining_ms: Some(0), ..record });
-    let mut bench = Harness::start(setup);
-    bench.on(Event::View(view([2], false)));
-    bench.tick_at(2_000);
-    assert!(bench.did(&BACK));
+    let mut harness = Harness::start(setup);
+    harness.on(Event::View(view([2], false)));
+    harness.tick_at(2_000);
+    assert!(harness.did(&BACK));
 }
 
 #[test]
-fn a_daemon_that_does_not_start_is_started_again_but_not_at_once() {
-    let mut bench = stopped(2);
-    bench.forget();
-    bench.on(Event::Started(Err("the port is taken".to_owned())));
-    bench.tick_at(4_999);
-    assert!(!bench.did(&NEW));
-    bench.tick_at(5_000);
-    assert!(bench.did(&NEW));
+fn retries_a_failed_start_after_five_seconds() {
+    let mut harness = stopped(2);
+    harness.forget();
+    harness.on(Event::Started(Err("the port is taken".to_owned())));
+    harness.tick_at(4_999);
+    assert!(!harness.did(&NEW));
+    harness.tick_at(5_000);
+    assert!(harness.did(&NEW));
 }

@@ -1,4 +1,4 @@
-//! One machine on a bench: events go in, and what it said and did can be asked.
+//! A test harness for one machine. It feeds in events and records the effects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ const ATTEMPT: Attempt = Attempt { change: ChangeNumber(3), stage: 2, attempt: 1
 pub(super) struct Harness {
     machine: Machine,
     pub(super) now: u64,
-    /// Everything since the last `forget`.
+    /// The effects since the last `forget`.
     pub(super) done: Vec<Effect>,
 }
 
@@ -27,7 +27,7 @@ pub(super) fn ids(numbers: impl IntoIterator<Item = u32>) -> BTreeSet<NodeId> {
     numbers.into_iter().map(id).collect()
 }
 
-/// A host of a group of `hosts` that is about to write.
+/// Returns the setup of host `me` for a `Write` stage with `hosts` voters.
 pub(super) fn setup(me: u32, hosts: u32) -> Setup {
     Setup {
         me: id(me),
@@ -45,7 +45,7 @@ pub(super) fn setup(me: u32, hosts: u32) -> Setup {
     }
 }
 
-/// The same host after its agent was killed.
+/// Like `setup`, after an agent restart in `phase`.
 pub(super) fn recovered(me: u32, hosts: u32, phase: Phase) -> Setup {
     let record = Record {
         phase,
@@ -57,7 +57,7 @@ pub(super) fn recovered(me: u32, hosts: u32, phase: Phase) -> Setup {
     Setup { recovered: Some(record), ..setup(me, hosts) }
 }
 
-/// The two keys of an exchange, with one of them in its place.
+/// Returns the two keys of a rotation, with the given one installed.
 pub(super) fn keys(lies: Key) -> Keys {
     Keys { old: Fingerprint::of(b"old"), new: Fingerprint::of(b"new"), lies: Some(lies) }
 }
@@ -71,36 +71,36 @@ pub(super) fn view(members: impl IntoIterator<Item = u32>, quorate: bool) -> Vie
     View { quorate, writable: quorate, agents: members.clone(), members }
 }
 
-/// What host 1 sees when nobody else could write in its place: the agents of the others are gone.
+/// Returns a view in which only host 1 has an agent, so that no other host can write.
 pub(super) fn without_agents(hosts: u32) -> View {
     View { agents: ids([1]), ..view(1..=hosts, true) }
 }
 
 impl Harness {
-    /// Starts with everybody present and quorate.
+    /// Starts with all hosts present and quorate.
     pub(super) fn start(setup: Setup) -> Self {
         let present: Vec<u32> = setup.group.iter().map(|id| id.get()).collect();
         let (machine, done) = Machine::new(setup, 0);
-        let mut bench = Self { machine, now: 0, done };
-        bench.on(Event::View(view(present, true)));
-        bench
+        let mut harness = Self { machine, now: 0, done };
+        harness.on(Event::View(view(present, true)));
+        harness
     }
 
-    /// A host whose agent was killed after the outcome.
+    /// Starts a host whose agent restarted after the outcome.
     pub(super) fn over(setup: Setup) -> Self {
         let present: Vec<u32> = setup.group.iter().map(|id| id.get()).collect();
-        let mut bench = Self { machine: Machine::over(setup, 0), now: 0, done: Vec::new() };
-        bench.on(Event::View(view(present, true)));
-        bench
+        let mut harness = Self { machine: Machine::over(setup, 0), now: 0, done: Vec::new() };
+        harness.on(Event::View(view(present, true)));
+        harness
     }
 
-    /// Host 1 or another one of `hosts` that has just voted to begin, as everybody did.
-    pub(super) fn gone(me: u32, hosts: u32) -> Self {
-        let mut bench = Self::start(setup(me, hosts));
-        bench.on(Event::Checks(Ok(())));
-        (1..=hosts).for_each(|from| bench.hear(from, Phase::Prepared { writable: true }));
-        (1..=hosts).for_each(|from| bench.hear(from, Phase::Going));
-        bench
+    /// Starts host `me` and runs until all `hosts` have voted to start.
+    pub(super) fn started(me: u32, hosts: u32) -> Self {
+        let mut harness = Self::start(setup(me, hosts));
+        harness.on(Event::Checks(Ok(())));
+        (1..=hosts).for_each(|from| harness.deliver(from, Phase::Prepared { writable: true }));
+        (1..=hosts).for_each(|from| harness.deliver(from, Phase::Going));
+        harness
     }
 
     pub(super) fn on(&mut self, event: Event) {
@@ -112,12 +112,12 @@ impl Harness {
         self.on(Event::Tick);
     }
 
-    pub(super) fn hear(&mut self, from: u32, phase: Phase) {
-        self.hear_key(from, phase, None);
+    pub(super) fn deliver(&mut self, from: u32, phase: Phase) {
+        self.deliver_with_key(from, phase, None);
     }
 
-    /// The same in a stage that exchanges the authkey.
-    pub(super) fn hear_key(
+    /// Delivers a message with an authkey state.
+    pub(super) fn deliver_with_key(
         &mut self,
         from: u32,
         phase: Phase,
@@ -129,24 +129,24 @@ impl Harness {
         self.on(Event::Delivered(message));
     }
 
-    /// Hands the own words back, as the group does.
-    pub(super) fn hear_itself(&mut self) {
-        self.on(Event::Delivered(self.last_word()));
+    /// Delivers the host's own last message, as the process group does.
+    pub(super) fn deliver_own(&mut self) {
+        self.on(Event::Delivered(self.last_message()));
     }
 
-    pub(super) fn last_word(&self) -> Message {
-        let said = self.done.iter().rev().find_map(|effect| match effect {
+    pub(super) fn last_message(&self) -> Message {
+        let sent = self.done.iter().rev().find_map(|effect| match effect {
             Effect::Send(message) => Some(message.clone()),
             _other => None,
         });
-        said.expect("it has said something")
+        sent.expect("no message was sent")
     }
 
     pub(super) fn forget(&mut self) {
         self.done.clear();
     }
 
-    /// What the ledger holds.
+    /// Returns the last persisted phase.
     pub(super) fn phase(&self) -> Phase {
         let persisted = self.done.iter().rev().find_map(|effect| match effect {
             Effect::Persist(record) => Some(record.phase.clone()),

@@ -11,8 +11,8 @@ use super::{Attempt, Effect, Event, Machine, Outcome, Setup, View, WhichConfig};
 use crate::change::Course;
 use crate::ids::{ChangeNumber, NodeId};
 
-/// Runs a group without faults until nobody has anything to do; time then jumps past the deadline.
-fn run(hosts: u32, holds: bool) -> Vec<Outcome> {
+/// Runs a group without faults until it is idle, then advances the time past the deadline.
+fn run(hosts: u32, probes_pass: bool) -> Vec<Outcome> {
     let group: BTreeSet<NodeId> = (1..=hosts).map(|id| NodeId::try_from(id).unwrap()).collect();
     let view =
         View { quorate: true, writable: true, members: group.clone(), agents: group.clone() };
@@ -54,7 +54,7 @@ fn run(hosts: u32, holds: bool) -> Vec<Outcome> {
                     Effect::Write => {
                         todo.push_back((at, Event::Written(Ok(()))));
                         todo.extend(all.clone().map(|to| (to, Event::InForce(WhichConfig::New))));
-                        let result = if holds { Ok(()) } else { Err("link 1".to_owned()) };
+                        let result = if probes_pass { Ok(()) } else { Err("link 1".to_owned()) };
                         todo.extend(all.clone().map(|to| (to, Event::Probes(result.clone()))));
                     }
                     Effect::WriteBack { .. } => {
@@ -71,14 +71,14 @@ fn run(hosts: u32, holds: bool) -> Vec<Outcome> {
 }
 
 #[test]
-fn a_stage_that_holds_everywhere_is_confirmed_by_every_host() {
+fn every_host_confirms_when_all_probes_pass() {
     for hosts in 1..=5 {
         assert_eq!(run(hosts, true), vec![Outcome::Confirmed; hosts as usize]);
     }
 }
 
 #[test]
-fn a_stage_that_does_not_hold_is_rolled_back_by_every_host() {
+fn every_host_rolls_back_when_probes_fail() {
     for hosts in 1..=5 {
         let outcomes = run(hosts, false);
         assert_eq!(outcomes.len(), hosts as usize);

@@ -1,4 +1,4 @@
-//! An agent that was killed goes on from what its ledger holds.
+//! Tests of an agent that restarts and resumes from its ledger.
 
 use super::harness::{Harness, ids, keys, recovered, setup, undo, view, without_agents};
 use crate::change::Course;
@@ -10,118 +10,119 @@ fn an_agent_with_nothing_persisted_runs_the_checks() {
 }
 
 #[test]
-fn a_prepared_host_follows_those_that_went_without_it() {
-    let mut bench = Harness::start(recovered(2, 3, Phase::Prepared { writable: true }));
-    assert!(!bench.did(&Effect::RunChecks));
-    bench.hear(1, Phase::Going);
-    assert_eq!(bench.phase(), Phase::Going);
-    assert!(bench.did(&Effect::StartProbing));
+fn prepared_host_follows_a_start_that_it_missed() {
+    let mut harness = Harness::start(recovered(2, 3, Phase::Prepared { writable: true }));
+    assert!(!harness.did(&Effect::RunChecks));
+    harness.deliver(1, Phase::Going);
+    assert_eq!(harness.phase(), Phase::Going);
+    assert!(harness.did(&Effect::StartProbing));
 }
 
 #[test]
-fn a_prepared_host_that_finds_the_new_text_in_force_goes_by_itself() {
+fn prepared_host_starts_when_it_finds_the_new_config() {
     let before = recovered(2, 3, Phase::Prepared { writable: true });
-    let bench = Harness::start(Setup { in_force: WhichConfig::New, ..before });
-    assert_eq!(bench.phase(), Phase::Going);
+    let harness = Harness::start(Setup { in_force: WhichConfig::New, ..before });
+    assert_eq!(harness.phase(), Phase::Going);
 }
 
 #[test]
 fn a_host_that_gave_up_still_learns_that_the_stage_never_began() {
     let gave_up = Phase::GaveUp { sentence: "late".to_owned() };
-    let mut bench = Harness::start(recovered(2, 3, gave_up.clone()));
-    bench.hear_itself();
-    bench.hear(3, gave_up);
-    assert_eq!(bench.outcome(), Some(Outcome::Refused("late".to_owned())));
+    let mut harness = Harness::start(recovered(2, 3, gave_up.clone()));
+    harness.deliver_own();
+    harness.deliver(3, gave_up);
+    assert_eq!(harness.outcome(), Some(Outcome::Refused("late".to_owned())));
 }
 
 #[test]
-fn a_writer_that_went_writes_again_and_undoes_over_the_parent() {
-    let mut bench = Harness::start(recovered(1, 3, Phase::Going));
-    bench.hear_itself();
-    bench.hear(2, Phase::Going);
-    assert!(bench.did(&Effect::Write));
-    bench.on(Event::Written(Err("refused".to_owned())));
-    bench.on(Event::View(without_agents(3)));
-    bench.hear_itself();
-    bench.hear(2, undo());
-    assert!(bench.did(&Effect::WriteBack { over_parent: true }));
+fn restarted_writer_writes_again_and_rolls_back_over_the_parent() {
+    let mut harness = Harness::start(recovered(1, 3, Phase::Going));
+    harness.deliver_own();
+    harness.deliver(2, Phase::Going);
+    assert!(harness.did(&Effect::Write));
+    harness.on(Event::Written(Err("refused".to_owned())));
+    harness.on(Event::View(without_agents(3)));
+    harness.deliver_own();
+    harness.deliver(2, undo());
+    assert!(harness.did(&Effect::WriteBack { over_parent: true }));
 }
 
-/// It was away for several changes: what is in force now is no text of its stage.
+/// The host missed several changes, so the current file is unknown to its stage.
 #[test]
-fn a_host_that_comes_back_much_later_takes_what_the_others_say_and_writes_nothing() {
+fn late_host_adopts_the_outcome_and_writes_nothing() {
     let late = |asked: fn(&mut Harness)| {
         let before = recovered(2, 3, Phase::Going);
-        let mut bench = Harness::start(Setup { in_force: WhichConfig::Other, ..before });
-        asked(&mut bench);
-        assert!(!bench.done.iter().any(|done| matches!(done, Effect::WriteBack { .. })));
-        bench.outcome()
+        let mut harness = Harness::start(Setup { in_force: WhichConfig::Other, ..before });
+        asked(&mut harness);
+        assert!(!harness.done.iter().any(|done| matches!(done, Effect::WriteBack { .. })));
+        harness.outcome()
     };
-    let undone = late(|bench| bench.hear(3, Phase::RolledBack { sentence: "late".to_owned() }));
-    assert_eq!(undone, Some(Outcome::RolledBack("late".to_owned())));
-    assert_eq!(late(|bench| bench.hear(3, Phase::Confirmed)), Some(Outcome::Confirmed));
+    let rolled_back_late =
+        late(|harness| harness.deliver(3, Phase::RolledBack { sentence: "late".to_owned() }));
+    assert_eq!(rolled_back_late, Some(Outcome::RolledBack("late".to_owned())));
+    assert_eq!(late(|harness| harness.deliver(3, Phase::Confirmed)), Some(Outcome::Confirmed));
 }
 
 #[test]
-fn the_deadline_goes_on_where_it_stood() {
-    let mut bench = Harness::start(recovered(1, 1, Phase::Holds));
-    bench.forget();
-    bench.tick_at(19_999);
-    assert!(!bench.done.iter().any(|effect| matches!(effect, Effect::Persist(_))));
-    bench.tick_at(20_000);
-    assert!(matches!(bench.phase(), Phase::RollingBack { .. }));
+fn deadline_survives_a_restart() {
+    let mut harness = Harness::start(recovered(1, 1, Phase::Holds));
+    harness.forget();
+    harness.tick_at(19_999);
+    assert!(!harness.done.iter().any(|effect| matches!(effect, Effect::Persist(_))));
+    harness.tick_at(20_000);
+    assert!(matches!(harness.phase(), Phase::RollingBack { .. }));
 }
 
 #[test]
-fn an_agent_that_restarts_in_the_middle_of_a_group_of_three_confirms_all_the_same() {
+fn agent_restarted_mid_stage_still_confirms() {
     for me in 1..=3 {
         let before = recovered(me, 3, Phase::Going);
-        let mut bench = Harness::start(Setup { in_force: WhichConfig::New, ..before });
-        bench.on(Event::Probes(Ok(())));
-        assert_eq!(bench.phase(), Phase::Holds);
-        (1..=3).for_each(|from| bench.hear(from, Phase::Holds));
-        (1..=3).for_each(|from| bench.hear(from, Phase::Sealed));
-        assert_eq!(bench.outcome(), Some(Outcome::Confirmed));
+        let mut harness = Harness::start(Setup { in_force: WhichConfig::New, ..before });
+        harness.on(Event::Probes(Ok(())));
+        assert_eq!(harness.phase(), Phase::Holds);
+        (1..=3).for_each(|from| harness.deliver(from, Phase::Holds));
+        (1..=3).for_each(|from| harness.deliver(from, Phase::Sealed));
+        assert_eq!(harness.outcome(), Some(Outcome::Confirmed));
     }
 }
 
 #[test]
-fn a_host_that_held_need_not_hold_again() {
-    let mut bench = Harness::start(recovered(2, 3, Phase::Holds));
-    (1..=3).for_each(|from| bench.hear(from, Phase::Holds));
-    assert_eq!(bench.phase(), Phase::Sealed);
+fn passed_probes_survive_a_restart() {
+    let mut harness = Harness::start(recovered(2, 3, Phase::Holds));
+    (1..=3).for_each(|from| harness.deliver(from, Phase::Holds));
+    assert_eq!(harness.phase(), Phase::Sealed);
 }
 
 #[test]
-fn a_host_that_sealed_says_so_again_and_changes_it_for_nobody() {
-    let mut bench = Harness::start(recovered(2, 3, Phase::Sealed));
-    bench.hear_itself();
-    bench.hear(3, undo());
-    bench.tick_at(100_000);
-    assert_eq!(bench.outcome(), None);
-    bench.hear(1, Phase::Sealed);
-    assert_eq!(bench.outcome(), Some(Outcome::Confirmed));
+fn commit_vote_survives_a_restart() {
+    let mut harness = Harness::start(recovered(2, 3, Phase::Sealed));
+    harness.deliver_own();
+    harness.deliver(3, undo());
+    harness.tick_at(100_000);
+    assert_eq!(harness.outcome(), None);
+    harness.deliver(1, Phase::Sealed);
+    assert_eq!(harness.outcome(), Some(Outcome::Confirmed));
 }
 
 #[test]
-fn a_host_that_restored_or_was_about_to_restores_again() {
+fn repeats_the_local_restore_after_a_restart() {
     let mut before = recovered(2, 3, undo());
     before.recovered.as_mut().unwrap().restored = true;
     assert!(Harness::start(before).did(&Effect::RestoreOwnDisk));
 }
 
 #[test]
-fn a_leader_that_was_undoing_writes_back_once_the_vote_is_won() {
+fn restarted_leader_writes_the_rollback_once_it_is_decided() {
     let before = recovered(1, 3, undo());
-    let mut bench = Harness::start(Setup { in_force: WhichConfig::New, ..before });
-    assert!(!bench.did(&Effect::WriteBack { over_parent: true }));
-    bench.hear_itself();
-    bench.hear(2, undo());
-    assert!(bench.did(&Effect::WriteBack { over_parent: true }));
+    let mut harness = Harness::start(Setup { in_force: WhichConfig::New, ..before });
+    assert!(!harness.did(&Effect::WriteBack { over_parent: true }));
+    harness.deliver_own();
+    harness.deliver(2, undo());
+    assert!(harness.did(&Effect::WriteBack { over_parent: true }));
 }
 
 #[test]
-fn an_outcome_is_reported_again_and_said_to_who_comes_late() {
+fn reports_and_sends_the_outcome_again_after_a_restart() {
     let rolled_back = Phase::RolledBack { sentence: "late".to_owned() };
     let outcomes = [
         (Phase::Unwritten { sentence: "late".to_owned() }, Outcome::Refused("late".to_owned())),
@@ -130,18 +131,19 @@ fn an_outcome_is_reported_again_and_said_to_who_comes_late() {
         (Phase::Failed { sentence: "late".to_owned() }, Outcome::Failed("late".to_owned())),
     ];
     for (phase, outcome) in outcomes {
-        let mut bench = Harness::start(recovered(1, 3, phase.clone()));
-        assert_eq!(bench.outcome(), Some(outcome));
-        bench.forget();
-        bench.on(Event::View(view([1, 2], true)));
+        let mut harness = Harness::start(recovered(1, 3, phase.clone()));
+        assert_eq!(harness.outcome(), Some(outcome));
+        harness.forget();
+        harness.on(Event::View(view([1, 2], true)));
         let says = |e: &Effect| matches!(e, Effect::Send(message) if message.phase == phase);
-        assert!(bench.done.iter().any(says));
+        assert!(harness.done.iter().any(says));
     }
 }
 
 #[test]
 fn a_host_without_outcome_asks_every_two_seconds_and_one_with_an_outcome_answers() {
-    let says = |bench: &Harness| bench.done.iter().filter(|e| matches!(e, Effect::Send(_))).count();
+    let says =
+        |harness: &Harness| harness.done.iter().filter(|e| matches!(e, Effect::Send(_))).count();
     let mut waiting = Harness::start(recovered(2, 3, Phase::Holds));
     waiting.forget();
     waiting.tick_at(1_999);
@@ -152,14 +154,14 @@ fn a_host_without_outcome_asks_every_two_seconds_and_one_with_an_outcome_answers
     let mut ended = Harness::start(recovered(1, 3, Phase::Confirmed));
     ended.forget();
     ended.tick_at(60_000);
-    ended.hear(3, Phase::Confirmed);
+    ended.deliver(3, Phase::Confirmed);
     assert_eq!(says(&ended), 0);
-    ended.hear(2, Phase::Holds);
+    ended.deliver(2, Phase::Holds);
     assert_eq!(says(&ended), 1);
 }
 
 #[test]
-fn who_restored_alone_takes_the_cluster_file_also_after_a_crash() {
+fn restored_host_takes_the_cluster_file_after_a_crash() {
     let record = Record {
         phase: Phase::Confirmed,
         remaining_ms: Some(0),
@@ -171,9 +173,9 @@ fn who_restored_alone_takes_the_cluster_file_also_after_a_crash() {
     assert!(Harness::start(setup).did(&Effect::TakeClusterFile));
 }
 
-/// The others may all have been started anew since the outcome, and whoever was away still waits for it.
+/// All other agents may have restarted since the outcome while a late host still waits for it.
 #[test]
-fn an_agent_that_restarts_after_the_outcome_tells_it_to_who_is_late_and_does_nothing_else() {
+fn finished_machine_only_answers_late_hosts() {
     let outcomes = [
         Phase::Confirmed,
         Phase::RolledBack { sentence: String::new() },
@@ -186,7 +188,7 @@ fn an_agent_that_restarts_after_the_outcome_tells_it_to_who_is_late_and_does_not
         let record = before.recovered.map(|r| Record { restored: true, stopped: true, ..r });
         let keys = (course == Course::Write).then(|| keys(Key::New));
         let (in_force, recovered) = (WhichConfig::Other, record);
-        let mut bench = Harness::over(Setup {
+        let mut harness = Harness::over(Setup {
             course,
             keys,
             in_force,
@@ -194,20 +196,20 @@ fn an_agent_that_restarts_after_the_outcome_tells_it_to_who_is_late_and_does_not
             runs: WhichConfig::Other,
             ..setup(2, 3)
         });
-        let only_speaks = bench.done.iter().all(|effect| matches!(effect, Effect::Send(_)));
-        assert!(only_speaks, "{:?}", bench.done);
-        bench.forget();
-        bench.hear(3, undo());
-        let [Effect::Send(said)] = bench.done.as_slice() else { panic!("{:?}", bench.done) };
-        assert_eq!((&said.phase, said.over_parent), (outcome, true));
-        bench.forget();
-        bench.tick_at(100_000);
-        assert!(bench.done.is_empty(), "{:?}", bench.done);
+        let only_speaks = harness.done.iter().all(|effect| matches!(effect, Effect::Send(_)));
+        assert!(only_speaks, "{:?}", harness.done);
+        harness.forget();
+        harness.deliver(3, undo());
+        let [Effect::Send(sent)] = harness.done.as_slice() else { panic!("{:?}", harness.done) };
+        assert_eq!((&sent.phase, sent.over_parent), (outcome, true));
+        harness.forget();
+        harness.tick_at(100_000);
+        assert!(harness.done.is_empty(), "{:?}", harness.done);
     }
 }
 
 #[test]
-fn a_joiner_that_comes_back_when_its_time_is_over_undoes_its_join_and_does_nothing_of_it_again() {
+fn joiner_restarted_after_the_deadline_only_rolls_back() {
     let joins = |remaining_ms| {
         let before = recovered(3, 2, Phase::Going);
         let record = before.recovered.map(|record| Record { remaining_ms, ..record });
