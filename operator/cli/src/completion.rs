@@ -138,7 +138,7 @@ mod tests {
     #[test]
     fn commands_flags_and_values_are_offered_with_their_help() {
         let verbs = offered("");
-        assert!(verbs.contains("\nstatus\tShow the state of a cluster"), "{verbs}");
+        assert!(verbs.starts_with("status\tShow the state of a cluster"), "{verbs}");
         assert!(!verbs.contains(REQUEST) && verbs.ends_with("\n:4\n"), "{verbs}");
         assert!(offered("host d").starts_with("dead\tDeclare that a host"));
         assert!(offered("history prod --out").starts_with("--output\t"));

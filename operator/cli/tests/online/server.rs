@@ -68,6 +68,9 @@ pub fn listen(handle: impl Fn(TcpStream) + Send + 'static) -> SocketAddr {
 pub fn stored_objects() -> Vec<Value> {
     let list: Value = yaml::read(&stored(PREVIOUS, "objects.yaml")).unwrap();
     let mut objects = list["items"].as_array().unwrap().clone();
+    for object in &mut objects {
+        object["metadata"]["namespace"] = "pve".into();
+    }
     for host in objects.iter_mut().filter(|object| object["kind"] == "PveHost") {
         // The stored measurements then count as the answer to the plugin's request.
         host["spec"]["measure"] = 0.into();
