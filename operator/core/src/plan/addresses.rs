@@ -1,7 +1,7 @@
-//! Which address a node gets on a link, and that no two nodes get the same.
+//! Chooses a node's address on a link, and checks that it exists and is unique.
 //!
-//! corosync itself notices neither: with an address that is on no card it runs alone without an
-//! error line, and of two nodes with one address it silently loses one (corosync.md 9.1).
+//! corosync checks neither. With an address that is on no interface, it runs isolated and logs no
+//! error. If two nodes share an address, it silently loses one of them (corosync.md 9.1).
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -16,12 +16,12 @@ use crate::conf::Config;
 use crate::desired::DesiredCluster;
 use crate::ids::{LinkNumber, NodeName};
 
-/// The network that the spec gives a link.
+/// Returns the network of a link in the spec.
 pub(super) fn network(desired: &DesiredCluster, link: LinkNumber) -> Option<&IpNet> {
     desired.links.iter().find(|wanted| wanted.number == link)?.network.as_ref()
 }
 
-/// The address that a node is to have on a link that is new to it.
+/// Returns the address for a node on a link that is new to it.
 pub(super) fn wanted(
     desired: &DesiredCluster,
     member: Member<'_>,
@@ -34,17 +34,17 @@ pub(super) fn wanted(
         return Ok(stated.clone());
     }
     let Some(network) = network(desired, link) else {
-        let sentence = format!("the spec gives {} no address on link {link}", node.name);
-        return Obstacle::stop(Blocker::AddressMissing, sentence);
+        let message = format!("the spec gives {} no address on link {link}", node.name);
+        return Obstacle::stop(Blocker::AddressMissing, message);
     };
     let found: Vec<_> = view.addresses_in(network).map(|ip| ip.to_string()).collect();
     match found.as_slice() {
         [one] => Ok(one.clone()),
-        [] if away_nodes::is_missed(view) => Obstacle::stop(
+        [] if away_nodes::is_away_and_disconnected(view) => Obstacle::stop(
             Blocker::AddressMissing,
             format!(
-                "{host} is away and had no address in {network}, the network of link {link}, when it was last \
-                 heard: state in `addresses` which one it will have"
+                "{host} is away and had no address in {network}, the network of link {link}, in \
+                 its last report; set its future address in `addresses`"
             ),
         ),
         [] => Obstacle::stop(
@@ -61,8 +61,8 @@ pub(super) fn wanted(
     }
 }
 
-/// The address is on a network card of the node's host. A host name is left to corosync, and of one that is
-/// away its word in the spec counts: what it will have when it comes back stands on no card now.
+/// Checks that an interface of the host has the address. Host names are left to corosync. For a
+/// host that is away, the spec is trusted, because its future addresses cannot be checked.
 pub(super) fn is_on_host(
     member: Member<'_>,
     link: LinkNumber,
@@ -71,21 +71,21 @@ pub(super) fn is_on_host(
     let Member { node, view } = member;
     let here = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
     match address.parse::<IpAddr>() {
-        Ok(ip) if !here(ip) && !away_nodes::is_missed(view) => Obstacle::stop(
+        Ok(ip) if !here(ip) && !away_nodes::is_away_and_disconnected(view) => Obstacle::stop(
             Blocker::AddressNotOnHost,
-            format!("{} has no address {address}, which is to be on link {link}", node.host),
+            format!("{} has no interface with the address {address} for link {link}", node.host),
         ),
         Ok(_) | Err(_) => Ok(()),
     }
 }
 
-/// Whether two spellings name the same address.
+/// Whether two strings denote the same address.
 pub(super) fn same(one: &str, other: &str) -> bool {
-    spelling(one) == spelling(other)
+    normalized(one) == normalized(other)
 }
 
-/// Only an IPv6 address has several.
-fn spelling(address: &str) -> CompactString {
+/// Normalises an address. Only IPv6 addresses have several notations.
+fn normalized(address: &str) -> CompactString {
     let ipv6 = address.contains(':').then(|| address.parse::<Ipv6Addr>().ok()).flatten();
     ipv6.map_or_else(
         || CompactString::from(address).to_ascii_lowercase(),
@@ -93,23 +93,23 @@ fn spelling(address: &str) -> CompactString {
     )
 }
 
-/// Who uses which address.
+/// The node that uses each address.
 #[derive(Debug, Default)]
 pub(super) struct Owners(BTreeMap<CompactString, NodeName>);
 
 impl Owners {
-    /// Everybody in a file.
+    /// Collects the addresses of all nodes in a configuration.
     pub fn of(config: &Config) -> Self {
         let all = config.nodes.iter().flat_map(|node| {
-            node.addresses.values().map(|address| (spelling(address), node.name.clone()))
+            node.addresses.values().map(|address| (normalized(address), node.name.clone()))
         });
         Self(all.collect())
     }
 
-    /// Notes an address, refused when another node has it.
+    /// Records an address, or refuses it if another node has it.
     pub fn take(&mut self, member: Member<'_>, address: &str) -> Result<(), Obstacle> {
         let name = &member.node.name;
-        match self.0.insert(spelling(address), name.clone()) {
+        match self.0.insert(normalized(address), name.clone()) {
             Some(other) if other != *name => Obstacle::stop(
                 Blocker::AddressTaken,
                 format!("{name} and {other} would both have the address {address}"),

@@ -1,9 +1,11 @@
-//! Members that a person declared away: the others go on without them, as long as nobody hears them.
+//! Handles members that an administrator has declared away.
 //!
-//! Such a node stays on the nodelist, its vote is missing, and it takes part in no change. Once it is heard
-//! it is a member like any other, whatever the person said. Some changes wait until everybody is back: those
-//! that move members or votes, stop a daemon, or change what daemons need to hear each other. With a vote
-//! missing already there is no margin left for them, and a node that returns would find nobody.
+//! While such a node is unreachable, it stays in the nodelist, its vote is missing, and it takes
+//! part in no change. Once it is reachable, it is a normal member despite the declaration.
+//!
+//! Changes wait for its return if they alter members or votes, stop a daemon, or alter what daemons
+//! need to communicate. With one vote missing there is no margin for them, and the returning node
+//! could not reconnect.
 
 use super::baseline::{self, Baseline, Member};
 use super::report::{Blocker, Obstacle};
@@ -12,18 +14,18 @@ use crate::desired::{DesiredCluster, DesiredNode};
 use crate::ids::NodeId;
 use crate::observed::{HostView, ObservedCluster};
 
-/// Whether a host is away by a person's word, and its agent is silent.
-pub(super) fn is_missed(view: &HostView) -> bool {
+/// Whether a host is declared away and its agent is disconnected.
+pub(super) fn is_away_and_disconnected(view: &HostView) -> bool {
     !view.connected && view.declared_away().is_some()
 }
 
-/// The same of a wanted node.
+/// Whether the host of a node in the spec is declared away and disconnected.
 pub(super) fn is_absent(node: &DesiredNode, observed: &ObservedCluster) -> bool {
-    baseline::view(node, observed).is_some_and(is_missed)
+    baseline::view(node, observed).is_some_and(is_away_and_disconnected)
 }
 
-/// A listed node, and whether it is one that nobody waits for. A host that never had anything of the cluster
-/// is none: it never came.
+/// Returns a listed node and whether it is away. A host without any cluster state never joined, so
+/// it cannot be away.
 pub(super) fn member<'a>(
     node: &'a DesiredNode,
     observed: &'a ObservedCluster,
@@ -32,68 +34,72 @@ pub(super) fn member<'a>(
         Ok(member) => return Ok((member, false)),
         Err(why) => why,
     };
-    let is_silent = why.blocker == Blocker::HostNotConnected;
-    let view = baseline::view(node, observed).filter(|view| is_missed(view) && !view.is_empty());
-    view.filter(|_| is_silent).map(|view| (Member { node, view }, true)).ok_or(why)
+    let is_disconnected = why.blocker == Blocker::HostNotConnected;
+    let view = baseline::view(node, observed)
+        .filter(|view| is_away_and_disconnected(view) && !view.is_empty());
+    view.filter(|_| is_disconnected).map(|view| (Member { node, view }, true)).ok_or(why)
 }
 
-/// Silence of the agent alone is no absence: a machine whose corosync runs votes, and reloads its own disk
-/// when the others do.
-pub(super) fn refuse_connected(ground: &Baseline<'_>) -> Result<(), Obstacle> {
-    let heard = |id: &NodeId| Some((ground.members.get(id)?, baseline::seen(ground, *id)?));
-    let Some((Member { node, view }, seen)) = ground.away.iter().find_map(heard) else {
+/// Refuses if corosync still runs on a node that is away. A disconnected agent is not enough: the
+/// node still votes, and reloads its own file when the others reload.
+pub(super) fn refuse_connected(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
+    let connected = |id: &NodeId| {
+        Some((baseline.members.get(id)?, baseline::corosync_evidence(baseline, *id)?))
+    };
+    let Some((Member { node, view }, evidence)) = baseline.away.iter().find_map(connected) else {
         return Ok(());
     };
     let (host, because) = (&node.host, view.declared_away().unwrap_or_default());
-    let sentence = format!(
-        "{host} is declared away ({because}), but {seen}, and its agent is not heard: start the agent there, or \
-         power the machine off"
+    let message = format!(
+        "{host} is declared away ({because}) and its agent is disconnected, but {evidence}; start \
+         the agent there, or power the machine off"
     );
-    Obstacle::stop(Blocker::HostNotConnected, sentence)
+    Obstacle::stop(Blocker::HostNotConnected, message)
 }
 
-/// Whether something can be done that takes everybody.
-pub(super) fn refuse(ground: &Baseline<'_>, what: &str) -> Result<(), Obstacle> {
-    let away: Vec<_> = ground.away.iter().filter_map(|id| ground.members.get(id)).collect();
+/// Refuses a change that needs all members while one is away.
+pub(super) fn refuse(baseline: &Baseline<'_>, what: &str) -> Result<(), Obstacle> {
+    let away: Vec<_> = baseline.away.iter().filter_map(|id| baseline.members.get(id)).collect();
     if away.is_empty() {
         return Ok(());
     }
-    let word = |Member { node, view }: &&Member<'_>| {
+    let describe = |Member { node, view }: &&Member<'_>| {
         format!("{} ({})", node.host, view.declared_away().unwrap_or_default())
     };
-    let hosts = away.iter().map(word).collect::<Vec<_>>().join(", ");
-    let sentence = format!(
-        "next would be: {what}; that waits for who is away, {hosts}: only links, timing, logging \
-         and datacenter.cfg change without a member"
+    let hosts = away.iter().map(describe).collect::<Vec<_>>().join(", ");
+    let message = format!(
+        "waiting for {hosts} to return; only links, timing, logging and datacenter.cfg can change \
+         while a member is away (next change: {what})"
     );
-    Obstacle::stop(Blocker::HostAway, sentence)
+    Obstacle::stop(Blocker::HostAway, message)
 }
 
-/// The keys of totem that change without everybody, and those that do not, where somebody is away.
-pub(super) fn apart(goal: TotemOptions, ground: &Baseline<'_>) -> (TotemOptions, TotemOptions) {
+/// Splits totem options into those that can change now and those that wait for members that are
+/// away.
+pub(super) fn apart(goal: TotemOptions, baseline: &Baseline<'_>) -> (TotemOptions, TotemOptions) {
     let none = TotemOptions::default();
-    if ground.away.is_empty() {
+    if baseline.away.is_empty() {
         return (goal, none);
     }
     let TotemOptions { cipher, hash, .. } = goal;
     (TotemOptions { cipher: None, hash: None, ..goal }, TotemOptions { cipher, hash, ..none })
 }
 
-/// What is to be said of every absence that was stated.
+/// Returns a note on each host that is declared away.
 pub(super) fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
-    let stated = desired.nodes.iter().filter_map(|node| {
+    let declared = desired.nodes.iter().filter_map(|node| {
         let view = baseline::view(node, observed)?;
         Some((&node.host, view, view.declared_away()?))
     });
     let remark = |(host, view, because): (_, &HostView, &str)| {
         if view.connected {
             format!(
-                "{host} is heard and counts as there: take back that it is away ({because}) with \
-                 `kubectl pvecm host back {host}`"
+                "{host} is declared away ({because}) but connected, so it counts as present; \
+                 withdraw the declaration with `kubectl pvecm host back {host}`"
             )
         } else {
-            format!("{host} is away ({because}) and follows when it is back")
+            format!("{host} is away ({because}) and catches up when it returns")
         }
     };
-    stated.map(remark).collect()
+    declared.map(remark).collect()
 }

@@ -1,7 +1,8 @@
-//! The state that a plan starts from: either no cluster at all, or one whose members all report the same.
+//! Establishes the state that a plan starts from: no cluster, or one whose members all report the
+//! same.
 //!
-//! Owns the rule "doubt means stop": a host that is silent, disagrees or is not understood ends planning
-//! here, and the sentence names it. Of the spec it reads only names, ids and hosts.
+//! Planning stops here if a host is unreachable, inconsistent or has an invalid file, and the
+//! message names that host. Only names, IDs and hosts are read from the spec.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,71 +21,73 @@ use crate::removed_nodes::{has_left, leaving};
 /// The state to plan from.
 #[derive(Debug)]
 pub(super) enum StartingState<'a> {
-    /// No host of the spec has anything of a cluster, and every one of them was heard.
+    /// All hosts of the spec are connected, and none has any cluster state.
     Empty(Vec<Member<'a>>),
-    /// A sound cluster.
+    /// A consistent cluster.
     Cluster(Box<Baseline<'a>>),
 }
 
-/// A wanted node with the host that speaks for it.
+/// A node of the spec with its host's report.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Member<'a> {
     pub node: &'a DesiredNode,
     pub view: &'a HostView,
 }
 
-/// A sound cluster: the text in force everywhere, and its members.
+/// A consistent cluster: its current configuration and its members.
 #[derive(Debug)]
 pub(super) struct Baseline<'a> {
     pub conf: ConfText,
     pub document: Document,
     pub config: Config,
-    /// The nodes of the list but for `unstarted`, also those that leave.
+    /// All nodes in the nodelist except `unstarted`, including those that leave.
     pub members: BTreeMap<NodeId, Member<'a>>,
-    /// The node that the text lists and that has nothing of the cluster: its join ended between the list
-    /// and the start, or its machine was installed anew.
+    /// A node that is in the nodelist but has no cluster state. Its join was interrupted, or its
+    /// machine was reinstalled.
     pub unstarted: Option<(NodeId, Member<'a>)>,
-    /// The members that the spec does not name any more.
+    /// The members that are no longer in the spec.
     pub leaving: BTreeSet<NodeId>,
-    /// Those of `leaving` that have stopped or that a person declared dead: nothing is expected of them.
+    /// The leaving members that have stopped or are declared dead. They take part in no stage.
     pub stopped: BTreeSet<NodeId>,
-    /// Members that are away by a person's word and that nobody hears: nobody expects anything of them either.
+    /// The members that are declared away and unreachable. They take part in no stage.
     pub away: BTreeSet<NodeId>,
-    /// Hosts that are off the list, and that have something of the cluster yet.
+    /// The hosts that are no longer in the nodelist but still have cluster state.
     pub gone: Vec<Member<'a>>,
-    /// Members that differ from the text in force, and have for a while.
-    pub strays: BTreeMap<HostName, MemberDrift>,
-    /// The members are without quorum, and what they lack is the votes of the dead.
+    /// The members that have differed from the current configuration for some time.
+    pub drifted: BTreeMap<HostName, MemberDrift>,
+    /// The cluster has lost quorum because the votes of dead nodes are missing.
     pub is_lost: bool,
 }
 
-/// In which of its places a member differs from /etc/pve.
+/// The places in which a member differs from /etc/pve.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct MemberDrift {
-    /// Its disk.
+    /// The file on its disk differs.
     pub disk: bool,
-    /// Its running daemon.
+    /// Its running corosync differs.
     pub daemon: bool,
 }
 
-/// Finds out what there is, with the nodes that leave. An obstacle when the view is not sound.
-pub(super) fn look<'a>(
+/// Determines the starting state, including leaving nodes. Fails if the reports are inconsistent.
+pub(super) fn establish<'a>(
     desired: &'a DesiredCluster,
     leaving: &'a [DesiredNode],
     observed: &'a ObservedCluster,
 ) -> Result<StartingState<'a>, Obstacle> {
     let known = known(desired, leaving, observed);
     if known.iter().all(|member| member.view.is_empty()) {
-        // A host that is not heard may be running the cluster that a second one would be formed beside.
-        let heard = desired.nodes.iter().map(|node| present(node, observed));
-        return Ok(StartingState::Empty(heard.collect::<Result<_, _>>()?));
+        // An unreachable host may already run the cluster, and a second one must not be created.
+        let connected = desired.nodes.iter().map(|node| present(node, observed));
+        return Ok(StartingState::Empty(connected.collect::<Result<_, _>>()?));
     }
-    let mut texts = KnownConfigs::read(&known);
-    let (document, config, conf) = texts.reference(&desired.name, &known)?;
-    let strange = |member: &Member<'a>| {
-        texts.strange(&desired.name, member).filter(|_| counts(desired, &config, member))
+    let mut configs = KnownConfigs::read(&known);
+    let (document, config, conf) = configs.reference(&desired.name, &known)?;
+    let foreign_or_invalid = |member: &Member<'a>| {
+        configs
+            .foreign_or_invalid(&desired.name, member)
+            .filter(|_| counts(desired, &config, member))
     };
-    if let Some(why) = known.iter().find_map(strange) {
+    if let Some(why) = known.iter().find_map(foreign_or_invalid) {
         return Err(why);
     }
     refuse_unlisted(desired.nodes.iter().chain(leaving), &config)?;
@@ -92,7 +95,7 @@ pub(super) fn look<'a>(
     let (mut members, away) = members(desired, observed, &config)?;
     let unstarted = unstarted(&mut members);
     let mut gone = gone(desired, leaving, observed, &config);
-    gone.retain(|member| texts.strange(&desired.name, member).is_none());
+    gone.retain(|member| configs.foreign_or_invalid(&desired.name, member).is_none());
     let leavers = leavers(leaving, observed, &config)?;
     let leaving = leavers.keys().copied().collect();
     let is_down =
@@ -100,7 +103,7 @@ pub(super) fn look<'a>(
     let stopped = leavers.iter().filter(|(_, member)| is_down(member.view));
     let stopped = stopped.map(|(id, _)| *id).collect();
     members.extend(leavers);
-    let mut ground = Baseline {
+    let mut baseline = Baseline {
         conf,
         document,
         config,
@@ -110,22 +113,22 @@ pub(super) fn look<'a>(
         stopped,
         away,
         gone,
-        strays: BTreeMap::new(),
+        drifted: BTreeMap::new(),
         is_lost: false,
     };
-    refuse_living(&ground, observed.witness.as_ref())?;
-    away_nodes::refuse_connected(&ground)?;
-    membership::check_reports_current(&ground)?;
-    ground.up().try_for_each(|(_, member)| agrees(&ground, member))?;
-    membership::check_complete(&ground)?;
-    ground.strays = strays_of(desired, &ground);
-    ground.is_lost = recover::is_due(&ground);
-    let listed: BTreeSet<_> = ground.up().map(|(id, _)| *id).collect();
-    ground.up().try_for_each(|(id, member)| is_healthy(&ground, (*id, member), &listed))?;
-    Ok(StartingState::Cluster(Box::new(ground)))
+    refuse_living(&baseline, observed.witness.as_ref())?;
+    away_nodes::refuse_connected(&baseline)?;
+    membership::check_reports_current(&baseline)?;
+    baseline.up().try_for_each(|(_, member)| agrees(&baseline, member))?;
+    membership::check_complete(&baseline)?;
+    baseline.drifted = drifted_members(desired, &baseline);
+    baseline.is_lost = recover::is_due(&baseline);
+    let listed: BTreeSet<_> = baseline.up().map(|(id, _)| *id).collect();
+    baseline.up().try_for_each(|(id, member)| is_healthy(&baseline, (*id, member), &listed))?;
+    Ok(StartingState::Cluster(Box::new(baseline)))
 }
 
-/// The nodes of whose hosts something is known: the wanted ones, and those that leave.
+/// Returns the desired and leaving nodes whose hosts have a report.
 fn known<'a>(
     desired: &'a DesiredCluster,
     leaving: &'a [DesiredNode],
@@ -135,8 +138,8 @@ fn known<'a>(
     nodes.filter_map(|node| Some(Member { node, view: view(node, observed)? })).collect()
 }
 
-/// Whether a plan has to wait for a host: it is wanted, or it is a listed member that is not dead. Any other
-/// host with a file that is not understood, or that belongs to another cluster, holds up nobody but itself.
+/// Whether a plan has to wait for a host: it is in the spec, or it is a listed member that is not
+/// dead. An invalid or foreign file on any other host blocks nothing.
 fn counts(desired: &DesiredCluster, config: &Config, Member { node, view }: &Member<'_>) -> bool {
     let is_named = |name: &NodeName| *name == node.name;
     let is_listed = config.nodes.iter().any(|listed| is_named(&listed.name));
@@ -144,26 +147,27 @@ fn counts(desired: &DesiredCluster, config: &Config, Member { node, view }: &Mem
         || is_listed && view.declared_dead().is_none()
 }
 
-/// What is to be said of those that left and that nothing is done with.
+/// Returns warnings about removed hosts that the operator ignores because of their file.
 pub(super) fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
     let leaving = leaving(desired, observed);
     if leaving.is_empty() {
         return Vec::new();
     }
     let known = known(desired, &leaving, observed);
-    let mut texts = KnownConfigs::read(&known);
-    let Ok((_, config, _)) = texts.reference(&desired.name, &known) else { return Vec::new() };
+    let mut configs = KnownConfigs::read(&known);
+    let Ok((_, config, _)) = configs.reference(&desired.name, &known) else { return Vec::new() };
     let lives = |member: &&Member<'_>| member.view.declared_dead().is_none();
     let left = known.iter().filter(lives).filter(|member| !counts(desired, &config, member));
-    let strange = left.filter_map(|member| texts.strange(&desired.name, member));
+    let foreign_or_invalid =
+        left.filter_map(|member| configs.foreign_or_invalid(&desired.name, member));
     let remark = |why: Obstacle| {
         format!(
-            "{}; it is off the list, so that nothing waits for it and nothing is done there: put the file right, \
-             or away",
-            why.sentence
+            "{}; the host is no longer in the nodelist, so the operator ignores it; correct or \
+             remove the file",
+            why.message
         )
     };
-    strange.map(remark).collect()
+    foreign_or_invalid.map(remark).collect()
 }
 
 impl<'a> Baseline<'a> {
@@ -172,18 +176,18 @@ impl<'a> Baseline<'a> {
         self.members.iter().filter(|(id, _)| !self.stopped.contains(id) && !self.away.contains(id))
     }
 
-    /// Whether a node's machine is dead by a person's word.
+    /// Whether a node is declared dead.
     pub fn is_dead(&self, id: NodeId) -> bool {
         self.members.get(&id).is_some_and(|member| member.view.declared_dead().is_some())
     }
 }
 
-/// The host of a wanted node, if it exists.
+/// Returns the report of a node's host, if the host exists.
 pub(super) fn view<'a>(node: &DesiredNode, observed: &'a ObservedCluster) -> Option<&'a HostView> {
     observed.hosts.get(&node.host)
 }
 
-/// A wanted node whose host exists, is heard and is the machine that the spec means.
+/// Returns a node with its report, if its host exists, is connected and matches the spec.
 pub(super) fn present<'a>(
     node: &'a DesiredNode,
     observed: &'a ObservedCluster,
@@ -202,29 +206,30 @@ pub(super) fn present<'a>(
         );
     }
     if view.witness {
-        let sentence = format!("{host} is a witness and cannot be a node of the cluster");
-        return Obstacle::stop(Blocker::HostIsWitness, sentence);
+        let message = format!("{host} is a witness and cannot be a node of the cluster");
+        return Obstacle::stop(Blocker::HostIsWitness, message);
     }
     membership::check_readable(host, view.unreadable.as_deref())?;
     if !view.connected {
         return Obstacle::stop(
             Blocker::HostNotConnected,
-            format!("the agent on {host} is not heard"),
+            format!("the agent on {host} is not connected"),
         );
     }
     if view.hostname != node.name.as_str() {
-        let sentence = format!(
-            "{host} calls itself `{}`, but the spec calls this node `{}`: give a member that was renamed its \
-             name back, correct the spec where that is wrong",
+        let message = format!(
+            "{host} has the host name `{}`, but the spec names this node `{}`; restore the name \
+             of a renamed member, or correct the spec",
             view.hostname, node.name
         );
-        return Obstacle::stop(Blocker::NameMismatch, sentence);
+        return Obstacle::stop(Blocker::NameMismatch, message);
     }
     Ok(Member { node, view })
 }
 
-/// A member that joined beside the operator, or was forgotten when the cluster was adopted, looks like one
-/// that is to be removed, and is not: nobody ever asked for it to go (see [`crate::removed_nodes`]).
+/// Refuses members that the spec never named, such as one that joined manually or was missed during
+/// adoption. They look like nodes to remove, but no removal was requested (see
+/// [`crate::removed_nodes`]).
 fn refuse_unlisted<'a>(
     known: impl Iterator<Item = &'a DesiredNode>,
     config: &Config,
@@ -236,14 +241,14 @@ fn refuse_unlisted<'a>(
         return Ok(());
     }
     let names = names.join(", ");
-    let sentence = format!(
-        "the cluster has {names}, which this spec never named with a PveHost: list it to have it managed, or \
-         remove it by hand; only what was managed is removed"
+    let message = format!(
+        "the cluster has unmanaged members: {names}; add them to the spec with a PveHost each, or \
+         remove them by hand (the operator only removes nodes that it has managed)"
     );
-    Obstacle::stop(Blocker::MemberNotManaged, sentence)
+    Obstacle::stop(Blocker::MemberNotManaged, message)
 }
 
-/// The wanted nodes that the list has, and which of them are away and silent.
+/// Returns the desired nodes that are in the nodelist, and the IDs of those that are away.
 fn members<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,
@@ -257,17 +262,18 @@ fn members<'a>(
         away.extend(is_away.then_some(listed.id));
         members.insert(listed.id, member);
         if let Some(wanted) = node.node_id.filter(|wanted| *wanted != listed.id) {
-            let sentence = format!(
-                "{} has node id {}, the spec wants {wanted}; changing it is not supported yet",
+            let message = format!(
+                "{} has node ID {}, but the spec has {wanted}; changing it is not supported yet",
                 node.name, listed.id
             );
-            return Obstacle::stop(Blocker::NodeIdChangeNotSupported, sentence);
+            return Obstacle::stop(Blocker::NodeIdChangeNotSupported, message);
         }
     }
     Ok((members, away))
 }
 
-/// Takes the one member that has nothing out of those that run. Several are not what a join leaves behind.
+/// Removes and returns the only member without cluster state. An interrupted join never leaves more
+/// than one.
 fn unstarted<'a>(members: &mut BTreeMap<NodeId, Member<'a>>) -> Option<(NodeId, Member<'a>)> {
     let mut empty = members.iter().filter(|(_, member)| member.view.is_empty()).map(|(id, _)| *id);
     match (empty.next(), empty.next()) {
@@ -276,8 +282,8 @@ fn unstarted<'a>(members: &mut BTreeMap<NodeId, Member<'a>>) -> Option<(NodeId, 
     }
 }
 
-/// The nodes that leave and that the list still has. One that has stopped is heard all the same: only its
-/// own agent can say that it has.
+/// Returns the leaving nodes that are still in the nodelist. Even a stopped node must be connected,
+/// because only its own agent can confirm that it has stopped.
 fn leavers<'a>(
     leaving: &'a [DesiredNode],
     observed: &'a ObservedCluster,
@@ -288,43 +294,45 @@ fn leavers<'a>(
         Some((listed.id, node))
     });
     let member = |(id, node): (NodeId, &'a DesiredNode)| {
-        let heard = present(node, observed);
-        let is_silent = matches!(&heard, Err(why) if why.blocker == Blocker::HostNotConnected);
-        match view(node, observed).filter(|_| is_silent) {
+        let connected = present(node, observed);
+        let is_disconnected =
+            matches!(&connected, Err(why) if why.blocker == Blocker::HostNotConnected);
+        match view(node, observed).filter(|_| is_disconnected) {
             Some(view) if view.declared_dead().is_some() => Ok((id, Member { node, view })),
             Some(_) => {
-                let sentence = format!(
-                    "{} is to leave and its agent is not heard, so that nobody knows whether it runs: start it, \
-                     list it again, or declare it dead (`kubectl pvecm host dead`)",
+                let message = format!(
+                    "{} is to leave, but its agent is not connected, so it may still be running; \
+                     start the agent, add the node to the spec again, or declare it dead \
+                     (`kubectl pvecm host dead`)",
                     node.host
                 );
-                Obstacle::stop(Blocker::HostNotConnected, sentence)
+                Obstacle::stop(Blocker::HostNotConnected, message)
             }
-            None => Ok((id, heard?)),
+            None => Ok((id, connected?)),
         }
     };
     listed.map(member).collect()
 }
 
-/// Refuses to go on if a machine that was declared dead is still heard, since a person can be wrong about it.
-/// Of a machine that is off nobody hears anything: no agent, no corosync on any link, no corosync-qdevice at
-/// the witness.
-fn refuse_living(ground: &Baseline<'_>, witness: Option<&WitnessView>) -> Result<(), Obstacle> {
-    let dead = ground.stopped.iter().filter_map(|id| Some((*id, ground.members.get(id)?)));
+/// Refuses to continue if a machine that was declared dead is reachable, since the declaration can
+/// be wrong. This checks its agent, its corosync links and its connection to the witness.
+fn refuse_living(baseline: &Baseline<'_>, witness: Option<&WitnessView>) -> Result<(), Obstacle> {
+    let dead = baseline.stopped.iter().filter_map(|id| Some((*id, baseline.members.get(id)?)));
     for (id, Member { node, view }) in dead {
         let Some(because) = view.declared_dead() else { continue };
         let host = &node.host;
-        let refuse = |seen: String| {
-            let sentence = format!(
-                "{host} is declared dead ({because}), and {seen}: power it off, or take the statement back"
+        let refuse = |evidence: String| {
+            let message = format!(
+                "{host} is declared dead ({because}), but {evidence}; power it off, or withdraw \
+                 the declaration"
             );
-            Obstacle::stop(Blocker::DeadIsSeen, sentence)
+            Obstacle::stop(Blocker::DeadIsSeen, message)
         };
         if view.connected {
-            return refuse("its agent is heard".to_owned());
+            return refuse("its agent is connected".to_owned());
         }
-        if let Some(seen) = seen(ground, id) {
-            return refuse(seen);
+        if let Some(evidence) = corosync_evidence(baseline, id) {
+            return refuse(evidence);
         }
         if witness.is_some_and(|witness| witness.hears(view)) {
             return refuse("it is connected to the witness".to_owned());
@@ -333,11 +341,11 @@ fn refuse_living(ground: &Baseline<'_>, witness: Option<&WitnessView>) -> Result
     Ok(())
 }
 
-/// By which of those that run a node's corosync is heard, in words.
-pub(super) fn seen(ground: &Baseline<'_>, id: NodeId) -> Option<String> {
-    let links = ground.config.links();
+/// Describes the evidence that corosync runs on a node, as the running members report it.
+pub(super) fn corosync_evidence(baseline: &Baseline<'_>, id: NodeId) -> Option<String> {
+    let links = baseline.config.links();
     // A host without a running corosync reports no link faults, which does not mean "connected".
-    let mut running = ground.up().filter(|(_, member)| member.view.running_version.is_some());
+    let mut running = baseline.up().filter(|(_, member)| member.view.running_version.is_some());
     running.find_map(|(_, Member { node, view })| {
         if view.members.contains(&id) {
             return Some(format!("{} has it in the membership", node.host));
@@ -347,9 +355,9 @@ pub(super) fn seen(ground: &Baseline<'_>, id: NodeId) -> Option<String> {
     })
 }
 
-/// Hosts that are off the nodelist and still have something of the cluster: they leave, or they left and the
-/// spec names them again before they had put it away. A host that cannot act now may do so later: its vote no
-/// longer counts.
+/// Returns the hosts that are not in the nodelist but still have cluster state. They are leaving,
+/// or were added to the spec again before their removal finished. A host that cannot act now is
+/// skipped, because its vote no longer counts.
 fn gone<'a>(
     desired: &'a DesiredCluster,
     leaving: &'a [DesiredNode],
@@ -364,42 +372,44 @@ fn gone<'a>(
     here.filter(|member| !member.view.is_empty()).collect()
 }
 
-/// Checks that a member has the text in force in /etc/pve, on its disk and in its daemon. A member whose disk
-/// or daemon has differed for a while passes as a stray, as long as some member runs the text of /etc/pve: a
-/// text that no daemon runs is not proven.
-fn agrees(ground: &Baseline<'_>, member: &Member<'_>) -> Result<(), Obstacle> {
+/// Checks that a member has the current configuration in /etc/pve, on its disk and in its daemon.
+/// Lasting drift of disk or daemon is accepted if some member runs the configuration of /etc/pve.
+/// A configuration that no daemon runs is unproven.
+fn agrees(baseline: &Baseline<'_>, member: &Member<'_>) -> Result<(), Obstacle> {
     let Member { node, view } = member;
-    let (host, version) = (&node.host, ground.conf.version);
-    // Its files are old as well, and that is not what a person has to mend.
+    let (host, version) = (&node.host, baseline.conf.version);
+    // Its files are outdated too, but the exit reason is what the administrator has to fix.
     if let Some(why) = &view.idle {
         return Obstacle::stop(Blocker::NotQuorate, format!("{host}: {why}"));
     }
     let places = [("/etc/pve", &view.pmxcfs_file), (DISK, &view.disk_file)];
-    let is_stray = !view.drift.is_empty() && is_run(ground) && ground.unstarted.is_none();
+    let has_drifted =
+        !view.drift.is_empty() && some_member_runs_config(baseline) && baseline.unstarted.is_none();
     for (place, file) in places {
-        if is_stray && place == DISK {
+        if has_drifted && place == DISK {
             continue;
         }
         let difference = match file {
             None if place != DISK && !view.pmxcfs_writable => {
                 format!(
-                    "{host} has nothing in /etc/pve: start pve-cluster there if it does not run"
+                    "{host} has an empty /etc/pve; start pve-cluster there if it is not running"
                 )
             }
             None => format!("{host} has no corosync.conf in {place}"),
-            Some(file) if file.digest != ground.conf.digest => {
-                format!("{host} has another corosync.conf in {place} than version {version}")
+            Some(file) if file.digest != baseline.conf.digest => {
+                format!("the corosync.conf of {host} in {place} differs from version {version}")
             }
             Some(_) => continue,
         };
         return Obstacle::stop(Blocker::HostsDisagree, difference);
     }
     match view.running_version {
-        None => Obstacle::stop(Blocker::NotQuorate, format!("corosync does not run on {host}")),
-        Some(running) if running != version && !is_stray => Obstacle::stop(
+        None => Obstacle::stop(Blocker::NotQuorate, format!("corosync is not running on {host}")),
+        Some(running) if running != version && !has_drifted => Obstacle::stop(
             Blocker::HostsDisagree,
             format!(
-                "{host} runs version {running} of corosync.conf, the file has version {version}"
+                "{host} runs version {running} of corosync.conf, but the file has version \
+                 {version}"
             ),
         ),
         Some(_) => Ok(()),
@@ -408,54 +418,58 @@ fn agrees(ground: &Baseline<'_>, member: &Member<'_>) -> Result<(), Obstacle> {
 
 const DISK: &str = "/etc/corosync";
 
-fn is_run(ground: &Baseline<'_>) -> bool {
-    let version = Some(ground.conf.version);
-    ground.up().any(|(_, member)| member.view.running_version == version)
+fn some_member_runs_config(baseline: &Baseline<'_>) -> bool {
+    let version = Some(baseline.conf.version);
+    baseline.up().any(|(_, member)| member.view.running_version == version)
 }
 
-/// The members whose disk or daemon differs from /etc/pve. A person may make one daemon log more for a while,
-/// through its cmap alone: as long as the spec does not set that key, the difference is shown and left alone.
-fn strays_of(desired: &DesiredCluster, ground: &Baseline<'_>) -> BTreeMap<HostName, MemberDrift> {
+/// Returns the members whose disk or daemon differs from /etc/pve. An administrator may raise one
+/// daemon's log level through cmap. That is reported but not reverted, unless the spec sets the
+/// key.
+fn drifted_members(
+    desired: &DesiredCluster,
+    baseline: &Baseline<'_>,
+) -> BTreeMap<HostName, MemberDrift> {
     let counts = |drift: &HostDrift| {
         drift.is_running()
             && (!drift.key.starts_with("logging.") || is_managed(desired, &drift.key))
     };
-    let stray = |Member { node, view }: &Member<'_>| {
-        let disk = view.disk_file.as_ref().map(|file| file.digest) != Some(ground.conf.digest);
-        let behind = view.running_version != Some(ground.conf.version);
+    let drift_of = |Member { node, view }: &Member<'_>| {
+        let disk = view.disk_file.as_ref().map(|file| file.digest) != Some(baseline.conf.digest);
+        let behind = view.running_version != Some(baseline.conf.version);
         let daemon = behind || view.drift.iter().any(counts);
         (disk || daemon).then(|| (node.host.clone(), MemberDrift { disk, daemon }))
     };
-    ground.up().map(|(_, member)| member).filter_map(stray).collect()
+    baseline.up().map(|(_, member)| member).filter_map(drift_of).collect()
 }
 
-/// A quorate member of the one whole membership that can write /etc/pve; where quorum is lost, of the one whole
-/// membership of those who are left.
+/// Checks that a member is quorate, sees all running members and can write /etc/pve. If quorum is
+/// lost, only the membership is checked.
 fn is_healthy(
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     (id, member): (NodeId, &Member<'_>),
     listed: &BTreeSet<NodeId>,
 ) -> Result<(), Obstacle> {
     let Member { node, view } = member;
     let host = &node.host;
-    if !view.quorate && !ground.is_lost {
+    if !view.quorate && !baseline.is_lost {
         return Obstacle::stop(Blocker::NotQuorate, format!("{host} is not quorate"));
     }
     if view.members != *listed {
-        let sentence = format!(
-            "{host} (node {id}) sees the nodes {}, corosync.conf lists {}",
+        let message = format!(
+            "{host} (node {id}) sees the nodes {}, but corosync.conf lists {}",
             ids(&view.members),
             ids(listed)
         );
-        return Obstacle::stop(Blocker::NotQuorate, sentence);
+        return Obstacle::stop(Blocker::NotQuorate, message);
     }
-    let first = ground.up().next().map(|(_, first)| (&first.node.host, &first.view.ring));
+    let first = baseline.up().next().map(|(_, first)| (&first.node.host, &first.view.ring));
     if let Some((other, _)) = first.filter(|(_, ring)| **ring != view.ring || view.ring.is_none()) {
-        let sentence = format!("{host} and {other} are in different memberships");
-        return Obstacle::stop(Blocker::HostsDisagree, sentence);
+        let message = format!("{host} and {other} are in different memberships");
+        return Obstacle::stop(Blocker::HostsDisagree, message);
     }
-    if !view.pmxcfs_writable && !ground.is_lost {
-        return Obstacle::stop(Blocker::ReadOnly, format!("/etc/pve takes no writes on {host}"));
+    if !view.pmxcfs_writable && !baseline.is_lost {
+        return Obstacle::stop(Blocker::ReadOnly, format!("/etc/pve is not writable on {host}"));
     }
     Ok(())
 }

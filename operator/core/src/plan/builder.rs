@@ -1,8 +1,8 @@
-//! Builds the stages of a plan one behind the other: texts, numbers, probes.
+//! Builds the stages of a plan in order, with their configurations, versions and probes.
 //!
-//! Owns the numbering: a stage that writes takes one version for its text and the next one for the
-//! text that would undo it, used or not, so that whoever rolls back writes the same bytes and no
-//! number ever names two texts.
+//! A writing stage reserves two values of `config_version`: one for its configuration and the next
+//! for its rollback configuration, even if that is never used. So every host rolls back to the same
+//! bytes, and no version ever names two configurations.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,19 +23,19 @@ use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
 use crate::observed::ObservedCluster;
 use crate::references::{Reference, ReferenceKind};
 
-/// The first version that nobody has seen or reserved. There must be room for a whole plan above.
+/// Returns the first version that is neither used nor reserved. A whole plan must fit above it.
 pub(super) fn first_free(observed: &ObservedCluster) -> Result<ConfigVersion, Obstacle> {
     const ROOM: u64 = 1 << 16;
     let highest = observed.highest_version();
     if highest.0 > u64::MAX - ROOM {
-        let sentence =
-            format!("a host has config_version {highest}, and there is nothing above to go to");
-        return Obstacle::stop(Blocker::VersionExhausted, sentence);
+        let message =
+            format!("a host has config_version {highest}, which is too high to increment");
+        return Obstacle::stop(Blocker::VersionExhausted, message);
     }
     Ok(highest.next())
 }
 
-/// The text as far as the stages so far have brought it.
+/// A plan under construction, with the configuration that its stages produce so far.
 #[derive(Debug)]
 pub(super) struct PlanBuilder<'a> {
     desired: &'a DesiredCluster,
@@ -46,80 +46,86 @@ pub(super) struct PlanBuilder<'a> {
     config: Cow<'a, Config>,
     next: ConfigVersion,
     connected: BTreeSet<LinkNumber>,
-    buried: BTreeSet<Tombstone>,
+    tombstones_so_far: BTreeSet<Tombstone>,
     device: Option<QuorumDevice>,
     stages: Vec<Stage>,
 }
 
 impl<'a> PlanBuilder<'a> {
-    /// Begins with the text in force.
+    /// Starts from the current configuration.
     pub fn new(
         desired: &'a DesiredCluster,
         observed: &ObservedCluster,
-        ground: &'a Baseline<'_>,
+        baseline: &'a Baseline<'_>,
     ) -> Result<Self, Obstacle> {
         Ok(Self {
             desired,
-            parent: Parent { version: ground.conf.version, digest: ground.conf.digest },
-            group: ground.up().map(|(id, m)| (*id, m.node.host.clone())).collect(),
-            conf: ground.conf.clone(),
-            document: Cow::Borrowed(&ground.document),
-            config: Cow::Borrowed(&ground.config),
+            parent: Parent { version: baseline.conf.version, digest: baseline.conf.digest },
+            group: baseline.up().map(|(id, m)| (*id, m.node.host.clone())).collect(),
+            conf: baseline.conf.clone(),
+            document: Cow::Borrowed(&baseline.document),
+            config: Cow::Borrowed(&baseline.config),
             next: first_free(observed)?,
-            connected: links::connected(ground),
-            buried: ground.up().flat_map(|(_, m)| &m.view.tombstones).cloned().collect(),
-            device: ground.config.quorum.device.clone(),
+            connected: links::connected(baseline),
+            tombstones_so_far: baseline
+                .up()
+                .flat_map(|(_, m)| &m.view.tombstones)
+                .cloned()
+                .collect(),
+            device: baseline.config.quorum.device.clone(),
             stages: Vec::new(),
         })
     }
 
-    /// The device of the text that the plan starts from.
+    /// The QDevice in the configuration that the plan starts from.
     pub fn device_before(&self) -> Option<&QuorumDevice> {
         self.device.as_ref()
     }
 
-    /// The text after the last stage.
+    /// The corosync.conf after the last stage.
     pub fn document(&self) -> &Document {
         &self.document
     }
 
-    /// What the text says after the last stage.
+    /// The parsed configuration after the last stage.
     pub fn config(&self) -> &Config {
         &self.config
     }
 
-    /// The links that are in force and connected between every pair at the beginning.
+    /// The links that connect every pair of nodes when the plan starts.
     pub fn links(&self) -> &BTreeSet<LinkNumber> {
         &self.connected
     }
 
-    /// Who runs, after the last stage.
+    /// The members that run after the last stage.
     pub fn group(&self) -> &BTreeMap<NodeId, HostName> {
         &self.group
     }
 
-    /// Whether some host does this in some stage.
+    /// Whether any stage has this action on any host.
     pub fn has_action(&self, action: &Action) -> bool {
         self.stages.iter().any(|stage| stage.has_action(action))
     }
 
-    /// How many stages there are.
+    /// The number of stages so far.
     pub fn stages(&self) -> usize {
         self.stages.len()
     }
 
-    /// A stage in which the group takes an edited text. `links` are those that must be connected
-    /// between every pair at the end.
+    /// Adds a stage that applies an edited configuration on all members. Afterwards, `links` must
+    /// connect every pair of nodes.
     pub fn write(
         &mut self,
         summary: String,
         links: &BTreeSet<LinkNumber>,
         change: impl FnOnce(&Document) -> Result<Document, EditError>,
     ) -> Result<(), Obstacle> {
-        let (version, undo) = (self.next, self.next.next());
-        let edited = change(&self.document).and_then(|text| edit::set_version(&text, version));
+        let (version, rollback_version) = (self.next, self.next.next());
+        let edited =
+            change(&self.document).and_then(|document| edit::set_version(&document, version));
         let edited = edited.map_err(|error| not_editable(&error))?;
-        let back = edit::set_version(&self.document, undo).map_err(|error| not_editable(&error))?;
+        let back = edit::set_version(&self.document, rollback_version)
+            .map_err(|error| not_editable(&error))?;
         let config = Config::read(&edited).map_err(|error| not_editable(&error.into()))?;
 
         let changed = changed_values(&self.config, &config);
@@ -129,22 +135,21 @@ impl<'a> PlanBuilder<'a> {
         let connected = links.iter().map(|link| Probe::LinkConnected { link: *link });
         let membership = Probe::Membership { nodes: self.group.keys().copied().collect() };
 
-        self.conf = text(version, &edited)?;
+        self.conf = conf_text(version, &edited)?;
         self.stages.push(Stage {
             risk: Risk::of_reload(&self.config, &config, false),
             probes: values.chain(connected).chain([membership]).collect(),
-            back: Some(text(undo, &back)?),
+            back: Some(conf_text(rollback_version, &back)?),
             limits: links::limits(self.desired, &config),
             ..self.stage(summary, Course::Write)
         });
         (self.document, self.config, self.next) =
-            (Cow::Owned(edited), Cow::Owned(config), undo.next());
+            (Cow::Owned(edited), Cow::Owned(config), rollback_version.next());
         Ok(())
     }
 
-    /// A stage in which the group reads the same text again, under a new number, where the token timeout was another
-    /// one. corosync computes the ping times that follow from it only at the reload after the one that changes it
-    /// (corosync.md 5.4).
+    /// Adds a second reload if the token timeout has changed. corosync only recomputes the ping
+    /// times that derive from it at the following reload (corosync.md 5.4).
     pub fn follow_token(
         &mut self,
         before_millis: u32,
@@ -154,8 +159,8 @@ impl<'a> PlanBuilder<'a> {
         if self.config.token_in_force_millis() == before_millis || pings.is_empty() {
             return Ok(());
         }
-        let summary = "Reload once more: the ping times follow the token timeout late";
-        self.write(summary.to_owned(), links, |text| Ok(text.clone()))?;
+        let summary = "Reload again to update the ping times for the new token timeout";
+        self.write(summary.to_owned(), links, |document| Ok(document.clone()))?;
         let pings = pings.into_iter();
         let pings = pings.map(|(key, value)| Probe::RunningValue { key, value: Some(value) });
         if let Some(stage) = self.stages.last_mut() {
@@ -164,20 +169,20 @@ impl<'a> PlanBuilder<'a> {
         Ok(())
     }
 
-    /// A stage in which the group exchanges its authkey: the same text under a new number, whose reload
-    /// makes every daemon read the key.
+    /// Adds a stage that switches all members to the new authkey. It only increments the version,
+    /// because any reload makes corosync read the key.
     pub fn exchange(
         &mut self,
         summary: String,
         links: &BTreeSet<LinkNumber>,
         generation: u32,
     ) -> Result<(), Obstacle> {
-        self.write(summary, links, |text| Ok(text.clone()))?;
+        self.write(summary, links, |document| Ok(document.clone()))?;
         let actions = self.group.values().map(|host| {
             let exchange = Action::ExchangeAuthkey { generation };
             (host.clone(), vec![exchange])
         });
-        // The proof takes its time, and so does the write.
+        // Allow time for the write, and for the ping timeout that the probe waits for.
         let needed_secs = 10 + ping_timeout_millis(&self.config).div_ceil(1000);
         if let Some(stage) = self.stages.last_mut() {
             stage.risk = Risk::of_reload(&self.config, &self.config, true);
@@ -188,7 +193,7 @@ impl<'a> PlanBuilder<'a> {
         Ok(())
     }
 
-    /// A stage for which every member stops corosync and starts it again with an edited text.
+    /// Adds a stage that stops corosync on all members and starts it with an edited configuration.
     pub fn outage(
         &mut self,
         summary: String,
@@ -198,7 +203,8 @@ impl<'a> PlanBuilder<'a> {
         self.write(summary, &links, change)?;
         let started = values_at_start(&self.config).into_iter();
         let started = started.map(|(key, value)| Probe::StartedWith { key, value });
-        // Nobody undoes in time what only takes long: 32 nodes need 38 s to find each other (corosync.md 3).
+        // Do not roll back a start that is merely slow: 32 nodes need 38 s to form a membership
+        // (corosync.md 3).
         let needs = 30 + 2 * u32::try_from(self.group.len()).unwrap_or(u32::MAX / 4);
         if let Some(stage) = self.stages.last_mut() {
             (stage.course, stage.risk) = (Course::Outage, Risk::Outage);
@@ -208,28 +214,29 @@ impl<'a> PlanBuilder<'a> {
         Ok(())
     }
 
-    /// A stage in which single hosts act beside the cluster.
+    /// Adds a stage of actions that individual hosts run without coordination.
     pub fn local(&mut self, summary: String, actions: BTreeMap<HostName, Vec<Action>>) {
         let stage = self.stage(summary, Course::Local);
         self.stages.push(Stage { group: BTreeMap::new(), actions, ..stage });
     }
 
-    /// A stage in which a host that the text lists already starts. Undone with the same bytes as
-    /// the stage before, which listed it.
+    /// Adds a stage that starts a host which the previous stage added to the nodelist. Both stages
+    /// share one rollback configuration.
     pub fn start(&mut self, summary: String, joiner: (NodeId, HostName)) {
         let back = self.stages.last().and_then(|stage| stage.back.clone());
         self.start_or(summary, joiner, back);
     }
 
-    /// The same for a host that was listed by a change before this one. Undone by taking it off the list.
+    /// Adds a stage that starts a host which an earlier change added to the nodelist. A rollback
+    /// removes the host from the nodelist.
     pub fn start_listed(
         &mut self,
         summary: String,
         joiner: (NodeId, HostName),
     ) -> Result<(), Obstacle> {
         let back = edit::shorten_list(&self.document, [joiner.0]);
-        let back = back.and_then(|text| edit::set_version(&text, self.next));
-        let back = text(self.next, &back.map_err(|error| not_editable(&error))?)?;
+        let back = back.and_then(|document| edit::set_version(&document, self.next));
+        let back = conf_text(self.next, &back.map_err(|error| not_editable(&error))?)?;
         self.next = self.next.next();
         self.start_or(summary, joiner, Some(back));
         Ok(())
@@ -245,7 +252,7 @@ impl<'a> PlanBuilder<'a> {
         let connected = links.into_iter().map(|link| Probe::LinkConnected { link });
         let nodes = self.group.keys().copied().chain([id]).collect::<BTreeSet<_>>();
         let membership = Probe::Membership { nodes: nodes.into_iter().collect() };
-        let join = Action::Join { tombstones: self.buried.clone() };
+        let join = Action::Join { tombstones: self.tombstones_so_far.clone() };
         let stage = Stage {
             joining: BTreeMap::from([(id, host.clone())]),
             back,
@@ -257,13 +264,13 @@ impl<'a> PlanBuilder<'a> {
         self.group.insert(id, host);
     }
 
-    /// A stage in which a member starts corosync anew while the others watch. Undone with what was in
-    /// force before the plan, under the votes that are in force now: whoever is lent one keeps it.
+    /// Adds a stage that restarts corosync on one member while the others verify the result. A
+    /// rollback restores `origin` with the current votes, so temporary votes are kept.
     pub fn restart(&mut self, id: NodeId, origin: &Document) -> Result<(), Obstacle> {
         let Some(host) = self.group.get(&id).cloned() else { return Ok(()) };
         let back = edit::with_votes(origin, &self.config);
-        let back = back.and_then(|text| edit::set_version(&text, self.next));
-        let back = text(self.next, &back.map_err(|error| not_editable(&error))?)?;
+        let back = back.and_then(|document| edit::set_version(&document, self.next));
+        let back = conf_text(self.next, &back.map_err(|error| not_editable(&error))?)?;
         let started = values_at_start(&self.config).into_iter();
         let started = started.map(|(key, value)| Probe::StartedWith { key, value });
         let connected = self.connected.iter().map(|link| Probe::LinkConnected { link: *link });
@@ -282,18 +289,18 @@ impl<'a> PlanBuilder<'a> {
         Ok(())
     }
 
-    /// A stage in which a member that stays takes one that leaves out of the cluster's own files.
+    /// Adds a stage in which a remaining member removes references to a leaving node from /etc/pve.
     pub fn clean(&mut self, (id, node): (NodeId, &NodeName), references: BTreeSet<Reference>) {
         let mut staying = self.group.iter().filter(|(member, _)| **member != id);
         let Some(host) = staying.next().map(|(_, host)| host.clone()) else { return };
         let files = items(&references).join("; ");
-        let summary = format!("{host} takes {node} out of {files}");
+        let summary = format!("Remove references to {node} on {host} ({files})");
         let clean = Action::CleanReferences { node: node.clone(), references };
         self.local(summary, BTreeMap::from([(host, vec![clean])]));
     }
 
-    /// A stage in which a member stops for good. It is no longer of the group, and its votes still count.
-    /// One that goes on alone comes with the storages that it may go on sharing.
+    /// Adds a stage that stops a leaving member. Its votes are still expected afterwards.
+    /// For a host that becomes standalone, `alone` lists the storages that it may keep sharing.
     pub fn stop(&mut self, id: NodeId, host: &HostName, alone: Option<BTreeSet<String>>) {
         self.group.remove(&id);
         let summary = format!("Stop corosync and pmxcfs on {host}");
@@ -308,8 +315,8 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    /// A stage in which a host that is off the list, or the last one of it, has nothing of the cluster any more
-    /// afterwards. The last one stops in it; any other has stopped before.
+    /// Adds a stage that clears the cluster's state from a removed host, or from the last member.
+    /// The last member stops in this stage. Any other host has stopped before.
     pub fn leave(&mut self, summary: String, host: &HostName, action: Action) {
         self.local(summary, BTreeMap::from([(host.clone(), vec![action])]));
         let is_last = self.group.values().any(|member| member == host);
@@ -323,11 +330,12 @@ impl<'a> PlanBuilder<'a> {
         if self.desired.dissolves { Risk::Dissolution } else { Risk::NodeRestart }
     }
 
-    /// A stage in which every member has corosync expect no more votes than all of them have.
+    /// Adds a stage that lowers the expected votes to those of the running members.
     pub fn lower(&mut self, votes: u32, dead: &BTreeSet<NodeId>) {
         let hosts: Vec<_> = self.group.values().map(HostName::to_string).collect();
-        let device = self.config.quorum.device.as_ref().map_or("", |_| ", and none of the QDevice");
-        let summary = format!("Lower the expected votes on {}: {votes}{device}", hosts.join(", "));
+        let device = self.config.quorum.device.as_ref().map_or("", |_| " without the QDevice");
+        let summary =
+            format!("Lower the expected votes to {votes}{device} on {}", hosts.join(", "));
         let lower = Action::SetExpectedVotes { votes, dead: dead.clone() };
         let actions = self.group.values().map(|host| (host.clone(), vec![lower.clone()])).collect();
         self.local(summary, actions);
@@ -336,42 +344,43 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    /// A stage in which the others take a stopped node off the list, and remember it.
+    /// Adds a stage that removes a stopped node from the nodelist and records its tombstone.
     pub fn remove(&mut self, gone: &Tombstone) -> Result<(), Obstacle> {
         let risk = self.leaving_risk();
-        self.take_off(std::slice::from_ref(gone), risk)
+        self.remove_from_nodelist(std::slice::from_ref(gone), risk)
     }
 
-    /// The same with the device in one text: without it nobody would be left to write the second one. corosync takes the
-    /// device's vote before what is expected of all, so that for an instant nobody has quorum (seen with 3.1.7).
+    /// Removes a stopped node and the QDevice in one write, because there would be no quorum for a
+    /// second one. corosync drops the QDevice's vote before it lowers the expected votes, so quorum
+    /// is lost briefly (seen with 3.1.7).
     pub fn remove_with_device(&mut self, gone: &Tombstone) -> Result<(), Obstacle> {
         let risk = self.leaving_risk().max(Risk::Outage);
-        self.take_off(std::slice::from_ref(gone), risk)?;
+        self.remove_from_nodelist(std::slice::from_ref(gone), risk)?;
         if let Some(stage) = self.stages.last_mut() {
-            stage.summary.push_str(": without quorum for an instant");
+            stage.summary.push_str(" (quorum is lost briefly)");
         }
         Ok(())
     }
 
-    /// The same of all the dead at once: with one of them on the list the next reload would take quorum again
-    /// (corosync.md 9.2).
+    /// Removes all dead nodes in one write. If one stayed in the nodelist, the next reload would
+    /// lose quorum again (corosync.md 9.2).
     pub fn remove_dead(&mut self, gone: &[Tombstone]) -> Result<(), Obstacle> {
-        self.take_off(gone, Risk::Recovery)
+        self.remove_from_nodelist(gone, Risk::Recovery)
     }
 
-    /// Where the text has other votes than those of nodes yet, those who are left have quorum without them.
-    fn take_off(&mut self, gone: &[Tombstone], risk: Risk) -> Result<(), Obstacle> {
+    /// Also removes the QDevice and `two_node`, which the remaining nodes do not need for quorum.
+    fn remove_from_nodelist(&mut self, gone: &[Tombstone], risk: Risk) -> Result<(), Obstacle> {
         let links = self.connected.clone();
         let quorum = &self.config.quorum;
-        let device = quorum.device.as_ref().map(|_| "and the QDevice out".to_owned());
-        let two_node = quorum.two_node.then(|| "and `two_node` out".to_owned());
-        let names = gone.iter().map(|gone| format!("{}, node {}", gone.name, gone.node_id));
-        let names: Vec<_> =
-            names.chain(["off the list".to_owned()]).chain(device).chain(two_node).collect();
-        let summary = format!("Take {}", names.join(", "));
+        let device = quorum.device.as_ref().map(|_| ", and remove the QDevice".to_owned());
+        let two_node = quorum.two_node.then(|| ", and remove `two_node`".to_owned());
+        let names = gone.iter().map(|gone| format!("{} (node {})", gone.name, gone.node_id));
+        let names = names.collect::<Vec<_>>().join(", ");
+        let options: String = device.into_iter().chain(two_node).collect();
+        let summary = format!("Remove {names} from the nodelist{options}");
         let ids = gone.iter().map(|gone| gone.node_id);
-        self.write(summary, &links, |text| {
-            edit::shorten_list(&edit::count_nodes_alone(text)?, ids)
+        self.write(summary, &links, |document| {
+            edit::shorten_list(&edit::count_nodes_alone(document)?, ids)
         })?;
         let bury =
             |host: &HostName| (host.clone(), gone.iter().cloned().map(Action::Bury).collect());
@@ -382,14 +391,14 @@ impl<'a> PlanBuilder<'a> {
         Ok(())
     }
 
-    /// A stage in which one member puts away what the cluster's own files keep of a node that has left.
+    /// Adds a stage in which one member archives a removed node's files in /etc/pve.
     pub fn sweep(&mut self, gone: &Tombstone) {
         let Some(host) = self.group.values().next().cloned() else { return };
-        let summary = format!("{host} puts away what /etc/pve keeps of {}", gone.name);
+        let summary = format!("Archive the files of {} in /etc/pve on {host}", gone.name);
         self.local(summary, BTreeMap::from([(host, vec![Action::Sweep(gone.clone())])]));
     }
 
-    /// A stage in which the group changes lines of datacenter.cfg.
+    /// Adds a stage that changes lines of datacenter.cfg.
     pub fn datacenter(&mut self, summary: String, write: &DatacenterWrite) {
         let action = Action::WriteDatacenterConfig(write.clone());
         let actions = self.group.values().map(|host| (host.clone(), vec![action.clone()]));
@@ -401,7 +410,7 @@ impl<'a> PlanBuilder<'a> {
         self.stages.push(stage);
     }
 
-    /// The finished plan.
+    /// Returns the finished plan.
     pub fn finish(self, summary: String) -> Plan<Proposed> {
         Plan::proposed(Some(self.parent), self.desired.generation, summary, self.stages)
     }
@@ -423,7 +432,7 @@ impl<'a> PlanBuilder<'a> {
     }
 }
 
-/// Each file with what in it names a node.
+/// Formats the references as one `file: entries` item per file.
 fn items(references: &BTreeSet<Reference>) -> Vec<String> {
     let of = |kind: ReferenceKind| {
         let those = references.iter().filter(|reference| reference.kind == kind);
@@ -433,16 +442,16 @@ fn items(references: &BTreeSet<Reference>) -> Vec<String> {
     ReferenceKind::ALL.into_iter().filter_map(of).collect()
 }
 
-/// Names the bytes of a document that was made from a text and ASCII edits.
-fn text(version: ConfigVersion, document: &Document) -> Result<ConfText, Obstacle> {
+/// Serialises an edited document. Edits are ASCII, so invalid UTF-8 comes from the original.
+fn conf_text(version: ConfigVersion, document: &Document) -> Result<ConfText, Obstacle> {
     let text = String::from_utf8(document.to_bytes()).map_err(|error| {
-        let sentence = format!("the corosync.conf in force is not UTF-8: {error}");
-        Obstacle::new(Blocker::ConfigNotUnderstood, sentence)
+        let message = format!("the current corosync.conf is not valid UTF-8: {error}");
+        Obstacle::new(Blocker::ConfigNotUnderstood, message)
     })?;
     Ok(ConfText::new(version, text))
 }
 
 fn not_editable(error: &EditError) -> Obstacle {
-    let sentence = format!("the corosync.conf in force cannot be changed as wanted: {error}");
-    Obstacle::new(Blocker::ConfigNotUnderstood, sentence)
+    let message = format!("the current corosync.conf cannot be edited: {error}");
+    Obstacle::new(Blocker::ConfigNotUnderstood, message)
 }

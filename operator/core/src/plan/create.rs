@@ -1,9 +1,10 @@
-//! The first node of a cluster.
+//! Creates a cluster on its first node.
 //!
-//! A first node that will get company is formed with one vote more than it keeps: when the second
-//! one is listed it then holds two of three votes and stays quorate and writable while that one
-//! starts (pmxcfs.md 4). Without the lent vote it would be read-only until the second node is up,
-//! and for ever when that never comes.
+//! If more nodes will join, the first node gets a temporary extra vote. When the second node is
+//! listed, the first has two of three votes and stays quorate while the second starts (pmxcfs.md
+//! 4).
+//! Without that vote, /etc/pve would be read-only until the second node runs, which may never
+//! happen.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,7 @@ use crate::desired::DesiredCluster;
 use crate::ids::{LinkNumber, NodeId};
 use crate::observed::ObservedCluster;
 
-/// Plans the formation. `nodes` are all wanted ones, each heard and without any cluster.
+/// Plans the creation. `nodes` are all nodes of the spec, each connected and not in any cluster.
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
@@ -28,10 +29,10 @@ pub(super) fn plan(
 ) -> Result<Plan<Proposed>, Obstacle> {
     transport::refuse_forming(desired)?;
     let Some((first, more)) = nodes.split_first() else {
-        return Obstacle::stop(Blocker::NoVotes, "the spec names no node");
+        return Obstacle::stop(Blocker::NoVotes, "the spec has no nodes");
     };
     let links = links(desired)?;
-    // Nothing is begun that an address in the spec, or a machine, would stop halfway.
+    // Check all addresses and hosts now, so that none of them stops the creation halfway.
     let mut owners = Owners::default();
     let mut faults = preflight::of_founders(nodes);
     let taken = nodes.iter().map(|member| take_addresses(desired, *member, &links, &mut owners));
@@ -48,11 +49,11 @@ pub(super) fn plan(
         addresses: take_addresses(desired, *first, &links, &mut owners)?,
     };
     let stage = stage(desired, observed, (*first, entry, links))?;
-    let summary = format!("Form the cluster {} on {}", desired.name, first.node.host);
+    let summary = format!("Create the cluster {} on {}", desired.name, first.node.host);
     Ok(Plan::proposed(None, desired.generation, summary, vec![stage]))
 }
 
-/// The links of a new cluster, with their options.
+/// Returns the links of a new cluster with their options.
 fn links(desired: &DesiredCluster) -> Result<BTreeMap<LinkNumber, LinkOptions>, Obstacle> {
     let listed = desired.links.iter().map(|link| (link.number, link.options));
     let links: BTreeMap<_, _> = if desired.links.is_empty() {
@@ -62,8 +63,9 @@ fn links(desired: &DesiredCluster) -> Result<BTreeMap<LinkNumber, LinkOptions>, 
         listed.collect()
     };
     if links.is_empty() {
-        let sentence = "the spec names no link and no address to form a cluster on";
-        return Obstacle::stop(Blocker::AddressMissing, sentence);
+        let message =
+            "the spec has neither links nor node addresses; a new cluster needs at least one link";
+        return Obstacle::stop(Blocker::AddressMissing, message);
     }
     Ok(links)
 }
@@ -90,7 +92,7 @@ fn stage(
 ) -> Result<Stage, Obstacle> {
     let version = first_free(observed)?;
     let (host, id): (_, NodeId) = (first.node.host.clone(), entry.id);
-    let summary = format!("{host} forms the cluster {} with {} votes", desired.name, entry.votes);
+    let summary = format!("Create the cluster {} on {host} (votes: {})", desired.name, entry.votes);
     let formation = Formation {
         cluster_name: desired.name.clone(),
         version,
@@ -117,6 +119,6 @@ fn stage(
 }
 
 fn not_formable(error: &ConfError) -> Obstacle {
-    let sentence = format!("the spec makes no corosync.conf that everybody understands: {error}");
-    Obstacle::new(Blocker::ConfigNotUnderstood, sentence)
+    let message = format!("the spec does not produce a valid corosync.conf: {error}");
+    Obstacle::new(Blocker::ConfigNotUnderstood, message)
 }

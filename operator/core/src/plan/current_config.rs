@@ -1,5 +1,5 @@
-//! The texts that hosts have, each read once: which one the members are held against, and whose says nothing of
-//! this cluster.
+//! Parses each reported corosync.conf once, picks the reference for the members, and detects files
+//! that do not belong to this cluster.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,8 @@ use crate::freshness::Freshness;
 use crate::ids::{ClusterName, Digest, HostName};
 use crate::observed::{FileView, HostView};
 
-/// All that are known, by digest: a text may be known from one host only, the others then publish its digest alone.
+/// All reported configurations by digest. Some hosts publish only the digest of a file whose
+/// content another host reports.
 #[derive(Debug)]
 pub(super) struct KnownConfigs<'a>(BTreeMap<Digest, Known<'a>>);
 
@@ -22,30 +23,31 @@ struct Known<'a> {
     config: Result<Config, ConfError>,
 }
 
-/// The text in force, read.
+/// The current configuration in its parsed and raw forms.
 pub(super) type Reference = (Document, Config, ConfText);
 
 impl<'a> KnownConfigs<'a> {
     pub fn read(known: &[Member<'a>]) -> Self {
-        let mut texts = BTreeMap::new();
+        let mut configs = BTreeMap::new();
         for file in known.iter().flat_map(|member| files(member.view)) {
             let Some(text) = file.text.as_deref() else { continue };
-            texts.entry(file.digest).or_insert_with(|| {
+            configs.entry(file.digest).or_insert_with(|| {
                 let document = Document::parse(text.as_bytes());
                 let config = Config::read(&document);
                 Known { text, document, config }
             });
         }
-        Self(texts)
+        Self(configs)
     }
 
-    /// Takes the text that the members are held against: that of a quorate host where there is one.
+    /// Removes and returns the reference configuration, preferably that of a quorate host.
     pub fn reference(
         &mut self,
         name: &ClusterName,
         known: &[Member<'_>],
     ) -> Result<Reference, Obstacle> {
-        // Who lost its power while it was quorate says so for ever.
+        // A host that lost power while quorate keeps that status, so check that its report is
+        // current.
         let is_quorate = |member: &&Member<'_>| {
             let freshness = member.view.freshness(known.iter().map(|other| other.view));
             member.view.quorate && freshness == Freshness::Current
@@ -56,7 +58,7 @@ impl<'a> KnownConfigs<'a> {
         let (mut own, mut fault) = (None, None);
         for (host, FileView { digest, .. }) in all {
             let Some(text) = self.0.get(digest) else { continue };
-            match understood(name, host, &text.config) {
+            match check_config(name, host, &text.config) {
                 Ok(()) => {
                     own = Some(*digest);
                     break;
@@ -73,11 +75,11 @@ impl<'a> KnownConfigs<'a> {
         }
     }
 
-    /// Why a host has another file, and one that says nothing of the cluster of this name: nothing of what it
-    /// belongs to is touched.
-    pub fn strange(&self, name: &ClusterName, member: &Member<'_>) -> Option<Obstacle> {
+    /// Returns an obstacle if a host has a file that is invalid or belongs to another cluster. The
+    /// operator must not touch such a host.
+    pub fn foreign_or_invalid(&self, name: &ClusterName, member: &Member<'_>) -> Option<Obstacle> {
         let own = files(member.view).filter_map(|file| self.0.get(&file.digest));
-        own.map(|text| understood(name, &member.node.host, &text.config)).find_map(Result::err)
+        own.map(|text| check_config(name, &member.node.host, &text.config)).find_map(Result::err)
     }
 }
 
@@ -85,7 +87,7 @@ fn files(view: &HostView) -> impl Iterator<Item = &FileView> {
     view.pmxcfs_file.iter().chain(&view.disk_file)
 }
 
-fn understood(
+fn check_config(
     name: &ClusterName,
     host: &HostName,
     config: &Result<Config, ConfError>,
@@ -93,12 +95,12 @@ fn understood(
     match config {
         Ok(config) if config.cluster_name == *name => Ok(()),
         Ok(Config { cluster_name: other, .. }) => {
-            let sentence = format!("{host} belongs to the cluster `{other}`, not to `{name}`");
-            Obstacle::stop(Blocker::ForeignCluster, sentence)
+            let message = format!("{host} belongs to the cluster `{other}`, not to `{name}`");
+            Obstacle::stop(Blocker::ForeignCluster, message)
         }
         Err(error) => {
-            let sentence = format!("the corosync.conf of {host} is not understood: {error}");
-            Obstacle::stop(Blocker::ConfigNotUnderstood, sentence)
+            let message = format!("the corosync.conf of {host} is invalid: {error}");
+            Obstacle::stop(Blocker::ConfigNotUnderstood, message)
         }
     }
 }
@@ -106,6 +108,6 @@ fn understood(
 fn unknown(known: &[Member<'_>]) -> Obstacle {
     let named = known.iter().filter(|member| !member.view.is_empty());
     let hosts: Vec<_> = named.map(|member| member.node.host.to_string()).collect();
-    let sentence = format!("{} have not reported their corosync.conf yet", hosts.join(", "));
-    Obstacle::new(Blocker::ConfigUnknown, sentence)
+    let message = format!("{} have not reported their corosync.conf yet", hosts.join(", "));
+    Obstacle::new(Blocker::ConfigUnknown, message)
 }

@@ -20,7 +20,7 @@ const MOST_CHANGES: usize = 256;
 pub struct Forecast {
     /// The later changes, in order. Each is planned again when its turn comes.
     pub changes: Vec<Plan<Proposed>>,
-    /// Why the change after the last of these cannot be planned; `None`: the spec is reached.
+    /// Why the change after the last of these cannot be planned, or `None` if they reach the spec.
     pub blocked: Option<Report>,
 }
 
@@ -51,12 +51,12 @@ fn follow(
         }
         let refusal = guard(next.plan.clone(), desired, &projected).err();
         if let Some(refusal) = refusal.filter(|refusal| !refusal.may_pass()) {
-            let sentence = format!(
+            let message = format!(
                 "the spec also needs the change \"{}\", which the guard {} refuses: {refusal}",
                 next.plan.summary,
                 refusal.reason()
             );
-            return Obstacle::stop(Blocker::LaterChangeRefused, sentence);
+            return Obstacle::stop(Blocker::LaterChangeRefused, message);
         }
         projection::apply(&mut projected, &next.plan.stages);
         changes.push(next.plan);
@@ -69,8 +69,8 @@ fn follow(
 pub(super) enum Motive {
     /// The spec asks for it.
     Spec,
-    /// It finishes the removal of a node that has already stopped. That vote is missing until
-    /// then, so only a lasting obstacle holds it back.
+    /// It finishes the removal of a node that has already stopped. That vote is missing until then,
+    /// so only a lasting obstacle blocks it.
     ResumedRemoval,
     /// It restores quorum, votes or consistency. A mistake in the spec must not delay that.
     Repair,
@@ -78,9 +78,9 @@ pub(super) enum Motive {
 
 impl Motive {
     /// The motive for removing the node that leaves next.
-    pub fn of_removal(ground: &Baseline<'_>) -> Self {
-        match ground.stopped.first() {
-            Some(id) if ground.is_dead(*id) => Self::Repair,
+    pub fn of_removal(baseline: &Baseline<'_>) -> Self {
+        match baseline.stopped.first() {
+            Some(id) if baseline.is_dead(*id) => Self::Repair,
             Some(_) => Self::ResumedRemoval,
             None => Self::Spec,
         }
@@ -89,8 +89,8 @@ impl Motive {
 
 /// Refuses a plan if the changes that have to follow it cannot be made.
 ///
-/// A temporary obstacle, such as a disconnected agent, only holds back a plan that removes a member
-/// or the QDevice: the cluster would stay smaller for as long as the obstacle lasts.
+/// A temporary obstacle, such as a disconnected agent, only blocks a plan that removes a member or
+/// the QDevice. The cluster would stay smaller for as long as the obstacle lasts.
 pub(super) fn refuse_unreachable(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
@@ -102,13 +102,13 @@ pub(super) fn refuse_unreachable(
         Motive::Spec => removes_a_voter(&plan.stages),
     };
     match follow(desired, observed, &plan.stages, &mut Vec::new()) {
-        Err(Obstacle { blocker, sentence }) if must_wait || !is_temporary(blocker) => {
-            let sentence = format!(
-                "{sentence}; no change starts until the whole spec can be applied (the first would \
+        Err(Obstacle { blocker, message }) if must_wait || !is_temporary(blocker) => {
+            let message = format!(
+                "{message}; no change starts until the whole spec can be applied (the first would \
                  be: {})",
                 plan.summary
             );
-            Obstacle::stop(blocker, sentence)
+            Obstacle::stop(blocker, message)
         }
         Ok(()) | Err(_) => Ok(()),
     }
@@ -121,7 +121,7 @@ fn removes_a_voter(stages: &[Stage]) -> bool {
         || has(&Action::StopDevice {}) && !has(&Action::StartDevice {})
 }
 
-/// Whether a blocker describes a passing state of a host rather than a spec or host to correct.
+/// Whether a blocker describes a transient state, rather than a spec or host to correct.
 fn is_temporary(blocker: Blocker) -> bool {
     blocker.class() == Class::Waiting
         || matches!(

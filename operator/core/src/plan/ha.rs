@@ -1,8 +1,10 @@
-//! Stages that may stall the cluster, put between disarming and arming of high availability.
+//! Disarms HA before stages that may stall the cluster, and re-arms it afterwards.
 //!
-//! Only where the rollout says so and a watchdog runs: what a person has disarmed by hand stays disarmed.
-//! Only running members count. The last report of a dead or absent host is outdated, and a leaving host
-//! that has stopped pmxcfs cannot read the HA files.
+//! This happens only if the rollout settings ask for it and a watchdog is active. HA that the
+//! administrator has disarmed stays disarmed.
+//!
+//! Only running members count. The last report of a dead or absent host is outdated, and a leaving
+//! host that has stopped pmxcfs cannot read the HA files.
 
 use super::baseline::{Baseline, Member};
 use super::report::{Blocker, Obstacle};
@@ -11,30 +13,30 @@ use crate::desired::{DesiredCluster, HighAvailability};
 use crate::ha::{DISARM_SINCE, HaState, STOP_BY_HAND};
 use crate::ids::HostName;
 
-/// So long the hosts wait for Proxmox VE: its CRM and LRMs look every 10 s each, one after the other
-/// (pve.md 7), and a guest that is being migrated is waited for.
+/// How long the hosts wait for Proxmox VE. Its CRM and LRMs poll every 10 s, one after the other
+/// (pve.md 7), and running migrations must finish first.
 const DISARM_TIMEOUT_SECS: u32 = 120;
 
-/// The plan with its risky stages in brackets, where high availability asks for it.
-pub(super) fn bracketed(
+/// Adds a disarm stage before the risky stages and a re-arm stage after them, if HA requires it.
+pub(super) fn with_ha_stages(
     plan: Plan<Proposed>,
     desired: &DesiredCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
     let risky = |stage: &Stage| stage.risk > Risk::Live;
     let range = plan.stages.iter().position(risky).zip(plan.stages.iter().rposition(risky));
-    let runs = with_watchdog(ground).is_some();
-    let Some((first, last)) = range.filter(|_| runs && wanted(desired)) else {
+    let runs = with_watchdog(baseline).is_some();
+    let Some((first, last)) = range.filter(|_| runs && should_disarm(desired)) else {
         return Ok(plan);
     };
-    ground.up().try_for_each(|(_, member)| can_disarm(member))?;
+    baseline.up().try_for_each(|(_, member)| can_disarm(member))?;
     // A failure to arm ends the change, and no later change cleans up after a removed node.
-    let sweeps = |stage: &Stage| {
+    let cleans_up = |stage: &Stage| {
         stage.actions.values().flatten().any(|action| matches!(action, Action::Sweep(_)))
     };
-    let last = plan.stages.iter().rposition(sweeps).map_or(last, |sweep| sweep.max(last));
+    let last = plan.stages.iter().rposition(cleans_up).map_or(last, |cleanup| cleanup.max(last));
     let before = first.checked_sub(1).and_then(|at| plan.stages.get(at));
-    let config = before.map_or(&ground.conf, |stage| &stage.config).clone();
+    let config = before.map_or(&baseline.conf, |stage| &stage.config).clone();
     let stage = |summary: &str, action: &Action, config| Stage {
         summary: summary.to_owned(),
         risk: Risk::Live,
@@ -43,7 +45,7 @@ pub(super) fn bracketed(
         joining: std::collections::BTreeMap::new(),
         config,
         back: None,
-        actions: ground
+        actions: baseline
             .up()
             .map(|(_, member)| (member.node.host.clone(), vec![action.clone()]))
             .collect(),
@@ -53,7 +55,7 @@ pub(super) fn bracketed(
     };
     let disarm = stage("Disarm high availability", &Action::DisarmHa {}, config);
     let mut arm =
-        stage("Arm high availability again", &Action::ArmHa {}, plan.stages[last].config.clone());
+        stage("Re-arm high availability", &Action::ArmHa {}, plan.stages[last].config.clone());
     arm.actions.retain(|host, _| !stops(&plan.stages, host));
     let Plan { parent, generation, summary, mut stages, .. } = plan;
     stages.insert(last + 1, arm);
@@ -64,21 +66,24 @@ pub(super) fn bracketed(
 /// Refuses a removal while a watchdog is open, unless the removal disarms HA itself.
 pub(super) fn refuse_removal(
     desired: &DesiredCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
 ) -> Result<(), Obstacle> {
-    let Some(member) = with_watchdog(ground).filter(|_| !wanted(desired)) else { return Ok(()) };
-    let could_disarm = !desired.dissolves && ground.up().all(|(_, member)| member.view.can_disarm);
+    let Some(member) = with_watchdog(baseline).filter(|_| !should_disarm(desired)) else {
+        return Ok(());
+    };
+    let could_disarm =
+        !desired.dissolves && baseline.up().all(|(_, member)| member.view.can_disarm);
     let remedy = if could_disarm { "set `rollout.highAvailability: Disarm`" } else { STOP_BY_HAND };
-    let sentence = format!(
-        "high availability runs its watchdog on {}, and a member is to leave: {remedy}",
+    let message = format!(
+        "a member cannot be removed while the HA watchdog is active on {}; {remedy}",
         member.node.host
     );
-    Obstacle::stop(Blocker::HaNotIdle, sentence)
+    Obstacle::stop(Blocker::HaNotIdle, message)
 }
 
-/// A running member that a loss of quorum may reset.
-fn with_watchdog<'g, 'a>(ground: &'g Baseline<'a>) -> Option<&'g Member<'a>> {
-    ground.up().map(|(_, member)| member).find(|member| member.view.ha.may_reset())
+/// Returns a running member that would be fenced if it lost quorum.
+fn with_watchdog<'g, 'a>(baseline: &'g Baseline<'a>) -> Option<&'g Member<'a>> {
+    baseline.up().map(|(_, member)| member).find(|member| member.view.ha.may_reset())
 }
 
 fn stops(stages: &[Stage], host: &HostName) -> bool {
@@ -86,7 +91,7 @@ fn stops(stages: &[Stage], host: &HostName) -> bool {
 }
 
 /// A dissolution never disarms, because it leaves no cluster to arm again.
-fn wanted(desired: &DesiredCluster) -> bool {
+fn should_disarm(desired: &DesiredCluster) -> bool {
     match desired.rollout.high_availability {
         HighAvailability::Disarm => !desired.dissolves,
         HighAvailability::RequireIdle => false,
@@ -97,7 +102,8 @@ fn can_disarm(Member { node, view }: &Member<'_>) -> Result<(), Obstacle> {
     let host = &node.host;
     let cause = if !view.can_disarm {
         format!(
-            "{host} needs pve-ha-manager {DISARM_SINCE} or newer for that; upgrade it, or {STOP_BY_HAND}"
+            "{host} needs pve-ha-manager {DISARM_SINCE} or newer for that; upgrade it, or \
+             {STOP_BY_HAND}"
         )
     } else if view.ha == HaState::Unknown {
         format!(

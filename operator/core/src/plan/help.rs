@@ -1,153 +1,239 @@
-//! The page of each blocker. What hosts and corosync do is measured: corosync.md and pmxcfs.md.
+//! The help text of each blocker. The behaviour of hosts and corosync is documented in corosync.md
+//! and pmxcfs.md.
 
 use super::report::Blocker;
 use crate::explain::pages;
 
 pages! { Blocker:
     HostMissing {
-        means: "The spec names a machine of which there is no PveHost, so nobody speaks for it.",
-        prevents: "A machine that nobody hears may run the cluster already; a second one would be formed beside it, or a vote would be counted that nobody holds.",
-        act: "Enrol it with `kubectl pvecm host enrol NAME` and start the agent there, or correct the node's name or hostRef in the spec."
+        means: "The spec names a host that has no PveHost.",
+        prevents: "An unobserved host may already run the cluster. A second cluster could be \
+            created next to it, or a missing vote could be counted.",
+        act: "Enrol it with `kubectl pvecm host enrol NAME` and start the agent there, or correct \
+            the node's name or hostRef in the spec."
     }
     HostNotConnected {
         means: "A host's agent has sent no heartbeat for a while.",
-        prevents: "A member that is silent would miss the change, keep its old corosync.conf and be cut off. Or its vote would be the one that is missing at the next failure.",
-        act: "On that host, check that it is up, that `systemctl status pvecm-agent` shows the agent running, and that it reaches the API server. The operator goes on by itself once it hears the agent. If the machine is off for repair, say so: `kubectl pvecm host away NAME`."
+        prevents: "An unreachable member would miss the change, keep its old corosync.conf and be \
+            cut off. Or its vote would be missing at the next failure.",
+        act: "Check that the host is up, that `systemctl status pvecm-agent` shows the agent \
+            running, and that it reaches the API server. The operator continues when the heartbeat \
+            returns. If the machine is off for repair, declare it away: `kubectl pvecm host away \
+            NAME`."
     }
     HostUnreadable {
-        means: "The status of a PveHost has an invalid value, so the state of that host is unknown. The other hosts are still reported.",
-        prevents: "An unknown host could be mistaken for an empty or a powered-off one, and be overwritten or removed while it runs.",
-        act: "Run `systemctl restart pvecm-agent` on that host to publish the status again. If the machine is off, correct the field that the message names with `kubectl edit pvehost NAME --subresource=status`. `host dead` and `host away` have no effect until the status is valid."
+        means: "The status of a PveHost has an invalid value, so the state of that host is \
+            unknown. The other hosts are still reported.",
+        prevents: "An unknown host could be mistaken for an empty or a powered-off one, and be \
+            overwritten or removed while it runs.",
+        act: "Run `systemctl restart pvecm-agent` on that host to publish the status again. If the \
+            machine is off, correct the field that the message names with `kubectl edit pvehost \
+            NAME --subresource=status`. `host dead` and `host away` have no effect until the \
+            status is valid."
     }
     HostClaimed {
         means: "The host belongs to another PveCluster.",
-        prevents: "Two PveClusters would overwrite each other's corosync.conf on one machine, and both clusters would lose that member.",
-        act: "Take the host out of one of the two specs. It stays with the PveCluster that had it first until that one lets it go."
+        prevents: "Two PveClusters would overwrite each other's corosync.conf on one machine, and \
+            both clusters would lose that member.",
+        act: "Remove the host from one of the two specs. The PveCluster that claimed it first \
+            keeps it until it releases the claim."
     }
     HostPaused {
         means: "The change needs a host that is paused: `spec.paused` of its PveHost is true.",
-        prevents: "The host would not confirm the stage, and the stage would be undone on all hosts.",
+        prevents: "The host would not confirm the stage, and the stage would be rolled back on all \
+            hosts.",
         act: "Set `spec.paused` of the PveHost to false when the work on that machine is done."
     }
     HostIsWitness {
         means: "The spec lists a host as a node, but the role of its PveHost is Witness.",
-        prevents: "The machine would vote twice, as a member and through the QDevice. After a split, a part of the cluster could then have quorum that must not have it.",
-        act: "Take the host out of `spec.nodes`, or enrol another machine."
+        prevents: "The machine would vote twice, as a member and through the QDevice. After a \
+            network split, the wrong partition could have quorum.",
+        act: "Remove the host from `spec.nodes`, or enrol another machine."
     }
     NameMismatch {
         means: "The machine's host name is not the name that the spec gives the node.",
-        prevents: "Proxmox VE finds its own entry in corosync.conf by the host name. Under another name pmxcfs does not start, and the host has no /etc/pve.",
-        act: "If a member was renamed, give it its old name back (`hostnamectl set-hostname`, and /etc/hosts). For a new name, the node must be removed and joined again. If the spec is wrong, correct the node's name, or point `hostRef` to the right PveHost."
+        prevents: "Proxmox VE finds its own entry in corosync.conf by the host name. Under another \
+            name pmxcfs does not start, and the host has no /etc/pve.",
+        act: "If a member was renamed, give it its old name back (`hostnamectl set-hostname`, and \
+            /etc/hosts). For a new name, the node must be removed and joined again. If the spec is \
+            wrong, correct the node's name, or point `hostRef` to the right PveHost."
     }
     SealingKeyMissing {
-        means: "A host that is to receive an authkey has not yet published the public key with which it is encrypted.",
-        prevents: "With an authkey that is not encrypted, anybody who can read the API could enter the cluster network.",
-        act: "Nothing: the agent publishes the public key with its first report. If it does not, look at the agent's log on that host."
+        means: "A host that is to receive an authkey has not yet published the public key with \
+            which it is encrypted.",
+        prevents: "If the authkey were sent unencrypted, anyone who can read the API could join \
+            the cluster network.",
+        act: "Wait: the agent publishes the public key with its first report. If it does not, \
+            check the agent's log on that host."
     }
     HostNotEmpty {
         means: "A host that is to join already has a corosync.conf, or corosync runs there.",
-        prevents: "Joining replaces the host's configuration database. What it knows of another cluster, and of the guests there, would be gone.",
-        act: "If this is left over from an earlier cluster, separate the host from that cluster first. Otherwise take the host out of the spec."
+        prevents: "Joining replaces the host's configuration database. Its configuration of \
+            another cluster and of that cluster's guests would be lost.",
+        act: "If this is left over from an earlier cluster, separate the host from that cluster \
+            first. Otherwise remove the host from the spec."
     }
     GuestsOnJoiner {
-        means: "A host that is to join has guests. Guests in any directory below /etc/pve/nodes count, including the directory of an earlier host name.",
-        prevents: "Joining replaces the host's /etc/pve with that of the cluster. The configuration of its guests would be lost, or two guests would have the same ID and the same disk.",
-        act: "Back up the guests, remove them, let the host join, and restore them. Or move them to another machine first."
+        means: "A host that is to join has guests. Guests in any directory below /etc/pve/nodes \
+            count, including the directory of an earlier host name.",
+        prevents: "Joining replaces the host's /etc/pve with that of the cluster. The \
+            configuration of its guests would be lost, or two guests would have the same ID and \
+            the same disk.",
+        act: "Back up the guests, remove them, let the host join, and restore them. Or move them \
+            to another machine first."
     }
     GuestsUnknown {
-        means: "A host is to join or leave, but its agent cannot read the list of guests. Either pmxcfs is not running there, or reading /etc/pve/.vmlist fails.",
-        prevents: "Joining and leaving replace the host's configuration database. The configurations of any guests in it would disappear from /etc/pve.",
-        act: "Run `systemctl restart pve-cluster` on that host. If pmxcfs does not start, `journalctl -u pve-cluster` shows why. The operator continues as soon as the agent can read the list."
+        means: "A host is to join or leave, but its agent cannot read the list of guests. Either \
+            pmxcfs is not running there, or reading /etc/pve/.vmlist fails.",
+        prevents: "Joining and leaving replace the host's configuration database. The \
+            configurations of any guests in it would disappear from /etc/pve.",
+        act: "Run `systemctl restart pve-cluster` on that host. If pmxcfs does not start, \
+            `journalctl -u pve-cluster` shows why. The operator continues as soon as the agent can \
+            read the list."
     }
     NameNotResolved {
-        means: "On a host that is to join, the host's own name resolves to nothing, only to a loopback address, or to an address that the host does not have.",
-        prevents: "Without an address pmxcfs does not start: the node would be listed, but its vote would be missing and it would never have an /etc/pve. With a foreign address, the other nodes would send API calls, consoles and migrations there.",
-        act: "In /etc/hosts on that host, give its name an address of the host (not 127.0.1.1), and remove its other addresses there and in DNS. Then run `systemctl restart pve-cluster`, because pmxcfs reads the address only at its start. The agent notices the change by itself."
+        means: "On a host that is to join, the host's own name resolves to nothing, only to a \
+            loopback address, or to an address that the host does not have.",
+        prevents: "Without an address pmxcfs does not start: the node would be listed, but its \
+            vote would be missing and it would never have an /etc/pve. With a foreign address, the \
+            other nodes would send API calls, consoles and migrations there.",
+        act: "In /etc/hosts on that host, give its name an address of the host (not 127.0.1.1), \
+            and remove its other addresses there and in DNS. Then run `systemctl restart \
+            pve-cluster`, because pmxcfs reads the address only at its start. The agent notices \
+            the change by itself."
     }
     LaterChangeRefused {
         means: "The spec needs several changes, and a guard refuses one of the later ones.",
-        prevents: "The earlier changes would be made for nothing, and the cluster would match neither the old spec nor the new one.",
-        act: "The message names the change and the guard. `kubectl pvecm explain --reason GUARD` says what to correct. To make the earlier changes anyway, take the refused part out of the spec."
+        prevents: "The earlier changes would be made for nothing, and the cluster would match \
+            neither the old spec nor the new one.",
+        act: "The message names the change and the guard. `kubectl pvecm explain --reason GUARD` \
+            says what to correct. To make the earlier changes anyway, take the refused part out of \
+            the spec."
     }
     VersionsDiffer {
-        means: "A host that is to join has another corosync version than the members, or a Proxmox VE release that does not work with theirs. Or the members run different versions of corosync, and corosync.conf has to change.",
-        prevents: "corosync 2 and 3 do not understand each other: the new node would be listed, and its vote would never come. Releases of Proxmox VE that are far apart cannot all read the files in /etc/pve. And corosync supports no reload while versions differ: one member may accept what another refuses.",
-        act: "Upgrade the older side, host by host, before the join. Finish an upgrade that has begun before you change anything else. Only two successive releases may share a cluster, and only during an upgrade."
+        means: "A host that is to join has another corosync version than the members, or a Proxmox \
+            VE release that does not work with theirs. Or the members run different versions of \
+            corosync, and corosync.conf has to change.",
+        prevents: "corosync 2 and 3 cannot communicate: the new node would be listed, but never \
+            vote. Proxmox VE releases that are far apart cannot read each other's files in \
+            /etc/pve. corosync also does not support a reload while versions differ, because one \
+            member may accept what another rejects.",
+        act: "Upgrade the older side, host by host, before the join. Finish an upgrade that has \
+            begun before you change anything else. Only two successive releases may share a \
+            cluster, and only during an upgrade."
     }
     AgentTooOld {
         means: "The agent on a host is too old for something that the change does.",
-        prevents: "An agent that cannot read a change takes no part in it, nor in any later one. The stage would be undone on all hosts, again and again.",
-        act: "On each host that is named, one after the other, install the agent's package in the operator's version. This restarts only the agent."
+        prevents: "An agent that cannot read a change takes no part in it, nor in any later one. \
+            The stage would be rolled back on all hosts at every attempt.",
+        act: "On each host that is named, one after the other, install the agent's package in the \
+            operator's version. This restarts only the agent."
     }
     SshMissing {
         means: "Nothing accepts connections on port 22 of a host that is to join.",
-        prevents: "Proxmox VE migrates guests and opens consoles over ssh from node to node: neither would work to or from this host. And when the API server cannot be reached, a host that boots asks the others over ssh whether it is still a member.",
-        act: "Start the ssh server there (`systemctl enable --now ssh`), on port 22: Proxmox VE uses no other port. A firewall may close the port to everybody except the nodes."
+        prevents: "Proxmox VE migrates guests and opens consoles over ssh from node to node: \
+            neither would work to or from this host. And when the API server cannot be reached, a \
+            host that boots asks the others over ssh whether it is still a member.",
+        act: "Start the SSH server there (`systemctl enable --now ssh`). Proxmox VE only uses port \
+            22. A firewall may restrict the port to the cluster's nodes."
     }
     RootLoginRefused {
-        means: "On a host that is to join, sshd does not let root log in with a key, for example because of `PermitRootLogin no`.",
-        prevents: "Migrations, replication and consoles log in as root from node to node, and would all fail. `pvecm` sets `PermitRootLogin yes` without asking. The operator does not edit the configuration of sshd.",
-        act: "Change the setting that the message names, and run `systemctl reload ssh`. `PermitRootLogin prohibit-password` is enough. A `Match Address` block for the cluster's network works too, if it also covers an address of this host."
+        means: "On a host that is to join, sshd does not let root log in with a key, for example \
+            because of `PermitRootLogin no`.",
+        prevents: "Migrations, replication and consoles log in as root from node to node, and \
+            would all fail. `pvecm` sets `PermitRootLogin yes` without asking. The operator does \
+            not edit the configuration of sshd.",
+        act: "Change the setting that the message names, and run `systemctl reload ssh`. \
+            `PermitRootLogin prohibit-password` is enough. A `Match Address` block for the \
+            cluster's network works too, if it also covers an address of this host."
     }
     ClocksDiffer {
-        means: "The clock of a host that is to join differs from a member's clock by more than 5 s.",
-        prevents: "pmxcfs uses modification times to decide which copy is newer, so a wrong clock can make an old copy win. Tickets and certificates would be refused as well.",
-        act: "Correct the wrong clock, and let all hosts use the same time servers (`chronyc sources`). The operator checks again with each heartbeat."
+        means: "The clock of a host that is to join differs from a member's clock by more than 5 \
+            s.",
+        prevents: "pmxcfs uses modification times to decide which copy is newer, so a wrong clock \
+            can make an old copy win. Tickets and certificates would be refused as well.",
+        act: "Correct the wrong clock, and let all hosts use the same time servers (`chronyc \
+            sources`). The operator checks again with each heartbeat."
     }
     ForeignCluster {
         means: "A host of this spec belongs to a cluster with another name.",
-        prevents: "The change would replace that host's corosync.conf, and the other cluster would lose a member.",
-        act: "Take the host out of the spec. If it is the cluster that you mean, create the PveCluster anew with the cluster's real name in `spec.clusterName`: the name of an existing PveCluster cannot be changed."
+        prevents: "The change would replace that host's corosync.conf, and the other cluster would \
+            lose a member.",
+        act: "Remove the host from the spec. If you do mean that cluster, recreate the PveCluster \
+            with its real name in `spec.clusterName`, which cannot be changed."
     }
     HostsDisagree {
-        means: "The members do not all have the same corosync.conf in /etc/pve, on the disk and in the running corosync.",
-        prevents: "At a reload, every member reads the file on its own disk. With different files, the reload would split a cluster that is whole now.",
-        act: "Compare the files on the host that is named. If the member only missed an update, it recovers by itself once /etc/pve is writable there. An edit on its disk is replaced by what /etc/pve has, unless `rollout.drift` is Report. A member that is not listed in its own file cannot come back by itself: copy /etc/corosync/corosync.conf to it from a quorate member, and restart corosync there."
+        means: "The members do not all have the same corosync.conf in /etc/pve, on the disk and in \
+            the running corosync.",
+        prevents: "At a reload, every member reads the file on its own disk. With different files, \
+            the reload could split a working cluster.",
+        act: "Compare the files on the host that is named. If the member only missed an update, it \
+            recovers by itself once /etc/pve is writable there. An edit on its disk is replaced by \
+            what /etc/pve has, unless `rollout.drift` is Report. A member that is not listed in \
+            its own file cannot come back by itself: copy /etc/corosync/corosync.conf to it from a \
+            quorate member, and restart corosync there."
     }
     ConfigUnknown {
-        means: "No host has reported the text of the corosync.conf in force yet.",
-        prevents: "A plan made without it would overwrite keys that nobody here knows of.",
-        act: "Nothing: the agents send it within seconds. If it stays so, look at their logs."
+        means: "No host has reported the content of the current corosync.conf yet.",
+        prevents: "A plan made without it would overwrite keys that the operator does not know.",
+        act: "Wait: the agents send it within seconds. If they do not, check their logs."
     }
     ConfigNotUnderstood {
-        means: "Something in the corosync.conf in force is not read in the same way by corosync, Proxmox VE and pmxcfs.",
-        prevents: "Each of them would act on another meaning. A config_version that is not a number even ends corosync on every member at once.",
-        act: "In /etc/pve/corosync.conf, correct the line that the condition's message names, and raise config_version by one."
+        means: "The current corosync.conf is invalid, or corosync, Proxmox VE and pmxcfs would \
+            interpret it differently.",
+        prevents: "Each of them would act on a different configuration. A config_version that is \
+            not a number even makes corosync exit on every member at once.",
+        act: "In /etc/pve/corosync.conf, correct the line that the condition's message names, and \
+            raise config_version by one."
     }
     NotQuorate {
-        means: "A member is outside the quorate membership: it is powered off, cut off from the others, or does not run corosync. The other members may still have quorum: see the `Quorate` condition. A split brain also has this reason.",
+        means: "A member is outside the quorate membership: it is powered off, cut off from the \
+            others, or does not run corosync. The other members may still have quorum: see the \
+            `Quorate` condition. A split brain also has this reason.",
         prevents: "If one more member stopped, or one vote moved, the rest could lose quorum.",
-        act: "Bring back the member that the message names: look at `systemctl status corosync pve-cluster` there, then at its network. If the machine is gone for good, have it removed first: `kubectl pvecm host dead NAME`. If quorum is lost because the other machines are gone for good: `kubectl pvecm recover CLUSTER`."
+        act: "Bring back the member that the message names: check `systemctl status corosync \
+            pve-cluster` there, then its network. If the machine is permanently lost, declare it \
+            dead: `kubectl pvecm host dead NAME`. If quorum is lost because the other machines are \
+            permanently lost, run `kubectl pvecm recover CLUSTER`."
     }
     ReadOnly {
-        means: "/etc/pve takes no writes on a member although the member is quorate, or on a host that is to join.",
-        prevents: "The change would reach the other members but not this one, and this member could not help to undo it. A host that is to join may have guests that nobody sees now, and their configuration would be lost.",
-        act: "On that host, look at `systemctl status pve-cluster` and at the free space of the root file system. After an error such as a full disk, pmxcfs takes writes again only after `systemctl restart pve-cluster`."
+        means: "/etc/pve is not writable on a quorate member, or on a host that is to join.",
+        prevents: "The change would reach the other members but not this one, and this member \
+            could not take part in a rollback. A joining host may have hidden guests, whose \
+            configuration would be lost.",
+        act: "On that host, check `systemctl status pve-cluster` and the free space of the root \
+            file system. After an error such as a full disk, pmxcfs stays read-only until \
+            `systemctl restart pve-cluster`."
     }
     LinkNotConnected {
         means: "A link that the change relies on is not connected between every pair of members.",
-        prevents: "The pair without it would lose each other in the middle of the change and the membership would break.",
-        act: "Mend the network of that link: cable, switch, VLAN, firewall (UDP port 5405 for link 0, 5406 for link 1, and so on). Or take the link out of the spec."
+        prevents: "That pair of members would lose contact during the change, and the membership \
+            would break.",
+        act: "Repair the network of that link: cable, switch, VLAN, firewall (UDP port 5405 for \
+            link 0, 5406 for link 1, and so on). Or remove the link from the spec."
     }
     LastLink {
         means: "After the change some pair of members would have no working link.",
-        prevents: "Every member would find itself alone and without quorum within seconds.",
-        act: "Mend the links that stay first, or add another one."
+        prevents: "The members would be isolated and lose quorum within seconds.",
+        act: "Repair the remaining links first, or add another link."
     }
     AddressMissing {
         means: "A node has no address for a link.",
-        prevents: "corosync refuses a list in which one node lacks a link that the others have, on every member.",
-        act: "Give the host an address inside the link's network, or state one under the node's `addresses`."
+        prevents: "corosync rejects, on every member, a nodelist in which one node lacks a link \
+            that the others have.",
+        act: "Give the host an address in the link's network, or set one in the node's `addresses`."
     }
     AddressAmbiguous {
         means: "A host has more than one address in a link's network.",
-        prevents: "The operator could choose the wrong one, for example a service address that moves between hosts. When it moves, the node would be cut off.",
-        act: "State the right address under the node's `addresses` (for a witness: in `quorum.device.address`), or narrow the link's network."
+        prevents: "The operator could choose the wrong one, for example a service address that \
+            moves between hosts. When it moves, the node would be cut off.",
+        act: "Set the right address in the node's `addresses` (for a witness, in \
+            `quorum.device.address`), or narrow the link's network."
     }
     AddressNotOnHost {
-        means: "The spec states an address that no network card of that host has.",
-        prevents: "corosync logs no error for it: the node runs on alone, outside of the cluster.",
-        act: "Put the address on the host first, or correct the spec."
+        means: "The spec has an address that is on no network interface of that host.",
+        prevents: "corosync would log no error, and the node would run isolated from the cluster.",
+        act: "Configure the address on the host first, or correct the spec."
     }
     AddressTaken {
         means: "Two nodes would have the same address.",
@@ -155,9 +241,12 @@ pages! { Blocker:
         act: "Correct the address in the spec or on the host."
     }
     NodeIdTaken {
-        means: "The spec gives a node an ID that another node has, or that belonged to a node that has left.",
-        prevents: "If two machines have the same ID, one of them never gets into the cluster, and corosync reports this on neither.",
-        act: "Leave `nodeId` out of the spec: the node then gets the lowest free ID. Or choose another ID."
+        means: "The spec gives a node an ID that another node has, or that belonged to a node that \
+            has left.",
+        prevents: "If two machines have the same ID, one of them never gets into the cluster, and \
+            corosync reports this on neither.",
+        act: "Leave `nodeId` out of the spec: the node then gets the lowest free ID. Or choose \
+            another ID."
     }
     NoVotes {
         means: "No node would have a vote.",
@@ -165,128 +254,233 @@ pages! { Blocker:
         act: "Give at least one node a vote."
     }
     VersionExhausted {
-        means: "A host has a config_version above which there is no room.",
-        prevents: "A version that starts again below is ignored by every member: change and undo would both be lost.",
-        act: "Find the host with that number and put its file right by hand."
+        means: "A host has a config_version that is too high to increment.",
+        prevents: "Every member ignores a version that wraps around, so both the change and its \
+            rollback would be lost.",
+        act: "Find the host with that version and correct its file by hand."
     }
     MemberNotManaged {
-        means: "The cluster has a member that this PveCluster has never managed: it joined by hand, was forgotten when the cluster was adopted, or its PveHost is gone.",
-        prevents: "A working node would be removed together with its guests, only because it is missing from a list.",
-        act: "Add the node to `spec.nodes` and enrol its host. If the node is to go, take it out of the list again after that. Or power it off and remove it with `pvecm delnode`."
+        means: "The cluster has a member that this PveCluster has never managed: it joined by \
+            hand, was forgotten when the cluster was adopted, or its PveHost is gone.",
+        prevents: "A working node would be removed together with its guests, only because it is \
+            missing from a list.",
+        act: "Add the node to `spec.nodes` and enrol its host. To remove the node, delete it from \
+            the spec again afterwards. Or power it off and remove it with `pvecm delnode`."
     }
     NobodyStays {
         means: "The spec names none of the cluster's current members.",
-        prevents: "The cluster exists only in its members: when the last one leaves, everything in /etc/pve is gone.",
+        prevents: "The cluster exists only in its members: when the last one leaves, everything in \
+            /etc/pve is gone.",
         act: "Keep one member in `spec.nodes` until a new one has joined."
     }
     StillReferenced {
-        means: "Something in the cluster still refers to a member that is to leave: guests on it, replication jobs, rules or groups of high availability, `nodes` of storages, backup jobs, SDN zones, exit nodes, controllers and fabrics, or resource mappings. Or Ceph has a daemon on it.",
-        prevents: "The cluster would lose the guests on that member: nobody could start, back up or migrate them, not even the machine itself, and their IDs would stay taken. A replication job to a removed node can neither run nor be removed. Ceph would lose a monitor, or the copies on an OSD, without being told.",
-        act: "Migrate the guests to members that stay, or remove them. Remove the replication jobs that are named, and take the node out of the rules, groups, storages and backup jobs. With `rollout.removal: CleanReferences` the operator takes the node out of every list that names other nodes as well; you decide about entries that name only this node. Edit SDN settings, resource mappings and vzdump.cron yourself. Move Ceph's data away, then destroy its daemons on the node itself (`pveceph`). If the machine was declared dead, move the files of its guests below `/etc/pve/nodes` to the folder of another node."
+        means: "Something in the cluster still refers to a member that is to leave: guests on it, \
+            replication jobs, rules or groups of high availability, `nodes` of storages, backup \
+            jobs, SDN zones, exit nodes, controllers and fabrics, or resource mappings. Or Ceph \
+            has a daemon on it.",
+        prevents: "The guests on that member could no longer be started, backed up or migrated, \
+            not even by the machine itself, and their IDs would stay in use. A replication job to \
+            a removed node can neither run nor be deleted. Ceph would lose a monitor, or the \
+            copies on an OSD, without warning.",
+        act: "Migrate the guests to remaining members, or remove them. Delete the named \
+            replication jobs, and remove the node from the rules, groups, storages and backup \
+            jobs. With `rollout.removal: CleanReferences`, the operator removes the node from \
+            every list that also names other nodes. You decide about entries that name only this \
+            node. Edit SDN settings, resource mappings and vzdump.cron yourself. Move Ceph's data \
+            away, then destroy its daemons on the node itself (`pveceph`). If the machine was \
+            declared dead, move the files of its guests below `/etc/pve/nodes` to the directory of \
+            another node."
     }
     StorageShared {
-        means: "A host is to leave and go on alone with its guests (`afterRemoval: LiveAlone`), but it uses storages that the cluster reaches as well.",
-        prevents: "Proxmox VE's locks end at the cluster. Two clusters on one storage can start the same disk twice, give two guests the same ID, and prune each other's backups.",
-        act: "Move the disks of its guests to a storage of its own, and take the node out of `nodes` of the other storages in storage.cfg. If both sides may use a storage, name it in `spec.sharedStorages` of the PveHost."
+        means: "A host is to become standalone with its guests (`afterRemoval: LiveAlone`), but it \
+            shares storages with the cluster.",
+        prevents: "Proxmox VE's locks only work within one cluster. Two clusters on one storage \
+            can start the same disk twice, give two guests the same ID, and prune each other's \
+            backups.",
+        act: "Move the disks of its guests to a storage of its own, and remove the node from \
+            `nodes` of the other storages in storage.cfg. If both sides may use a storage, list it \
+            in `spec.sharedStorages` of the PveHost."
     }
     DeadIsSeen {
-        means: "A machine was declared dead, but it still shows signs of life: its agent is heard, it is in the membership, a link to it is connected, or it is connected to the witness.",
-        prevents: "The machine may still run its guests. If the others remove it, the same guests can be started elsewhere as well, and two copies write to one disk.",
-        act: "Power the machine off, at its plug or through its management card, and make sure that nothing starts it again. If it was the wrong machine, withdraw the declaration: `kubectl pvecm host back NAME`."
+        means: "A machine was declared dead, but it is still running: its agent sends heartbeats, \
+            it is in the membership, a link to it is connected, or it is connected to the \
+            witness.",
+        prevents: "The machine may still run its guests. If the others remove it, the same guests \
+            can be started elsewhere as well, and two copies write to one disk.",
+        act: "Power the machine off, at its plug or through its BMC, and make sure that nothing \
+            starts it again. If it was the wrong machine, withdraw the declaration: `kubectl pvecm \
+            host back NAME`."
     }
     HostAway {
-        means: "A member is declared away. Links, timing, logging and datacenter.cfg can change without it. Changes of members, votes, encryption and the authkey, restarts and outages wait for it.",
-        prevents: "One vote is missing already. If another vote moved or another member stopped, one more failure would take quorum from the rest. And without the new key or transport, the member that is away would find nobody when it comes back.",
-        act: "Nothing: the operator waits until the machine is back, however long that takes. If it never comes back, declare it dead instead: `kubectl pvecm host dead NAME`. To withdraw the declaration: `kubectl pvecm host back NAME`."
+        means: "A member is declared away. Links, timing, logging and datacenter.cfg can change \
+            without it. Changes of members, votes, encryption and the authkey, restarts and \
+            outages wait for it.",
+        prevents: "One vote is already missing. If votes changed or another member stopped, one \
+            more failure would cost quorum. Without the new key or transport, the absent member \
+            could not reconnect when it returns.",
+        act: "Wait: the operator continues when the machine is back, however long that takes. If \
+            it will never come back, declare it dead: `kubectl pvecm host dead NAME`. To withdraw \
+            the declaration, run `kubectl pvecm host back NAME`."
     }
     HaNotIdle {
-        means: "High availability runs its watchdog on a member while a member is to leave, or on a host that is to join.",
-        prevents: "High availability would take a host that stops for failed and start its guests elsewhere, and the watchdog would reset every host that is without quorum for a minute.",
-        act: "For a removal, set `rollout.highAvailability: Disarm`. On Proxmox VE 8, and for a dissolution, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop pve-ha-crm` on all nodes. The guests keep running, and the change continues about a minute later. Start both again afterwards. On a host that is to join, remove its HA resources and wait about 15 minutes."
+        means: "The HA watchdog is active on a member while a member is to leave, or on a host \
+            that is to join.",
+        prevents: "HA would treat the stopped host as failed and start its guests elsewhere. The \
+            watchdog would reset every host that has no quorum for a minute.",
+        act: "For a removal, set `rollout.highAvailability: Disarm`. On Proxmox VE 8, and for a \
+            dissolution, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop \
+            pve-ha-crm` on all nodes. The guests keep running, and the change continues about a \
+            minute later. Start both again afterwards. On a host that is to join, remove its HA \
+            resources and wait about 15 minutes."
     }
     NoSpareLink {
-        means: "A link has to move to other addresses, and no other link can carry the traffic meanwhile: all eight link numbers are in use, and no other link is connected between all members.",
-        prevents: "corosync cannot change the address of a link that is in use. Without a second link, every member would be alone during the move.",
-        act: "Repair another link, or take one out of the spec first: its number is then free for the move."
+        means: "A link has to move to other addresses, and no other link can carry the traffic \
+            meanwhile: all eight link numbers are in use, and no other link is connected between \
+            all members.",
+        prevents: "corosync cannot change the address of a link that is in use. Without a second \
+            link, every member would be isolated during the move.",
+        act: "Repair another link, or remove one from the spec first to free its number for the \
+            move."
     }
     NodeIdChangeNotSupported {
-        means: "The spec wants another id for a member.",
-        prevents: "Under a new id the member is a new node to all others: it drops out until it restarts, and its old vote is counted for nobody.",
-        act: "Set `nodeId` to what it is, or leave it out."
+        means: "The spec asks for another node ID for a member.",
+        prevents: "With a new ID, the member is a new node to all others. It drops out until it \
+            restarts, and its old vote is missing.",
+        act: "Set `nodeId` to the current ID, or omit it."
     }
     HaCannotDisarm {
-        means: "The change has to disarm high availability, but that cannot finish: pve-ha-manager is too old on a host, an LRM or the CRM master does not run, or an HA resource is migrating or waits for recovery.",
-        prevents: "Disarming freezes all HA guests first. If it does not finish, no guest is recovered for two minutes and the change is rolled back.",
-        act: "The message names the host and the cause. Start the stopped daemon, or wait for the resource. Disarming needs pve-ha-manager 5.1.3, which belongs to Proxmox VE 9. On Proxmox VE 8, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop pve-ha-crm` on all nodes. The guests keep running, and the change continues about a minute later. Start both again afterwards."
+        means: "The change has to disarm high availability, but that cannot finish: pve-ha-manager \
+            is too old on a host, an LRM or the CRM master does not run, or an HA resource is \
+            migrating or waits for recovery.",
+        prevents: "Disarming freezes all HA guests first. If it does not finish, no guest is \
+            recovered for two minutes and the change is rolled back.",
+        act: "The message names the host and the cause. Start the stopped daemon, or wait for the \
+            resource. Disarming needs pve-ha-manager 5.1.3, which belongs to Proxmox VE 9. On \
+            Proxmox VE 8, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop \
+            pve-ha-crm` on all nodes. The guests keep running, and the change continues about a \
+            minute later. Start both again afterwards."
     }
     QuorumOptionsNotSupported {
-        means: "The `quorum` section of corosync.conf has more options than `provider`, and the change touches votes or members.",
-        prevents: "`two_node`, a `device` or `expected_votes` change how many votes are a majority. The operator's calculation would be wrong, and the cluster could lose quorum.",
-        act: "Remove the option by hand if you do not need it, or leave members and votes as they are. Two cases work without that: a dead node of two is removed together with `two_node`, and lost quorum can be recovered with `two_node` or a QDevice in the file."
+        means: "The `quorum` section of corosync.conf has more options than `provider`, and the \
+            change touches votes or members.",
+        prevents: "`two_node`, a `device` or `expected_votes` change how many votes are a \
+            majority. The operator's calculation would be wrong, and the cluster could lose \
+            quorum.",
+        act: "Remove the option by hand if you do not need it, or leave members and votes as they \
+            are. Two cases work without that: a dead node of two is removed together with \
+            `two_node`, and lost quorum can be recovered with `two_node` or a QDevice in the \
+            file."
     }
     AuthkeysDiffer {
         means: "The file /etc/corosync/authkey is not the same on every member.",
-        prevents: "corosync reads the key again at every reload. Within seconds, a member with another key than the rest would be thrown out, and the rest could lose quorum meanwhile.",
-        act: "`status.authkey` of the PveHosts shows the fingerprints. Copy /etc/corosync/authkey from a member with the key that most members have to those with another key, mode 0400. Do not reload corosync before that."
+        prevents: "corosync reads the key again at every reload. A member with a different key \
+            would drop out within seconds, and the others could lose quorum.",
+        act: "`status.authkey` of the PveHosts shows the fingerprints. Copy /etc/corosync/authkey \
+            from a member with the key that most members have to those with another key, mode \
+            0400. Do not reload corosync before that."
     }
     AuthkeyUnknown {
-        means: "The change needs the authkey of every member, because it exchanges the key or moves the cluster to knet with encryption. A member has no authkey, or has not reported it yet.",
-        prevents: "Afterwards, a member with another key than the rest, or with none, would hear nobody.",
-        act: "Nothing at first. If it stays, check on that host that /etc/corosync/authkey exists and that the agent has the operator's version."
+        means: "The change needs the authkey of every member, because it rotates the key or \
+            switches to knet with encryption. A member has no authkey, or has not reported it \
+            yet.",
+        prevents: "A member with a different key, or with none, would be isolated afterwards.",
+        act: "Wait a few seconds. If it persists, check on that host that /etc/corosync/authkey \
+            exists and that the agent has the operator's version."
     }
     AuthkeyElsewhere {
-        means: "The authkey is to be exchanged, but corosync.conf names another key: `totem.key`, or a `totem.keyfile` that is not /etc/corosync/authkey.",
-        prevents: "The exchange would be reported as done while corosync still uses the old key.",
-        act: "Copy the key that is in use to /etc/corosync/authkey on every member, mode 0400. Then remove that line from /etc/pve/corosync.conf, and raise config_version by one."
+        means: "The authkey is to be rotated, but corosync.conf names another key: `totem.key`, or \
+            a `totem.keyfile` that is not /etc/corosync/authkey.",
+        prevents: "The rotation would be reported as done while corosync still uses the old key.",
+        act: "Copy the key that is in use to /etc/corosync/authkey on every member, mode 0400. \
+            Then remove that line from /etc/pve/corosync.conf, and raise config_version by one."
     }
     OldTransport {
-        means: "The cluster runs on udp or udpu, or is to move there, and the spec asks for something that does not work with these transports.",
-        prevents: "With a second link or a cipher in the file, corosync does not start on udp or udpu. A host that starts on another transport than the rest is alone.",
-        act: "Set `totem.transport: Knet`. Once you approve the change, corosync stops on all members and starts again on knet. Everything else that the spec asks for comes after that. To move to udp or udpu, list link 0 alone, and set cipher and hash in `crypto` to None."
+        means: "The cluster runs on udp or udpu, or is to move there, and the spec asks for \
+            something that does not work with these transports.",
+        prevents: "With a second link or a cipher in the file, corosync does not start on udp or \
+            udpu. A host that starts with a different transport from the others is isolated.",
+        act: "Set `totem.transport: Knet`. Once you approve the change, corosync stops on all \
+            members and starts again on knet. Everything else that the spec asks for comes after \
+            that. To move to udp or udpu, list link 0 alone, and set cipher and hash in `crypto` \
+            to None."
     }
     DatacenterUnknown {
-        means: "The members have not all reported the same /etc/pve/datacenter.cfg: one has not read it since the last edit, or its agent is too old to report it.",
-        prevents: "The operator would overwrite what somebody just changed there.",
-        act: "Nothing: the members report within seconds. If it stays, check that the agents on all hosts have the operator's version, and compare the file on the hosts that are named."
+        means: "The members have not all reported the same /etc/pve/datacenter.cfg: one has not \
+            read it since the last edit, or its agent is too old to report it.",
+        prevents: "The operator would overwrite a recent edit of the file.",
+        act: "Wait: the members report within seconds. If it persists, check that the agents on \
+            all hosts have the operator's version, and compare the file on the named hosts."
     }
     DatacenterNotUnderstood {
-        means: "datacenter.cfg has an invalid `migration` or `replication` line. Proxmox VE ignores that line, and the spec wants to change it.",
-        prevents: "The change would drop what the line was meant to say. Guests would travel over another network than the person who wrote it believes.",
-        act: "Correct the line in /etc/pve/datacenter.cfg, or remove it. The condition's message says what Proxmox VE does not accept. The type must be given, and the word for traffic without encryption is `insecure`."
+        means: "datacenter.cfg has an invalid `migration` or `replication` line. Proxmox VE \
+            ignores that line, and the spec asks to change it.",
+        prevents: "The change would discard the settings in that line. Migration or replication \
+            traffic would use a different network than the administrator intended.",
+        act: "Correct the line in /etc/pve/datacenter.cfg, or remove it. The condition's message \
+            says what Proxmox VE rejects. The type is required, and the type for unencrypted \
+            traffic is `insecure`."
     }
     TransferNetworkUnfit {
-        means: "In the network that the spec names for migration or replication, a member has no address, or several, or the same address as another member.",
-        prevents: "Proxmox VE asks each node for its one address in that network. No guest could be migrated to or from that node any more, and you would find out when you have to empty a host.",
-        act: "Give every node exactly one address in that network and remove the others from its network cards, or name a narrower or another network in the spec."
+        means: "In the network that the spec names for migration or replication, a member has no \
+            address, or several, or the same address as another member.",
+        prevents: "Proxmox VE asks each node for its one address in that network. No guest could \
+            be migrated to or from that node any more, and you would find out when you have to \
+            empty a host.",
+        act: "Give every node exactly one address in that network and remove the others from its \
+            interfaces, or specify a narrower or different network."
     }
     ReplicationNotSupported {
-        means: "The spec sets `replication`, but a member has a pve-cluster older than 9.0.1. All of Proxmox VE 8 is older.",
-        prevents: "That member ignores the line, and replicates with the settings of `migration`. The status would report a network and an encryption setting that are not in use.",
-        act: "Remove `replication` from the spec and use `migration`, which then applies to both. Or upgrade every member to Proxmox VE 9."
+        means: "The spec sets `replication`, but a member has a pve-cluster older than 9.0.1. All \
+            of Proxmox VE 8 is older.",
+        prevents: "That member ignores the line, and replicates with the settings of `migration`. \
+            The status would report a network and an encryption setting that are not in use.",
+        act: "Remove `replication` from the spec and use `migration`, which then applies to both. \
+            Or upgrade every member to Proxmox VE 9."
     }
     NotAWitness {
         means: "`quorum.device.hostRef` names a host whose role is not Witness.",
-        prevents: "The vote of the QDevice must come from outside the cluster. If a member gave it as well, both votes would be lost when that machine fails.",
-        act: "Enrol a machine outside the cluster with `kubectl pvecm host enrol NAME --witness`, or name one that already is a witness."
+        prevents: "The vote of the QDevice must come from outside the cluster. If a member gave it \
+            as well, both votes would be lost when that machine fails.",
+        act: "Enrol a machine outside the cluster with `kubectl pvecm host enrol NAME --witness`, \
+            or name one that already is a witness."
     }
     WitnessNotReady {
-        means: "The agent on the witness has not yet reported that QNetd runs there and has a certificate to sign with.",
-        prevents: "The nodes would expect the votes of a QDevice that does not answer. With `lms`, no node may fail then.",
-        act: "Nothing: the agent sets QNetd up within seconds. If it does not, check on the witness that the package corosync-qnetd is installed, and look at `systemctl status corosync-qnetd pvecm-agent`."
+        means: "The agent on the witness has not yet reported that QNetd runs there and has a \
+            certificate to sign with.",
+        prevents: "The nodes would expect the votes of a QDevice that does not answer. With `lms`, \
+            no node may fail then.",
+        act: "Wait: the agent sets up QNetd within seconds. If it does not, check on the witness \
+            that the package corosync-qnetd is installed, and run `systemctl status corosync-qnetd \
+            pvecm-agent`."
     }
     DeviceNameTaken {
-        means: "The witness already votes for another cluster of the same name. Or nodes that do not belong to this cluster still vote there under its name, for example those of a deleted PveCluster. Names that differ only in case count as the same.",
-        prevents: "QNetd tells clusters apart only by their names. It would take the nodes of both for one cluster, and could give its vote to the wrong one.",
-        act: "Use another witness, or a cluster name that is not taken there. A name is free again when its PveCluster has no device there any more. If nobody manages the other nodes any more, adopt their cluster again, or take their device away (`pvecm qdevice remove`)."
+        means: "The witness already votes for another cluster of the same name. Or nodes that do \
+            not belong to this cluster still vote there under its name, for example those of a \
+            deleted PveCluster. Names that differ only in case count as the same.",
+        prevents: "QNetd identifies clusters only by name. It would treat the nodes of both as one \
+            cluster, and could give its vote to the wrong one.",
+        act: "Use another witness, or a cluster name that is not in use there. A name becomes free \
+            when its PveCluster no longer has a QDevice there. If the other nodes are no longer \
+            managed, adopt their cluster again, or remove their QDevice (`pvecm qdevice remove`)."
     }
     SecretUnusable {
-        means: "A QNetd that somebody else runs is to vote (`type: External`), but the Secret with its certificates cannot be read, or lacks something that the nodes need.",
-        prevents: "QNetd would reject the nodes while corosync expects the device's votes. With `lms`, no node may fail then.",
-        act: "The condition's message says what is wrong: the Secret is missing, the operator has no Role to read it, a key is missing in it, or a certificate is for another cluster name. The operator looks again every two minutes."
+        means: "The spec uses an external QNetd (`type: External`), but the Secret with its \
+            certificates cannot be read or is incomplete.",
+        prevents: "QNetd would reject the nodes while corosync expects the QDevice's votes. With \
+            `lms`, no node may fail then.",
+        act: "The condition's message says what is wrong: the Secret is missing, the operator has \
+            no Role to read it, a key is missing in it, or a certificate is for another cluster \
+            name. The operator checks again every two minutes."
     }
     DeviceUnfit {
-        means: "The QDevice that the spec asks for does not work with these nodes: ffsplit needs an even number of nodes, and every node must have exactly one vote.",
-        prevents: "If a node has another number of votes, corosync-qdevice does not start, but corosync still expects the device's votes: the next failure of a node takes quorum from all. With an odd number of nodes, ffsplit adds a vote, but the cluster survives no more failures than without it.",
-        act: "Give every node one vote. Set `algorithm: Auto` to have a device only while the number of nodes is even. LMS also works with an odd number, but no node may fail while the witness is lost."
+        means: "The QDevice that the spec asks for does not work with these nodes: ffsplit needs \
+            an even number of nodes, and every node must have exactly one vote.",
+        prevents: "If a node has another number of votes, corosync-qdevice does not start, but \
+            corosync still expects the QDevice's votes. The next node failure then costs quorum. \
+            With an odd number of nodes, ffsplit adds a vote, but the cluster survives no more \
+            failures than without it.",
+        act: "Give every node one vote. Set `algorithm: Auto` to have a QDevice only while the \
+            number of nodes is even. LMS also works with an odd number, but no node may fail while \
+            the witness is unreachable."
     }
 }

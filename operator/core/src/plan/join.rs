@@ -1,8 +1,8 @@
 //! Plans how one node joins a running cluster.
 //!
-//! The authkey comes first, the nodelist next, the start of corosync last (pmxcfs.md 1). As soon as the
-//! nodelist names the joiner, its votes are expected and missing, so everything that can be prepared is done
-//! before.
+//! The authkey is sent first, then the nodelist is changed, and corosync starts last (pmxcfs.md 1).
+//! Once the nodelist names the joiner, its votes are expected but missing, so all preparation
+//! happens before that.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,109 +22,112 @@ use crate::ids::{HostName, NodeId};
 use crate::observed::{HostView, ObservedCluster};
 use crate::quorum;
 
-/// Plans the join of a node that the text in force does not list.
+/// Plans the join of a node that is not in the current nodelist.
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     node: &DesiredNode,
 ) -> Result<Plan<Proposed>, Obstacle> {
     let joiner = present(node, observed)?;
-    let entry = entry(desired, (ground, observed), joiner)?;
+    let entry = entry(desired, (baseline, observed), joiner)?;
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
-    links::refuse_faults(ground, &ground.config.links())?;
-    votes::refuse_options(desired, ground)?;
+    links::refuse_faults(baseline, &baseline.config.links())?;
+    votes::refuse_options(desired, baseline)?;
 
-    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
     let (name, host, id) = (entry.name.clone(), node.host.clone(), entry.id);
-    qdevice::out_of_the_way(&mut builder, observed)?;
-    sweep(&mut builder, ground, node);
-    seal(&mut builder, ground, (joiner, recipient));
+    qdevice::suspend(&mut builder, observed)?;
+    sweep(&mut builder, baseline, node);
+    send_authkey(&mut builder, baseline, (joiner, recipient));
     let lent = lend(&mut builder, &entry)?;
-    let connected = ground.config.links();
-    let summary = format!("List {name} as node {id}");
-    builder.write(summary, &connected, |text| edit::add_node(text, &entry))?;
+    let connected = baseline.config.links();
+    let summary = format!("Add {name} to the nodelist as node {id}");
+    builder.write(summary, &connected, |document| edit::add_node(document, &entry))?;
     builder.start(format!("Start corosync and pmxcfs on {host}"), (id, host.clone()));
-    take_back(&mut builder, ground, lent)?;
-    qdevice::back(&mut builder, desired, observed)?;
-    Ok(builder.finish(format!("{host} joins the cluster {}", desired.name)))
+    take_back(&mut builder, baseline, lent)?;
+    qdevice::restore(&mut builder, desired, observed)?;
+    Ok(builder.finish(format!("Join {host} to the cluster {}", desired.name)))
 }
 
-/// Describes a join that is still to come, for the report.
+/// Describes a pending join for the report. The plan's summary starts with the same words.
 pub(super) fn summary(node: &DesiredNode) -> String {
-    format!("{} joins", node.host)
+    format!("Join {} to the cluster", node.host)
 }
 
-/// Plans the start of a node that the text in force lists and that has nothing yet.
+/// Plans the start of a node that is in the nodelist but has no cluster state yet.
 pub(super) fn resume(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    (ground, id, joiner): (&Baseline<'_>, NodeId, Member<'_>),
+    (baseline, id, joiner): (&Baseline<'_>, NodeId, Member<'_>),
 ) -> Result<Plan<Proposed>, Obstacle> {
-    preflight::refuse(&preflight::of_joiner(&joiner, ground.members.values()))?;
+    preflight::refuse(&preflight::of_joiner(&joiner, baseline.members.values()))?;
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
-    links::refuse_faults(ground, &ground.config.links())?;
-    votes::refuse_options(desired, ground)?;
-    let mut builder = PlanBuilder::new(desired, observed, ground)?;
-    qdevice::out_of_the_way(&mut builder, observed)?;
-    // The way back takes the node off the list, and no more than one vote may go at once.
+    links::refuse_faults(baseline, &baseline.config.links())?;
+    votes::refuse_options(desired, baseline)?;
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    qdevice::suspend(&mut builder, observed)?;
+    // A rollback removes the node from the nodelist, and only one vote may change at a time.
     votes::lower_to_one(&mut builder, id)?;
     let host = joiner.node.host.clone();
-    seal(&mut builder, ground, (joiner, recipient));
-    let summary = format!("Start corosync and pmxcfs on {host}, which is listed as node {id}");
+    send_authkey(&mut builder, baseline, (joiner, recipient));
+    let summary = format!("Start corosync and pmxcfs on {host}, already listed as node {id}");
     builder.start_listed(summary, (id, host.clone()))?;
-    take_back(&mut builder, ground, 0)?;
-    qdevice::back(&mut builder, desired, observed)?;
-    Ok(builder.finish(format!("{host}, already listed, joins the cluster {}", desired.name)))
+    take_back(&mut builder, baseline, 0)?;
+    qdevice::restore(&mut builder, desired, observed)?;
+    Ok(builder
+        .finish(format!("Join {host} to the cluster {} (already in the nodelist)", desired.name)))
 }
 
-/// The id that a node gets: the wanted one, else the lowest that nobody has or wants.
+/// Returns the node's ID: the one in the spec, or else the lowest that is neither used nor
+/// specified.
 pub(super) fn node_id(
     desired: &DesiredCluster,
     node: &DesiredNode,
     taken: &[NodeId],
 ) -> Result<NodeId, Obstacle> {
     let others = desired.nodes.iter().filter(|other| other.name != node.name);
-    let wanted_by_others: BTreeSet<_> = others.filter_map(|other| other.node_id).collect();
-    if let Some(wanted) = node.node_id {
-        if taken.contains(&wanted) || wanted_by_others.contains(&wanted) {
-            let sentence = format!(
-                "node id {wanted}, which the spec wants for {}, is taken, or was by a node that has left: leave `nodeId` \
-                 out of the spec, and it gets a free one",
+    let reserved: BTreeSet<_> = others.filter_map(|other| other.node_id).collect();
+    if let Some(specified) = node.node_id {
+        if taken.contains(&specified) || reserved.contains(&specified) {
+            let message = format!(
+                "node ID {specified} for {} is in use or belonged to a removed node; omit \
+                 `nodeId` from the spec to get a free ID",
                 node.name
             );
-            return Obstacle::stop(Blocker::NodeIdTaken, sentence);
+            return Obstacle::stop(Blocker::NodeIdTaken, message);
         }
-        return Ok(wanted);
+        return Ok(specified);
     }
-    let free = |id: &NodeId| !taken.contains(id) && !wanted_by_others.contains(id);
+    let free = |id: &NodeId| !taken.contains(id) && !reserved.contains(id);
     let lowest = (1..=u32::from(u16::MAX)).filter_map(|id| NodeId::try_from(id).ok()).find(free);
-    lowest.ok_or_else(|| Obstacle::new(Blocker::NodeIdTaken, "there is no free node id"))
+    lowest.ok_or_else(|| Obstacle::new(Blocker::NodeIdTaken, "there is no free node ID"))
 }
 
-/// The key to which secrets for a host are sealed.
+/// Returns the public key with which secrets for a host are encrypted.
 pub(super) fn sealing_key(host: &HostName, view: Option<&HostView>) -> Result<String, Obstacle> {
     view.and_then(|view| view.sealing_key.clone()).ok_or_else(|| {
-        let sentence =
-            format!("{host} has not published the key to which secrets for it are sealed");
-        Obstacle::new(Blocker::SealingKeyMissing, sentence)
+        let message = format!(
+            "{host} has not yet published the public key that is needed to send it secrets"
+        );
+        Obstacle::new(Blocker::SealingKeyMissing, message)
     })
 }
 
-/// The joiner's place in the nodelist, if nothing stands in its way. Joins with one vote at most; more come
-/// one by one.
+/// Checks the join requirements and returns the joiner's nodelist entry. A node joins with at most
+/// one vote, and later changes add the rest.
 fn entry(
     desired: &DesiredCluster,
-    (ground, observed): (&Baseline<'_>, &ObservedCluster),
+    (baseline, observed): (&Baseline<'_>, &ObservedCluster),
     joiner: Member<'_>,
 ) -> Result<NodeEntry, Obstacle> {
-    let mut faults = preflight::of_joiner(&joiner, ground.members.values());
-    // A number that was buried is never given away: its old machine may come back with it.
-    let buried = observed.tombstones().map(|tombstone| tombstone.node_id);
-    let taken: Vec<_> = ground.members.keys().copied().chain(buried).collect();
-    let mut owners = Owners::of(&ground.config);
+    let mut faults = preflight::of_joiner(&joiner, baseline.members.values());
+    // The ID of a removed node is never reused, because its old machine may come back with it.
+    let retired = observed.tombstones().map(|tombstone| tombstone.node_id);
+    let taken: Vec<_> = baseline.members.keys().copied().chain(retired).collect();
+    let mut owners = Owners::of(&baseline.config);
     let mut addresses = BTreeMap::new();
-    for link in ground.config.links() {
+    for link in baseline.config.links() {
         let taken = addresses::wanted(desired, joiner, link).and_then(|address| {
             owners.take(joiner, &address)?;
             Ok(addresses.insert(link, address))
@@ -140,37 +143,38 @@ fn entry(
     })
 }
 
-/// First puts away what the cluster still keeps of an earlier node of this name, in case that failed when the
-/// node left: its keys would belong to another machine, and its guests would have their ids twice. A dead
-/// node is normally left a key that may only ask questions; here it is not, since the new machine would be
-/// stuck with it.
-fn sweep(builder: &mut PlanBuilder<'_>, ground: &Baseline<'_>, node: &DesiredNode) {
-    let known = ground.up().flat_map(|(_, member)| &member.view.tombstones);
+/// Cleans up after an earlier node of the same name, in case that failed during its removal. Its
+/// SSH keys would belong to another machine, and its guest IDs would be duplicated. The restricted,
+/// query-only key that a dead node normally keeps is removed too, or the new machine would inherit
+/// it.
+fn sweep(builder: &mut PlanBuilder<'_>, baseline: &Baseline<'_>, node: &DesiredNode) {
+    let known = baseline.up().flat_map(|(_, member)| &member.view.tombstones);
     let earlier = known.filter(|gone| gone.name == node.name);
     if let Some(last) = earlier.max_by_key(|gone| gone.node_id) {
         builder.sweep(&Tombstone { keeps_key: None, ..last.clone() });
     }
 }
 
-fn seal(
+fn send_authkey(
     builder: &mut PlanBuilder<'_>,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     (joiner, recipient): (Member<'_>, String),
 ) {
     let to = joiner.node.host.clone();
-    let Some(sealer) = ground.members.values().next().map(|member| member.node.host.clone()) else {
+    let Some(sender) = baseline.members.values().next().map(|member| member.node.host.clone())
+    else {
         return;
     };
-    let summary = format!("{sealer} seals the authkey for {to}, which takes it");
+    let summary = format!("Send the encrypted authkey from {sender} to {to}");
     let actions = BTreeMap::from([
-        (sealer, vec![Action::SealAuthkey { to: to.clone(), recipient }]),
-        (to, vec![Action::ReceiveAuthkey { generation: authkey::generation(ground) }]),
+        (sender, vec![Action::SealAuthkey { to: to.clone(), recipient }]),
+        (to, vec![Action::ReceiveAuthkey { generation: authkey::generation(baseline) }]),
     ]);
     builder.local(summary, actions);
 }
 
-/// Lends the lowest member votes until the members keep the majority without the joiner, which is
-/// listed before it is up. Returns how many.
+/// Gives the lowest member temporary votes until the members have a majority without the joiner,
+/// which is listed before it runs. Returns the number of votes.
 fn lend(builder: &mut PlanBuilder<'_>, entry: &NodeEntry) -> Result<u32, Obstacle> {
     let mut lent = 0;
     loop {
@@ -185,19 +189,19 @@ fn lend(builder: &mut PlanBuilder<'_>, entry: &NodeEntry) -> Result<u32, Obstacl
     }
 }
 
-/// Takes back what was lent here, and the vote that a first node was formed with.
+/// Removes the temporary votes of this join, and the extra vote that a first node is created with.
 fn take_back(
     builder: &mut PlanBuilder<'_>,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     lent: u32,
 ) -> Result<(), Obstacle> {
-    let before = votes::of(&ground.config);
-    let Some((id, member)) = ground.members.iter().next() else {
+    let before = votes::of(&baseline.config);
+    let Some((id, member)) = baseline.members.iter().next() else {
         return Ok(());
     };
     let had = before.get(id).copied().unwrap_or(0);
     let at_formation =
-        u32::from(ground.members.len() == 1 && had == 2 && member.node.votes.unwrap_or(1) < 2);
+        u32::from(baseline.members.len() == 1 && had == 2 && member.node.votes.unwrap_or(1) < 2);
     for _ in 0..lent + at_formation {
         votes::step(builder, Some(*id), votes::Step::TakeBack)?;
     }

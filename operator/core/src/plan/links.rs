@@ -1,8 +1,8 @@
-//! Links on a running cluster: added, given options, moved, removed.
+//! Adds, reconfigures, moves and removes the links of a running cluster.
 //!
-//! Make before break: a link goes only when everything was verified on those that stay, seen from
-//! every host (corosync.md 6.2, 6.3). An address of an existing link is never edited: corosync
-//! refuses the whole reload (corosync.md 5.2). Where a link moves, removals wait for it: it may have to carry.
+//! A link is only removed after every host has verified the remaining links (corosync.md 6.2, 6.3).
+//! The address of an existing link is never edited, because corosync rejects such a reload
+//! (corosync.md 5.2). Removals wait for moves, which may need those links to carry the traffic.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -20,7 +20,7 @@ use crate::ids::{LinkNumber, NodeId};
 use crate::link_quality::Limits;
 use crate::observed::ObservedCluster;
 
-/// The difference between the wanted links and those in force.
+/// The difference between the desired links and the current ones.
 #[derive(Debug, Default)]
 pub(super) struct Goal {
     add: BTreeMap<LinkNumber, NewLink>,
@@ -35,8 +35,8 @@ struct NewLink {
     options: LinkOptions,
 }
 
-/// What the ways of each link may be like, where the spec says so. A link that helps in a move goes where the one
-/// that moves will.
+/// Returns the quality limits that the spec sets for each link. A temporary link gets the limits of
+/// the link whose network it is in.
 pub(super) fn limits(desired: &DesiredCluster, config: &Config) -> BTreeMap<LinkNumber, Limits> {
     let stated = || desired.links.iter().filter_map(|link| Some((link, link.limits?)));
     let is_in = |link: LinkNumber, wanted: &DesiredLink| {
@@ -55,7 +55,7 @@ pub(super) fn limits(desired: &DesiredCluster, config: &Config) -> BTreeMap<Link
     config.links().into_iter().filter_map(of).collect()
 }
 
-/// A plan, and what of the goal comes after it.
+/// A plan and the summaries of the remaining link changes.
 pub(super) struct Planned {
     pub plan: Plan<Proposed>,
     pub later: Vec<String>,
@@ -78,20 +78,21 @@ impl Goal {
         })
     }
 
-    /// The keys of the file that it changes.
-    pub fn wishes(&self, ground: &Baseline<'_>) -> ManagedKeys {
+    /// Returns the corosync.conf keys that it changes.
+    pub fn differing_keys(&self, baseline: &Baseline<'_>) -> ManagedKeys {
         let Self { add, options, moves, remove } = self;
-        let mut wishes = ManagedKeys::new();
+        let mut keys = ManagedKeys::new();
         let added = add.iter().map(|(link, new)| (*link, &new.addresses));
         let moved = moves.iter().map(|(link, to)| (*link, to.addresses()));
         for (link, addresses) in added.chain(moved) {
-            let nodes = ground.config.nodes.iter();
-            let news = nodes.filter_map(|node| Some((node, addresses.get(&node.id)?)));
-            let news = news.filter(|(node, wanted)| node.addresses.get(&link) != Some(wanted));
-            wishes.extend(news.map(|(node, wanted)| (address(node, link), Some(wanted.clone()))));
+            let nodes = baseline.config.nodes.iter();
+            let changed = nodes.filter_map(|node| Some((node, addresses.get(&node.id)?)));
+            let changed =
+                changed.filter(|(node, wanted)| node.addresses.get(&link) != Some(wanted));
+            keys.extend(changed.map(|(node, wanted)| (address(node, link), Some(wanted.clone()))));
         }
         for link in remove {
-            wishes.extend(ground.config.nodes.iter().map(|node| (address(node, *link), None)));
+            keys.extend(baseline.config.nodes.iter().map(|node| (address(node, *link), None)));
         }
         let ports = moves.iter().filter_map(|(link, to)| {
             Some((*link, LinkOptions { port: Some(to.port()?), ..LinkOptions::default() }))
@@ -99,17 +100,17 @@ impl Goal {
         let added = add.iter().map(|(link, new)| (*link, new.options));
         for (link, options) in options.iter().map(|(l, o)| (*l, *o)).chain(added).chain(ports) {
             let pairs = options.pairs().into_iter();
-            wishes.extend(pairs.map(|(k, v)| (format!("totem.interface[{link}].{k}"), Some(v))));
+            keys.extend(pairs.map(|(k, v)| (format!("totem.interface[{link}].{k}"), Some(v))));
         }
-        wishes
+        keys
     }
 
-    /// What it does, in words.
+    /// Describes the change for the report.
     pub fn summary(&self) -> String {
-        self.phrases().join(", ")
+        capitalized(&self.phrases().join(", "))
     }
 
-    /// The same, each a phrase.
+    /// Describes each part of the change in a lowercase phrase.
     fn phrases(&self) -> Vec<String> {
         let only_priority =
             |o: &LinkOptions| *o == LinkOptions { priority: o.priority, ..LinkOptions::default() };
@@ -122,52 +123,57 @@ impl Goal {
     }
 }
 
+fn capitalized(phrase: &str) -> String {
+    let mut chars = phrase.chars();
+    chars.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(chars).collect()
+}
+
 fn address(node: &Node, link: LinkNumber) -> String {
     node_key(node.name.as_str(), &format!("ring{link}_addr"))
 }
 
-/// What the spec wants of the links that the file does not have.
-pub(super) fn goal(desired: &DesiredCluster, ground: &Baseline<'_>) -> Result<Goal, Obstacle> {
-    let current = ground.config.links();
+/// Compares the links in the spec with those in the file.
+pub(super) fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<Goal, Obstacle> {
+    let current = baseline.config.links();
     let wanted = wanted_links(desired, &current);
     let mut goal =
         Goal { remove: current.difference(&wanted).copied().collect(), ..Goal::default() };
-    let mut owners = Owners::of(&ground.config);
+    let mut owners = Owners::of(&baseline.config);
     for link in current.intersection(&wanted) {
-        let to = migrate_link::wanted(desired, ground, *link, &mut owners)?;
+        let to = migrate_link::wanted(desired, baseline, *link, &mut owners)?;
         goal.moves.extend(to.map(|to| (*link, to)));
-        let changed = options(desired, *link).beyond(ground.config.link_options(*link));
+        let changed = options(desired, *link).beyond(baseline.config.link_options(*link));
         let live = LinkOptions { port: None, ..changed };
         if live != LinkOptions::default() {
             goal.options.insert(*link, live);
         }
     }
     for link in wanted.difference(&current) {
-        let addresses = new_addresses(desired, ground, *link, &mut owners)?;
+        let addresses = new_addresses(desired, baseline, *link, &mut owners)?;
         goal.add.insert(*link, NewLink { addresses, options: options(desired, *link) });
     }
     Ok(goal)
 }
 
-/// The next plan towards the goal.
+/// Plans the next step towards the goal.
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     goal: Goal,
 ) -> Result<Planned, Obstacle> {
-    let (now, way, later) = first(goal, ground)?;
-    may_remove(&now, ground)?;
-    let mut builder = PlanBuilder::new(desired, observed, ground)?;
-    stages(desired, &now, way, &mut builder)?;
-    let members = super::hosts(ground.up().map(|(_, member)| member.node));
-    let plan = builder.finish(format!("On {members}: {}", now.summary()));
-    Ok(Planned { plan, later: later.phrases() })
+    let (now, fallback, later) = first(goal, baseline)?;
+    may_remove(&now, baseline)?;
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    stages(desired, &now, fallback, &mut builder)?;
+    let members = super::hosts(baseline.up().map(|(_, member)| member.node));
+    let plan = builder.finish(format!("{} (on {members})", now.summary()));
+    Ok(Planned { plan, later: later.phrases().iter().map(|phrase| capitalized(phrase)).collect() })
 }
 
-/// What one plan does of a goal, by which way it moves a link, and the rest. One link is moved at a
-/// time, when every new one carries and before an old one goes: so there is most to fall back on.
-fn first(goal: Goal, ground: &Baseline<'_>) -> Result<(Goal, Option<Fallback>, Goal), Obstacle> {
+/// Splits a goal into the part for this plan, the fallback for its move, and the rest. Links move
+/// one at a time, after additions and before removals, so that the most links are available.
+fn first(goal: Goal, baseline: &Baseline<'_>) -> Result<(Goal, Option<Fallback>, Goal), Obstacle> {
     let Goal { add, options, mut moves, remove } = goal;
     if moves.is_empty() {
         return Ok((Goal { add, options, moves, remove }, None, Goal::default()));
@@ -176,29 +182,30 @@ fn first(goal: Goal, ground: &Baseline<'_>) -> Result<(Goal, Option<Fallback>, G
         let now = Goal { add, options, ..Goal::default() };
         return Ok((now, None, Goal { moves, remove, ..Goal::default() }));
     }
-    let way = moves.keys().find_map(|link| Some((*link, migrate_link::way(ground, *link)?)));
-    let taken = way.and_then(|(link, way)| Some((way, link, moves.remove(&link)?)));
-    if let Some((way, link, to)) = taken {
+    let fallback =
+        moves.keys().find_map(|link| Some((*link, migrate_link::fallback(baseline, *link)?)));
+    let taken = fallback.and_then(|(link, fallback)| Some((fallback, link, moves.remove(&link)?)));
+    if let Some((fallback, link, to)) = taken {
         let now = Goal { moves: BTreeMap::from([(link, to)]), ..Goal::default() };
-        return Ok((now, Some(way), Goal { moves, remove, ..Goal::default() }));
+        return Ok((now, Some(fallback), Goal { moves, remove, ..Goal::default() }));
     }
     if !remove.is_empty() {
         let now = Goal { remove, ..Goal::default() };
         return Ok((now, None, Goal { moves, ..Goal::default() }));
     }
-    let moves = Goal { moves, ..Goal::default() }.summary();
-    let sentence = format!(
-        "the plan is to {moves}, but nothing would carry meanwhile: links 1 to 7 are in use, and no \
-         other link is connected between every pair of nodes"
+    let moves = Goal { moves, ..Goal::default() }.phrases().join(", ");
+    let message = format!(
+        "cannot {moves}: links 1 to 7 are in use, and no other link connects every pair of nodes \
+         during the move; repair or remove another link first"
     );
-    Obstacle::stop(Blocker::NoSpareLink, sentence)
+    Obstacle::stop(Blocker::NoSpareLink, message)
 }
 
-/// The stages of one plan.
+/// Adds the stages of one plan.
 fn stages(
     desired: &DesiredCluster,
     goal: &Goal,
-    way: Option<Fallback>,
+    fallback: Option<Fallback>,
     builder: &mut PlanBuilder<'_>,
 ) -> Result<(), Obstacle> {
     let mut connected = builder.links().clone();
@@ -207,85 +214,90 @@ fn stages(
         connected.extend(add.keys());
         let summary = format!("Add {} on every node", list(add.keys()));
         let token = builder.config().token_in_force_millis();
-        // With link 0 the number of nodes counts for the token timeout (corosync.md 6.2). One that the file does not
-        // set grows with it as everywhere: held, it would be too short as soon as nodes leave.
+        // With link 0, the token timeout grows with the number of nodes (corosync.md 6.2). Only
+        // compensate for that if the file sets `token`. A pinned default would become too short
+        // when nodes leave.
         let is_set = builder.config().totem.token_millis.is_some();
-        builder.write(summary, &connected, |text| {
-            let text = add.iter().try_fold(text.clone(), |text, (link, new)| {
-                edit::add_link(&text, *link, &new.addresses, &new.options)
+        builder.write(summary, &connected, |document| {
+            let document = add.iter().try_fold(document.clone(), |document, (link, new)| {
+                edit::add_link(&document, *link, &new.addresses, &new.options)
             })?;
-            if is_set { edit::hold_token(&text, token) } else { Ok(text) }
+            if is_set { edit::hold_token(&document, token) } else { Ok(document) }
         })?;
         builder.follow_token(token, &connected)?;
     }
     if !options.is_empty() {
-        let each = options.iter().map(|(link, options)| format!("link {link} {}", words(*options)));
-        let summary = format!("Give {}", each.collect::<Vec<_>>().join(", "));
-        builder.write(summary, &connected, |text| {
-            options.iter().try_fold(text.clone(), |text, (link, options)| {
-                edit::set_link_options(&text, *link, options)
+        let each =
+            options.iter().map(|(link, options)| format!("link {link} {}", descriptions(*options)));
+        let summary = format!("Set {}", each.collect::<Vec<_>>().join(", "));
+        builder.write(summary, &connected, |document| {
+            options.iter().try_fold(document.clone(), |document, (link, options)| {
+                edit::set_link_options(&document, *link, options)
             })
         })?;
     }
-    for ((link, to), way) in moves.iter().zip(way) {
-        migrate_link::stages((*link, to, way), builder)?;
+    for ((link, to), fallback) in moves.iter().zip(fallback) {
+        migrate_link::stages((*link, to, fallback), builder)?;
     }
     if !remove.is_empty() {
         connected.retain(|link| !remove.contains(link));
         let summary = format!("Remove {} from every node", list(remove.iter()));
-        // Without link 0 the number of nodes does not count, and the file has to say the whole.
+        // Without link 0 the timeout does not grow with the nodes, so the file must contain the
+        // total.
         let token = builder.config().token_in_force_millis();
         let quick = migrate_link::left_quick(desired, builder.config(), remove);
-        builder.write(summary, &connected, |text| {
+        builder.write(summary, &connected, |document| {
             let mut links = remove.iter();
-            let text =
-                links.try_fold(text.clone(), |text, link| edit::remove_link(&text, *link))?;
-            let text = quick
+            let document = links
+                .try_fold(document.clone(), |document, link| edit::remove_link(&document, *link))?;
+            let document = quick
                 .into_iter()
-                .try_fold(text, |text, link| edit::unset_ping_interval(&text, link))?;
-            edit::hold_token(&text, token)
+                .try_fold(document, |document, link| edit::unset_ping_interval(&document, link))?;
+            edit::hold_token(&document, token)
         })?;
     }
     Ok(())
 }
 
-/// The links that are in force and connected between every pair.
-pub(super) fn connected(ground: &Baseline<'_>) -> BTreeSet<LinkNumber> {
-    let mut links = ground.config.links();
-    links.retain(|link| faults(ground, *link).next().is_none());
+/// Returns the current links that connect every pair of nodes.
+pub(super) fn connected(baseline: &Baseline<'_>) -> BTreeSet<LinkNumber> {
+    let mut links = baseline.config.links();
+    links.retain(|link| faults(baseline, *link).next().is_none());
     links
 }
 
-/// The first link in force that is not connected everywhere, in words.
+/// Refuses if one of these links is not connected between some pair of nodes.
 pub(super) fn refuse_faults(
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     links: &BTreeSet<LinkNumber>,
 ) -> Result<(), Obstacle> {
-    match links.iter().find_map(|link| faults(ground, *link).next()) {
+    match links.iter().find_map(|link| faults(baseline, *link).next()) {
         Some(fault) => Obstacle::stop(Blocker::LinkNotConnected, fault),
         None => Ok(()),
     }
 }
 
-fn faults<'g>(ground: &'g Baseline<'_>, link: LinkNumber) -> impl Iterator<Item = String> + 'g {
-    ground.up().flat_map(move |(_, member)| {
+fn faults<'g>(baseline: &'g Baseline<'_>, link: LinkNumber) -> impl Iterator<Item = String> + 'g {
+    baseline.up().flat_map(move |(_, member)| {
         let is_up = |to: &NodeId| {
-            !ground.stopped.contains(to)
-                && !ground.away.contains(to)
-                && ground.unstarted.is_none_or(|(id, _)| id != *to)
+            !baseline.stopped.contains(to)
+                && !baseline.away.contains(to)
+                && baseline.unstarted.is_none_or(|(id, _)| id != *to)
         };
         let faults = member.view.link_faults.iter();
         let faults = faults.filter(move |(faulty, to)| *faulty == link && is_up(to));
         faults.map(move |(_, to)| {
-            let name =
-                ground.members.get(to).map_or_else(|| to.to_string(), |m| m.node.host.to_string());
+            let name = baseline
+                .members
+                .get(to)
+                .map_or_else(|| to.to_string(), |m| m.node.host.to_string());
             format!("link {link} from {} to {name} is not connected", member.node.host)
         })
     })
 }
 
-/// With a list of links the spec speaks of all; without one, addresses that it states may add a
-/// link but never take one away.
+/// Returns the desired links. A list of links in the spec is complete. Without one, node addresses
+/// can add a link but never remove one.
 fn wanted_links(desired: &DesiredCluster, current: &BTreeSet<LinkNumber>) -> BTreeSet<LinkNumber> {
     if !desired.links.is_empty() {
         return desired.links.iter().map(|link| link.number).collect();
@@ -299,28 +311,28 @@ pub(super) fn options(desired: &DesiredCluster, link: LinkNumber) -> LinkOptions
     wanted.map(|wanted| wanted.options).unwrap_or_default()
 }
 
-/// The options that change on a running link, for people.
-fn words(options: LinkOptions) -> String {
+/// Describes the options that can change on a running link.
+fn descriptions(options: LinkOptions) -> String {
     let LinkOptions { priority, ping_interval_millis, ping_timeout_millis, .. } = options;
     let LinkOptions { ping_precision, pong_count, port: _, .. } = options;
-    let words = [
+    let descriptions = [
         priority.map(|v| format!("priority {v}")),
         ping_interval_millis.map(|v| format!("ping interval {v} ms")),
         ping_timeout_millis.map(|v| format!("ping timeout {v} ms")),
         ping_precision.map(|v| format!("ping precision {v}")),
         pong_count.map(|v| format!("pong count {v}")),
     ];
-    words.into_iter().flatten().collect::<Vec<_>>().join(", ")
+    descriptions.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
 fn new_addresses(
     desired: &DesiredCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     link: LinkNumber,
     owners: &mut Owners,
 ) -> Result<BTreeMap<NodeId, String>, Obstacle> {
     let mut found = BTreeMap::new();
-    for (id, member) in &ground.members {
+    for (id, member) in &baseline.members {
         let address = addresses::wanted(desired, *member, link)?;
         owners.take(*member, &address)?;
         found.insert(*id, address);
@@ -328,32 +340,32 @@ fn new_addresses(
     Ok(found)
 }
 
-/// What stays must carry everything before something goes. An added link proves itself in the
+/// Checks that the remaining links work before any is removed. An added link is verified in the
 /// stage that adds it.
-fn may_remove(goal: &Goal, ground: &Baseline<'_>) -> Result<(), Obstacle> {
+fn may_remove(goal: &Goal, baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     if goal.remove.is_empty() {
         return Ok(());
     }
-    let current = ground.config.links();
+    let current = baseline.config.links();
     let rest: BTreeSet<_> = current.difference(&goal.remove).copied().collect();
-    if goal.add.is_empty() && rest.is_disjoint(&connected(ground)) {
-        let fault = rest.iter().find_map(|link| faults(ground, *link).next()).unwrap_or_default();
-        let sentence = format!(
-            "{} cannot be removed, it is the last that works: {fault}",
+    if goal.add.is_empty() && rest.is_disjoint(&connected(baseline)) {
+        let fault = rest.iter().find_map(|link| faults(baseline, *link).next()).unwrap_or_default();
+        let message = format!(
+            "cannot remove {}, because no other link works: {fault}",
             list(goal.remove.iter())
         );
-        return Obstacle::stop(Blocker::LastLink, sentence);
+        return Obstacle::stop(Blocker::LastLink, message);
     }
-    refuse_faults(ground, &rest)
+    refuse_faults(baseline, &rest)
 }
 
 fn list<'l>(links: impl Iterator<Item = &'l LinkNumber>) -> String {
     let numbers: Vec<_> = links.map(LinkNumber::to_string).collect();
-    let word = if numbers.len() == 1 { "link" } else { "links" };
-    format!("{word} {}", numbers.join(", "))
+    let noun = if numbers.len() == 1 { "link" } else { "links" };
+    format!("{noun} {}", numbers.join(", "))
 }
 
-/// Something done to these links, if there are any.
+/// Formats an action on these links, or returns `None` if there are none.
 fn named<'l>(verb: &str, links: impl Iterator<Item = &'l LinkNumber>) -> Option<String> {
     let mut links = links.peekable();
     links.peek()?;

@@ -1,4 +1,4 @@
-//! The keys of logging, which a reload takes (corosync.md 5.6): one stage.
+//! Changes logging options in one stage. A reload applies them (corosync.md 5.6).
 
 use super::baseline::Baseline;
 use super::builder::PlanBuilder;
@@ -8,26 +8,28 @@ use crate::conf::{LoggingOptions, edit};
 use crate::desired::DesiredCluster;
 use crate::observed::ObservedCluster;
 
-/// The wanted keys that the file does not have.
-pub(super) fn goal(desired: &DesiredCluster, ground: &Baseline<'_>) -> LoggingOptions {
-    desired.logging.beyond(ground.config.logging)
+/// Returns the desired options that differ from the file.
+pub(super) fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> LoggingOptions {
+    desired.logging.beyond(baseline.config.logging)
 }
 
-/// What a goal does, in words.
+/// Describes the change for the report.
 pub(super) fn summary(goal: LoggingOptions) -> String {
-    format!("set logging: {goal}")
+    format!("Set logging: {goal}")
 }
 
-/// Plans the way to the wanted keys.
+/// Plans the change.
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     goal: LoggingOptions,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
     let links = builder.links().clone();
-    builder.write(format!("Set logging: {goal}"), &links, |text| edit::set_logging(text, &goal))?;
-    let members = super::hosts(ground.up().map(|(_, member)| member.node));
-    Ok(builder.finish(format!("On {members}: set logging: {goal}")))
+    builder.write(format!("Set logging: {goal}"), &links, |document| {
+        edit::set_logging(document, &goal)
+    })?;
+    let members = super::hosts(baseline.up().map(|(_, member)| member.node));
+    Ok(builder.finish(format!("Set logging: {goal} (on {members})")))
 }

@@ -1,7 +1,7 @@
-//! What the spec wants of single keys of a text, whether or not anything can be planned.
+//! Maps the spec to individual corosync.conf keys, even when nothing can be planned.
 //!
-//! Owns the names of the keys, as [`flat`](crate::conf::flat()) has them. The goals are those that plans
-//! are made of, so that nothing is shown as differing that a plan would leave alone.
+//! Keys are named as in [`flat`](crate::conf::flat()). The differences come from the same goals as
+//! the plans, so no key is shown as differing that a plan would leave alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,43 +13,45 @@ use crate::desired::DesiredCluster;
 use crate::ids::LinkNumber;
 use crate::observed::ObservedCluster;
 
-/// Keys with the values that they should have; `None`: the key should not be there.
+/// Keys with their desired values. `None` means that the key should be absent.
 pub type ManagedKeys = BTreeMap<String, Option<String>>;
 
-/// The keys in which a text is not as the spec wants it. Empty for a text that is not understood.
+/// Returns the keys in which a configuration differs from the spec. Empty if it cannot be parsed.
 #[must_use]
 pub fn wishes(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
     text: &ConfText,
 ) -> ManagedKeys {
-    let Some(ground) = on_paper(desired, observed, text) else { return ManagedKeys::new() };
-    let mut wishes = nodes(desired, &ground);
-    let totem = totem::goal(desired, &ground).pairs().into_iter();
-    wishes.extend(totem.map(|(key, value)| (format!("totem.{key}"), value)));
-    let logging = logging::goal(desired, &ground).pairs().into_iter();
-    wishes.extend(logging.map(|(key, value)| (format!("logging.{key}"), Some(value))));
-    let mode = rolling_restart::goal(desired, &ground).and_then(|goal| goal.to_write());
-    wishes.extend(mode.map(|mode| (LINK_MODE.to_owned(), Some(mode.to_string()))));
-    let outage = full_restart::goal(desired, &ground).map(|goal| goal.to_write().pairs());
+    let Some(baseline) = assumed_baseline(desired, observed, text) else {
+        return ManagedKeys::new();
+    };
+    let mut keys = nodes(desired, &baseline);
+    let totem = totem::goal(desired, &baseline).pairs().into_iter();
+    keys.extend(totem.map(|(key, value)| (format!("totem.{key}"), value)));
+    let logging = logging::goal(desired, &baseline).pairs().into_iter();
+    keys.extend(logging.map(|(key, value)| (format!("logging.{key}"), Some(value))));
+    let mode = rolling_restart::goal(desired, &baseline).and_then(|goal| goal.to_write());
+    keys.extend(mode.map(|mode| (LINK_MODE.to_owned(), Some(mode.to_string()))));
+    let outage = full_restart::goal(desired, &baseline).map(|goal| goal.to_write().pairs());
     let outage = outage.into_iter().flatten();
-    wishes.extend(outage.map(|(key, value)| (format!("totem.{key}"), value)));
-    // What a goal cannot be made of (an address that no card has) is the plan's to say.
-    if let Ok(goal) = links::goal(desired, &ground) {
-        wishes.extend(goal.wishes(&ground));
+    keys.extend(outage.map(|(key, value)| (format!("totem.{key}"), value)));
+    // The plan reports errors, such as an address that no interface has.
+    if let Ok(goal) = links::goal(desired, &baseline) {
+        keys.extend(goal.differing_keys(&baseline));
     }
-    if let Ok(votes) = votes::goal(&ground) {
+    if let Ok(votes) = votes::goal(&baseline) {
         let named = votes.into_iter().filter_map(|(id, votes)| {
-            let node = ground.config.node(id)?;
+            let node = baseline.config.node(id)?;
             Some((node_key(node.name.as_str(), "quorum_votes"), Some(votes.to_string())))
         });
-        wishes.extend(named);
+        keys.extend(named);
     }
-    wishes.extend(qdevice::wishes(desired, observed, &ground));
-    wishes
+    keys.extend(qdevice::differing_keys(desired, observed, &baseline));
+    keys
 }
 
-/// Whether the spec speaks of a key.
+/// Whether the spec manages a key.
 #[must_use]
 pub fn is_managed(desired: &DesiredCluster, key: &str) -> bool {
     if let Some((link, option)) = inside(key, "totem.interface[") {
@@ -73,7 +75,7 @@ pub fn is_managed(desired: &DesiredCluster, key: &str) -> bool {
         || key.strip_prefix("logging.").is_some_and(|key| logging.any(|(known, _)| known == key))
 }
 
-/// A key of a node, by the node's name.
+/// Returns the full name of a node's key.
 pub(super) fn node_key(name: &str, key: &str) -> String {
     format!("nodelist.node[{name}].{key}")
 }
@@ -82,17 +84,17 @@ fn inside<'k>(key: &'k str, section: &str) -> Option<(&'k str, &'k str)> {
     key.strip_prefix(section)?.split_once("].")
 }
 
-/// Nodes that a person took out of the list or put into it.
-fn nodes(desired: &DesiredCluster, ground: &Baseline<'_>) -> ManagedKeys {
-    let listed: BTreeSet<&str> = ground.config.nodes.iter().map(|n| n.name.as_str()).collect();
+/// Returns the nodes that are missing from the nodelist, or that are not in the spec.
+fn nodes(desired: &DesiredCluster, baseline: &Baseline<'_>) -> ManagedKeys {
+    let listed: BTreeSet<&str> = baseline.config.nodes.iter().map(|n| n.name.as_str()).collect();
     let wanted: BTreeSet<&str> = desired.nodes.iter().map(|node| node.name.as_str()).collect();
     let missing = wanted.difference(&listed).map(|name| (*name, Some((*name).to_owned())));
     let surplus = listed.difference(&wanted).map(|name| (*name, None));
-    missing.chain(surplus).map(|(name, wish)| (node_key(name, "name"), wish)).collect()
+    missing.chain(surplus).map(|(name, value)| (node_key(name, "name"), value)).collect()
 }
 
-/// A text as if it were in force, with the hosts in whatever state they are.
-fn on_paper<'a>(
+/// Builds a baseline as if this configuration were active, whatever state the hosts are in.
+fn assumed_baseline<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,
     conf: &ConfText,
@@ -105,7 +107,7 @@ fn on_paper<'a>(
     });
     let members = members.collect();
     let (leaving, stopped, gone) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
-    let (unstarted, away, strays) = (None, BTreeSet::new(), BTreeMap::new());
+    let (unstarted, away, drifted) = (None, BTreeSet::new(), BTreeMap::new());
     let conf = conf.clone();
     let is_lost = false;
     Some(Baseline {
@@ -118,7 +120,7 @@ fn on_paper<'a>(
         stopped,
         away,
         gone,
-        strays,
+        drifted,
         is_lost,
     })
 }

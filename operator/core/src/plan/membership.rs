@@ -14,7 +14,8 @@ pub(super) fn check_readable(host: &HostName, error: Option<&str>) -> Result<(),
     Obstacle::stop(Blocker::HostUnreadable, message)
 }
 
-/// Stops if listed nodes have quorum in separate partitions. Nodes that were declared dead have a check of their own.
+/// Stops if listed nodes have quorum in separate partitions. Nodes that were declared dead have a
+/// check of their own.
 pub(super) fn check_split_brain(config: &Config, known: &[Member<'_>]) -> Result<(), Obstacle> {
     let is_listed = |member: &&Member<'_>| {
         config.nodes.iter().any(|node| node.name == member.node.name)
@@ -29,29 +30,30 @@ pub(super) fn check_split_brain(config: &Config, known: &[Member<'_>]) -> Result
     }
 }
 
-/// Stops if a member's report is from a ring that no longer exists. Its files and versions are outdated as well.
-pub(super) fn check_reports_current(ground: &Baseline<'_>) -> Result<(), Obstacle> {
-    let outdated = ground.up().filter(|(_, member)| !is_current(ground, member));
+/// Stops if a member's report is from a ring that no longer exists. Its files and versions are
+/// outdated as well.
+pub(super) fn check_reports_current(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
+    let outdated = baseline.up().filter(|(_, member)| !is_current(baseline, member));
     let outdated = names(outdated.map(|(_, member)| member));
     if outdated.is_empty() {
         return Ok(());
     }
-    let (outdated, missing) = (outdated.join(", "), missing(ground));
+    let (outdated, missing) = (outdated.join(", "), missing(baseline));
     let missing = missing.map(|missing| format!("{missing}; ")).unwrap_or_default();
     let message = format!("{missing}no report from {outdated} since the membership changed");
     Obstacle::stop(Blocker::NotQuorate, message)
 }
 
 /// Stops if the cluster has quorum without one of the members that should be running.
-pub(super) fn check_complete(ground: &Baseline<'_>) -> Result<(), Obstacle> {
-    missing(ground).map_or(Ok(()), |message| Obstacle::stop(Blocker::NotQuorate, message))
+pub(super) fn check_complete(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
+    missing(baseline).map_or(Ok(()), |message| Obstacle::stop(Blocker::NotQuorate, message))
 }
 
-fn missing(ground: &Baseline<'_>) -> Option<String> {
-    let mut members = ground.up().map(|(_, member)| member);
-    let quorate = members.find(|member| member.view.quorate && is_current(ground, member))?;
+fn missing(baseline: &Baseline<'_>) -> Option<String> {
+    let mut members = baseline.up().map(|(_, member)| member);
+    let quorate = members.find(|member| member.view.quorate && is_current(baseline, member))?;
     let side = |inside: bool| {
-        let side = ground.up().filter(|(id, _)| quorate.view.members.contains(id) == inside);
+        let side = baseline.up().filter(|(id, _)| quorate.view.members.contains(id) == inside);
         names(side.map(|(_, member)| member))
     };
     let outside = side(false);
@@ -62,8 +64,8 @@ fn missing(ground: &Baseline<'_>) -> Option<String> {
     })
 }
 
-fn is_current(ground: &Baseline<'_>, member: &Member<'_>) -> bool {
-    member.view.freshness(ground.up().map(|(_, other)| other.view)) == Freshness::Current
+fn is_current(baseline: &Baseline<'_>, member: &Member<'_>) -> bool {
+    member.view.freshness(baseline.up().map(|(_, other)| other.view)) == Freshness::Current
 }
 
 fn names<'a>(members: impl Iterator<Item = &'a Member<'a>>) -> Vec<&'a str> {

@@ -1,9 +1,12 @@
-//! Moves a link to other addresses or another port, while it keeps its number.
+//! Moves a link to other addresses or another port, keeping its number.
 //!
-//! corosync can do neither on a running link: with other addresses it refuses the whole reload, and another
-//! port it shows and ignores (corosync.md 5.2, 5.3). So a helper link under a free number carries the traffic
-//! meanwhile (corosync.md 6.2): add the helper at the new place, remove the old link, add the link again at
-//! the new place, remove the helper. The last text differs from the first one in the new place only.
+//! corosync can do neither on a running link. It rejects a reload with other addresses, and it
+//! shows but ignores a new port (corosync.md 5.2, 5.3). So a temporary link with a free number
+//! carries the traffic during the move (corosync.md 6.2).
+//!
+//! The stages add the temporary link at the new addresses, remove the old link, add it again at the
+//! new addresses, and remove the temporary link. The final configuration differs from the first
+//! only in the addresses or the port.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,34 +22,34 @@ use crate::conf::{Config, Document, EditError, LinkOptions, default_port, edit};
 use crate::desired::DesiredCluster;
 use crate::ids::{LinkNumber, NodeId};
 
-/// How often a link pings while a move waits for it. knet calls it connected after `knet_pong_count` pongs, which takes
-/// some two seconds at the interval that follows from the token timeout. People write 200: by the odd figure a later plan
-/// knows what a move has left behind.
+/// The ping interval while a move waits for a link. knet needs `knet_pong_count` pongs to mark it
+/// connected, about two seconds at the default interval. The value is not 200, so that a later plan
+/// can tell a leftover of a move from an administrator's setting.
 const QUICK_MILLIS: u32 = 199;
 
-/// Where a link goes.
+/// The destination of a link.
 #[derive(Debug)]
 pub(super) struct Move {
-    /// Of every node, also of those that stay where they are.
+    /// The addresses of all nodes, including unchanged ones.
     addresses: BTreeMap<NodeId, String>,
-    /// The new port, if that is what changes.
+    /// The new port, if it changes.
     port: Option<u16>,
-    /// Where that is, for people: a network or single addresses. Empty: where the link is.
+    /// The new network or addresses, for messages. Empty if only the port changes.
     places: Vec<String>,
 }
 
 impl Move {
-    /// The address of every node at the new place.
+    /// The address of every node after the move.
     pub const fn addresses(&self) -> &BTreeMap<NodeId, String> {
         &self.addresses
     }
 
-    /// The new port, if that is what changes.
+    /// The new port, if it changes.
     pub const fn port(&self) -> Option<u16> {
         self.port
     }
 
-    /// The new addresses in words that follow on the link's name.
+    /// Formats the new addresses as a suffix for the link's name.
     fn at(&self) -> String {
         if self.places.is_empty() {
             String::new()
@@ -63,43 +66,44 @@ impl fmt::Display for Move {
     }
 }
 
-/// What carries while a link is away.
+/// The link that carries the traffic during a move.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Fallback {
-    /// A link under this number, at the new place.
-    Helper(LinkNumber),
-    /// The other links: no number is free.
+    /// A temporary link with this number, at the new addresses.
+    Temporary(LinkNumber),
+    /// The other links, because no number is free.
     Others,
 }
 
-/// Where the spec wants a link, if that is not where it is.
+/// Returns the destination of a link, or `None` if it already matches the spec.
 pub(super) fn wanted(
     desired: &DesiredCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     link: LinkNumber,
     owners: &mut Owners,
 ) -> Result<Option<Move>, Obstacle> {
-    let in_force = |id: &NodeId| ground.config.node(*id)?.addresses.get(&link);
+    let current = |id: &NodeId| baseline.config.node(*id)?.addresses.get(&link);
     let mut addresses = BTreeMap::new();
-    for (id, member) in &ground.members {
-        if !in_force(id).is_some_and(|now| means(desired, (link, *member), now)) {
+    for (id, member) in &baseline.members {
+        if !current(id).is_some_and(|now| satisfies_spec(desired, (link, *member), now)) {
             let new = addresses::wanted(desired, *member, link)?;
             owners.take(*member, &new)?;
             addresses.insert(*id, new);
         }
     }
-    let port = links::options(desired, link).port.filter(|port| *port != ground.config.port(link));
+    let port =
+        links::options(desired, link).port.filter(|port| *port != baseline.config.port(link));
     if addresses.is_empty() && port.is_none() {
         return Ok(None);
     }
-    let place = |(id, new)| format!("{new} on {}", ground.members[id].node.host);
+    let place = |(id, new)| format!("{new} on {}", baseline.members[id].node.host);
     let places = match addresses::network(desired, link) {
         Some(network) if addresses.len() > 1 => vec![network.to_string()],
         Some(_) | None => addresses.iter().map(place).collect(),
     };
-    // A node that stays gets its address again, on a link that is new to corosync.
-    for (id, member) in &ground.members {
-        if let (Entry::Vacant(stays), Some(now)) = (addresses.entry(*id), in_force(id)) {
+    // corosync sees a new link, so unchanged addresses must still exist on their hosts.
+    for (id, member) in &baseline.members {
+        if let (Entry::Vacant(stays), Some(now)) = (addresses.entry(*id), current(id)) {
             addresses::is_on_host(*member, link, now)?;
             stays.insert(now.clone());
         }
@@ -107,9 +111,13 @@ pub(super) fn wanted(
     Ok(Some(Move { addresses, port, places }))
 }
 
-/// Whether the address in force is one that the spec can mean. With several in the link's network the
-/// one in force is as good as any; one that the host has given up for another is not.
-fn means(desired: &DesiredCluster, (link, member): (LinkNumber, Member<'_>), now: &str) -> bool {
+/// Whether the current address satisfies the spec. Any of several addresses in the link's network
+/// does. An address that the host has replaced with another does not.
+fn satisfies_spec(
+    desired: &DesiredCluster,
+    (link, member): (LinkNumber, Member<'_>),
+    now: &str,
+) -> bool {
     match (member.node.addresses.get(&link), addresses::network(desired, link)) {
         (Some(stated), _) => addresses::same(stated, now),
         (None, Some(network)) => now.parse::<IpAddr>().is_ok_and(|ip| {
@@ -121,99 +129,110 @@ fn means(desired: &DesiredCluster, (link, member): (LinkNumber, Member<'_>), now
     }
 }
 
-/// What can carry while this link is away: a link under the lowest free number, but not link 0, which
-/// would make the token timeout depend on the number of nodes.
-pub(super) fn way(ground: &Baseline<'_>, link: LinkNumber) -> Option<Fallback> {
-    let config = &ground.config;
+/// Chooses the fallback for a move, preferably a temporary link with the lowest free number. Link 0
+/// is never used for that, because it makes the token timeout depend on the number of nodes.
+pub(super) fn fallback(baseline: &Baseline<'_>, link: LinkNumber) -> Option<Fallback> {
+    let config = &baseline.config;
     let taken =
         |number: &LinkNumber| config.has_link(*number) || config.interfaces.contains_key(number);
     let free = LinkNumber::all().skip(1).find(|number| !taken(number));
-    let others = || links::connected(ground).iter().any(|other| *other != link);
-    free.map(Fallback::Helper).or_else(|| others().then_some(Fallback::Others))
+    let others = || links::connected(baseline).iter().any(|other| *other != link);
+    free.map(Fallback::Temporary).or_else(|| others().then_some(Fallback::Others))
 }
 
-/// The stages that move a link.
+/// Adds the stages that move a link.
 pub(super) fn stages(
-    (link, to, way): (LinkNumber, &Move, Fallback),
+    (link, to, fallback): (LinkNumber, &Move, Fallback),
     builder: &mut PlanBuilder<'_>,
 ) -> Result<(), Obstacle> {
     let token = builder.config().token_in_force_millis();
-    // Only link 0 counts for the token timeout (corosync.md 6.2).
-    let held = |text: Result<Document, EditError>| match link {
-        LinkNumber::ZERO => edit::hold_token(&text?, token),
-        _other => text,
+    // Only link 0 affects the token timeout (corosync.md 6.2).
+    let keep_token = |document: Result<Document, EditError>| match link {
+        LinkNumber::ZERO => edit::hold_token(&document?, token),
+        _other => document,
     };
-    let there = there(builder.document(), link, to);
+    let moved = moved(builder.document(), link, to);
     let mut old = builder.links().clone();
     let others: BTreeSet<_> = old.iter().copied().filter(|other| *other != link).collect();
     let with = |more: &[LinkNumber]| others.iter().chain(more).copied().collect::<BTreeSet<_>>();
 
-    let Fallback::Helper(helper) = way else {
-        let summary = format!("Remove link {link} from every node, the other links carry");
-        builder.write(summary, &others, |text| held(edit::remove_link(text, link)))?;
-        let summary = format!("Add link {link} again, with {to}");
-        return builder.write(summary, &with(&[link]), |_| there);
+    let Fallback::Temporary(temporary) = fallback else {
+        let summary =
+            format!("Remove link {link} from every node; the other links carry the traffic");
+        builder
+            .write(summary, &others, |document| keep_token(edit::remove_link(document, link)))?;
+        let summary = format!("Re-add link {link} with {to}");
+        return builder.write(summary, &with(&[link]), |_| moved);
     };
     let (interval, _) = builder.config().pings_millis(link);
     let options = LinkOptions {
-        port: helper_port(builder.config(), helper, to),
+        port: temporary_port(builder.config(), temporary, to),
         ping_interval_millis: Some(interval.min(QUICK_MILLIS)),
         ..builder.config().link_options(link)
     };
-    let add = |text: &Document| edit::add_link(text, helper, &to.addresses, &options);
-    let there_quickly = there.clone().and_then(|text| quickened(text, builder.config(), link));
+    let add = |document: &Document| edit::add_link(document, temporary, &to.addresses, &options);
+    let moved_with_fast_pings =
+        moved.clone().and_then(|document| with_fast_pings(document, builder.config(), link));
 
-    let summary = format!("Add link {helper}{}, to carry while link {link} moves", to.at());
-    old.insert(helper);
-    builder.write(summary, &old, |text| held(add(text)))?;
+    let summary = format!("Add temporary link {temporary}{} for the move of link {link}", to.at());
+    old.insert(temporary);
+    builder.write(summary, &old, |document| keep_token(add(document)))?;
     let summary = format!("Remove link {link} from every node");
-    builder.write(summary, &with(&[helper]), |text| held(edit::remove_link(text, link)))?;
-    let summary = format!("Add link {link} again, with {to}");
-    builder.write(summary, &with(&[helper, link]), |_| held(add(&there_quickly?)))?;
-    let summary = format!("Remove link {helper} from every node");
-    builder.write(summary, &with(&[link]), |_| there)
+    builder.write(summary, &with(&[temporary]), |document| {
+        keep_token(edit::remove_link(document, link))
+    })?;
+    let summary = format!("Re-add link {link} with {to}");
+    builder
+        .write(summary, &with(&[temporary, link]), |_| keep_token(add(&moved_with_fast_pings?)))?;
+    let summary = format!("Remove temporary link {temporary} from every node");
+    builder.write(summary, &with(&[link]), |_| moved)
 }
 
-/// The text with the link at its new place and nothing else changed.
-fn there(text: &Document, link: LinkNumber, to: &Move) -> Result<Document, EditError> {
-    let text = edit::set_addresses(text, link, &to.addresses)?;
+/// Returns the configuration with only the link's addresses and port changed.
+fn moved(document: &Document, link: LinkNumber, to: &Move) -> Result<Document, EditError> {
+    let document = edit::set_addresses(document, link, &to.addresses)?;
     let port = LinkOptions { port: to.port, ..LinkOptions::default() };
-    if to.port.is_some() { edit::set_link_options(&text, link, &port) } else { Ok(text) }
+    if to.port.is_some() { edit::set_link_options(&document, link, &port) } else { Ok(document) }
 }
 
-/// The text with quick pings on a link. An interval that the file states stays: after a move that ends halfway nobody would
-/// know it any more.
-fn quickened(text: Document, config: &Config, link: LinkNumber) -> Result<Document, EditError> {
+/// Shortens a link's ping interval. An explicit interval is kept, because an interrupted move would
+/// lose it.
+fn with_fast_pings(
+    document: Document,
+    config: &Config,
+    link: LinkNumber,
+) -> Result<Document, EditError> {
     let is_stated = config.link_options(link).ping_interval_millis.is_some();
     if is_stated || config.pings_millis(link).0 <= QUICK_MILLIS {
-        return Ok(text);
+        return Ok(document);
     }
     let quick = LinkOptions { ping_interval_millis: Some(QUICK_MILLIS), ..LinkOptions::default() };
-    edit::set_link_options(&text, link, &quick)
+    edit::set_link_options(&document, link, &quick)
 }
 
-/// The links that have their quick pings from a move which ended before its last stage, and whose helper is among those
-/// that go. Left in the file, these pings would not follow the token timeout any more.
+/// Returns the links that kept the short ping interval from an interrupted move, if its temporary
+/// link is being removed. Left in the file, the interval would no longer follow the token timeout.
 pub(super) fn left_quick(
     desired: &DesiredCluster,
     config: &Config,
-    going: &BTreeSet<LinkNumber>,
+    removed: &BTreeSet<LinkNumber>,
 ) -> Vec<LinkNumber> {
     let is_quick = |link: &LinkNumber| {
         config.link_options(*link).ping_interval_millis == Some(QUICK_MILLIS)
             && links::options(desired, *link).ping_interval_millis.is_none()
     };
-    if !going.iter().any(is_quick) {
+    if !removed.iter().any(is_quick) {
         return Vec::new();
     }
-    config.links().difference(going).copied().filter(is_quick).collect()
+    config.links().difference(removed).copied().filter(is_quick).collect()
 }
 
-/// The helper stands where the link goes to, so that it needs a port of its own.
-fn helper_port(config: &Config, helper: LinkNumber, to: &Move) -> Option<u16> {
+/// Returns a free port for the temporary link if its default port is in use. It shares the
+/// addresses of the moved link, so it needs its own port.
+fn temporary_port(config: &Config, temporary: LinkNumber, to: &Move) -> Option<u16> {
     let taken: BTreeSet<u16> =
         config.links().into_iter().map(|link| config.port(link)).chain(to.port).collect();
-    if !taken.contains(&default_port(helper)) {
+    if !taken.contains(&default_port(temporary)) {
         return None;
     }
     (default_port(LinkNumber::ZERO)..=u16::MAX).find(|port| !taken.contains(port))

@@ -1,27 +1,29 @@
-//! The planner: compares the wanted with the observed state and plans the next safe change, in full.
+//! The planner: compares the desired state with the observed state and plans the next safe change.
 //!
-//! It is total, deterministic and idempotent: it always returns a report, the same input gives the same
-//! bytes, and a cluster that is as wanted gives no plan. It makes every choice and assigns every number; the
-//! code that carries out a plan chooses nothing. It proves nothing: that is the job of [`crate::guard`],
-//! which does not trust the planner.
+//! It always returns a report, the same input gives the same bytes, and a cluster that matches its
+//! spec gets no plan. The planner makes every choice and assigns every number, so the code that
+//! executes a plan decides nothing. Safety is checked separately by [`crate::guard`], which does
+//! not trust the planner.
 //!
-//! One plan changes one thing. What else the spec wants is in [`Report::waiting_for`]. The order is: a member
-//! that leaves (nothing else can be planned for a node that the spec does not name), links, keys of totem,
-//! keys of logging, the authkey, one joining node, votes, the QDevice, lines of datacenter.cfg, what takes a
-//! restart, what takes an outage. What may wait for approval comes last.
+//! One plan changes one thing. The remaining work is listed in [`Report::waiting_for`]. Removals
+//! come first, because nothing else can be planned for a node that is not in the spec. Then follow
+//! links, totem options, logging options, the authkey, one join, votes, the QDevice,
+//! datacenter.cfg, rolling restarts and full restarts. Changes that may need approval come last.
 //!
 //! A plan is only proposed if the changes after it can be planned too.
 //!
 //! Where to read next:
-//! - the whole spec: `forecast` (plans it to the end), `projection` (the state after a plan);
-//! - the starting point: `ground` (whether anything can be planned), `texts` (which text is in force), `away`
-//!   (members that nobody waits for);
+//! - the whole spec: `forecast` (plans all remaining changes), `projection` (the state after a
+//!   plan);
+//! - the starting point: `baseline` (whether anything can be planned), `current_config` (which
+//!   corosync.conf is active), `away_nodes` (members that are declared away);
 //! - repairs: `recover` (quorum is lost), `refresh` (a host differs from /etc/pve);
-//! - members: `form`, `join`, `preflight` (what stands in a joiner's way), `remove`;
-//! - settings: `due` (the order above), `links` and `moves`, `totem`, `logging`, `keys`, `votes`, `device`
-//!   (it is taken out before members or votes change), `datacenter`, `restarts`, `outage`, `transport` (a
-//!   cluster that is not on knet is moved there first);
-//! - stages: `draft` (how they are numbered), `ha` (what surrounds stages that may stall the cluster).
+//! - members: `create`, `join`, `preflight` (join requirements), `remove`;
+//! - settings: `pending` (the order above), `links`, `migrate_link`, `totem`, `logging`, `authkey`,
+//!   `votes`, `qdevice` (removed while members or votes change), `datacenter`, `rolling_restart`,
+//!   `full_restart`, `transport` (switches to knet before anything else);
+//! - stages: `builder` (version numbers), `ha` (disarms HA around stages that may stall the
+//!   cluster).
 
 mod addresses;
 mod authkey;
@@ -76,12 +78,12 @@ use report::Obstacle;
 #[doc(hidden)]
 pub use crate::compat::Wishes;
 
-/// The planner's answer.
+/// The planner's result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Planned {
-    /// What it says, always.
+    /// The outcome, described for the administrator.
     pub report: Report,
-    /// What would be done next; only with [`State::Proposing`].
+    /// The next change. Only set with [`State::Proposing`].
     pub plan: Option<Plan<Proposed>>,
 }
 
@@ -107,11 +109,12 @@ fn next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
         Err(obstacle) => Planned { report: obstacle.into(), plan: None },
         Ok(None) => {
             let name = &desired.name;
-            let there = desired.nodes.iter().filter(|node| !away_nodes::is_absent(node, observed));
+            let present =
+                desired.nodes.iter().filter(|node| !away_nodes::is_absent(node, observed));
             let sentence = if desired.dissolves {
-                format!("no host has anything of {name} any more")
+                format!("the cluster {name} is dissolved on all hosts")
             } else {
-                format!("{name} is as the spec wants it on {}", hosts(there))
+                format!("{name} matches the spec on {}", hosts(present))
             };
             Planned {
                 report: Report { sentence, state: State::Settled, waiting_for: vec![] },
@@ -120,13 +123,13 @@ fn next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
         }
         Ok(Some(next)) if next.is_only_reported(desired) => {
             let sentence =
-                format!("drift is only reported; what would put it back: {}", next.plan.summary);
+                format!("drift is only reported; the correction would be: {}", next.plan.summary);
             let waiting_for =
-                vec!["`rollout.drift` to be Correct, or the edit to be undone".to_owned()];
+                vec!["`rollout.drift` to be Correct, or the edit to be reverted".to_owned()];
             Planned { report: Report { sentence, state: State::Reported, waiting_for }, plan: None }
         }
         Ok(Some(Next { plan, later, .. })) if desired.rollout.paused => {
-            let sentence = format!("the rollout is paused; next would be: {}", plan.summary);
+            let sentence = format!("the rollout is paused; next change: {}", plan.summary);
             let waiting_for = [vec!["`rollout.paused` to end".to_owned()], later].concat();
             Planned { report: Report { sentence, state: State::Waiting, waiting_for }, plan: None }
         }
@@ -141,24 +144,24 @@ fn next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
     }
 }
 
-/// A plan, and what comes after it.
+/// A plan and the summaries of the changes after it.
 struct Next {
     plan: Plan<Proposed>,
     later: Vec<String>,
-    /// It does nothing but put back what somebody changed beside the operator. Of an ordinary change
-    /// that is only found out where it matters, with `rollout.drift: Report`.
-    puts_back: bool,
+    /// The plan only reverts an out-of-band edit. For ordinary changes this is only computed with
+    /// `rollout.drift: Report`.
+    reverts_drift: bool,
     motive: Motive,
 }
 
 impl Next {
     /// Whether the plan only reverts drift, and the spec asks to report drift instead.
     fn is_only_reported(&self, desired: &DesiredCluster) -> bool {
-        self.puts_back && desired.rollout.drift == Drift::Report
+        self.reverts_drift && desired.rollout.drift == Drift::Report
     }
 }
 
-/// The next change, unless a change that has to follow it cannot be made.
+/// Returns the next change, unless a change that must follow it is impossible.
 fn reachable(
     next: Option<Next>,
     desired: &DesiredCluster,
@@ -172,17 +175,17 @@ fn reachable(
 
 fn decide(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option<Next>, Obstacle> {
     let leaving = leaving(desired, observed);
-    let next = match baseline::look(desired, &leaving, observed)? {
+    let next = match baseline::establish(desired, &leaving, observed)? {
         StartingState::Empty(_) if desired.dissolves => None,
         StartingState::Empty(nodes) => {
             let plan = create::plan(desired, observed, &nodes)?;
             let later = desired.nodes.iter().skip(1).map(join::summary).collect();
-            Some(Next { plan, later, puts_back: false, motive: Motive::Spec })
+            Some(Next { plan, later, reverts_drift: false, motive: Motive::Spec })
         }
-        StartingState::Cluster(ground) => {
-            authkey::refuse_differing(desired, observed, &ground)?;
-            let next = of_cluster(desired, observed, &ground)?;
-            next.iter().try_for_each(|next| preflight::refuse_mixed(&ground, &next.plan))?;
+        StartingState::Cluster(baseline) => {
+            authkey::refuse_differing(desired, observed, &baseline)?;
+            let next = of_cluster(desired, observed, &baseline)?;
+            next.iter().try_for_each(|next| preflight::refuse_mixed(&baseline, &next.plan))?;
             next
         }
     };
@@ -193,104 +196,113 @@ fn decide(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option
     Ok(next)
 }
 
-/// The next change of a cluster. With quorum lost, or a vote missing, nothing else is begun.
+/// Plans the next change of an existing cluster. Lost quorum and missing votes are repaired first.
 fn of_cluster(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
 ) -> Result<Option<Next>, Obstacle> {
-    if ground.is_lost {
-        let plan = recover::plan(desired, observed, ground)?;
+    if baseline.is_lost {
+        let plan = recover::plan(desired, observed, baseline)?;
         return Ok(Some(Next {
             plan,
             later: recover::later(),
-            puts_back: false,
+            reverts_drift: false,
             motive: Motive::Repair,
         }));
     }
-    if transport::is_old(ground) {
-        let next = change(desired, observed, ground)?;
-        let leave = remove::later(ground, None);
+    if transport::is_old(baseline) {
+        let next = change(desired, observed, baseline)?;
+        let leave = remove::later(baseline, None);
         let next = next.map(|next| Next { later: [next.later, leave].concat(), ..next });
-        return bracketed(next, desired, ground);
+        return with_ha_stages(next, desired, baseline);
     }
-    if !ground.strays.is_empty() && ground.unstarted.is_none() {
-        let plan = refresh::plan(desired, observed, ground)?;
-        return Ok(Some(Next { plan, later: Vec::new(), puts_back: true, motive: Motive::Repair }));
-    }
-    if let Some(gone) = ground.gone.first().filter(|_| desired.dissolves) {
-        let plan = remove::put_away(desired, observed, ground, *gone)?;
+    if !baseline.drifted.is_empty() && baseline.unstarted.is_none() {
+        let plan = refresh::plan(desired, observed, baseline)?;
         return Ok(Some(Next {
             plan,
-            later: remove::later(ground, None),
-            puts_back: false,
+            later: Vec::new(),
+            reverts_drift: true,
+            motive: Motive::Repair,
+        }));
+    }
+    if let Some(gone) = baseline.gone.first().filter(|_| desired.dissolves) {
+        let plan = remove::finish_removal(desired, observed, baseline, *gone)?;
+        return Ok(Some(Next {
+            plan,
+            later: remove::later(baseline, None),
+            reverts_drift: false,
             motive: Motive::Spec,
         }));
     }
-    if remove::is_due(ground) {
-        away_nodes::refuse(ground, "a member leaves")?;
-        let later = remove::later(ground, remove::next(ground));
-        let plan = remove::plan(desired, observed, ground)?;
+    if remove::is_due(baseline) {
+        away_nodes::refuse(baseline, "Remove a member")?;
+        let later = remove::later(baseline, remove::next(baseline));
+        let plan = remove::plan(desired, observed, baseline)?;
         return Ok(plan.map(|plan| Next {
             plan,
             later,
-            puts_back: false,
-            motive: Motive::of_removal(ground),
+            reverts_drift: false,
+            motive: Motive::of_removal(baseline),
         }));
     }
-    let next = match ground.unstarted {
+    let next = match baseline.unstarted {
         Some((id, joiner)) => {
-            away_nodes::refuse(ground, &join::summary(joiner.node))?;
-            let plan = join::resume(desired, observed, (ground, id, joiner))?;
+            away_nodes::refuse(baseline, &join::summary(joiner.node))?;
+            let plan = join::resume(desired, observed, (baseline, id, joiner))?;
             Some(Next {
                 plan,
-                later: remove::later(ground, None),
-                puts_back: false,
+                later: remove::later(baseline, None),
+                reverts_drift: false,
                 motive: Motive::Repair,
             })
         }
-        None => change(desired, observed, ground)?,
+        None => change(desired, observed, baseline)?,
     };
-    bracketed(next, desired, ground)
+    with_ha_stages(next, desired, baseline)
 }
 
-fn bracketed(
+fn with_ha_stages(
     next: Option<Next>,
     desired: &DesiredCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
 ) -> Result<Option<Next>, Obstacle> {
-    let bracketed =
-        |next: Next| Ok(Next { plan: ha::bracketed(next.plan, desired, ground)?, ..next });
-    next.map(bracketed).transpose()
+    let with_ha_stages =
+        |next: Next| Ok(Next { plan: ha::with_ha_stages(next.plan, desired, baseline)?, ..next });
+    next.map(with_ha_stages).transpose()
 }
 
-/// The next change of a sound cluster.
+/// Plans the next change of a healthy cluster.
 fn change(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
 ) -> Result<Option<Next>, Obstacle> {
-    let mut due = transport::first(pending::all(desired, observed, ground)?, ground)?.into_iter();
-    let Some(first) = due.next() else { return Ok(None) };
-    if first.needs_everybody() {
-        away_nodes::refuse(ground, &first.summary().unwrap_or_default())?;
+    let mut pending =
+        transport::first(pending::all(desired, observed, baseline)?, baseline)?.into_iter();
+    let Some(first) = pending.next() else { return Ok(None) };
+    if first.needs_all_members() {
+        away_nodes::refuse(baseline, &first.summary().unwrap_or_default())?;
     }
-    // Texts are read for it, and only with `Report` does it matter.
+    // Detecting drift parses configurations, so skip it unless the mode is `Report`.
     let reports = desired.rollout.drift == Drift::Report;
-    let puts_back = reports && first.only_puts_back(desired, observed, &ground.conf);
-    let motive = first.motive(desired, ground);
-    let (plan, rest) = first.plan(desired, observed, ground)?;
-    let later = rest.into_iter().chain(due.filter_map(|due| due.summary())).collect();
-    Ok(Some(Next { plan, later, puts_back, motive }))
+    let reverts_drift = reports && first.only_reverts_drift(desired, observed, &baseline.conf);
+    let motive = first.motive(desired, baseline);
+    let (plan, rest) = first.plan(desired, observed, baseline)?;
+    let later = rest.into_iter().chain(pending.filter_map(|pending| pending.summary())).collect();
+    Ok(Some(Next { plan, later, reverts_drift, motive }))
 }
 
-/// A paused host does nothing: a stage that needs it would time out and be undone.
+/// Refuses a plan that involves a paused host. Its stage would time out and be rolled back.
 fn refuse_paused(observed: &ObservedCluster, plan: &Plan<Proposed>) -> Result<(), Obstacle> {
     let mut paused = observed.hosts.iter().filter(|(_, view)| view.paused);
     match paused.find(|(host, _)| plan.concerns(host)) {
         Some((host, _)) => Obstacle::stop(
             Blocker::HostPaused,
-            format!("{host} is paused and takes part in no change"),
+            format!(
+                "{host} is paused and cannot take part in the change; set `spec.paused` of its \
+                 PveHost to false"
+            ),
         ),
         None => Ok(()),
     }

@@ -1,5 +1,6 @@
-//! The address that a host's own name resolves to. Proxmox VE publishes it as the node's address, and uses it for
-//! proxied API calls, consoles and migrations, whichever addresses corosync has (pve.md 1.1).
+//! The address that a host's own name resolves to. Proxmox VE publishes it as the node's address,
+//! and uses it for proxied API calls, consoles and migrations, whichever addresses corosync has
+//! (pve.md 1.1).
 
 use std::net::IpAddr;
 
@@ -15,15 +16,16 @@ use crate::observed::ObservedCluster;
 pub(super) fn foreign_address(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let address = view.foreign_name_address()?;
     let message = format!(
-        "the name {} resolves to {address} on {}, but no interface there has that address, and other nodes use it to \
-         reach the host: correct /etc/hosts there, then run `systemctl restart pve-cluster`",
+        "the name {} resolves to {address} on {}, but no interface there has that address, and \
+         other nodes use it to reach the host: correct /etc/hosts there, then run `systemctl \
+         restart pve-cluster`",
         view.hostname, node.host
     );
     Some(Obstacle::new(Blocker::NameNotResolved, message))
 }
 
-/// Warns of each link that the spec takes away from the addresses that the members' names resolve to. The old network
-/// is usually switched off afterwards, and corosync would not notice.
+/// Warns of each link that the spec takes away from the addresses that the members' names resolve
+/// to. The old network is usually switched off afterwards, and corosync would not notice.
 #[must_use]
 pub fn name_warnings(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
     let file = observed.file_in_force().and_then(|file| file.text.as_deref());
@@ -45,8 +47,9 @@ pub fn name_warnings(desired: &DesiredCluster, observed: &ObservedCluster) -> Ve
         let affected = affected.collect::<Vec<_>>().join(", ");
         (!affected.is_empty()).then(|| {
             format!(
-                "link {link} leaves the addresses that these host names resolve to: {affected}. Proxmox VE still uses \
-                 them between nodes. Before you remove them, correct /etc/hosts and restart pve-cluster on each host"
+                "link {link} leaves the addresses that these host names resolve to: {affected}. \
+                 Proxmox VE still uses them between nodes. Before you remove them, correct \
+                 /etc/hosts and restart pve-cluster on each host"
             )
         })
     };

@@ -1,4 +1,5 @@
-//! Everything in which a sound cluster differs from its spec, in the order in which plans bring it about.
+//! Lists the differences between a healthy cluster and its spec, in the order in which they are
+//! applied.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,7 @@ use crate::drift::{is_only_edited, only_edited};
 use crate::observed::ObservedCluster;
 use crate::quorum::Votes;
 
-/// One thing that a plan of its own changes.
+/// One difference, which gets a plan of its own.
 #[derive(Debug)]
 pub(super) enum PendingChange<'a> {
     Links(links::Goal),
@@ -31,27 +32,28 @@ pub(super) enum PendingChange<'a> {
     Datacenter(BTreeSet<Traffic>),
     Restarts(rolling_restart::Goal),
     Outage(full_restart::Goal),
-    /// A host that left and could not do the rest.
-    PutAway(Member<'a>),
+    /// A host whose removal is unfinished.
+    FinishRemoval(Member<'a>),
 }
 
-/// All of it. What may wait for approval comes last, so that nothing else waits with it.
+/// Returns all pending changes. Those that may need approval come last, so that they delay no
+/// others.
 pub(super) fn all<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,
-    ground: &Baseline<'a>,
+    baseline: &Baseline<'a>,
 ) -> Result<Vec<PendingChange<'a>>, Obstacle> {
-    let links = links::goal(desired, ground)?;
-    let (totem, crypto) = away_nodes::apart(totem::goal(desired, ground), ground);
-    let logging = logging::goal(desired, ground);
-    let votes = votes::goal(ground)?;
-    let listed: BTreeSet<_> = ground.config.nodes.iter().map(|known| &known.name).collect();
+    let links = links::goal(desired, baseline)?;
+    let (totem, crypto) = away_nodes::apart(totem::goal(desired, baseline), baseline);
+    let logging = logging::goal(desired, baseline);
+    let votes = votes::goal(baseline)?;
+    let listed: BTreeSet<_> = baseline.config.nodes.iter().map(|known| &known.name).collect();
     let joiners = desired.nodes.iter().filter(|node| !listed.contains(&node.name));
 
     let mut all = Vec::new();
     // corosync refuses an address of a family that `ip_version` excludes.
-    let mut outage = full_restart::goal(desired, ground);
-    let needs_family = links.needs_other_ip_version(ground.config.ip_version());
+    let mut outage = full_restart::goal(desired, baseline);
+    let needs_family = links.needs_other_ip_version(baseline.config.ip_version());
     all.extend(
         outage
             .take_if(|goal| needs_family && goal.allows_both_families())
@@ -61,24 +63,25 @@ pub(super) fn all<'a>(
     all.extend((totem != TotemOptions::default()).then_some(PendingChange::Totem(totem)));
     all.extend((logging != LoggingOptions::default()).then_some(PendingChange::Logging(logging)));
     all.extend((crypto != TotemOptions::default()).then_some(PendingChange::Totem(crypto)));
-    all.extend(authkey::goal(desired, observed, ground).map(PendingChange::Key));
+    all.extend(authkey::goal(desired, observed, baseline).map(PendingChange::Key));
     all.extend(joiners.map(PendingChange::Join));
     all.extend((!votes.is_empty()).then_some(PendingChange::Votes(votes)));
-    // Of the nodes that there are when all have come.
-    let comes = all.iter().any(|due| matches!(due, PendingChange::Join(_)));
-    if !comes {
-        all.extend(qdevice::goal(desired, observed, ground).map(PendingChange::Device));
+    // The QDevice depends on the final set of nodes, so it waits for all joins.
+    let has_joins = all.iter().any(|change| matches!(change, PendingChange::Join(_)));
+    if !has_joins {
+        all.extend(qdevice::goal(desired, observed, baseline).map(PendingChange::Device));
     }
-    let datacenter = datacenter::goal(desired, ground);
+    let datacenter = datacenter::goal(desired, baseline);
     all.extend((!datacenter.is_empty()).then_some(PendingChange::Datacenter(datacenter)));
-    all.extend(rolling_restart::goal(desired, ground).map(PendingChange::Restarts));
+    all.extend(rolling_restart::goal(desired, baseline).map(PendingChange::Restarts));
     all.extend(outage.map(PendingChange::Outage));
-    let rests = |gone: &&Member<'_>| !desired.nodes.iter().any(|node| node.host == gone.node.host);
-    all.extend(ground.gone.iter().find(rests).copied().map(PendingChange::PutAway));
-    // Lent votes are taken back only when nothing else is due, since a change that is tried again would lend
-    // them anew. Only a device comes after that: it does not work while a node holds a lent vote.
-    if all.iter().all(|due| matches!(due, PendingChange::Device(_))) {
-        let votes = votes::without_temporary_votes(observed, ground);
+    let is_unlisted =
+        |gone: &&Member<'_>| !desired.nodes.iter().any(|node| node.host == gone.node.host);
+    all.extend(baseline.gone.iter().find(is_unlisted).copied().map(PendingChange::FinishRemoval));
+    // Remove temporary votes only when nothing else is pending, because a retried change would add
+    // them again. Only the QDevice comes later, as it does not work while a node has an extra vote.
+    if all.iter().all(|change| matches!(change, PendingChange::Device(_))) {
+        let votes = votes::without_temporary_votes(observed, baseline);
         let lent = (!votes.is_empty()).then_some(PendingChange::Votes(votes));
         all = lent.into_iter().chain(all).collect();
     }
@@ -86,31 +89,31 @@ pub(super) fn all<'a>(
 }
 
 impl PendingChange<'_> {
-    /// What is said of it while it waits.
+    /// Describes the change for the report.
     pub fn summary(&self) -> Option<String> {
         match self {
             Self::Links(goal) => Some(goal.summary()),
             Self::Totem(goal) => totem::summary(goal),
             Self::Logging(goal) => Some(logging::summary(*goal)),
-            Self::Key(_) => Some("exchange the authkey".to_owned()),
+            Self::Key(_) => Some("Rotate the authkey".to_owned()),
             Self::Join(node) => Some(join::summary(node)),
-            Self::Votes(_) => Some("votes change".to_owned()),
+            Self::Votes(_) => Some("Adjust the votes".to_owned()),
             Self::Device(goal) => Some(goal.summary()),
             Self::Datacenter(goal) => Some(datacenter::summary(goal)),
             Self::Restarts(goal) => Some(goal.summary()),
             Self::Outage(goal) => Some(goal.summary()),
-            Self::PutAway(gone) => Some(remove::put_away_summary(*gone)),
+            Self::FinishRemoval(gone) => Some(remove::finish_summary(*gone)),
         }
     }
 
     /// Whether the spec asks for it, or it repairs what an earlier change or a failure left.
-    pub fn motive(&self, desired: &DesiredCluster, ground: &Baseline<'_>) -> Motive {
+    pub fn motive(&self, desired: &DesiredCluster, baseline: &Baseline<'_>) -> Motive {
         let repairs = match self {
             // A node that was declared dead still has the current key.
             Self::Key(generation) => *generation > desired.key_generation,
             // The spec asks for no other votes, so these are temporary ones.
-            Self::Votes(_) => votes::goal(ground).is_ok_and(|goal| goal.is_empty()),
-            Self::Device(goal) => goal.restores_votes(ground),
+            Self::Votes(_) => votes::goal(baseline).is_ok_and(|goal| goal.is_empty()),
+            Self::Device(goal) => goal.restores_votes(baseline),
             Self::Links(_)
             | Self::Totem(_)
             | Self::Logging(_)
@@ -118,13 +121,14 @@ impl PendingChange<'_> {
             | Self::Datacenter(_)
             | Self::Restarts(_)
             | Self::Outage(_)
-            | Self::PutAway(_) => false,
+            | Self::FinishRemoval(_) => false,
         };
         if repairs { Motive::Repair } else { Motive::Spec }
     }
 
-    /// Whether it moves members or votes, stops a daemon, or changes what daemons need to hear each other.
-    pub const fn needs_everybody(&self) -> bool {
+    /// Whether it changes members or votes, stops a daemon, or changes what daemons need to
+    /// communicate.
+    pub const fn needs_all_members(&self) -> bool {
         match self {
             Self::Links(_) | Self::Logging(_) | Self::Datacenter(_) => false,
             Self::Totem(goal) => goal.cipher.is_some() || goal.hash.is_some(),
@@ -134,12 +138,12 @@ impl PendingChange<'_> {
             | Self::Device(_)
             | Self::Restarts(_)
             | Self::Outage(_)
-            | Self::PutAway(_) => true,
+            | Self::FinishRemoval(_) => true,
         }
     }
 
-    /// Whether it does nothing but put back what somebody changed beside the operator.
-    pub fn only_puts_back(
+    /// Whether it only reverts an out-of-band edit.
+    pub fn only_reverts_drift(
         &self,
         desired: &DesiredCluster,
         observed: &ObservedCluster,
@@ -147,7 +151,7 @@ impl PendingChange<'_> {
     ) -> bool {
         match self {
             Self::Datacenter(goal) => is_only_edited(desired, observed, goal),
-            // A file says nothing of keys.
+            // The authkey is not part of corosync.conf.
             Self::Key(_) => false,
             Self::Links(_)
             | Self::Totem(_)
@@ -157,38 +161,40 @@ impl PendingChange<'_> {
             | Self::Device(_)
             | Self::Restarts(_)
             | Self::Outage(_)
-            | Self::PutAway(_) => only_edited(desired, observed, conf),
+            | Self::FinishRemoval(_) => only_edited(desired, observed, conf),
         }
     }
 
-    /// The plan, and what of it is left for later ones.
+    /// Returns the plan, and the summaries of the parts that are left for later plans.
     pub fn plan(
         self,
         desired: &DesiredCluster,
         observed: &ObservedCluster,
-        ground: &Baseline<'_>,
+        baseline: &Baseline<'_>,
     ) -> Result<(Plan<Proposed>, Vec<String>), Obstacle> {
         let plan = match self {
             Self::Links(goal) => {
-                let links::Planned { plan, later } = links::plan(desired, observed, ground, goal)?;
+                let links::Planned { plan, later } =
+                    links::plan(desired, observed, baseline, goal)?;
                 return Ok((plan, later));
             }
-            Self::Totem(goal) => totem::plan(desired, observed, ground, goal),
-            Self::Logging(goal) => logging::plan(desired, observed, ground, goal),
-            Self::Key(generation) => authkey::plan(desired, observed, ground, generation),
-            Self::Join(node) => match ground.gone.iter().find(|gone| gone.node.host == node.host) {
+            Self::Totem(goal) => totem::plan(desired, observed, baseline, goal),
+            Self::Logging(goal) => logging::plan(desired, observed, baseline, goal),
+            Self::Key(generation) => authkey::plan(desired, observed, baseline, generation),
+            Self::Join(node) => match baseline.gone.iter().find(|gone| gone.node.host == node.host)
+            {
                 Some(gone) => {
-                    let plan = remove::put_away(desired, observed, ground, *gone)?;
+                    let plan = remove::finish_removal(desired, observed, baseline, *gone)?;
                     return Ok((plan, vec![join::summary(node)]));
                 }
-                None => join::plan(desired, observed, ground, node),
+                None => join::plan(desired, observed, baseline, node),
             },
-            Self::Votes(goal) => votes::plan(desired, observed, ground, &goal),
-            Self::Device(goal) => qdevice::plan(desired, observed, ground, &goal),
-            Self::Datacenter(goal) => datacenter::plan(desired, observed, ground, &goal),
-            Self::Restarts(goal) => rolling_restart::plan(desired, observed, ground, &goal),
-            Self::Outage(goal) => full_restart::plan(desired, observed, ground, goal),
-            Self::PutAway(gone) => remove::put_away(desired, observed, ground, gone),
+            Self::Votes(goal) => votes::plan(desired, observed, baseline, &goal),
+            Self::Device(goal) => qdevice::plan(desired, observed, baseline, &goal),
+            Self::Datacenter(goal) => datacenter::plan(desired, observed, baseline, &goal),
+            Self::Restarts(goal) => rolling_restart::plan(desired, observed, baseline, &goal),
+            Self::Outage(goal) => full_restart::plan(desired, observed, baseline, goal),
+            Self::FinishRemoval(gone) => remove::finish_removal(desired, observed, baseline, gone),
         };
         Ok((plan?, Vec::new()))
     }

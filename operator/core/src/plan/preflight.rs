@@ -1,5 +1,5 @@
-//! Whether a machine can become a member, with everything that stands in the way in one sentence: whoever
-//! mends one thing at a time waits for the next refusal each time.
+//! Checks whether a host can become a member. All problems are reported in one message, so that the
+//! administrator can fix them in one go.
 
 use std::net::IpAddr;
 
@@ -14,15 +14,15 @@ use crate::inventory::InventoryState;
 use crate::join_requirements::{CLOCKS_DIFFER_SECS, Fitness, Package, StrayName};
 use crate::observed::{HostView, ObservedCluster};
 
-/// Why a machine cannot join these members now; all that is known beforehand.
+/// Returns all known reasons why a host cannot join these members now.
 pub(super) fn of_joiner<'a>(
     joiner: &Member<'_>,
     members: impl Iterator<Item = &'a Member<'a>>,
 ) -> Vec<Obstacle> {
     let mut faults: Vec<Obstacle> = [
-        has_nothing(joiner),
-        tells_its_guests(joiner),
-        has_a_name(joiner),
+        has_no_cluster(joiner),
+        has_no_guests(joiner),
+        name_resolves(joiner),
         foreign_address(joiner),
         has_ssh(joiner),
         accepts_root(joiner),
@@ -40,13 +40,13 @@ pub(super) fn of_joiner<'a>(
     faults
 }
 
-/// Why a cluster cannot be formed of these machines now.
+/// Returns all known reasons why these hosts cannot form a cluster now.
 pub(super) fn of_founders(founders: &[Member<'_>]) -> Vec<Obstacle> {
     let Some((first, others)) = founders.split_first() else { return Vec::new() };
-    // The first one keeps its configuration database, with its guests.
+    // The first node keeps its configuration database, so it may have guests.
     let own = [
-        has_nothing(first),
-        has_a_name(first),
+        has_no_cluster(first),
+        name_resolves(first),
         foreign_address(first),
         has_ssh(first),
         accepts_root(first),
@@ -57,31 +57,32 @@ pub(super) fn of_founders(founders: &[Member<'_>]) -> Vec<Obstacle> {
     own.chain(joiners).collect()
 }
 
-/// Members that are upgraded one after the other have different corosyncs for a while. No text is written then for
-/// all of them to read again, unless quorum is lost and nothing else brings it back.
-pub(super) fn refuse_mixed(ground: &Baseline<'_>, plan: &Plan<Proposed>) -> Result<(), Obstacle> {
+/// Refuses a reload while members run different corosync versions, as during a rolling upgrade.
+/// Quorum recovery is exempt.
+pub(super) fn refuse_mixed(baseline: &Baseline<'_>, plan: &Plan<Proposed>) -> Result<(), Obstacle> {
     let reloads = |stage: &Stage| stage.course == Course::Write && stage.risk != Risk::Recovery;
     // A member that stops before the first reload does not count, so it can be removed.
     let reloading = |id: &NodeId| {
         plan.stages.iter().any(|stage| reloads(stage) && stage.group.contains_key(id))
     };
-    let mut running = ground.up().filter(|(id, _)| reloading(id)).map(|(_, member)| member);
+    let mut running = baseline.up().filter(|(id, _)| reloading(id)).map(|(_, member)| member);
     let Some(first) = running.next() else { return Ok(()) };
     let apart = |other: &&Member<'_>| other.view.fitness.reloads_apart_from(&first.view.fitness);
     let Some(other) = running.find(apart) else { return Ok(()) };
-    let said = |Member { node, view }: &Member<'_>| {
+    let describe = |Member { node, view }: &Member<'_>| {
         let version = view.fitness.corosync_version.as_deref().unwrap_or_default();
         format!("{} has corosync {version}", node.host)
     };
-    let sentence = format!(
-        "{} and {}, and corosync supports no reload while versions differ: finish the upgrade first",
-        said(first),
-        said(other)
+    let message = format!(
+        "{} and {}; corosync cannot reload while versions differ, so finish the upgrade first",
+        describe(first),
+        describe(other)
     );
-    Obstacle::stop(Blocker::VersionsDiffer, sentence)
+    Obstacle::stop(Blocker::VersionsDiffer, message)
 }
 
-/// An agent reads a change as a whole: one that does not know an action in it sees no change at all.
+/// Refuses a plan with an action that an agent does not know. That agent could not parse the change
+/// at all.
 pub(super) fn refuse_old_agents(
     observed: &ObservedCluster,
     plan: &Plan<Proposed>,
@@ -99,79 +100,84 @@ pub(super) fn refuse_old_agents(
         return Ok(());
     }
     let [major, minor, patch] = since;
-    let sentence = format!(
-        "{}: that needs pvecm-agent {major}.{minor}.{patch} or later on every host; upgrade it on {}",
+    let message = format!(
+        "{}: requires pvecm-agent {major}.{minor}.{patch} or later on every host; upgrade it on {}",
         plan.summary,
         old.join(", ")
     );
-    Obstacle::stop(Blocker::AgentTooOld, sentence)
+    Obstacle::stop(Blocker::AgentTooOld, message)
 }
 
-/// What is to be said of members that would not be let in today. It stops nothing: they run.
+/// Returns warnings about running members that fail the join requirements. They block nothing.
 pub(super) fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
     let nodes = desired.nodes.iter();
     let running =
         nodes.filter_map(|node| Some(Member { node, view: baseline::view(node, observed)? }));
     let running: Vec<_> = running.filter(|member| member.view.running_version.is_some()).collect();
-    let names =
-        running.iter().filter_map(|member| has_a_name(member).or_else(|| foreign_address(member)));
+    let names = running
+        .iter()
+        .filter_map(|member| name_resolves(member).or_else(|| foreign_address(member)));
     let ssh = running.iter().flat_map(|member| [has_ssh(member), accepts_root(member)]).flatten();
     let clocks = running
         .split_first()
         .and_then(|(first, others)| others.iter().find_map(|other| clocks_differ(other, first)));
-    let stray = running.iter().flat_map(|Member { node, view }| {
-        view.fitness.stray_names.iter().map(|name| astray(&node.host, name))
+    let mismatches = running.iter().flat_map(|Member { node, view }| {
+        view.fitness.stray_names.iter().map(|name| name_mismatch(&node.host, name))
     });
-    names.chain(ssh).chain(clocks).map(|fault| fault.sentence).chain(stray).collect()
+    names.chain(ssh).chain(clocks).map(|fault| fault.message).chain(mismatches).collect()
 }
 
-/// Two machines that take a name for different ones.
-fn astray(host: &HostName, StrayName { name, here, own }: &StrayName) -> String {
+/// Describes a name that resolves differently on two hosts.
+fn name_mismatch(host: &HostName, StrayName { name, here, own }: &StrayName) -> String {
     let here: Vec<_> = here.iter().map(IpAddr::to_string).collect();
     format!(
-        "the name {name} leads to {} on {host}, and {name} itself has {own} for it: `{own} {name}` belongs in \
-         /etc/hosts on {host}, or what is wrong there comes from its name server",
+        "the name {name} resolves to {} on {host}, but to {own} on {name} itself; add `{own} \
+         {name}` to /etc/hosts on {host}, or correct its DNS server",
         here.join(", ")
     )
 }
 
-/// One refusal for all of them, under the name of the first.
+/// Combines all obstacles into one, with the blocker of the first.
 pub(super) fn refuse(faults: &[Obstacle]) -> Result<(), Obstacle> {
-    let sentences: Vec<_> = faults.iter().map(|fault| fault.sentence.as_str()).collect();
-    let sentence = sentences.join("; ");
+    let messages: Vec<_> = faults.iter().map(|fault| fault.message.as_str()).collect();
+    let message = messages.join("; ");
     match faults.first() {
-        Some(first) => Obstacle::stop(first.blocker, sentence),
+        Some(first) => Obstacle::stop(first.blocker, message),
         None => Ok(()),
     }
 }
 
-/// Anything of a cluster on the machine.
-fn has_nothing(joiner: &Member<'_>) -> Option<Obstacle> {
+/// The host must not have any cluster state.
+fn has_no_cluster(joiner: &Member<'_>) -> Option<Obstacle> {
     let Member { node, view } = joiner;
     if view.is_empty() {
         return None;
     }
-    let what =
-        if view.running_version.is_some() { "corosync runs" } else { "there is a corosync.conf" };
-    let sentence = format!("{} cannot join, {what} on it already", node.host);
-    Some(Obstacle::new(Blocker::HostNotEmpty, sentence))
+    let what = if view.running_version.is_some() {
+        "corosync already runs there"
+    } else {
+        "it already has a corosync.conf"
+    };
+    let message = format!("{} cannot join: {what}", node.host);
+    Some(Obstacle::new(Blocker::HostNotEmpty, message))
 }
 
-/// A joiner's own configuration database is set aside: its guests would be gone, those as well that nobody sees while pmxcfs
-/// is down.
-fn tells_its_guests(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
+/// A joiner must have no guests, because its configuration database is replaced. This includes
+/// guests that are invisible while pmxcfs is down.
+fn has_no_guests(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     if view.is_empty() && !view.pmxcfs_writable {
-        let sentence = format!(
-            "/etc/pve takes no writes on {0}, which is to join, and may hide guests: `systemctl restart pve-cluster` there",
+        let message = format!(
+            "{0} cannot join: its /etc/pve is not writable and may hide guests; run `systemctl \
+             restart pve-cluster` there",
             node.host
         );
-        return Some(Obstacle::new(Blocker::ReadOnly, sentence));
+        return Some(Obstacle::new(Blocker::ReadOnly, message));
     }
     let Some(inventory) = view.inventory() else { return Some(guests_unknown(&node.host, view)) };
     let guests: Vec<_> = inventory.guests.iter().map(u32::to_string).collect();
-    let sentence =
+    let message =
         || format!("{} cannot join while it has guests: {}", node.host, guests.join(", "));
-    (!guests.is_empty()).then(|| Obstacle::new(Blocker::GuestsOnJoiner, sentence()))
+    (!guests.is_empty()).then(|| Obstacle::new(Blocker::GuestsOnJoiner, message()))
 }
 
 /// The obstacle for a host whose database would be replaced while its guests are unknown.
@@ -181,56 +187,58 @@ pub(super) fn guests_unknown(host: &HostName, view: &HostView) -> Obstacle {
     } else {
         ("/etc/pve/.vmlist is not readable", "restart")
     };
-    let sentence = format!(
-        "the guests of {host} are unknown because {cause} there; run `systemctl {verb} pve-cluster` on {host}"
+    let message = format!(
+        "the guests of {host} are unknown because {cause} there; run `systemctl {verb} \
+         pve-cluster` on {host}"
     );
-    Obstacle::new(Blocker::GuestsUnknown, sentence)
+    Obstacle::new(Blocker::GuestsUnknown, message)
 }
 
-/// Its own name leads to it.
-fn has_a_name(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
-    let told = view.fitness.name_addresses.as_ref().filter(|_| view.fitness.is_nameless())?;
-    let to = match told.first() {
+/// The host's name must resolve to an address other than loopback.
+fn name_resolves(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
+    let resolved = view.fitness.name_addresses.as_ref().filter(|_| view.fitness.is_nameless())?;
+    let to = match resolved.first() {
         Some(loopback) => format!("only to {loopback}"),
         None => "to nothing".to_owned(),
     };
-    let sentence = format!(
-        "the name {} resolves {to} on {}, and pmxcfs does not start so: give it an address of the host in \
-         /etc/hosts there",
+    let message = format!(
+        "the name {} resolves {to} on {}, so pmxcfs cannot start; map it to an address of the \
+         host in /etc/hosts there",
         view.hostname, node.host
     );
-    Some(Obstacle::new(Blocker::NameNotResolved, sentence))
+    Some(Obstacle::new(Blocker::NameNotResolved, message))
 }
 
-/// The nodes of a cluster reach each other by ssh, on its usual port (duties.md G05).
+/// Cluster nodes reach each other by SSH on port 22 (duties.md G05).
 fn has_ssh(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
-    let sentence = || {
+    let message = || {
         format!(
-            "nothing takes connections on port 22 of {}, and the nodes of a cluster reach each other by ssh: \
-             `systemctl enable --now ssh` there",
+            "nothing listens on port 22 of {}, but cluster nodes need SSH; run `systemctl enable \
+             --now ssh` there",
             node.host
         )
     };
-    view.fitness.lacks_ssh.then(|| Obstacle::new(Blocker::SshMissing, sentence()))
+    view.fitness.lacks_ssh.then(|| Obstacle::new(Blocker::SshMissing, message()))
 }
 
-/// `pvecm` rewrites `sshd_config` to let root in. The operator does not weaken a host's security settings, and refuses.
+/// `pvecm` rewrites `sshd_config` to let root in. The operator does not weaken a host's security
+/// settings, and refuses.
 fn accepts_root(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let refusal = view.fitness.root_login_refusal.as_ref()?;
     Some(Obstacle::new(Blocker::RootLoginRefused, format!("on {}, {refusal}", node.host)))
 }
 
-/// High availability of a host alone renews its lock by that host's own count, which is another one in a cluster: a minute
-/// later the watchdog would reset it.
+/// HA must be idle. A standalone host renews its HA lock with a counter that differs from the
+/// cluster's, so the watchdog would reset the host a minute after the join.
 fn is_idle(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
-    let sentence = || {
+    let message = || {
         format!(
-            "high availability runs its watchdog on {}, which is to become a member: remove its HA resources \
-             (`ha-manager remove`), and wait about 15 minutes until it is idle",
+            "{} cannot join while its HA watchdog is active; remove its HA resources (`ha-manager \
+             remove`) and wait about 15 minutes until HA is idle",
             node.host
         )
     };
-    (view.ha == HaState::Active).then(|| Obstacle::new(Blocker::HaNotIdle, sentence()))
+    (view.ha == HaState::Active).then(|| Obstacle::new(Blocker::HaNotIdle, message()))
 }
 
 fn versions_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle> {
@@ -238,7 +246,7 @@ fn versions_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle>
     // The join would succeed, but every later reload would be refused.
     let blocks_reloads = own.reloads_apart_from(other).then_some(Package::Corosync);
     let package = own.unlike(other).or(blocks_reloads)?;
-    let said = |Member { node, view }: &Member<'_>| {
+    let describe = |Member { node, view }: &Member<'_>| {
         let Fitness { corosync_version, pmxcfs_version, .. } = &view.fitness;
         let (name, version) = match package {
             Package::Corosync => ("corosync", corosync_version),
@@ -246,20 +254,19 @@ fn versions_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle>
         };
         format!("{} has {name} {}", node.host, version.as_deref().unwrap_or_default())
     };
-    let (joiner, member) = (said(joiner), said(member));
-    let sentence =
-        format!("{joiner} and {member}, which do not work together: upgrade the older one");
-    Some(Obstacle::new(Blocker::VersionsDiffer, sentence))
+    let (joiner, member) = (describe(joiner), describe(member));
+    let message = format!("{joiner} and {member}, which are incompatible; upgrade the older one");
+    Some(Obstacle::new(Blocker::VersionsDiffer, message))
 }
 
 fn clocks_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle> {
     if !joiner.view.fitness.is_apart_from(&member.view.fitness) {
         return None;
     }
-    let sentence = format!(
-        "the clocks of {} and {} differ by more than {CLOCKS_DIFFER_SECS} s: set the wrong one, and have both \
-         follow the same time servers",
+    let message = format!(
+        "the clocks of {} and {} differ by more than {CLOCKS_DIFFER_SECS} s; correct the wrong \
+         clock and use the same time servers on both",
         joiner.node.host, member.node.host
     );
-    Some(Obstacle::new(Blocker::ClocksDiffer, sentence))
+    Some(Obstacle::new(Blocker::ClocksDiffer, message))
 }

@@ -1,14 +1,16 @@
-//! Plans how the remaining members regain quorum, after a person has declared the missing machines dead.
+//! Plans how the surviving members regain quorum after an administrator has declared the missing
+//! machines dead.
 //!
-//! All the dead leave the nodelist at once: a reload sets the expected votes back to those of the nodelist
-//! (corosync.md 9.2), so a single dead node left on it would cost quorum again. No vote is lent: everybody on
-//! the shorter nodelist is there. A device and `two_node` leave in the same text: the device's votes are
-//! missing like those of the dead, and a later plan brings it back once its witness answers
+//! All dead nodes leave the nodelist at once. A reload resets the expected votes to those of the
+//! nodelist (corosync.md 9.2), so one dead node left in it would cost quorum again. No temporary
+//! vote is needed, because all remaining nodes run. The same write removes `two_node` and the
+//! QDevice, whose votes are missing too. A later plan restores the QDevice once its witness answers
 //! ([`super::qdevice`]).
 //!
-//! The cluster keeps what it has of the dead, above all their keys, until they join again. If a dead machine
-//! is switched on, its gate uses those keys to ask the survivors before corosync starts (ADR 0009). Otherwise
-//! several such machines together would be quorate by their old nodelist.
+//! The cluster keeps the files of dead nodes, above all their SSH keys, until they join again. If
+//! such a machine is switched on, its boot check uses these keys to ask the survivors before
+//! corosync starts (ADR 0009). Otherwise several of them could form a quorum with their old
+//! nodelist.
 
 use super::baseline::{Baseline, Member};
 use super::builder::PlanBuilder;
@@ -21,64 +23,68 @@ use crate::observed::ObservedCluster;
 use crate::qdevice::{DesiredDevice, DeviceWish, Voter, WitnessView};
 use crate::quorum::{expected, is_quorate};
 
-/// Whether quorum can only be regained without the dead: the running members are not quorate, hold too few
-/// votes together, and everybody else on the nodelist is dead. Any other loss of quorum is mended by starting
-/// what does not run. A living node that is to leave keeps its vote until then.
-pub(super) fn is_due(ground: &Baseline<'_>) -> bool {
-    let are_left = !ground.stopped.is_empty()
-        && ground.stopped.iter().all(|id| ground.is_dead(*id))
-        && ground.unstarted.is_none();
-    let mut quorate = ground.up().map(|(_, member)| member.view.quorate);
-    are_left && !quorate.any(|quorate| quorate) && !is_quorate(held(ground, false), all(ground))
+/// Whether quorum can only be regained by removing dead nodes. The running members are not quorate,
+/// have too few votes together, and all other listed nodes are dead. Any other loss of quorum is
+/// fixed by starting the stopped nodes. A leaving node that is alive keeps its vote until then.
+pub(super) fn is_due(baseline: &Baseline<'_>) -> bool {
+    let are_left = !baseline.stopped.is_empty()
+        && baseline.stopped.iter().all(|id| baseline.is_dead(*id))
+        && baseline.unstarted.is_none();
+    let mut quorate = baseline.up().map(|(_, member)| member.view.quorate);
+    are_left
+        && !quorate.any(|quorate| quorate)
+        && !is_quorate(votes_of_side(baseline, false), all(baseline))
 }
 
-/// Plans how those who are left get it back.
+/// Plans the recovery.
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    refuse(ground)?;
-    refuse_witness(desired, observed, ground)?;
-    let of_living = held(ground, false);
+    refuse(baseline)?;
+    refuse_witness(desired, observed, baseline)?;
+    let of_living = votes_of_side(baseline, false);
     let Some(of_living) = u32::try_from(of_living).ok().filter(|votes| *votes > 0) else {
-        let sentence = if ground.up().next().is_none() {
-            "every member is declared dead: nobody is left to recover the cluster".to_owned()
+        let message = if baseline.up().next().is_none() {
+            "every member is declared dead, so none is left to recover the cluster".to_owned()
         } else {
-            format!("no vote is left on {}: there is nothing to be quorate by", living(ground))
+            format!("quorum cannot be recovered: no vote is left on {}", living(baseline))
         };
-        return Obstacle::stop(Blocker::NoVotes, sentence);
+        return Obstacle::stop(Blocker::NoVotes, message);
     };
-    let mut builder = PlanBuilder::new(desired, observed, ground)?;
-    builder.lower(of_living, &ground.stopped);
-    let gone: Vec<_> = dead(ground).map(|(id, member)| tombstone(ground, id, member)).collect();
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    builder.lower(of_living, &baseline.stopped);
+    let gone: Vec<_> = dead(baseline).map(|(id, member)| tombstone(baseline, id, member)).collect();
     builder.remove_dead(&gone)?;
-    qdevice::stop_without_text(&mut builder, observed);
-    Ok(builder.finish(summary(ground)))
+    qdevice::stop_after_removal(&mut builder, observed);
+    Ok(builder.finish(summary(baseline)))
 }
 
-/// What is said of what comes next.
+/// Describes the change that follows a recovery.
 pub(super) fn later() -> Vec<String> {
-    vec!["exchange the authkey, which the dead have".to_owned()]
+    vec!["Rotate the authkey, which dead nodes still have".to_owned()]
 }
 
-/// Who would win comes first: to whom the dead would be a cluster, this is the moment to look at their plugs.
-fn summary(ground: &Baseline<'_>) -> String {
+/// Describes the recovery. Warns if dead nodes could form a second quorum, so that the
+/// administrator checks that they are powered off.
+fn summary(baseline: &Baseline<'_>) -> String {
     let (living, dead) =
-        (living(ground), super::hosts(dead(ground).map(|(_, member)| member.node)));
+        (living(baseline), super::hosts(dead(baseline).map(|(_, member)| member.node)));
     let (all, theirs, of_device) =
-        (all(ground), held(ground, true), votes::of_device(&ground.config));
+        (all(baseline), votes_of_side(baseline, true), votes::of_device(&baseline.config));
     let warning = if is_quorate(theirs, all) {
         format!(
-            ", whose {theirs} of {all} votes are enough for a second quorate cluster, if running or switched on together"
+            ", whose {theirs} of {all} votes would form a second quorate cluster if they run \
+             together"
         )
     } else if is_quorate(theirs + of_device, all) {
         format!(
-            ", whose {theirs} of {all} votes and the witness are enough for a second quorate cluster, if running or \
-             switched on"
+            ", whose {theirs} of {all} votes plus the witness would form a second quorate cluster \
+             if they run"
         )
-    } else if ground.config.quorum.two_node {
-        ", which is a second quorate cluster if it runs, by `two_node`".to_owned()
+    } else if baseline.config.quorum.two_node {
+        ", which would form a second quorate cluster through `two_node` if it runs".to_owned()
     } else {
         String::new()
     };
@@ -86,7 +92,7 @@ fn summary(ground: &Baseline<'_>) -> String {
 }
 
 fn tombstone(
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     node_id: NodeId,
     Member { node, view }: Member<'_>,
 ) -> Tombstone {
@@ -94,73 +100,76 @@ fn tombstone(
         name: node.name.clone(),
         node_id,
         machine_id: view.machine_id.clone(),
-        keeps_key: Some(authkey::generation(ground)),
+        keeps_key: Some(authkey::generation(baseline)),
         lives_alone: false,
     }
 }
 
-/// What is gone with the text, and what the running daemon keeps in force beyond that.
-fn refuse(ground: &Baseline<'_>) -> Result<(), Obstacle> {
-    let is_pair = ground.config.nodes.len() == 2;
-    let goes = |name: &[u8]| name == b"device" || name == b"two_node" && is_pair;
-    if let Some(option) = votes::option(ground, goes) {
-        let sentence = format!(
-            "quorum is lost with `quorum.{option}` in corosync.conf, which changes who has it: recover by hand \
-             (`pvecm expected`), and take the option out"
+/// Refuses a recovery with quorum options that would stay active, without knet, or with drifted
+/// members.
+fn refuse(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
+    let is_pair = baseline.config.nodes.len() == 2;
+    let is_removed = |name: &[u8]| name == b"device" || name == b"two_node" && is_pair;
+    if let Some(option) = votes::option(baseline, is_removed) {
+        let message = format!(
+            "quorum is lost, and `quorum.{option}` in corosync.conf changes how votes are \
+             counted; recover by hand (`pvecm expected`) and remove the option"
         );
-        return Obstacle::stop(Blocker::QuorumOptionsNotSupported, sentence);
+        return Obstacle::stop(Blocker::QuorumOptionsNotSupported, message);
     }
-    if transport::is_old(ground) {
-        let sentence = "quorum is lost, and the cluster is not on knet: nobody can see there whether a dead node \
-                        is switched on; recover it by hand (`pvecm expected`)";
-        return Obstacle::stop(Blocker::OldTransport, sentence);
+    if transport::is_old(baseline) {
+        let message = "quorum is lost, and without knet the operator cannot check that dead \
+                       nodes are off; recover by hand (`pvecm expected`)";
+        return Obstacle::stop(Blocker::OldTransport, message);
     }
-    match ground.strays.keys().next() {
+    match baseline.drifted.keys().next() {
         Some(host) => Obstacle::stop(
             Blocker::HostsDisagree,
             format!(
-                "{host} differs from /etc/pve, which takes no writes without quorum: put it right first"
+                "{host} differs from /etc/pve, which is read-only without quorum; correct the \
+                 host's corosync.conf first"
             ),
         ),
         None => Ok(()),
     }
 }
 
-/// Refuses a recovery while the witness may vote. A witness that is not heard may be on the other side, with
-/// the machines that are called dead: they would be quorate at this moment. A witness that is heard may be
-/// all that the members lack. A device without a witness of ours cannot be judged here.
+/// Refuses a recovery while the witness may vote. An unreachable witness may be in the partition of
+/// the nodes declared dead, and make them quorate. A reachable witness may be all that the
+/// survivors lack. An unmanaged QDevice cannot be checked.
 fn refuse_witness(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
 ) -> Result<(), Obstacle> {
-    let Some((witness, view)) = witness(desired, observed, ground) else { return Ok(()) };
-    let living = living(ground);
+    let Some((witness, view)) = witness(desired, observed, baseline) else { return Ok(()) };
+    let living = living(baseline);
     if !view.connected && view.absence.is_none() {
-        let sentence = format!(
-            "{witness}, the witness, is not heard, and may vote for the others at this moment: have it back, or, where \
-             it is off, say so as well (`kubectl pvecm host away {witness}`)"
+        let message = format!(
+            "the witness {witness} is unreachable and may be voting for the other nodes; bring it \
+             back, or declare it away if it is off (`kubectl pvecm host away {witness}`)"
         );
-        return Obstacle::stop(Blocker::HostNotConnected, sentence);
+        return Obstacle::stop(Blocker::HostNotConnected, message);
     }
-    let with_it = held(ground, false) + votes::of_device(&ground.config);
-    if view.connected && is_quorate(with_it, all(ground)) {
-        let sentence = format!(
-            "{living} lack nothing but the vote of {witness}, which answers: see that corosync-qnetd runs there, and \
-             that corosync-qdevice on {living} reaches it at port 5403/tcp"
+    let with_it = votes_of_side(baseline, false) + votes::of_device(&baseline.config);
+    if view.connected && is_quorate(with_it, all(baseline)) {
+        let message = format!(
+            "{living} only lack the vote of {witness}, which is reachable; check that \
+             corosync-qnetd runs there, and that corosync-qdevice on {living} reaches it on port \
+             5403/tcp"
         );
-        return Obstacle::stop(Blocker::NotQuorate, sentence);
+        return Obstacle::stop(Blocker::NotQuorate, message);
     }
     Ok(())
 }
 
-/// The witness of ours that has the device in force.
+/// Returns the managed witness that the current QDevice points to.
 fn witness<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
 ) -> Option<(&'a HostName, &'a WitnessView)> {
-    let address = ground.config.quorum.device.as_ref()?.host.as_ref()?.parse().ok()?;
+    let address = baseline.config.quorum.device.as_ref()?.host.as_ref()?.parse().ok()?;
     let Some(DeviceWish::Present(DesiredDevice { voter, .. })) = &desired.device else {
         return None;
     };
@@ -169,22 +178,22 @@ fn witness<'a>(
     Some((witness, view?))
 }
 
-fn dead<'g>(ground: &'g Baseline<'_>) -> impl Iterator<Item = (NodeId, Member<'g>)> {
-    ground.stopped.iter().filter_map(|id| Some((*id, *ground.members.get(id)?)))
+fn dead<'g>(baseline: &'g Baseline<'_>) -> impl Iterator<Item = (NodeId, Member<'g>)> {
+    baseline.stopped.iter().filter_map(|id| Some((*id, *baseline.members.get(id)?)))
 }
 
-fn living(ground: &Baseline<'_>) -> String {
-    super::hosts(ground.up().map(|(_, member)| -> &DesiredNode { member.node }))
+fn living(baseline: &Baseline<'_>) -> String {
+    super::hosts(baseline.up().map(|(_, member)| -> &DesiredNode { member.node }))
 }
 
-/// The votes of the dead, or of the others.
-fn held(ground: &Baseline<'_>, by_dead: bool) -> u64 {
-    let mut votes = votes::of(&ground.config);
-    votes.retain(|id, _| ground.stopped.contains(id) == by_dead);
+/// Returns the total votes of all dead nodes, or of the others.
+fn votes_of_side(baseline: &Baseline<'_>, by_dead: bool) -> u64 {
+    let mut votes = votes::of(&baseline.config);
+    votes.retain(|id, _| baseline.stopped.contains(id) == by_dead);
     expected(&votes)
 }
 
-/// The votes that are expected, a device's included.
-fn all(ground: &Baseline<'_>) -> u64 {
-    expected(&votes::of(&ground.config)) + votes::of_device(&ground.config)
+/// Returns the expected votes, including the QDevice's.
+fn all(baseline: &Baseline<'_>) -> u64 {
+    expected(&votes::of(&baseline.config)) + votes::of_device(&baseline.config)
 }

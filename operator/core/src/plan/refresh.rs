@@ -1,8 +1,8 @@
-//! Members whose disk or daemon differs from what /etc/pve has: put back, host by host.
+//! Corrects members whose corosync.conf on disk or in the daemon differs from /etc/pve.
 //!
-//! /etc/pve is what a cluster has in common, so its text is the one that stays; no byte of it is
-//! written. First every disk is put right, then the daemons read them: a reload makes all members read
-//! their own disks, also one that is still wrong (corosync.md 4, pmxcfs.md 2).
+//! /etc/pve is shared by the cluster, so it is the reference and is not written. All disks are
+//! corrected before any reload, because a reload makes every member read its own disk (corosync.md
+//! 4, pmxcfs.md 2).
 
 use std::collections::BTreeMap;
 
@@ -14,30 +14,31 @@ use crate::desired::DesiredCluster;
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
 
-/// Plans how the strays are put right.
+/// Plans the correction of the drifted members.
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let mut builder = PlanBuilder::new(desired, observed, ground)?;
-    let version = ground.conf.version;
-    let disks = named(ground, |stray| stray.disk);
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let version = baseline.conf.version;
+    let disks = named(baseline, |drift| drift.disk);
     if !disks.is_empty() {
-        let summary = format!("Put version {version} back on the disk of {}", list(&disks));
+        let summary =
+            format!("Restore version {version} of corosync.conf on the disk of {}", list(&disks));
         builder.local(summary, actions(&disks, &Action::RefreshStaleConfig {}));
     }
-    let daemons = named(ground, |stray| stray.daemon);
+    let daemons = named(baseline, |drift| drift.daemon);
     if !daemons.is_empty() {
-        let summary = format!("Have corosync on {} read its file again", list(&daemons));
+        let summary = format!("Reload corosync on {}", list(&daemons));
         builder.local(summary, actions(&daemons, &Action::Reload {}));
     }
-    let hosts: Vec<&HostName> = ground.strays.keys().collect();
-    Ok(builder.finish(format!("Put back what was changed beside /etc/pve on {}", list(&hosts))))
+    let hosts: Vec<&HostName> = baseline.drifted.keys().collect();
+    Ok(builder.finish(format!("Restore the configuration from /etc/pve on {}", list(&hosts))))
 }
 
-fn named<'g>(ground: &'g Baseline<'_>, is: impl Fn(&MemberDrift) -> bool) -> Vec<&'g HostName> {
-    ground.strays.iter().filter(|(_, stray)| is(stray)).map(|(host, _)| host).collect()
+fn named<'g>(baseline: &'g Baseline<'_>, is: impl Fn(&MemberDrift) -> bool) -> Vec<&'g HostName> {
+    baseline.drifted.iter().filter(|(_, drift)| is(drift)).map(|(host, _)| host).collect()
 }
 
 fn actions(hosts: &[&HostName], action: &Action) -> BTreeMap<HostName, Vec<Action>> {

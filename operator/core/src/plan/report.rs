@@ -1,33 +1,31 @@
-//! What the planner says: one sentence for people, and why there is no plan where there is none.
-//!
-//! Owns the words for the outcome. Never decides it.
+//! The planner's report: a message for the administrator, and the reason if there is no plan.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The planner's answer in words. There always is one.
+/// The outcome of planning. The planner always returns one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
-    /// One sentence for people. Names the hosts that it is about.
+    /// A message for the administrator that names the affected hosts.
     pub sentence: String,
-    /// What it means.
+    /// The outcome as an enum.
     pub state: State,
-    /// What has to come first, and what is planned to come later, each a phrase.
+    /// Short phrases that list prerequisites, later changes and warnings.
     pub waiting_for: Vec<String>,
 }
 
-/// What a report means.
+/// The kind of outcome.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum State {
-    /// Everything that the spec mentions is in force.
+    /// The cluster matches the spec.
     Settled,
     /// There is a plan.
     Proposing,
     /// There would be a plan, but the rollout is paused.
     Waiting,
-    /// There would be a plan that puts back what somebody changed, but `rollout.drift` is `Report`.
+    /// There would be a plan that reverts drift, but `rollout.drift` is `Report`.
     Reported,
     /// There is no plan, for this reason.
     Blocked(Blocker),
@@ -36,68 +34,68 @@ pub enum State {
 /// Why nothing can be planned. The variant's name is the reason in the condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Blocker {
-    /// The spec names a host of which there is no `PveHost`.
+    /// The spec names a host that has no `PveHost`.
     HostMissing,
-    /// A host's agent is not heard.
+    /// A host's agent sends no heartbeat.
     HostNotConnected,
-    /// A host obeys another `PveCluster`.
+    /// A host is managed by another `PveCluster`.
     HostClaimed,
     /// A host that has to act is paused.
     HostPaused,
-    /// A host whose role is witness is named as a node.
+    /// A witness host is listed as a node.
     HostIsWitness,
     /// The machine's host name is not the node's name.
     NameMismatch,
-    /// A host that shall receive an authkey has not published a sealing key yet.
+    /// A host that needs the authkey has not published its public key yet.
     SealingKeyMissing,
-    /// A host that shall join has a corosync.conf, or corosync runs there.
+    /// A joining host has a corosync.conf, or corosync runs there.
     HostNotEmpty,
-    /// A host that shall join has guests.
+    /// A joining host has guests.
     GuestsOnJoiner,
     /// The guests of a host that is to join or leave cannot be read.
     GuestsUnknown,
-    /// The own name of a host that shall join leads to no address by which others reach it, or to one that it lacks.
+    /// A joining host's name resolves to no usable address, or to one that the host lacks.
     NameNotResolved,
-    /// Nothing takes connections by ssh on a host that shall join.
+    /// A joining host does not accept SSH connections.
     SshMissing,
     /// sshd on a host that is to join refuses root's key.
     RootLoginRefused,
-    /// A host that shall join has versions that do not work with those of the members, or these differ among each
-    /// other.
+    /// A joining host's versions are incompatible with the members', or the members' versions
+    /// differ.
     VersionsDiffer,
     /// A host's agent does not know an action of the change.
     AgentTooOld,
-    /// The clock of a host that shall join differs from a member's.
+    /// The clock of a joining host differs from a member's.
     ClocksDiffer,
-    /// A host belongs to a cluster of another name.
+    /// A host belongs to a cluster with another name.
     ForeignCluster,
     /// Files or running versions differ between hosts or on one host.
     HostsDisagree,
-    /// Nobody has reported the text in force yet.
+    /// No host has reported the current corosync.conf yet.
     ConfigUnknown,
-    /// The text in force is not understood in every point that a plan needs.
+    /// The current corosync.conf is invalid or ambiguous.
     ConfigNotUnderstood,
     /// A member does not run, is not quorate or sees another membership.
     NotQuorate,
-    /// A member's /etc/pve takes no writes.
+    /// A member's /etc/pve is not writable.
     ReadOnly,
-    /// A link that is needed is not connected between every pair.
+    /// A required link is not connected between every pair of nodes.
     LinkNotConnected,
-    /// No working link would be left between some pair.
+    /// Some pair of nodes would have no working link left.
     LastLink,
     /// A node has no address for a link.
     AddressMissing,
     /// A host has more than one address in a link's network.
     AddressAmbiguous,
-    /// A stated address is on no network card of its host.
+    /// An address in the spec is on no interface of its host.
     AddressNotOnHost,
     /// Two nodes would have the same address.
     AddressTaken,
-    /// A wanted node id belongs to another node.
+    /// A node ID in the spec belongs to another node.
     NodeIdTaken,
     /// No node would have a vote.
     NoVotes,
-    /// `config_version` cannot be counted on.
+    /// `config_version` is too high to increment.
     VersionExhausted,
     /// The running cluster has a member that this spec never named.
     MemberNotManaged,
@@ -105,48 +103,48 @@ pub enum Blocker {
     NobodyStays,
     /// Something in the cluster still refers to a member that is to leave.
     StillReferenced,
-    /// A host that is to go on alone would share storages with the cluster, and nobody has said that it may.
+    /// A host that becomes standalone would share storages that the administrator has not accepted.
     StorageShared,
-    /// A machine that was declared dead is heard.
+    /// A machine that was declared dead is still reachable.
     DeadIsSeen,
-    /// A member is away, and what is due cannot be done without it.
+    /// A member is away, and the pending change needs it.
     HostAway,
-    /// High availability runs its watchdog on a member, and one is to leave.
+    /// The HA watchdog is active on a member during a removal, or on a joining host.
     HaNotIdle,
-    /// A link has to move, and nothing can carry meanwhile: all numbers are in use, and no other link
-    /// is connected between every pair.
+    /// A link has to move, but all link numbers are in use and no other link connects every pair of
+    /// nodes.
     NoSpareLink,
-    /// The spec wants another id for a member.
+    /// The spec asks for another ID for a member.
     NodeIdChangeNotSupported,
-    /// High availability has to be disarmed, and a host's `ha-manager` cannot.
+    /// HA has to be disarmed, but a host cannot do that.
     HaCannotDisarm,
-    /// The file's `quorum` section says more than the vote arithmetic here covers.
+    /// The `quorum` section has options that the vote arithmetic does not cover.
     QuorumOptionsNotSupported,
     /// Members have different authkeys.
     AuthkeysDiffer,
-    /// A member has no authkey, or its agent has not said which.
+    /// A member has no authkey, or its agent has not reported it.
     AuthkeyUnknown,
-    /// The file says where the key is, and it is not where the operator manages it.
+    /// corosync.conf names a key that the operator does not manage.
     AuthkeyElsewhere,
-    /// The cluster runs on udp or udpu, or is to, and something does not go with that.
+    /// The cluster uses or switches to udp or udpu, and the spec needs something that these lack.
     OldTransport,
-    /// The members have not all told of the same datacenter.cfg.
+    /// The members have not all reported the same datacenter.cfg.
     DatacenterUnknown,
-    /// A managed line of datacenter.cfg is none to Proxmox VE.
+    /// A managed line of datacenter.cfg is invalid for Proxmox VE.
     DatacenterNotUnderstood,
-    /// A member does not have exactly one address of its own in the network for guests.
+    /// A member lacks exactly one address of its own in the migration or replication network.
     TransferNetworkUnfit,
     /// The spec sets `replication`, and a member's pve-cluster is too old to read it.
     ReplicationNotSupported,
-    /// The host that is to vote from outside has another role.
+    /// The host that is named as witness has another role.
     NotAWitness,
-    /// The witness has no QNetd that runs yet.
+    /// QNetd does not run on the witness yet.
     WitnessNotReady,
     /// The witness votes for another cluster of the same name.
     DeviceNameTaken,
     /// The Secret with the certificates for a QNetd cannot be used.
     SecretUnusable,
-    /// A QDevice does not go with these nodes or their votes.
+    /// The QDevice does not work with this number of nodes or their votes.
     DeviceUnfit,
     /// A guard refuses one of the later changes that the spec needs.
     LaterChangeRefused,
@@ -164,16 +162,16 @@ impl fmt::Display for Blocker {
 /// How a blocker is to be treated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Class {
-    /// It goes away by itself when somebody reports.
+    /// It clears by itself when an agent reports.
     Waiting,
-    /// The world has to change; a person may have to act.
+    /// The hosts or the network have to change. The administrator may have to act.
     Blocked,
     /// The spec has to change.
     Invalid,
 }
 
 impl Blocker {
-    /// How to treat it.
+    /// Returns how the blocker is to be treated.
     #[must_use]
     pub const fn class(self) -> Class {
         match self {
@@ -238,27 +236,27 @@ impl Blocker {
     }
 }
 
-/// A reason to plan nothing, with the sentence that explains it.
+/// A reason why nothing can be planned, with its message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Obstacle {
     pub blocker: Blocker,
-    pub sentence: String,
+    pub message: String,
 }
 
 impl Obstacle {
-    pub fn new(blocker: Blocker, sentence: impl Into<String>) -> Self {
-        Self { blocker, sentence: sentence.into() }
+    pub fn new(blocker: Blocker, message: impl Into<String>) -> Self {
+        Self { blocker, message: message.into() }
     }
 
-    /// The usual way out of a check.
-    pub fn stop<T>(blocker: Blocker, sentence: impl Into<String>) -> Result<T, Self> {
-        Err(Self::new(blocker, sentence))
+    /// Returns the obstacle as an error.
+    pub fn stop<T>(blocker: Blocker, message: impl Into<String>) -> Result<T, Self> {
+        Err(Self::new(blocker, message))
     }
 }
 
 impl From<Obstacle> for Report {
     fn from(obstacle: Obstacle) -> Self {
-        let Obstacle { blocker, sentence } = obstacle;
-        Self { sentence, state: State::Blocked(blocker), waiting_for: Vec::new() }
+        let Obstacle { blocker, message } = obstacle;
+        Self { sentence: message, state: State::Blocked(blocker), waiting_for: Vec::new() }
     }
 }

@@ -1,8 +1,9 @@
-//! Keys that corosync takes when it starts and at no reload: the link mode.
+//! Changes the link mode, which corosync only reads at startup.
 //!
-//! The text first, which no daemon follows yet (corosync.md 5.3), then corosync is started anew host by
-//! host: each time the others hold the majority, with votes lent where they would be left with half
-//! (pmxcfs.md 4). What a daemon was started with is what counts, not what its cmap shows.
+//! The configuration is written first, which has no effect yet (corosync.md 5.3). Then corosync is
+//! restarted host by host. The other nodes keep the majority each time, with temporary votes if
+//! needed (pmxcfs.md 4). The active mode is the one that a daemon started with, not the one in its
+//! cmap.
 
 use super::baseline::Baseline;
 use super::builder::PlanBuilder;
@@ -15,7 +16,7 @@ use crate::desired::DesiredCluster;
 use crate::ids::NodeId;
 use crate::observed::ObservedCluster;
 
-/// The wanted link mode, whether the file has it, and the members that run with another one.
+/// The desired link mode, whether the file has it, and the members that run with another mode.
 #[derive(Debug)]
 pub(super) struct Goal {
     mode: LinkMode,
@@ -24,66 +25,68 @@ pub(super) struct Goal {
 }
 
 impl Goal {
-    /// The mode that the file is to have; `None`: it has it.
+    /// Returns the mode to write, or `None` if the file already has it.
     pub fn to_write(&self) -> Option<LinkMode> {
         (!self.written).then_some(self.mode)
     }
 
-    /// What it does, in words.
+    /// Describes the change for the report.
     pub fn summary(&self) -> String {
         match (self.written, self.restart.is_empty()) {
-            (false, true) => format!("set link_mode {}", self.mode),
-            (false, false) => format!("set link_mode {} and restart corosync", self.mode),
-            (true, _) => format!("restart corosync for link_mode {}", self.mode),
+            (false, true) => format!("Set link_mode {}", self.mode),
+            (false, false) => format!("Set link_mode {} and restart corosync", self.mode),
+            (true, _) => format!("Restart corosync to apply link_mode {}", self.mode),
         }
     }
 }
 
-/// What the spec wants of these keys that is not so; `None`: nothing. A node that is alone takes them
-/// at its next start: nobody would keep quorum meanwhile, and it has nobody to send anything to.
-pub(super) fn goal(desired: &DesiredCluster, ground: &Baseline<'_>) -> Option<Goal> {
+/// Returns the pending change, if any. A single node is not restarted and applies the mode at its
+/// next start: no other node could keep quorum, and it has no peers to send to.
+pub(super) fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Option<Goal> {
     let mode = desired.totem.link_mode?;
-    let in_file = ground.config.link_mode();
+    let in_file = baseline.config.link_mode();
     let runs_other = |started: Option<&String>| {
-        // What a daemon was started with is known from its agent's first look on: before, the file's.
+        // Until the agent has reported the startup value, assume the file's.
         started.map_or(in_file != mode, |started| *started != mode.to_string())
     };
-    let others = ground.up().filter(|(_, m)| runs_other(m.view.started_with.get(LINK_MODE)));
-    let alone = ground.members.len() == 1;
+    let others = baseline.up().filter(|(_, m)| runs_other(m.view.started_with.get(LINK_MODE)));
+    let alone = baseline.members.len() == 1;
     let restart: Vec<_> = others.map(|(id, _)| *id).filter(|_| !alone).collect();
     let written = in_file == mode;
     (!written || !restart.is_empty()).then_some(Goal { mode, written, restart })
 }
 
-/// Plans the way there.
+/// Plans the change.
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     goal: &Goal,
 ) -> Result<Plan<Proposed>, Obstacle> {
     if !goal.restart.is_empty() {
-        votes::refuse_options(desired, ground)?;
+        votes::refuse_options(desired, baseline)?;
     }
-    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
     if !goal.restart.is_empty() {
-        qdevice::out_of_the_way(&mut builder, observed)?;
+        qdevice::suspend(&mut builder, observed)?;
     }
     let origin = builder.document().clone();
     if !goal.written {
         let options = TotemOptions { link_mode: Some(goal.mode), ..TotemOptions::default() };
         let links = builder.links().clone();
-        builder.write(format!("Set {options}"), &links, |text| edit::set_totem(text, &options))?;
+        builder.write(format!("Set {options}"), &links, |document| {
+            edit::set_totem(document, &options)
+        })?;
     }
     for id in goal.restart.iter().take(MOST_RESTARTS) {
         restart(&mut builder, *id, &origin)?;
     }
-    qdevice::back(&mut builder, desired, observed)?;
-    let members = super::hosts(ground.members.values().map(|member| member.node));
-    Ok(builder.finish(format!("On {members}: {}", goal.summary())))
+    qdevice::restore(&mut builder, desired, observed)?;
+    let members = super::hosts(baseline.members.values().map(|member| member.node));
+    Ok(builder.finish(format!("{} (on {members})", goal.summary())))
 }
 
-/// A restart with the votes that the others need meanwhile.
+/// Adds a restart, with the temporary votes that the other nodes need during it.
 fn restart(builder: &mut PlanBuilder<'_>, id: NodeId, origin: &Document) -> Result<(), Obstacle> {
     let lent = votes::lend_without(builder, id)?;
     builder.restart(id, origin)?;

@@ -1,7 +1,8 @@
-//! The keys of totem that a running cluster takes: timing, packet size, compression, encryption.
+//! Changes the totem options that a reload applies: timing, MTU, compression and encryption.
 //!
-//! One reload for each of these groups, proven by what the daemon then works with; a changed token
-//! timeout takes a second one, because the ping times follow it one reload late (corosync.md 5.4).
+//! Each group gets its own reload, which is verified against the daemon's running values. A new
+//! token timeout needs a second reload, because the ping times follow one reload late
+//! (corosync.md 5.4).
 
 use super::baseline::Baseline;
 use super::builder::PlanBuilder;
@@ -12,10 +13,11 @@ use crate::desired::DesiredCluster;
 use crate::ids::LinkNumber;
 use crate::observed::ObservedCluster;
 
-/// The wanted keys that the file does not have. The link mode is the business of `restarts`, the IP
-/// version and the transport that of `outage`, and encryption comes and goes with a transport that moves.
-pub(super) fn goal(desired: &DesiredCluster, ground: &Baseline<'_>) -> TotemOptions {
-    let config = &ground.config;
+/// Returns the desired options that differ from the file. `rolling_restart` handles the link mode.
+/// `full_restart` handles the IP version, the transport, and encryption that changes with the
+/// transport.
+pub(super) fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> TotemOptions {
+    let config = &baseline.config;
     let not_here = TotemOptions { link_mode: None, ip_version: None, ..desired.totem };
     let mut wanted = TotemOptions { transport: None, ..not_here };
     wanted.token_millis = wanted.token_millis.map(|base| token(base, &wanted, config));
@@ -25,15 +27,15 @@ pub(super) fn goal(desired: &DesiredCluster, ground: &Baseline<'_>) -> TotemOpti
         hash: wanted.hash.unwrap_or(now.hash),
     };
     let moves = desired.totem.transport.is_some_and(|wanted| wanted != config.transport());
-    // `secauth: on` says the same as two keys: then there is nothing to write.
+    // `secauth: on` can imply the desired cipher and hash. Then there is nothing to write.
     if crypto == now || moves {
         (wanted.cipher, wanted.hash) = (None, None);
     }
     wanted.beyond(config.totem)
 }
 
-/// What stands in the file for a wanted token timeout: without link 0 corosync does not count the
-/// nodes, and the file has to say the whole (corosync.md 6.2).
+/// Returns the `token` value to write. Without link 0, corosync does not scale the timeout with the
+/// number of nodes, so the file must contain the total (corosync.md 6.2).
 fn token(base: u32, wanted: &TotemOptions, config: &Config) -> u32 {
     if config.has_link(LinkNumber::ZERO) {
         return base;
@@ -42,32 +44,34 @@ fn token(base: u32, wanted: &TotemOptions, config: &Config) -> u32 {
     base.saturating_add(token_growth_millis(coefficient, config.nodes.len()))
 }
 
-/// What a goal does, in words; `None`: nothing.
+/// Describes the change for the report. Returns `None` if nothing changes.
 pub(super) fn summary(goal: &TotemOptions) -> Option<String> {
-    let parts: Vec<_> = groups(*goal).into_iter().map(|(words, _)| words).collect();
-    (!parts.is_empty()).then(|| format!("set {}", parts.join(", ")))
+    let parts: Vec<_> = groups(*goal).into_iter().map(|(description, _)| description).collect();
+    (!parts.is_empty()).then(|| format!("Set {}", parts.join(", ")))
 }
 
-/// Plans the way to the wanted keys.
+/// Plans the change.
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     goal: TotemOptions,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let mut builder = PlanBuilder::new(desired, observed, ground)?;
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
     let links = builder.links().clone();
-    for (words, group) in groups(goal) {
+    for (description, group) in groups(goal) {
         let before = builder.config().token_in_force_millis();
-        builder.write(format!("Set {words}"), &links, |text| edit::set_totem(text, &group))?;
+        builder.write(format!("Set {description}"), &links, |document| {
+            edit::set_totem(document, &group)
+        })?;
         builder.follow_token(before, &links)?;
     }
-    let members = super::hosts(ground.up().map(|(_, member)| member.node));
-    let words = summary(&goal).unwrap_or_default();
-    Ok(builder.finish(format!("On {members}: {words}")))
+    let members = super::hosts(baseline.up().map(|(_, member)| member.node));
+    let description = summary(&goal).unwrap_or_default();
+    Ok(builder.finish(format!("{description} (on {members})")))
 }
 
-/// The parts of a goal that each take a stage of their own, with their words.
+/// Splits the options into groups of one stage each, with their descriptions.
 fn groups(goal: TotemOptions) -> Vec<(String, TotemOptions)> {
     let none = TotemOptions::default();
     let TotemOptions { token_millis, token_coefficient_millis, consensus_millis, .. } = goal;

@@ -1,8 +1,8 @@
-//! A cluster on udp or udpu: nothing is changed there but the transport.
+//! Allows no change but the transport on a cluster that uses udp or udpu.
 //!
-//! There is one link and no table of links, a further link or a cipher in the file keeps every daemon from
-//! starting (corosync.md 11), and no other change was ever proven on them. So the cluster is moved to knet
-//! first, and the rest follows. Never plans the move itself, which is `outage`.
+//! These transports have one link and no link table. A second link or a cipher in the file keeps
+//! corosync from starting (corosync.md 11), and other changes are untested on them. So the cluster
+//! switches to knet first. `full_restart` plans the switch itself.
 
 use std::collections::BTreeSet;
 
@@ -15,109 +15,117 @@ use crate::desired::DesiredCluster;
 use crate::ids::LinkNumber;
 
 /// Whether the file has another transport than knet, or a daemon was started with one.
-pub(super) fn is_old(ground: &Baseline<'_>) -> bool {
+pub(super) fn is_old(baseline: &Baseline<'_>) -> bool {
     let knet = Transport::Knet.to_string();
-    let mut started = ground.members.values().filter_map(|m| m.view.started_with.get(TRANSPORT));
-    !ground.config.transport().is_knet() || started.any(|started| *started != knet)
+    let mut started = baseline.members.values().filter_map(|m| m.view.started_with.get(TRANSPORT));
+    !baseline.config.transport().is_knet() || started.any(|started| *started != knet)
 }
 
-/// Puts the move before everything else on a cluster that is not on knet. Refused where there is no such move
-/// and something else to be done.
+/// Puts the transport switch first on a cluster that is not on knet. Refuses other changes if no
+/// switch is pending.
 pub(super) fn first<'a>(
-    mut due: Vec<PendingChange<'a>>,
-    ground: &Baseline<'a>,
+    mut pending: Vec<PendingChange<'a>>,
+    baseline: &Baseline<'a>,
 ) -> Result<Vec<PendingChange<'a>>, Obstacle> {
-    if !is_old(ground) {
-        return Ok(due);
+    if !is_old(baseline) {
+        return Ok(pending);
     }
-    let moves = |due: &PendingChange<'_>| matches!(due, PendingChange::Outage(goal) if goal.transport().is_some());
-    if let Some(at) = due.iter().position(moves) {
-        if let Some(why) = absent(ground) {
-            return refuse(format!("{why}: mend that by hand before the transport moves"));
+    let moves = |change: &PendingChange<'_>| {
+        let PendingChange::Outage(goal) = change else { return false };
+        goal.transport().is_some()
+    };
+    if let Some(at) = pending.iter().position(moves) {
+        if let Some(why) = absent(baseline) {
+            return refuse(format!("{why}; fix that by hand before the transport can change"));
         }
-        due[..=at].rotate_right(1);
-        return Ok(due);
+        pending[..=at].rotate_right(1);
+        return Ok(pending);
     }
-    let leaves = || remove::later(ground, None).into_iter().next();
-    let waits =
-        due.first().and_then(PendingChange::summary).or_else(leaves).or_else(|| absent(ground));
-    let differs = ground.members.values().find_map(|member| differs(ground, member));
+    let leaves = || remove::later(baseline, None).into_iter().next();
+    let waits = pending
+        .first()
+        .and_then(PendingChange::summary)
+        .or_else(leaves)
+        .or_else(|| absent(baseline));
+    let differs = baseline.members.values().find_map(|member| differs(baseline, member));
     match (differs, waits) {
         (Some(why), _) => refuse(why),
         (None, Some(waits)) => refuse(format!(
-            "the cluster runs on {}, where nothing is changed but the transport: set `totem.transport: Knet` \
-             first; what waits: {waits}",
-            ground.config.transport()
+            "the cluster uses {}, where only the transport can be changed; set `totem.transport: \
+             Knet` first (pending: {waits})",
+            baseline.config.transport()
         )),
-        (None, None) => Ok(due),
+        (None, None) => Ok(pending),
     }
 }
 
-/// A member that would not stop and start with the others.
-fn absent(ground: &Baseline<'_>) -> Option<String> {
-    let down = ground.stopped.first().and_then(|id| ground.members.get(id));
-    let down = down.or(ground.unstarted.as_ref().map(|(_, member)| member));
-    let down = down.map(|member| format!("corosync does not run on {}", member.node.host));
-    down.or_else(|| Some(format!("{} differs from /etc/pve", ground.strays.keys().next()?)))
+/// Describes a member that could not restart with the others.
+fn absent(baseline: &Baseline<'_>) -> Option<String> {
+    let down = baseline.stopped.first().and_then(|id| baseline.members.get(id));
+    let down = down.or(baseline.unstarted.as_ref().map(|(_, member)| member));
+    let down = down.map(|member| format!("corosync is not running on {}", member.node.host));
+    down.or_else(|| Some(format!("{} differs from /etc/pve", baseline.drifted.keys().next()?)))
 }
 
-/// A daemon that runs on another transport than the file says: the next start of that host leaves it alone.
-fn differs(ground: &Baseline<'_>, member: &Member<'_>) -> Option<String> {
-    let (host, written) = (&member.node.host, ground.config.transport());
+/// Describes a daemon whose transport differs from the file's. Its next start would isolate it.
+fn differs(baseline: &Baseline<'_>, member: &Member<'_>) -> Option<String> {
+    let (host, written) = (&member.node.host, baseline.config.transport());
     let started = member.view.started_with.get(TRANSPORT)?;
     (*started != written.to_string()).then(|| {
         format!(
-            "corosync on {host} was started on {started}, and corosync.conf says {written}: a host that starts \
-             now is alone; state the right one in `totem.transport`"
+            "corosync on {host} was started with {started}, but corosync.conf has {written}, so a \
+             host that restarts would be isolated; set the right one in `totem.transport`"
         )
     })
 }
 
-/// Refuses a move that the text in force is not fit for.
-pub(super) fn refuse_unfit(
+/// Refuses a switch that the current configuration does not allow.
+pub(super) fn refuse_unsupported(
     desired: &DesiredCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     to: Transport,
 ) -> Result<(), Obstacle> {
-    let (config, wanted) = (&ground.config, &desired.totem);
+    let (config, wanted) = (&baseline.config, &desired.totem);
     if to.is_knet() {
         let encrypts = wanted.cipher.is_some_and(|cipher| cipher != Cipher::None);
         let lacks = |member: &&Member<'_>| member.view.authkey.is_none();
-        let lacks = ground.members.values().find(lacks).filter(|_| !config.key_elsewhere);
+        let lacks = baseline.members.values().find(lacks).filter(|_| !config.key_elsewhere);
         return match lacks.filter(|_| encrypts) {
             Some(Member { node, .. }) => {
                 let host = &node.host;
-                let sentence = format!("{host} has no authkey, or has not said which");
-                Obstacle::stop(Blocker::AuthkeyUnknown, sentence)
+                let message = format!("{host} has no authkey, or has not reported it yet");
+                Obstacle::stop(Blocker::AuthkeyUnknown, message)
             }
             None => Ok(()),
         };
     }
     if config.links() != BTreeSet::from([LinkNumber::ZERO]) {
-        return refuse(format!("{to} has link 0 alone: list that one alone in `links` first"));
+        return refuse(format!(
+            "{to} supports only link 0; remove the other links from `links` first"
+        ));
     }
     let (now, none) = (config.crypto(), (Cipher::None, Hash::None));
-    let is_said = (wanted.cipher, wanted.hash) == (Some(none.0), Some(none.1));
-    if (now.cipher, now.hash) != none && !is_said {
+    let is_confirmed = (wanted.cipher, wanted.hash) == (Some(none.0), Some(none.1));
+    if (now.cipher, now.hash) != none && !is_confirmed {
         return refuse(format!(
-            "{to} encrypts nothing, and now {} and {} do: state `crypto` with cipher and hash None if that is \
-             meant",
+            "{to} has no encryption, but the cluster uses {} and {}; to confirm, set cipher and \
+             hash in `crypto` to None",
             now.cipher, now.hash
         ));
     }
     Ok(())
 }
 
-/// A cluster begins on knet.
+/// Refuses to create a cluster on a transport other than knet.
 pub(super) fn refuse_forming(desired: &DesiredCluster) -> Result<(), Obstacle> {
     match desired.totem.transport {
         Some(Transport::Udp | Transport::Udpu) => refuse(
-            "a new cluster is formed on knet: leave `totem.transport` out, or say Knet".to_owned(),
+            "a new cluster must use knet; omit `totem.transport` or set it to Knet".to_owned(),
         ),
         Some(Transport::Knet) | None => Ok(()),
     }
 }
 
-fn refuse<T>(sentence: String) -> Result<T, Obstacle> {
-    Obstacle::stop(Blocker::OldTransport, sentence)
+fn refuse<T>(message: String) -> Result<T, Obstacle> {
+    Obstacle::stop(Blocker::OldTransport, message)
 }

@@ -1,7 +1,7 @@
-//! Votes of members, changed one by one.
+//! Changes the votes of members, one vote per stage.
 //!
-//! One vote per stage: while a text spreads some hosts count by the old list and some by the new
-//! one, and only lists one vote apart never give both sides the majority (see [`crate::quorum`]).
+//! While a configuration spreads, some hosts use the old nodelist and some the new one. Only
+//! nodelists that differ by one vote can never give both sides a majority (see [`crate::quorum`]).
 
 use super::baseline::Baseline;
 use super::builder::PlanBuilder;
@@ -14,10 +14,10 @@ use crate::ids::NodeId;
 use crate::observed::ObservedCluster;
 use crate::quorum::{Votes, expected, is_quorate};
 
-/// The most votes moved by one plan: its texts have to fit into one object.
+/// Limits the stages of one plan, because all its configurations must fit into one object.
 const MOST_STAGES: usize = 8;
 
-/// Why a single vote moves.
+/// The reason for changing a single vote.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Step {
     Lend,
@@ -26,77 +26,86 @@ pub(super) enum Step {
     Lower,
 }
 
-/// The votes in a file.
+/// Returns the votes of each node in a configuration.
 pub(super) fn of(config: &Config) -> Votes {
     config.nodes.iter().map(|node| (node.id, node.votes())).collect()
 }
 
-/// The votes of a device in a file, cast or not.
+/// Returns the QDevice's configured votes, whether or not it provides them now.
 pub(super) fn of_device(config: &Config) -> u64 {
     let of_nodes = expected(&of(config));
     config.quorum.device.as_ref().map_or(0, |device| device.votes_of(of_nodes))
 }
 
-/// The member that votes are lent to.
+/// Returns the member that receives temporary votes.
 pub(super) fn lowest(votes: &Votes) -> Option<NodeId> {
     votes.keys().next().copied()
 }
 
-/// The wanted votes of the members whose votes differ from the spec. A node that is alone gives no vote up:
-/// corosync lowers the node's votes before the expected votes, so that for an instant it would have one vote
-/// of two (seen with 3.1.7), and a node that is alone has the majority with any number.
-pub(super) fn goal(ground: &Baseline<'_>) -> Result<Votes, Obstacle> {
-    let now = of(&ground.config);
+/// Returns the desired votes of the members that differ from the spec.
+///
+/// The votes of a single node are never lowered, as it has the majority with any number. corosync
+/// lowers a node's votes before the expected votes, so it would briefly have one vote of two (seen
+/// with 3.1.7).
+pub(super) fn goal(baseline: &Baseline<'_>) -> Result<Votes, Obstacle> {
+    let now = of(&baseline.config);
     let mut then = now.clone();
-    then.extend(ground.members.iter().filter_map(|(id, member)| Some((*id, member.node.votes?))));
+    then.extend(baseline.members.iter().filter_map(|(id, member)| Some((*id, member.node.votes?))));
     if then != now && expected(&then) == 0 {
-        return Obstacle::stop(Blocker::NoVotes, "the spec would leave no node with a vote");
+        return Obstacle::stop(
+            Blocker::NoVotes,
+            "the spec leaves no node with a vote; give at least one node a vote",
+        );
     }
     let alone = now.len() == 1;
     then.retain(|id, votes| now.get(id).is_none_or(|now| now < votes || now > votes && !alone));
     Ok(then)
 }
 
-/// What members are to have whose votes the spec leaves alone, and that were lent some for a change which stopped
-/// half-way. With one vote above the others a single node may be the majority's last one.
-pub(super) fn without_temporary_votes(observed: &ObservedCluster, ground: &Baseline<'_>) -> Votes {
-    let now = of(&ground.config);
+/// Returns the normal votes of members that kept temporary votes from an interrupted change. With
+/// an extra vote, the failure of that one node could cost quorum. Members whose votes the spec sets
+/// are skipped.
+pub(super) fn without_temporary_votes(
+    observed: &ObservedCluster,
+    baseline: &Baseline<'_>,
+) -> Votes {
+    let now = of(&baseline.config);
     let rest = |(id, lent): (&NodeId, &u32)| {
-        ground.members.get(id).filter(|member| member.node.votes.is_none())?;
+        baseline.members.get(id).filter(|member| member.node.votes.is_none())?;
         let votes = now.get(id)?.checked_sub(*lent).filter(|left| *left > 0)?;
         Some((*id, votes))
     };
     if now.len() == 1 { Votes::new() } else { observed.lent.iter().filter_map(rest).collect() }
 }
 
-/// Plans the way to the wanted votes. Raises first, so that there is always a vote.
+/// Plans the change. Votes are raised before any are lowered, so the total is never zero.
 pub(super) fn plan(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
     goal: &Votes,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    refuse_options(desired, ground)?;
-    let mut builder = PlanBuilder::new(desired, observed, ground)?;
-    qdevice::out_of_the_way(&mut builder, observed)?;
+    refuse_options(desired, baseline)?;
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    qdevice::suspend(&mut builder, observed)?;
     for (up, direction) in [(true, Step::Raise), (false, Step::Lower)] {
-        for (id, wanted) in goal {
+        for (id, target) in goal {
             while builder.stages() < MOST_STAGES {
                 let now = of(builder.config()).get(id).copied().unwrap_or(0);
-                if now == *wanted || (now < *wanted) != up {
+                if now == *target || (now < *target) != up {
                     break;
                 }
                 step(&mut builder, Some(*id), direction)?;
             }
         }
     }
-    qdevice::back(&mut builder, desired, observed)?;
-    let names = goal.keys().filter_map(|id| ground.members.get(id));
+    qdevice::restore(&mut builder, desired, observed)?;
+    let names = goal.keys().filter_map(|id| baseline.members.get(id));
     let names: Vec<_> = names.map(|member| member.node.host.to_string()).collect();
     Ok(builder.finish(format!("Change the votes of {}", names.join(", "))))
 }
 
-/// A stage that moves one vote of a node.
+/// Adds a stage that changes a node's votes by one.
 pub(super) fn step(
     builder: &mut PlanBuilder<'_>,
     id: Option<NodeId>,
@@ -107,16 +116,18 @@ pub(super) fn step(
     };
     let (id, name, now) = (node.id, node.name.clone(), node.votes());
     let (votes, summary) = match step {
-        Step::Lend => (now.saturating_add(1), format!("Lend {name} a vote")),
-        Step::TakeBack => (now.saturating_sub(1), format!("Take the lent vote back from {name}")),
-        Step::Raise => (now.saturating_add(1), format!("Give {name} a vote more")),
-        Step::Lower => (now.saturating_sub(1), format!("Take a vote from {name}")),
+        Step::Lend => (now.saturating_add(1), format!("Give {name} a temporary vote")),
+        Step::TakeBack => (now.saturating_sub(1), format!("Remove the temporary vote of {name}")),
+        Step::Raise => (now.saturating_add(1), format!("Add a vote to {name}")),
+        Step::Lower => (now.saturating_sub(1), format!("Remove a vote from {name}")),
     };
     let links = builder.links().clone();
-    builder.write(format!("{summary}: {votes}"), &links, |text| edit::set_votes(text, id, votes))
+    builder.write(format!("{summary} ({now} -> {votes})"), &links, |document| {
+        edit::set_votes(document, id, votes)
+    })
 }
 
-/// Leaves a node that is to go one vote at most: it takes that along.
+/// Lowers a leaving node to at most one vote, which is removed together with the node.
 pub(super) fn lower_to_one(builder: &mut PlanBuilder<'_>, id: NodeId) -> Result<(), Obstacle> {
     while builder.config().node(id).is_some_and(|node| node.votes() > 1) {
         step(builder, Some(id), Step::Lower)?;
@@ -124,14 +135,14 @@ pub(super) fn lower_to_one(builder: &mut PlanBuilder<'_>, id: NodeId) -> Result<
     Ok(())
 }
 
-/// Votes that were lent to one node.
+/// Temporary extra votes of one node.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct TemporaryVotes {
     to: Option<NodeId>,
     votes: u32,
 }
 
-/// Lends the lowest other node votes until the others hold the majority without this one.
+/// Gives the lowest other node temporary votes until the others have a majority without this one.
 pub(super) fn lend_without(
     builder: &mut PlanBuilder<'_>,
     without: NodeId,
@@ -145,7 +156,7 @@ pub(super) fn lend_without(
     Ok(lent)
 }
 
-/// Takes all of it back.
+/// Removes the temporary votes again.
 pub(super) fn take_back(
     builder: &mut PlanBuilder<'_>,
     lent: TemporaryVotes,
@@ -153,7 +164,7 @@ pub(super) fn take_back(
     (0..lent.votes).try_for_each(|_| step(builder, lent.to, Step::TakeBack))
 }
 
-/// Whether the others hold the majority without this node.
+/// Whether the other nodes have a majority without this one.
 fn keep_quorum(builder: &PlanBuilder<'_>, without: NodeId) -> bool {
     let mut votes = of(builder.config());
     let all = expected(&votes);
@@ -161,41 +172,43 @@ fn keep_quorum(builder: &PlanBuilder<'_>, without: NodeId) -> bool {
     is_quorate(expected(&votes), all)
 }
 
-/// Whether one of two nodes with `two_node` is dead. The other one has quorum by its own vote, with that option and as the
-/// only node without it, so that both go in one text.
-pub(super) fn is_widowed_pair(ground: &Baseline<'_>) -> bool {
-    let votes = of(&ground.config);
-    ground.config.quorum.two_node
-        && ground.config.quorum.device.is_none()
+/// Whether one node of a `two_node` cluster is dead. The survivor has quorum both with that option
+/// and as the only node, so one write can remove the other node and the option.
+pub(super) fn is_two_node_with_one_dead(baseline: &Baseline<'_>) -> bool {
+    let votes = of(&baseline.config);
+    baseline.config.quorum.two_node
+        && baseline.config.quorum.device.is_none()
         && votes.len() == 2
         && votes.values().all(|votes| *votes == 1)
-        && ground.stopped.len() == 1
-        && ground.stopped.iter().all(|id| ground.is_dead(*id))
+        && baseline.stopped.len() == 1
+        && baseline.stopped.iter().all(|id| baseline.is_dead(*id))
 }
 
-/// Refuses a `quorum` section that says more than the provider: options such as `expected_votes` change what
-/// a majority is, and the vote arithmetic covers a plain nodelist only. Two are accepted: a device that the
-/// spec manages, because it is taken out first, and `two_node` once one of the two nodes is dead, because it
-/// leaves together with that node.
+/// Refuses a `quorum` section with options other than `provider`. Options such as `expected_votes`
+/// change the majority, and the vote arithmetic only covers a plain nodelist.
+///
+/// A QDevice that the spec manages is accepted, because it is removed first. So is `two_node` when
+/// one of the two nodes is dead, because it is removed with that node.
 pub(super) fn refuse_options(
     desired: &DesiredCluster,
-    ground: &Baseline<'_>,
+    baseline: &Baseline<'_>,
 ) -> Result<(), Obstacle> {
-    let goes = |name: &[u8]| match name {
+    let is_removed = |name: &[u8]| match name {
         b"device" => desired.device.is_some(),
-        b"two_node" => is_widowed_pair(ground),
+        b"two_node" => is_two_node_with_one_dead(baseline),
         _other => false,
     };
-    let Some(option) = option(ground, goes) else { return Ok(()) };
-    let sentence = format!(
-        "corosync.conf has `quorum.{option}`; changing members or votes with it is not supported yet"
+    let Some(option) = option(baseline, is_removed) else { return Ok(()) };
+    let message = format!(
+        "corosync.conf has `quorum.{option}`; changing members or votes with this option is not \
+         supported yet"
     );
-    Obstacle::stop(Blocker::QuorumOptionsNotSupported, sentence)
+    Obstacle::stop(Blocker::QuorumOptionsNotSupported, message)
 }
 
-/// The first thing that the `quorum` section says besides the provider and what is known of it.
-pub(super) fn option(ground: &Baseline<'_>, is_known: impl Fn(&[u8]) -> bool) -> Option<String> {
-    let section = ground.document.top("quorum")?;
+/// Returns the first entry of the `quorum` section that is neither `provider` nor known.
+pub(super) fn option(baseline: &Baseline<'_>, is_known: impl Fn(&[u8]) -> bool) -> Option<String> {
+    let section = baseline.document.top("quorum")?;
     let key = section.keys().map(|(key, _)| key).find(|key| *key != b"provider" && !is_known(key));
     let inner = || section.all_sections().map(|inner| inner.name()).find(|name| !is_known(name));
     key.or_else(inner).map(|option| String::from_utf8_lossy(option).into_owned())

@@ -1,4 +1,4 @@
-//! Who votes from outside, and whether the nodes can get certificates for it.
+//! The QNetd server that provides the vote, and the source of the nodes' certificates for it.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -9,18 +9,18 @@ use crate::ids::HostName;
 use crate::observed::ObservedCluster;
 use crate::qdevice::{Authority, DeviceView, SecretView, Voter, WitnessView};
 
-/// Who votes, and where certificates for it come from.
+/// The QNetd server and the source of its client certificates.
 #[derive(Debug)]
 pub(super) enum Source<'a> {
-    /// A witness, which signs what its nodes ask for.
+    /// A managed witness, which signs the nodes' certificate requests.
     Witness(&'a HostName, &'a WitnessView),
-    /// A `QNetd` that somebody else runs, who made a key and a certificate for the cluster.
+    /// An external QNetd, whose administrator has issued a key and a certificate for the cluster.
     Secret {
-        /// The name of the Secret that has them.
+        /// The name of the Secret with the key and the certificates.
         name: &'a str,
-        /// What is in it.
+        /// The content of the Secret, if it was read.
         view: Option<&'a SecretView>,
-        /// Where that `QNetd` is.
+        /// The address of the QNetd.
         address: IpAddr,
     },
 }
@@ -34,13 +34,13 @@ impl fmt::Display for Source<'_> {
     }
 }
 
-/// A `QNetd` that has no name here.
+/// Names an external QNetd by its address.
 pub(super) fn at(address: IpAddr) -> String {
     format!("the QNetd at {address}")
 }
 
 impl<'a> Source<'a> {
-    /// Who votes, and where it is reached.
+    /// Returns the source and the address at which the nodes reach it.
     pub fn of(
         voter: &'a Voter,
         desired: &DesiredCluster,
@@ -58,7 +58,7 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// Its own certificate, as far as it is known.
+    /// Returns its CA certificate, if known.
     pub fn authority(&self) -> Option<&'a Authority> {
         match self {
             Self::Witness(_, view) => view.authority.as_ref(),
@@ -74,7 +74,7 @@ impl<'a> Source<'a> {
         device.issued.as_ref().is_some_and(|issued| view.revoked.contains(issued))
     }
 
-    /// Whether nodes get certificates, and are let in with them.
+    /// Returns the CA if nodes can get certificates and connect with them.
     pub fn is_ready(&self) -> Result<&'a Authority, Obstacle> {
         match self {
             Self::Witness(name, view) => serves(name, view),
@@ -83,8 +83,8 @@ impl<'a> Source<'a> {
                 Obstacle::stop(Blocker::SecretUnusable, why)
             }
             Self::Secret { name, view: None, .. } => {
-                let sentence = format!("nobody has looked into the Secret {name}");
-                Obstacle::stop(Blocker::SecretUnusable, sentence)
+                let message = format!("the Secret {name} has not been read yet");
+                Obstacle::stop(Blocker::SecretUnusable, message)
             }
         }
     }
@@ -96,20 +96,22 @@ fn may_vote<'a>(
     observed: &'a ObservedCluster,
 ) -> Result<&'a WitnessView, Obstacle> {
     let Some(view) = &observed.witness else {
-        let sentence = format!("there is no PveHost {witness}, which the spec names as witness");
-        return Obstacle::stop(Blocker::HostMissing, sentence);
+        let message = format!("there is no PveHost {witness}, which the spec names as witness");
+        return Obstacle::stop(Blocker::HostMissing, message);
     };
     if !view.is_witness {
-        let sentence =
-            format!("{witness} is to vote as QDevice, and its PveHost has not the role Witness");
-        return Obstacle::stop(Blocker::NotAWitness, sentence);
+        let message = format!(
+            "{witness} is named as witness, but its PveHost does not have the role Witness"
+        );
+        return Obstacle::stop(Blocker::NotAWitness, message);
     }
     if let Some(holder) = view.holder(&desired.name) {
-        let sentence = format!(
-            "{witness} votes for a cluster `{}` already, which is {holder}: QNetd tells clusters by their names",
+        let message = format!(
+            "{witness} already votes for a cluster `{}`, which is {holder}; QNetd needs unique \
+             cluster names",
             desired.name
         );
-        return Obstacle::stop(Blocker::DeviceNameTaken, sentence);
+        return Obstacle::stop(Blocker::DeviceNameTaken, message);
     }
     Ok(view)
 }
@@ -122,21 +124,24 @@ fn reached_at(
         (Some(stated), addresses) if addresses.contains(&stated) => Ok(stated),
         (Some(stated), _) => Obstacle::stop(
             Blocker::AddressNotOnHost,
-            format!("{witness} has no address {stated}, at which the nodes are to reach it"),
+            format!(
+                "the witness {witness} does not have the address {stated} from \
+                 `quorum.device.address`"
+            ),
         ),
         (None, [only]) => Ok(*only),
         (None, []) => Obstacle::stop(
             Blocker::AddressMissing,
-            format!("{witness} has told of no address at which the nodes could reach it"),
+            format!("the witness {witness} has reported no address that the nodes could reach"),
         ),
         (None, several) => {
             let several: Vec<_> = several.iter().map(IpAddr::to_string).collect();
-            let sentence = format!(
-                "{witness} has the addresses {}: name the one at which the nodes reach it in \
+            let message = format!(
+                "{witness} has the addresses {}; set the one that the nodes should use in \
                  `quorum.device.address`",
                 several.join(", ")
             );
-            Obstacle::stop(Blocker::AddressAmbiguous, sentence)
+            Obstacle::stop(Blocker::AddressAmbiguous, message)
         }
     }
 }
@@ -144,16 +149,16 @@ fn reached_at(
 fn serves<'a>(witness: &HostName, view: &'a WitnessView) -> Result<&'a Authority, Obstacle> {
     crate::plan::membership::check_readable(witness, view.unreadable.as_deref())?;
     if !view.connected {
-        let sentence = format!("the agent on {witness}, the witness, is not heard");
-        return Obstacle::stop(Blocker::HostNotConnected, sentence);
+        let message = format!("the agent on the witness {witness} is not connected");
+        return Obstacle::stop(Blocker::HostNotConnected, message);
     }
     if view.paused {
-        let sentence = format!("{witness}, the witness, is paused and issues no certificates");
-        return Obstacle::stop(Blocker::HostPaused, sentence);
+        let message = format!("the witness {witness} is paused and issues no certificates");
+        return Obstacle::stop(Blocker::HostPaused, message);
     }
     let authority = view.authority.as_ref().filter(|_| view.serves);
     authority.ok_or_else(|| {
-        let sentence = format!("QNetd does not run on {witness} yet");
-        Obstacle::new(Blocker::WitnessNotReady, sentence)
+        let message = format!("QNetd does not run on {witness} yet");
+        Obstacle::new(Blocker::WitnessNotReady, message)
     })
 }

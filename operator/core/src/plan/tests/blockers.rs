@@ -1,4 +1,4 @@
-//! Each reason to plan nothing: its variant, a sentence that names the host, and no plan.
+//! Tests that each blocker yields its variant, a message that names the host, and no plan.
 
 use super::world::{World, host, id, link, wanted_link};
 use crate::conf::{Cipher, Hash, TotemOptions};
@@ -15,7 +15,7 @@ fn blocks(world: &World, blocker: Blocker, named: &str) {
     assert_eq!(planned.plan, None);
 }
 
-/// A cluster of n1 and n2 that n3 shall join.
+/// A cluster of n1 and n2 that n3 is to join.
 fn joining() -> World {
     let mut world = World::new(3);
     world.install(&[(1, 1), (2, 1)], &[0]);
@@ -33,12 +33,12 @@ fn table(start: fn() -> World, cases: &[(Blocker, &str, Spoil)]) {
     }
 }
 
-fn spoil_text(world: &mut World, from: &str, to: &str) {
+fn replace_in_config(world: &mut World, from: &str, to: &str) {
     world.rewrite(|text| text.replace(from, to));
 }
 
 #[test]
-fn an_unsound_view_blocks_everything() {
+fn an_inconsistent_cluster_blocks_everything() {
     table(
         || World::running(3, &[0]),
         &[
@@ -56,10 +56,10 @@ fn an_unsound_view_blocks_everything() {
             }),
             (Blocker::HostClaimed, "n2", |w| w.host(2).claim = Claim::Other("test".to_owned())),
             (Blocker::HostIsWitness, "n2", |w| w.host(2).witness = true),
-            (Blocker::NameMismatch, "give a member that was renamed its name back", |w| {
+            (Blocker::NameMismatch, "restore the name of a renamed member", |w| {
                 w.host(2).hostname = "x2".to_owned();
             }),
-            (Blocker::NameMismatch, "n2 calls itself `x2`", |w| {
+            (Blocker::NameMismatch, "n2 has the host name `x2`", |w| {
                 w.host(2).hostname = "x2".to_owned();
             }),
             (Blocker::HostsDisagree, "n2", |w| w.host(2).disk_file = None),
@@ -83,7 +83,7 @@ fn an_unsound_view_blocks_everything() {
                 w.desired.nodes.pop();
                 w.host(3).claim = Claim::Free;
             }),
-            (Blocker::NobodyStays, "nobody would be left", |w| {
+            (Blocker::NobodyStays, "keeps none of the current members", |w| {
                 w.desired.nodes.drain(..2);
                 w.desired.nodes[0].name = "n4".parse().unwrap();
                 w.desired.nodes[0].host = host(4);
@@ -105,7 +105,7 @@ fn two_hosts_with_different_files_block() {
 }
 
 #[test]
-fn a_text_that_nobody_reported_is_waited_for() {
+fn waits_until_the_config_is_reported() {
     let mut world = World::running(2, &[0]);
     for view in world.observed.hosts.values_mut() {
         view.pmxcfs_file.as_mut().unwrap().text = None;
@@ -115,9 +115,9 @@ fn a_text_that_nobody_reported_is_waited_for() {
 }
 
 #[test]
-fn a_text_that_is_not_understood_blocks() {
+fn an_invalid_config_blocks() {
     let mut world = World::running(2, &[0]);
-    spoil_text(&mut world, "config_version: 7", "config_version: 7a");
+    replace_in_config(&mut world, "config_version: 7", "config_version: 7a");
     blocks(&world, Blocker::ConfigNotUnderstood, "n1");
 }
 
@@ -158,10 +158,10 @@ fn a_joiner_that_is_not_ready_blocks() {
                 w.host(1).fitness.pmxcfs_version = Some("7.3".to_owned());
                 w.host(3).fitness.pmxcfs_version = Some("9.0.6".to_owned());
             }),
-            (Blocker::SshMissing, "nothing takes connections on port 22 of n3", |w| {
+            (Blocker::SshMissing, "nothing listens on port 22 of n3", |w| {
                 w.host(3).fitness.lacks_ssh = true;
             }),
-            (Blocker::HaNotIdle, "high availability runs its watchdog on n3", |w| {
+            (Blocker::HaNotIdle, "n3 cannot join while its HA watchdog is active", |w| {
                 w.host(3).ha = HaState::Active;
             }),
             (Blocker::ClocksDiffer, "the clocks of n3 and n1 differ by more than 5 s", |w| {
@@ -187,22 +187,22 @@ fn a_joiner_that_is_not_ready_blocks() {
 }
 
 #[test]
-fn all_that_stands_in_a_joiners_way_is_said_at_once() {
+fn all_join_problems_are_reported_at_once() {
     let spoil = |world: &mut World| {
         let joiner = world.host(3);
         joiner.guests.insert(100);
         joiner.fitness.name_addresses = Some(["127.0.1.1".parse().unwrap()].into());
         joiner.addresses.clear();
     };
-    let said = "n3 cannot join while it has guests: 100; the name n3 resolves only to 127.0.1.1 on n3, and \
-                pmxcfs does not start so: give it an address of the host in /etc/hosts there; n3 has no address \
-                in 10.0.0.0/24, the network of link 0";
-    table(joining, &[(Blocker::GuestsOnJoiner, said, spoil)]);
-    table(|| World::new(3), &[(Blocker::GuestsOnJoiner, said, spoil)]);
+    let output = "n3 cannot join while it has guests: 100; the name n3 resolves only to 127.0.1.1 \
+                  on n3, so pmxcfs cannot start; map it to an address of the host in /etc/hosts \
+                  there; n3 has no address in 10.0.0.0/24, the network of link 0";
+    table(joining, &[(Blocker::GuestsOnJoiner, output, spoil)]);
+    table(|| World::new(3), &[(Blocker::GuestsOnJoiner, output, spoil)]);
 }
 
 #[test]
-fn a_listed_node_that_cannot_be_started_blocks_and_so_do_two_of_them() {
+fn a_listed_node_that_cannot_start_or_a_second_unstarted_node_blocks() {
     table(
         || World::running(5, &[0]).unstarted(5),
         &[
@@ -238,7 +238,7 @@ fn a_joiner_of_another_cluster_blocks() {
 #[test]
 fn quorum_options_block_a_join_but_not_a_link() {
     let mut world = joining();
-    spoil_text(&mut world, "corosync_votequorum\n", "corosync_votequorum\n  two_node: 1\n");
+    replace_in_config(&mut world, "corosync_votequorum\n", "corosync_votequorum\n  two_node: 1\n");
     blocks(&world, Blocker::QuorumOptionsNotSupported, "two_node");
     world.desired.links.push(wanted_link(1, None));
     blocks(&world, Blocker::QuorumOptionsNotSupported, "two_node");
@@ -293,7 +293,7 @@ fn links_that_cannot_be_changed_safely_block() {
 }
 
 #[test]
-fn a_link_that_nothing_could_stand_in_for_does_not_move() {
+fn a_link_without_a_fallback_does_not_move() {
     let moving = || {
         let mut world = World::running(3, &[0, 1, 2, 3, 4, 5, 6, 7]);
         world.desired.links[3].network = Some("10.1.3.0/24".parse().unwrap());
@@ -309,7 +309,7 @@ fn a_link_that_nothing_could_stand_in_for_does_not_move() {
 }
 
 #[test]
-fn nothing_is_formed_while_a_host_is_unknown_or_unfit() {
+fn a_missing_or_unsuitable_host_blocks_creation() {
     table(
         || World::new(3),
         &[
@@ -324,7 +324,9 @@ fn nothing_is_formed_while_a_host_is_unknown_or_unfit() {
                 w.host(1).fitness.name_addresses = Some([].into());
             }),
             (Blocker::SshMissing, "port 22 of n1", |w| w.host(1).fitness.lacks_ssh = true),
-            (Blocker::HaNotIdle, "watchdog on n1", |w| w.host(1).ha = HaState::Active),
+            (Blocker::HaNotIdle, "n1 cannot join while its HA watchdog is active", |w| {
+                w.host(1).ha = HaState::Active
+            }),
             (Blocker::ClocksDiffer, "n3 and n1", |w| {
                 w.host(1).fitness.clock_ahead_secs = Some(6);
                 w.host(3).fitness.clock_ahead_secs = Some(0);
@@ -337,8 +339,8 @@ fn nothing_is_formed_while_a_host_is_unknown_or_unfit() {
     );
 }
 
-/// A cluster of three whose authkey is to be exchanged.
-fn exchanging() -> World {
+/// A cluster of three with a pending authkey rotation.
+fn rotating() -> World {
     let mut world = World::running(3, &[0]);
     world.desired.key_generation = 1;
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
@@ -346,20 +348,20 @@ fn exchanging() -> World {
 }
 
 #[test]
-fn an_authkey_is_exchanged_only_where_it_is_known_and_can_be_handed_over() {
+fn a_rotation_needs_known_authkeys_and_public_keys() {
     table(
-        exchanging,
+        rotating,
         &[
             (Blocker::AuthkeyUnknown, "n2", |w| w.host(2).authkey = None),
             (Blocker::SealingKeyMissing, "n2", |w| w.host(2).sealing_key = None),
             (Blocker::AuthkeyElsewhere, "keyfile", |w| {
-                spoil_text(w, "  version: 2\n", "  version: 2\n  keyfile: /etc/other\n");
+                replace_in_config(w, "  version: 2\n", "  version: 2\n  keyfile: /etc/other\n");
             }),
             (Blocker::HostNotConnected, "n2", |w| w.host(2).connected = false),
             (Blocker::HostPaused, "n2", |w| w.host(2).paused = true),
         ],
     );
-    let mut maker = exchanging();
+    let mut maker = rotating();
     maker.host(1).sealing_key = None;
     assert_eq!(plan(&maker.desired, &maker.observed).report.state, State::Proposing);
 }
@@ -370,22 +372,23 @@ fn members_with_different_authkeys_are_not_reloaded() {
         world.host(3).authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"other");
     };
     let cases: &[(Blocker, &str, Spoil)] =
-        &[(Blocker::AuthkeysDiffer, "n3 has another authkey than n1", differ)];
+        &[(Blocker::AuthkeysDiffer, "n3 and n1 have different authkeys", differ)];
     table(|| World::running(3, &[0]), cases);
-    table(exchanging, cases);
-    // What no daemon reads hurts nobody, until it is to be read.
+    table(rotating, cases);
+    // An unused key does no harm until encryption is enabled.
     let mut world = World::running(3, &[0]);
     differ(&mut world);
-    spoil_text(&mut world, "  secauth: on\n", "");
+    replace_in_config(&mut world, "  secauth: on\n", "");
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
     let (cipher, hash) = (Some(Cipher::Aes256), Some(Hash::Sha256));
     world.desired.totem = TotemOptions { cipher, hash, ..TotemOptions::default() };
     blocks(&world, Blocker::AuthkeysDiffer, "n3");
 }
 
-/// The outage: somebody mends the file of a host whose corosync is down for another reason.
+/// Otherwise the administrator would repair the file of a host whose corosync is down for another
+/// reason.
 #[test]
-fn a_member_that_tells_why_its_corosync_does_not_run_is_quoted_before_its_old_files_are() {
+fn the_exit_reason_of_corosync_is_reported_before_outdated_files() {
     let mut world = World::running(3, &[0]);
     spoil_disk_of(&mut world, 2);
     blocks(&world, Blocker::HostsDisagree, "n2");
@@ -401,7 +404,7 @@ fn spoil_disk_of(world: &mut World, number: u32) {
 }
 
 #[test]
-fn members_with_different_corosyncs_read_no_text_again_until_all_are_upgraded() {
+fn mixed_corosync_versions_block_reloads() {
     let version = |w: &mut World, number, version: &str| {
         w.host(number).fitness.corosync_version = Some(version.to_owned());
     };
@@ -418,7 +421,7 @@ fn members_with_different_corosyncs_read_no_text_again_until_all_are_upgraded() 
     );
     version(&mut world, 3, "3.1.7-2");
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
-    // Quorum that is lost does not wait for an upgrade.
+    // Quorum recovery does not wait for an upgrade.
     let mut lost = World::running(5, &[0]).without(&[3, 4, 5]);
     version(&mut lost, 1, "3.1.7-1");
     version(&mut lost, 2, "3.1.9-1");
@@ -426,7 +429,7 @@ fn members_with_different_corosyncs_read_no_text_again_until_all_are_upgraded() 
 }
 
 #[test]
-fn members_that_would_not_be_let_in_today_are_told_of_and_stop_nothing() {
+fn members_that_fail_the_join_requirements_only_cause_warnings() {
     let mut world = World::running(3, &[0]);
     world.host(2).fitness.name_addresses = Some(["127.0.1.1".parse().unwrap()].into());
     world.host(1).fitness.lacks_ssh = true;
@@ -437,10 +440,10 @@ fn members_that_would_not_be_let_in_today_are_told_of_and_stop_nothing() {
     world.host(2).fitness.stray_names = vec![StrayName { name, here, own }];
     let report = plan(&world.desired, &world.observed).report;
     assert_eq!(report.state, State::Settled);
-    let said = report.waiting_for.join("; ");
-    assert!(said.contains("nothing takes connections on port 22 of n1"), "{said}");
-    assert!(said.contains("the name n2 resolves only to 127.0.1.1"), "{said}");
-    assert!(said.contains("the clocks of n3 and n1 differ by more than 5 s"), "{said}");
-    let stray = "the name n1 leads to 10.0.0.9 on n2, and n1 itself has 10.0.0.1 for it";
-    assert!(said.contains(stray), "{said}");
+    let output = report.waiting_for.join("; ");
+    assert!(output.contains("nothing listens on port 22 of n1"), "{output}");
+    assert!(output.contains("the name n2 resolves only to 127.0.1.1"), "{output}");
+    assert!(output.contains("the clocks of n3 and n1 differ by more than 5 s"), "{output}");
+    let mismatch = "the name n1 resolves to 10.0.0.9 on n2, but to 10.0.0.1 on n1 itself";
+    assert!(output.contains(mismatch), "{output}");
 }

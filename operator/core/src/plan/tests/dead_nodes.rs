@@ -1,4 +1,4 @@
-//! Machines that a person has declared dead leave without their own doing.
+//! Removal of nodes that an administrator has declared dead.
 
 use super::goldens::{round, settles};
 use super::world::{World, host, id};
@@ -8,7 +8,7 @@ use crate::ha::HaState;
 use crate::observed::Absence;
 use crate::plan::{Blocker, State, plan};
 
-/// n4 of four, declared dead by a person, and silent.
+/// n4 of four is declared dead and unreachable.
 pub(super) fn dead() -> World {
     let mut world = World::running(4, &[0]);
     world.host(4).absence = Some(Absence { is_dead: true, because: "PDU port 7 off".to_owned() });
@@ -21,36 +21,39 @@ pub(super) fn dead() -> World {
 }
 
 #[test]
-fn one_that_is_dead_is_taken_off_the_list_and_the_others_take_another_key() {
+fn removes_a_dead_node_and_rotates_the_authkey() {
     let mut world = dead();
-    let said = round(&mut world);
-    assert!(said.contains("Take n4, node 4, off the list"), "{said}");
-    assert!(!said.contains("Stop corosync") && !said.contains("n4 puts away"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Remove n4 (node 4) from the nodelist"), "{output}");
+    assert!(
+        !output.contains("Stop corosync") && !output.contains("Archive the cluster files on n4"),
+        "{output}"
+    );
     assert_eq!(world.text().nodes.len(), 3);
     let gone = world.host(1).tombstones.first().cloned().unwrap();
     assert_eq!((gone.node_id, gone.keeps_key), (id(4), Some(0)));
     world.observed.hosts.values_mut().for_each(|view| view.link_faults.clear());
-    let said = round(&mut world);
-    assert!(said.contains("exchange the authkey, generation 1"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Rotate the authkey to generation 1"), "{output}");
     settles(&world);
     world.desired.key_generation = 1;
     settles(&world);
 }
 
-/// Both are missing, and the machine that was installed anew cannot start before the dead one is off the list.
+/// Both votes are missing, and the reinstalled node cannot start before n4 is removed.
 #[test]
-fn one_that_was_installed_anew_starts_after_the_dead_have_gone() {
+fn a_reinstalled_node_starts_after_dead_nodes_are_removed() {
     let mut world = World::running(5, &[0]).without(&[4]).unstarted(5);
-    let said = round(&mut world);
-    assert!(said.contains("Take n4, node 4, off the list"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Remove n4 (node 4) from the nodelist"), "{output}");
     world.observed.hosts.values_mut().for_each(|view| view.link_faults.clear());
-    let said = round(&mut world);
-    assert!(said.contains("Start corosync and pmxcfs on n5"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Start corosync and pmxcfs on n5"), "{output}");
 }
 
-/// Its old disk has the guests as they were when it died. The cluster's files no longer have them there.
+/// Its old disk still lists the guests that it had. The cluster has moved them since.
 #[test]
-fn one_that_was_dead_and_is_back_puts_away_what_it_has_also_where_that_names_guests() {
+fn a_dead_node_that_returns_archives_its_files_despite_old_guests() {
     let mut world = dead();
     round(&mut world);
     world.observed.hosts.values_mut().for_each(|view| view.link_faults.clear());
@@ -60,40 +63,41 @@ fn one_that_was_dead_and_is_back_puts_away_what_it_has_also_where_that_names_gue
     (back.running_version, back.ring) = (None, None);
     back.members.clear();
     back.guests = [100].into();
-    let said = round(&mut world);
-    assert!(said.contains("n4 puts away what it has of the cluster"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Archive the cluster files on n4"), "{output}");
 }
 
 #[test]
-fn a_removal_of_the_dead_waits_for_approval_as_every_removal_does() {
+fn the_removal_of_a_dead_node_has_the_risk_of_a_node_restart() {
     let world = dead();
     assert_eq!(plan(&world.desired, &world.observed).plan.unwrap().risk(), Risk::NodeRestart);
 }
 
 #[test]
-fn one_that_is_declared_dead_and_lives_is_not_removed() {
+fn a_reachable_node_is_not_removed_as_dead() {
     type Spoil = fn(&mut World);
     let spoils: [(Spoil, &str); 3] = [
-        (|world| world.host(4).connected = true, "its agent is heard"),
+        (|world| world.host(4).connected = true, "its agent is connected"),
         (|world| world.host(2).members.extend([id(4)]), "n2 has it in the membership"),
         (|world| world.host(3).link_faults.clear(), "link 0 from n3 to it is connected"),
     ];
-    for (spoil, seen) in spoils {
+    for (spoil, evidence) in spoils {
         let mut world = dead();
         let before = plan(&world.desired, &world.observed).plan.unwrap();
         spoil(&mut world);
         let planned = plan(&world.desired, &world.observed);
         assert_eq!(planned.report.state, State::Blocked(Blocker::DeadIsSeen));
-        let sentence = planned.report.sentence;
-        assert!(sentence.contains(seen) && sentence.contains("(PDU port 7 off)"), "{sentence}");
+        let message = planned.report.sentence;
+        assert!(message.contains(evidence) && message.contains("(PDU port 7 off)"), "{message}");
         let verdict = guard(before, &world.desired, &world.observed).unwrap_err();
-        let sound = matches!(verdict, Refusal::DeadIsSeen { .. } | Refusal::ViewNotSound { .. });
-        assert!(sound, "{verdict:?}");
+        let is_expected =
+            matches!(verdict, Refusal::DeadIsSeen { .. } | Refusal::ViewNotSound { .. });
+        assert!(is_expected, "{verdict:?}");
     }
 }
 
 #[test]
-fn the_watchdog_of_a_dead_machine_resets_nobody() {
+fn the_watchdog_of_a_dead_node_is_ignored() {
     let mut world = dead();
     world.host(4).ha = HaState::Active;
     super::goldens::proven(&world);
@@ -103,7 +107,7 @@ fn the_watchdog_of_a_dead_machine_resets_nobody() {
 }
 
 #[test]
-fn the_dead_are_not_removed_from_those_who_have_no_quorum_without_them() {
+fn a_dead_node_is_not_removed_without_quorum() {
     let mut world = dead();
     for number in 1..4 {
         world.host(number).quorate = false;
@@ -113,25 +117,28 @@ fn the_dead_are_not_removed_from_those_who_have_no_quorum_without_them() {
 }
 
 #[test]
-fn the_guests_of_the_dead_hold_them() {
+fn guests_block_the_removal_of_a_dead_node() {
     let mut world = dead();
     let before = plan(&world.desired, &world.observed).plan.unwrap();
     world.host(4).guests = [100].into();
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
-    let sentence = planned.report.sentence;
-    assert!(sentence.contains("move the files of its guests from /etc/pve/nodes/n4"), "{sentence}");
+    let message = planned.report.sentence;
+    assert!(message.contains("move the files of its guests from /etc/pve/nodes/n4"), "{message}");
     let verdict = guard(before, &world.desired, &world.observed);
     assert_eq!(verdict, Err(Refusal::LeavesReferenced { stage: 1, host: host(4) }));
 }
 
-/// The outage: two machines of five burn down, and the three others can never be rid of them.
+/// Otherwise three survivors of five could never remove the two lost machines.
 #[test]
-fn of_several_dead_one_goes_after_the_other_where_the_rest_has_quorum() {
+fn a_quorate_cluster_removes_dead_nodes_one_by_one() {
     let mut world = World::running(5, &[0]).without(&[4, 5]);
     for (dead, left) in [(4, 4), (5, 3)] {
-        let said = round(&mut world);
-        assert!(said.contains(&format!("Take n{dead}, node {dead}, off the list")), "{said}");
+        let output = round(&mut world);
+        assert!(
+            output.contains(&format!("Remove n{dead} (node {dead}) from the nodelist")),
+            "{output}"
+        );
         assert_eq!(world.text().nodes.len(), left);
     }
     let mut world = World::running(5, &[0]).without(&[4, 5]);
@@ -154,6 +161,6 @@ fn the_clock_and_release_of_a_removed_dead_node_do_not_block_a_join() {
     }
     world.host(4).fitness.clock_ahead_secs = Some(-8);
     world.host(4).fitness.corosync_version = Some("2.4.4".to_owned());
-    let said = round(&mut world);
-    assert!(said.contains("Start corosync and pmxcfs on n5"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Start corosync and pmxcfs on n5"), "{output}");
 }

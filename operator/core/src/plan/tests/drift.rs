@@ -1,4 +1,4 @@
-//! What is planned about what somebody changed beside the operator.
+//! Plans for out-of-band edits.
 
 use super::goldens::proven;
 use super::world::{World, host};
@@ -16,7 +16,7 @@ fn drift(key: &str, values: [&str; 3]) -> HostDrift {
     HostDrift { key: key.to_owned(), pmxcfs, disk, running }
 }
 
-/// Three nodes; somebody edited the disk of this one.
+/// Three nodes, with a manual edit on the disk of this one.
 fn edited_disk(number: u32) -> World {
     let mut world = World::running(3, &[0]);
     edit_disk(&mut world, number);
@@ -38,7 +38,7 @@ fn edited_daemon(number: u32) -> World {
     world
 }
 
-/// Stage by stage: who does what.
+/// The actions of each stage, with their hosts.
 fn acts(plan: &Plan<Proposed>) -> Vec<Vec<(String, Action)>> {
     let stage = |stage: &crate::change::Stage| {
         assert_eq!(stage.course, Course::Local);
@@ -49,7 +49,7 @@ fn acts(plan: &Plan<Proposed>) -> Vec<Vec<(String, Action)>> {
 }
 
 #[test]
-fn a_disk_that_somebody_edited_is_put_back_on_that_host_alone() {
+fn restores_an_edited_disk_on_that_host_only() {
     let plan = proven(&edited_disk(3));
     assert_eq!(acts(&plan), [vec![("n3".to_owned(), Action::RefreshStaleConfig {})]]);
     let parent = plan.parent.unwrap();
@@ -57,22 +57,22 @@ fn a_disk_that_somebody_edited_is_put_back_on_that_host_alone() {
 }
 
 #[test]
-fn a_daemon_that_runs_something_else_reads_its_file_again() {
+fn reloads_a_daemon_that_has_drifted() {
     let plan = proven(&edited_daemon(2));
     assert_eq!(acts(&plan), [vec![("n2".to_owned(), Action::Reload {})]]);
 }
 
 /// A reload makes every member read its own disk, also one that is still wrong.
 #[test]
-fn every_disk_is_right_before_any_daemon_reads_it() {
+fn restores_all_disks_before_any_reload() {
     let mut world = edited_disk(3);
     world.host(3).running_version = Some(ConfigVersion(900));
     world.host(2).drift = edited_daemon(2).host(2).drift.clone();
     let plan = proven(&world);
     let reload = |host: &str| (host.to_owned(), Action::Reload {});
-    let wanted =
+    let expected =
         [vec![("n3".to_owned(), Action::RefreshStaleConfig {})], vec![reload("n2"), reload("n3")]];
-    assert_eq!(acts(&plan), wanted);
+    assert_eq!(acts(&plan), expected);
 
     let spoiled = |spoil: fn(&mut Vec<crate::change::Stage>)| {
         let mut plan = plan.clone();
@@ -92,7 +92,7 @@ fn every_disk_is_right_before_any_daemon_reads_it() {
 }
 
 #[test]
-fn a_host_that_has_only_just_changed_is_waited_for() {
+fn waits_for_a_host_that_has_only_just_changed() {
     let mut world = edited_disk(3);
     world.host(3).drift.clear();
     let planned = plan(&world.desired, &world.observed);
@@ -100,7 +100,7 @@ fn a_host_that_has_only_just_changed_is_waited_for() {
 }
 
 #[test]
-fn a_text_in_etc_pve_that_no_member_runs_is_put_on_no_disk() {
+fn does_not_restore_a_config_that_no_member_runs() {
     let mut world = World::running(3, &[0]);
     for number in 1..=3 {
         edit_disk(&mut world, number);
@@ -119,7 +119,7 @@ fn managed() -> World {
 }
 
 #[test]
-fn a_managed_key_edited_through_etc_pve_is_put_back_by_an_ordinary_change() {
+fn reverts_a_managed_key_that_was_edited_in_etc_pve() {
     let mut world = managed();
     world.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
     let plan = plan(&world.desired, &world.observed).plan.unwrap();
@@ -128,14 +128,14 @@ fn a_managed_key_edited_through_etc_pve_is_put_back_by_an_ordinary_change() {
 }
 
 #[test]
-fn an_unmanaged_key_edited_through_etc_pve_stays_and_asks_for_nothing() {
+fn keeps_an_unmanaged_key_that_was_edited_in_etc_pve() {
     let mut world = managed();
     world.rewrite(|text| text.replace("debug: off", "debug: on"));
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
 }
 
 #[test]
-fn with_report_nothing_is_begun_that_only_puts_back() {
+fn report_mode_does_not_revert_drift() {
     let mut edited = managed();
     edited.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
     for mut world in [edited, edited_disk(3), edited_daemon(3)] {
@@ -146,9 +146,9 @@ fn with_report_nothing_is_begun_that_only_puts_back() {
     }
 }
 
-/// Nothing was ever changed from here, so that no change tells how the file was left.
+/// The operator has made no change yet, so no change records the last applied file.
 #[test]
-fn with_report_a_cluster_that_was_only_adopted_keeps_what_a_person_edits() {
+fn report_mode_keeps_manual_edits_in_an_adopted_cluster() {
     let mut world = managed();
     world.observed.left = None;
     world.desired.rollout.drift = Drift::Report;
@@ -157,13 +157,13 @@ fn with_report_a_cluster_that_was_only_adopted_keeps_what_a_person_edits() {
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
     world.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Reported);
-    // Another spec asks for it, and is obeyed.
+    // A new generation of the spec is applied.
     world.desired.generation = 2;
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
 }
 
 #[test]
-fn with_report_a_spec_that_asks_for_a_change_still_gets_it() {
+fn report_mode_still_applies_a_spec_change() {
     let mut world = managed();
     world.desired.rollout.drift = Drift::Report;
     world.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
@@ -171,9 +171,9 @@ fn with_report_a_spec_that_asks_for_a_change_still_gets_it() {
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
 }
 
-/// A person looks for something: what the spec says nothing of is shown, not reloaded away under them.
+/// An administrator may be debugging. An unmanaged logging key is reported but not reverted.
 #[test]
-fn a_daemon_that_was_made_to_tell_more_is_put_back_only_where_the_spec_speaks_of_it() {
+fn reverts_runtime_debug_logging_only_if_the_spec_manages_it() {
     let mut world = World::running(3, &[0]);
     world.host(2).drift = vec![drift("logging.debug", ["off", "off", "on"])];
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);

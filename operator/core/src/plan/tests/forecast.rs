@@ -13,7 +13,7 @@ fn replacing() -> World {
     let mut world = World::new(4);
     world.install(&[(1, 1), (2, 1), (3, 1)], &[0]);
     world.desired.nodes.remove(2);
-    assert!(proven(&world).summary.starts_with("n3 leaves"));
+    assert!(proven(&world).summary.starts_with("Remove n3 "));
     world
 }
 
@@ -35,8 +35,8 @@ fn forecast_comes_true(mut world: World) -> usize {
 fn a_mistyped_node_name_removes_no_member() {
     let mut world = World::running(3, &[0]);
     (world.node(3).name, world.node(3).host) = ("m3".parse().unwrap(), "m3".parse().unwrap());
-    let sentence = blocks(&world, Blocker::HostMissing);
-    assert!(sentence.contains("no PveHost m3") && sentence.contains("n3 leaves"), "{sentence}");
+    let message = blocks(&world, Blocker::HostMissing);
+    assert!(message.contains("no PveHost m3") && message.contains("Remove n3 "), "{message}");
     world.host(3).stop();
     let mut stopped = world.clone().without(&[3]);
     (stopped.host(3).connected, stopped.host(3).absence) = (true, None);
@@ -83,12 +83,12 @@ fn a_working_qdevice_is_not_removed_for_a_spec_that_cannot_have_one() {
 }
 
 #[test]
-fn a_temporary_obstacle_does_not_hold_back_a_change_that_removes_nothing() {
+fn a_temporary_obstacle_does_not_block_a_change_that_removes_nothing() {
     let mut world = World::new(4);
     world.install(&[(1, 1), (2, 1), (3, 1)], &[0]);
     world.desired.links.push(wanted_link(1, None));
     world.host(4).connected = false;
-    assert!(proven(&world).summary.contains("add link 1"));
+    assert!(proven(&world).summary.contains("Add link 1"));
     world.observed.hosts.remove(&host(4));
     blocks(&world, Blocker::HostMissing);
 }
@@ -101,7 +101,7 @@ fn repairs_go_ahead_although_the_spec_cannot_be_reached() {
         world.observed.hosts.remove(&host(5));
         let mut world = world.without(dead);
         assert!(round(&mut world).contains(repair));
-        assert!(round(&mut world).contains("exchange the authkey"));
+        assert!(round(&mut world).contains("Rotate the authkey"));
         blocks(&world, Blocker::HostMissing);
     }
 }

@@ -1,4 +1,4 @@
-//! Whole plans, reviewed as text.
+//! Snapshots of whole plans, and helpers for the other planner tests.
 
 use std::fmt::Write as _;
 
@@ -12,7 +12,7 @@ use crate::guard::guard;
 use crate::link_quality::Limits;
 use crate::plan::{Blocker, State, plan};
 
-/// Everything of a plan that somebody may want to review.
+/// Formats a plan for review.
 fn shown<S>(plan: &Plan<S>) -> String {
     let mut out = format!("{}\nparent: {:?}\n", plan.summary, plan.parent.map(|p| p.version.0));
     for (number, stage) in (1..).zip(&plan.stages) {
@@ -33,7 +33,7 @@ fn shown<S>(plan: &Plan<S>) -> String {
     out
 }
 
-/// The sentence of what keeps anything from being planned.
+/// Asserts that this blocker stops planning, and returns its message.
 #[track_caller]
 pub(super) fn blocks(world: &World, blocker: Blocker) -> String {
     let report = plan(&world.desired, &world.observed).report;
@@ -41,7 +41,7 @@ pub(super) fn blocks(world: &World, blocker: Blocker) -> String {
     report.sentence
 }
 
-/// What is planned, and proven.
+/// Returns the next plan, and asserts that the guards accept it.
 pub(super) fn proven(world: &World) -> Plan<Proposed> {
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Proposing, "{}", planned.report.sentence);
@@ -50,7 +50,7 @@ pub(super) fn proven(world: &World) -> Plan<Proposed> {
     plan
 }
 
-/// Plans, proves and carries out; returns what was planned, with the report.
+/// Plans, checks and applies the next change. Returns the report and the plan as text.
 pub(super) fn round(world: &mut World) -> String {
     let planned = plan(&world.desired, &world.observed);
     let report = &planned.report;
@@ -86,7 +86,7 @@ fn three_nodes_form_and_join_one_by_one() {
 }
 
 #[test]
-fn an_adopted_first_node_with_one_vote_is_lent_one() {
+fn an_adopted_single_node_gets_a_temporary_vote() {
     let mut world = World::new(2);
     world.install(&[(1, 1)], &[0]);
     insta::assert_snapshot!(round(&mut world));
@@ -94,7 +94,7 @@ fn an_adopted_first_node_with_one_vote_is_lent_one() {
 }
 
 #[test]
-fn the_authkey_is_laid_beside_the_old_one_and_then_taken_by_all_together() {
+fn the_authkey_is_staged_and_then_switched_on_all_nodes() {
     let mut world = World::running(3, &[0, 1]);
     world.desired.key_generation = 1;
     insta::assert_snapshot!(round(&mut world));
@@ -102,7 +102,7 @@ fn the_authkey_is_laid_beside_the_old_one_and_then_taken_by_all_together() {
 }
 
 #[test]
-fn an_exchange_has_the_time_that_its_proof_takes() {
+fn the_rotation_timeout_covers_its_probe() {
     let mut world = World::running(3, &[0]);
     world.desired.key_generation = 1;
     world.desired.rollout.confirm_timeout_secs = 5;
@@ -113,7 +113,7 @@ fn an_exchange_has_the_time_that_its_proof_takes() {
 }
 
 #[test]
-fn a_lower_generation_than_the_one_in_force_asks_for_nothing() {
+fn an_older_key_generation_changes_nothing() {
     let mut world = World::running(3, &[0]);
     world.host(2).authkey.as_mut().unwrap().generation = 4;
     for wanted in [0, 3, 4] {
@@ -123,7 +123,7 @@ fn a_lower_generation_than_the_one_in_force_asks_for_nothing() {
 }
 
 #[test]
-fn a_host_that_is_alone_makes_its_key_anew() {
+fn a_single_node_rotates_its_key() {
     let mut world = World::running(1, &[0]);
     world.desired.key_generation = 1;
     round(&mut world);
@@ -131,14 +131,14 @@ fn a_host_that_is_alone_makes_its_key_anew() {
 }
 
 #[test]
-fn a_node_that_is_listed_and_was_never_started_is_started() {
+fn resumes_the_join_of_a_listed_node() {
     let mut world = World::running(3, &[0, 1]).unstarted(3);
     insta::assert_snapshot!(round(&mut world));
     settles(&world);
 }
 
 #[test]
-fn who_is_started_takes_the_key_in_force_and_the_next_exchange_comes_after_it() {
+fn a_resumed_join_receives_the_current_key_before_a_rotation() {
     let mut world = World::running(3, &[0]).unstarted(3);
     world.host(2).authkey.as_mut().unwrap().generation = 4;
     world.desired.key_generation = 5;
@@ -150,7 +150,7 @@ fn who_is_started_takes_the_key_in_force_and_the_next_exchange_comes_after_it() 
 }
 
 #[test]
-fn the_vote_that_a_broken_join_had_lent_is_taken_back() {
+fn a_resumed_join_removes_the_temporary_vote() {
     let mut world = World::new(2);
     world.install(&[(1, 2), (2, 1)], &[0]);
     let mut world = world.unstarted(2);
@@ -158,9 +158,9 @@ fn the_vote_that_a_broken_join_had_lent_is_taken_back() {
     settles(&world);
 }
 
-/// The outage: with 2, 1 and 1 votes the second and the third node lose quorum with the first one.
+/// With 2, 1 and 1 votes, a failure of the first node would cost the other two their quorum.
 #[test]
-fn what_an_interrupted_change_had_lent_is_taken_back_when_nothing_else_is_to_be_done() {
+fn leftover_temporary_votes_are_removed_after_all_other_changes() {
     let mut world = World::new(3);
     world.install(&[(1, 2), (2, 1), (3, 1)], &[0]);
     settles(&world);
@@ -169,10 +169,10 @@ fn what_an_interrupted_change_had_lent_is_taken_back_when_nothing_else_is_to_be_
     settles(&world);
     world.desired.nodes[0].votes = None;
     world.desired.links.push(wanted_link(1, None));
-    let said = round(&mut world);
-    assert!(!said.contains("Take a vote"), "{said}");
-    let said = round(&mut world);
-    assert!(said.contains("Take a vote from n1: 1"), "{said}");
+    let output = round(&mut world);
+    assert!(!output.contains("Remove a vote"), "{output}");
+    let output = round(&mut world);
+    assert!(output.contains("Remove a vote from n1 (2 -> 1)"), "{output}");
     world.observed.lent.clear();
     settles(&world);
 }
@@ -194,7 +194,7 @@ fn priorities_change_in_one_stage() {
 }
 
 #[test]
-fn a_link_is_removed_while_the_other_carries() {
+fn a_link_is_removed_while_another_is_connected() {
     let mut world = World::running(3, &[0, 1]);
     world.desired.links.pop();
     insta::assert_snapshot!(round(&mut world));
@@ -218,38 +218,39 @@ fn a_link_moves_to_another_network_and_keeps_its_number() {
     settles(&world);
 }
 
-/// The helper goes where the link will, and is the one that is measured.
+/// The temporary link uses the new network, so it is the one that is measured.
 #[test]
-fn the_limits_of_a_link_that_moves_hold_for_its_helper() {
+fn the_limits_of_a_moving_link_apply_to_the_temporary_link() {
     let mut world = World::running(3, &[0, 1]);
     let limits = Limits { round_trip_millis: 20, loss_percent: 2 };
     moved(&mut world.desired.links[1]);
     world.desired.links[1].limits = Some(limits);
     let planned = plan(&world.desired, &world.observed).plan.unwrap();
-    let helper = planned.stages[0].limits.clone();
-    assert_eq!(helper, [(link(1), limits), (link(2), limits)].into());
+    let temporary = planned.stages[0].limits.clone();
+    assert_eq!(temporary, [(link(1), limits), (link(2), limits)].into());
     world.desired.links[1].limits = None;
     let planned = plan(&world.desired, &world.observed).plan.unwrap();
     assert!(planned.stages.iter().all(|stage| stage.limits.is_empty()));
 }
 
 #[test]
-fn a_helper_pings_no_slower_than_the_link_that_moves() {
+fn a_temporary_link_pings_no_slower_than_the_moving_link() {
     let mut world = World::running(3, &[0]);
     world.rewrite(|text| {
         text.replace("    linknumber: 0\n", "    knet_ping_interval: 100\n    linknumber: 0\n")
     });
     moved(&mut world.desired.links[0]);
-    let told = round(&mut world);
-    let helper = r#""totem.interface.1.knet_ping_interval", value: Some("100")"#;
-    assert!(told.contains(helper), "{told}");
+    let output = round(&mut world);
+    let temporary = r#""totem.interface.1.knet_ping_interval", value: Some("100")"#;
+    assert!(output.contains(temporary), "{output}");
     settles(&world);
 }
 
 #[test]
-fn one_node_moves_and_the_text_keeps_everything_else() {
+fn moving_one_address_keeps_the_rest_of_the_file() {
     let mut world = World::running(3, &[0, 1]);
-    let before = "# by hand\ntotem {\n  interface {\n    knet_link_priority: 9\n    x: y\n    linknumber: 1\n  }\n";
+    let before = "# by hand\ntotem {\n  interface {\n    knet_link_priority: 9\n    x: y\n    \
+                  linknumber: 1\n  }\n";
     world.rewrite(|text| {
         text.replace("  interface {\n    linknumber: 1\n  }\n", "").replace("totem {\n", before)
     });
@@ -264,7 +265,7 @@ fn one_node_moves_and_the_text_keeps_everything_else() {
 }
 
 #[test]
-fn a_port_moves_beside_a_link_that_has_the_helpers_own() {
+fn a_link_moves_to_the_default_port_of_the_temporary_link() {
     let mut world = World::running(2, &[0]);
     world.desired.links[0].options.port = Some(5406);
     insta::assert_snapshot!(round(&mut world));
@@ -272,14 +273,14 @@ fn a_port_moves_beside_a_link_that_has_the_helpers_own() {
 }
 
 #[test]
-fn a_port_that_a_link_has_by_itself_is_not_written() {
+fn a_default_port_is_not_written() {
     let mut world = World::running(2, &[0, 1]);
     world.desired.links[1].options.port = Some(5406);
     settles(&world);
 }
 
 #[test]
-fn without_a_free_number_the_other_links_carry() {
+fn without_a_free_number_a_move_uses_the_other_links() {
     let mut world = World::running(2, &[0, 1, 2, 3, 4, 5, 6, 7]);
     moved(&mut world.desired.links[0]);
     insta::assert_snapshot!(round(&mut world));
@@ -287,7 +288,7 @@ fn without_a_free_number_the_other_links_carry() {
 }
 
 #[test]
-fn several_links_move_one_after_the_other_and_what_goes_goes_last() {
+fn links_move_one_at_a_time_and_removals_come_last() {
     let mut world = World::running(3, &[0, 1, 2]);
     world.desired.links.pop();
     world.desired.links.iter_mut().for_each(moved);
@@ -301,12 +302,14 @@ fn several_links_move_one_after_the_other_and_what_goes_goes_last() {
 }
 
 #[test]
-fn a_host_that_changed_its_address_inside_the_network_is_followed() {
+fn follows_an_address_change_within_the_network() {
     let mut world = World::running(3, &[0, 1]);
     world.host(2).addresses.insert("10.0.1.22/24".parse().unwrap());
     settles(&world);
     world.host(2).addresses.remove(&"10.0.1.2/24".parse().unwrap());
-    assert!(round(&mut world).contains("move link 1 to 10.0.1.22 on n2, in 4 stages"));
+    assert!(
+        round(&mut world).contains("Move link 1 to 10.0.1.22 on n2 (on n1, n2, n3), in 4 stages")
+    );
     settles(&world);
 }
 
@@ -322,7 +325,7 @@ fn two_links_trade_their_networks() {
 }
 
 #[test]
-fn a_link_that_nobody_hears_moves_as_well() {
+fn a_disconnected_link_can_move() {
     let mut world = World::running(2, &[0]);
     world.host(1).link_faults.insert((link(0), id(2)));
     moved(&mut world.desired.links[0]);
@@ -331,7 +334,7 @@ fn a_link_that_nobody_hears_moves_as_well() {
 }
 
 #[test]
-fn link_0_goes_and_comes_back_while_the_token_timeout_stays() {
+fn removing_and_adding_link_0_keeps_the_token_timeout() {
     let mut world = World::running(5, &[0, 1]);
     let zero = world.desired.links.remove(0);
     insta::assert_snapshot!(round(&mut world));
@@ -344,7 +347,7 @@ fn link_0_goes_and_comes_back_while_the_token_timeout_stays() {
 }
 
 #[test]
-fn keys_of_totem_change_in_groups_and_the_token_is_read_twice() {
+fn totem_options_change_in_groups_and_the_token_needs_two_reloads() {
     let mut world = World::running(3, &[0]);
     world.desired.totem = TotemOptions {
         token_millis: Some(5000),
@@ -360,7 +363,7 @@ fn keys_of_totem_change_in_groups_and_the_token_is_read_twice() {
 }
 
 #[test]
-fn what_secauth_says_already_is_not_written() {
+fn crypto_that_secauth_implies_is_not_written() {
     let mut world = World::running(3, &[0]);
     world.desired.totem.cipher = Some(Cipher::Aes256);
     world.desired.totem.hash = Some(Hash::Sha256);
@@ -378,7 +381,7 @@ fn ping_options_change_in_one_stage() {
 }
 
 #[test]
-fn a_cluster_is_formed_with_everything_that_the_spec_says() {
+fn a_new_cluster_gets_all_options_of_the_spec() {
     let mut world = World::new(2);
     world.desired.links[0].options.port = Some(5500);
     world.desired.totem.token_millis = Some(2000);
@@ -412,7 +415,7 @@ fn comments_and_unknown_keys_are_kept() {
 }
 
 #[test]
-fn versions_begin_above_everything_seen_or_reserved() {
+fn versions_start_above_all_used_and_reserved_ones() {
     let mut world = World::running(2, &[0]);
     world.observed.reserved_version = crate::ids::ConfigVersion(40);
     world.desired.links.push(wanted_link(1, None));
@@ -421,18 +424,18 @@ fn versions_begin_above_everything_seen_or_reserved() {
 }
 
 #[test]
-fn a_paused_rollout_says_what_it_would_do() {
+fn a_paused_rollout_reports_the_next_change() {
     let mut world = World::running(2, &[0]);
     world.desired.rollout.paused = true;
     settles(&world);
     world.desired.links.push(wanted_link(1, None));
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Waiting);
-    assert!(planned.plan.is_none() && planned.report.sentence.contains("add link 1"));
+    assert!(planned.plan.is_none() && planned.report.sentence.contains("Add link 1"));
 }
 
 #[test]
-fn a_paused_member_blocks_changes_but_not_rest() {
+fn a_paused_member_only_blocks_when_a_change_is_pending() {
     let mut world = World::running(2, &[0]);
     world.host(2).paused = true;
     settles(&world);
@@ -442,7 +445,7 @@ fn a_paused_member_blocks_changes_but_not_rest() {
 }
 
 #[test]
-fn a_link_mode_is_written_and_then_taken_by_restarts_host_by_host() {
+fn a_link_mode_is_applied_by_a_rolling_restart() {
     let mut world = World::running(3, &[0]);
     world.desired.totem.link_mode = Some(LinkMode::RoundRobin);
     insta::assert_snapshot!(round(&mut world));
@@ -450,7 +453,7 @@ fn a_link_mode_is_written_and_then_taken_by_restarts_host_by_host() {
 }
 
 #[test]
-fn in_a_cluster_of_two_each_restart_lends_the_other_one_a_vote() {
+fn each_restart_in_a_two_node_cluster_needs_a_temporary_vote() {
     let mut world = World::running(2, &[0]);
     world.desired.totem.link_mode = Some(LinkMode::Active);
     insta::assert_snapshot!(round(&mut world));
@@ -470,7 +473,7 @@ fn only_hosts_whose_daemon_was_started_with_another_link_mode_restart() {
 }
 
 #[test]
-fn a_node_that_is_alone_is_not_restarted_before_another_one_joins() {
+fn a_single_node_is_not_restarted() {
     let mut world = World::running(1, &[0]);
     world.desired.totem.link_mode = Some(LinkMode::Active);
     let shown = round(&mut world);
@@ -479,12 +482,12 @@ fn a_node_that_is_alone_is_not_restarted_before_another_one_joins() {
 }
 
 #[test]
-fn what_restarts_comes_last_and_more_hosts_than_a_plan_holds_are_the_next_ones() {
+fn a_rolling_restart_comes_last_and_is_split_into_several_plans() {
     let mut world = World::running(20, &[0]);
     world.desired.totem.link_mode = Some(LinkMode::Active);
     world.node(1).votes = Some(2);
     let votes = round(&mut world);
-    assert!(votes.contains("later: [\"set link_mode active and restart corosync\"]"), "{votes}");
+    assert!(votes.contains("later: [\"Set link_mode active and restart corosync\"]"), "{votes}");
     let first = round(&mut world);
     assert!(first.contains("in 17 stages"), "{first}");
     let second = round(&mut world);
@@ -493,7 +496,7 @@ fn what_restarts_comes_last_and_more_hosts_than_a_plan_holds_are_the_next_ones()
 }
 
 #[test]
-fn keys_of_logging_change_in_one_stage() {
+fn logging_options_change_in_one_stage() {
     let mut world = World::running(3, &[0]);
     world.desired.logging = LoggingOptions {
         debug: Some(Debugging::On),
@@ -505,7 +508,7 @@ fn keys_of_logging_change_in_one_stage() {
 }
 
 #[test]
-fn another_word_for_what_is_wanted_of_logging_is_left_alone() {
+fn equivalent_logging_values_are_not_rewritten() {
     let mut world = World::running(2, &[0]);
     let (debug, syslog_priority) = (Some(Debugging::Off), Some(Priority::Err));
     world.desired.logging = LoggingOptions { debug, syslog_priority, to_syslog: Some(Switch::Yes) };
@@ -515,23 +518,23 @@ fn another_word_for_what_is_wanted_of_logging_is_left_alone() {
 }
 
 #[test]
-fn logging_comes_behind_totem_and_before_the_authkey() {
+fn logging_changes_after_totem_and_before_the_authkey() {
     let mut world = World::running(3, &[0]);
     world.desired.totem.mtu_bytes = Some(1400);
     world.desired.logging.debug = Some(Debugging::Trace);
     world.desired.key_generation = 1;
     let first = round(&mut world);
-    let later = "later: [\"set logging: debug trace\", \"exchange the authkey\"]";
+    let later = "later: [\"Set logging: debug trace\", \"Rotate the authkey\"]";
     assert!(first.contains(later), "{first}");
     let second = round(&mut world);
-    assert!(second.contains("set logging: debug trace, in one stage"), "{second}");
-    assert!(second.contains("later: [\"exchange the authkey\"]"), "{second}");
+    assert!(second.contains("Set logging: debug trace (on n1, n2, n3), in one stage"), "{second}");
+    assert!(second.contains("later: [\"Rotate the authkey\"]"), "{second}");
     round(&mut world);
     settles(&world);
 }
 
 #[test]
-fn a_second_section_of_logging_stops_only_whoever_would_change_it() {
+fn a_second_logging_section_only_blocks_logging_changes() {
     let mut world = World::running(2, &[0]);
     world.rewrite(|text| format!("{text}logging {{\n  debug: off\n}}\n"));
     settles(&world);
@@ -542,7 +545,7 @@ fn a_second_section_of_logging_stops_only_whoever_would_change_it() {
 }
 
 #[test]
-fn an_ip_version_is_taken_by_all_at_once() {
+fn an_ip_version_is_applied_by_a_full_restart() {
     let mut world = World::running(3, &[0]);
     world.desired.totem.ip_version = Some(IpVersion::Ipv4);
     insta::assert_snapshot!(round(&mut world));
@@ -550,7 +553,7 @@ fn an_ip_version_is_taken_by_all_at_once() {
 }
 
 #[test]
-fn a_daemon_that_was_started_with_another_ip_version_makes_all_stop_once_more() {
+fn a_daemon_with_another_ip_version_causes_a_full_restart() {
     let mut world = World::running(3, &[0]);
     world.desired.totem.ip_version = Some(world.text().ip_version());
     settles(&world);
@@ -561,12 +564,12 @@ fn a_daemon_that_was_started_with_another_ip_version_makes_all_stop_once_more() 
 }
 
 #[test]
-fn what_stops_everybody_comes_after_everything_else_and_waits_for_broken_links() {
+fn a_full_restart_comes_last_and_waits_for_broken_links() {
     let mut world = World::running(3, &[0]);
     world.desired.totem.ip_version = Some(IpVersion::Ipv4);
     world.desired.totem.link_mode = Some(LinkMode::Active);
     let first = round(&mut world);
-    assert!(first.contains("later: [\"stop corosync everywhere"), "{first}");
+    assert!(first.contains("later: [\"Restart corosync on all nodes at once"), "{first}");
     world.host(1).link_faults.insert((link(0), id(2)));
     let blocked = plan(&world.desired, &world.observed);
     assert_eq!(blocked.report.state, State::Blocked(Blocker::LinkNotConnected));
@@ -576,7 +579,7 @@ fn what_stops_everybody_comes_after_everything_else_and_waits_for_broken_links()
 }
 
 #[test]
-fn a_large_cluster_gets_the_time_that_it_takes_to_find_each_other() {
+fn the_full_restart_timeout_grows_with_the_cluster() {
     let mut world = World::running(32, &[0]);
     world.desired.totem.ip_version = Some(IpVersion::Ipv4);
     let planned = plan(&world.desired, &world.observed).plan.unwrap();

@@ -1,11 +1,11 @@
-//! Stages that may stall the cluster stand between disarming and arming, where a watchdog runs.
+//! With an active watchdog, HA is disarmed around stages that may stall the cluster.
 
 use super::world::{World, host, wanted_link};
 use crate::change::{Action, Plan, Proposed, Risk, Stage};
 use crate::desired::HighAvailability;
 use crate::guard::guard;
 use crate::ha::HaState;
-use crate::plan::baseline::{StartingState, look};
+use crate::plan::baseline::{StartingState, establish};
 use crate::plan::report::Obstacle;
 use crate::plan::{Blocker, ha, plan};
 
@@ -20,17 +20,18 @@ fn active(rollout: HighAvailability) -> World {
     world
 }
 
-/// The world's plan with these risks, as it comes out of the brackets.
-fn bracketed(world: &World, risks: [Risk; 2]) -> Result<Plan<Proposed>, Obstacle> {
+/// Gives the plan's stages these risks, and adds the HA stages.
+fn with_ha_stages(world: &World, risks: [Risk; 2]) -> Result<Plan<Proposed>, Obstacle> {
     let mut plain = plan(&world.desired, &world.observed).plan.unwrap();
     assert_eq!(plain.stages.len(), 2);
     for (stage, risk) in plain.stages.iter_mut().zip(risks) {
         stage.risk = risk;
     }
-    let Ok(StartingState::Cluster(ground)) = look(&world.desired, &[], &world.observed) else {
+    let Ok(StartingState::Cluster(baseline)) = establish(&world.desired, &[], &world.observed)
+    else {
         panic!("no cluster")
     };
-    ha::bracketed(plain, &world.desired, &ground)
+    ha::with_ha_stages(plain, &world.desired, &baseline)
 }
 
 fn shape(plan: &Plan<Proposed>) -> String {
@@ -44,9 +45,9 @@ fn shape(plan: &Plan<Proposed>) -> String {
 }
 
 #[test]
-fn risky_stages_stand_between_disarming_and_arming_and_live_ones_outside() {
+fn only_risky_stages_run_with_ha_disarmed() {
     let world = active(HighAvailability::Disarm);
-    let shape_of = |risks| shape(&bracketed(&world, risks).unwrap());
+    let shape_of = |risks| shape(&with_ha_stages(&world, risks).unwrap());
     assert_eq!(shape_of([Risk::Live, Risk::NodeRestart]), "live disarm risky arm");
     assert_eq!(shape_of([Risk::Outage, Risk::Live]), "disarm risky arm live");
     assert_eq!(shape_of([Risk::NodeRestart; 2]), "disarm risky risky arm");
@@ -54,10 +55,10 @@ fn risky_stages_stand_between_disarming_and_arming_and_live_ones_outside() {
 }
 
 #[test]
-fn a_bracketed_plan_is_proven_and_leads_to_the_same_state() {
+fn a_plan_with_ha_stages_passes_the_guards_and_reaches_the_same_state() {
     for risks in [[Risk::Live, Risk::NodeRestart], [Risk::Outage, Risk::Live]] {
         let mut world = active(HighAvailability::Disarm);
-        let plan = bracketed(&world, risks).unwrap();
+        let plan = with_ha_stages(&world, risks).unwrap();
         let proven = guard(plan, &world.desired, &world.observed).unwrap();
         assert_eq!(proven.stages.iter().filter(|stage| stage.actions.len() == 3).count(), 2);
         world.apply(&proven);
@@ -67,7 +68,7 @@ fn a_bracketed_plan_is_proven_and_leads_to_the_same_state() {
 }
 
 #[test]
-fn the_authkey_is_laid_before_disarming_and_exchanged_after_it() {
+fn the_authkey_is_staged_before_disarming_and_switched_after_it() {
     let mut world = World::running(3, &[0]);
     world.desired.key_generation = 1;
     world.desired.rollout.high_availability = HighAvailability::Disarm;
@@ -84,22 +85,22 @@ fn plan_is_none(world: &World) -> bool {
 }
 
 #[test]
-fn nothing_is_disarmed_that_is_idle_or_disarmed_by_hand_or_not_to_be_disarmed() {
+fn does_not_disarm_if_ha_is_idle_or_disarmed_or_the_spec_forbids_it() {
     let risks = [Risk::Live, Risk::NodeRestart];
     for state in [HaState::Absent, HaState::Idle, HaState::Disarmed] {
         let mut world = active(HighAvailability::Disarm);
         world.host(2).ha = state;
-        assert_eq!(shape(&bracketed(&world, risks).unwrap()), "live risky");
+        assert_eq!(shape(&with_ha_stages(&world, risks).unwrap()), "live risky");
     }
     let world = active(HighAvailability::RequireIdle);
-    assert_eq!(shape(&bracketed(&world, risks).unwrap()), "live risky");
+    assert_eq!(shape(&with_ha_stages(&world, risks).unwrap()), "live risky");
 }
 
 #[test]
-fn a_host_that_cannot_disarm_is_named_with_the_version_that_can() {
+fn reports_a_host_that_cannot_disarm_with_the_required_version() {
     let mut world = active(HighAvailability::Disarm);
     world.host(3).can_disarm = false;
-    let obstacle = bracketed(&world, [Risk::Live, Risk::NodeRestart]).unwrap_err();
+    let obstacle = with_ha_stages(&world, [Risk::Live, Risk::NodeRestart]).unwrap_err();
     assert_eq!(obstacle.blocker, Blocker::HaCannotDisarm);
-    assert!(obstacle.sentence.contains("n3") && obstacle.sentence.contains("5.1.3"));
+    assert!(obstacle.message.contains("n3") && obstacle.message.contains("5.1.3"));
 }

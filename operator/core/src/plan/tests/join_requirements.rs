@@ -1,4 +1,5 @@
-//! What `pvecm` and Proxmox VE require of a node: its name, root's SSH login, and the version for a setting.
+//! What `pvecm` and Proxmox VE require of a node: its name, root's SSH login, and the version for a
+//! setting.
 
 use super::goldens::{blocks, proven};
 use super::world::{World, link, moved, wanted_link};
@@ -115,9 +116,9 @@ fn with_version(version: &str, datacenter: &str) -> World {
 
 #[test]
 fn replication_is_refused_while_a_member_does_not_know_the_key() {
-    let wanting = |version: &str, datacenter: &str, wish: TransferWish| {
+    let wanting = |version: &str, datacenter: &str, setting: TransferWish| {
         let mut world = with_version(version, datacenter);
-        world.desired.datacenter.insert(Traffic::Replication, wish);
+        world.desired.datacenter.insert(Traffic::Replication, setting);
         world
     };
     let secure = TransferWish::Type(TransferType::Secure);

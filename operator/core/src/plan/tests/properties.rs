@@ -13,7 +13,7 @@ use crate::guard::{Refusal, guard};
 use crate::observed::Claim;
 use crate::plan::{Blocker, State, plan};
 
-/// What may be wanted of a link: a priority, a port, the other site's network.
+/// Random settings of a link: a priority, a port, and whether it moves to another network.
 fn wants() -> impl Strategy<Value = (Option<u8>, Option<u16>, bool)> {
     let port = prop::option::weighted(0.2, 5400..5420u16);
     (prop::option::of(0..30u8), port, prop::bool::weighted(0.3))
@@ -46,12 +46,12 @@ fn totem() -> impl Strategy<Value = TotemOptions> {
     })
 }
 
-/// So many links that there may be no number left for another one.
+/// Seven or eight links, so that no number may be free for a temporary link.
 fn almost_all() -> impl Strategy<Value = Vec<u32>> {
     prop::sample::subsequence((0..8).collect::<Vec<u32>>(), 7..=8)
 }
 
-/// A cluster of some of the nodes with some links and votes, and a spec that wants something else.
+/// A cluster with random nodes, links and votes, and a spec that differs from it.
 fn worlds() -> impl Strategy<Value = World> {
     let now = prop_oneof![
         4 => prop::sample::subsequence((0..4).collect::<Vec<u32>>(), 1..4),
@@ -66,15 +66,16 @@ fn worlds() -> impl Strategy<Value = World> {
     (votes, 0..7usize, now, (wanted, totem())).prop_map(|(nodes, running, now, wanted)| {
         let mut world = World::new(u32::try_from(nodes.len()).unwrap());
         let (links, totem) = wanted;
-        let wish = |(number, (priority, port, moves)): (&u32, &(Option<u8>, Option<u16>, bool))| {
-            let mut wish = wanted_link(*number, *priority);
-            wish.options.port = *port;
-            if *moves {
-                moved(&mut wish);
-            }
-            wish
-        };
-        (world.desired.links, world.desired.totem) = (links.iter().map(wish).collect(), totem);
+        let link_spec =
+            |(number, (priority, port, moves)): (&u32, &(Option<u8>, Option<u16>, bool))| {
+                let mut link_spec = wanted_link(*number, *priority);
+                link_spec.options.port = *port;
+                if *moves {
+                    moved(&mut link_spec);
+                }
+                link_spec
+            };
+        (world.desired.links, world.desired.totem) = (links.iter().map(link_spec).collect(), totem);
         let installed: Vec<_> =
             (1..).zip(&nodes).take(running).map(|(n, (votes, _))| (n, *votes)).collect();
         for (node, (_, wanted)) in world.desired.nodes.iter_mut().zip(&nodes) {
@@ -87,7 +88,7 @@ fn worlds() -> impl Strategy<Value = World> {
     })
 }
 
-/// One thing that is wrong with a host.
+/// Injects one fault into a host.
 fn spoil(world: &mut World, (n, what): (u32, u8)) {
     let n = n.clamp(1, u32::try_from(world.observed.hosts.len()).unwrap());
     let view = world.host(n);
@@ -105,32 +106,32 @@ fn spoil(world: &mut World, (n, what): (u32, u8)) {
     }
 }
 
-/// At rest the text says of links and totem what the spec says, under the wanted numbers.
-fn wanted_is_in_force(world: &World) -> Result<(), TestCaseError> {
-    let (text, desired) = (world.text(), &world.desired);
+/// Checks that the final configuration has the links and totem options of the spec.
+fn matches_spec(world: &World) -> Result<(), TestCaseError> {
+    let (config, desired) = (world.text(), &world.desired);
     let numbers: Vec<_> = desired.links.iter().map(|wanted| wanted.number).collect();
-    prop_assert_eq!(text.links().into_iter().collect::<Vec<_>>(), numbers);
+    prop_assert_eq!(config.links().into_iter().collect::<Vec<_>>(), numbers);
     for wanted in &desired.links {
         let network = wanted.network.unwrap();
-        for node in &text.nodes {
+        for node in &config.nodes {
             prop_assert!(
                 network.contains(&node.addresses[&wanted.number].parse::<IpAddr>().unwrap())
             );
         }
-        prop_assert!(wanted.options.port.is_none_or(|port| port == text.port(wanted.number)));
+        prop_assert!(wanted.options.port.is_none_or(|port| port == config.port(wanted.number)));
         let left =
-            LinkOptions { port: None, ..wanted.options.beyond(text.link_options(wanted.number)) };
+            LinkOptions { port: None, ..wanted.options.beyond(config.link_options(wanted.number)) };
         prop_assert_eq!(left, LinkOptions::default());
-        prop_assert_eq!(text.link_options(wanted.number).ping_interval_millis, None);
+        prop_assert_eq!(config.link_options(wanted.number).ping_interval_millis, None);
     }
     let totem = desired.totem;
     if let Some(base) = totem.token_millis {
-        let coefficient = text.totem.token_coefficient_millis;
-        let whole = base + token_growth_millis(coefficient, text.nodes.len());
-        prop_assert_eq!(text.token_in_force_millis(), whole);
+        let coefficient = config.totem.token_coefficient_millis;
+        let whole = base + token_growth_millis(coefficient, config.nodes.len());
+        prop_assert_eq!(config.token_in_force_millis(), whole);
     }
     if let (Some(cipher), Some(hash)) = (totem.cipher, totem.hash) {
-        prop_assert_eq!(text.crypto(), Crypto { cipher, hash });
+        prop_assert_eq!(config.crypto(), Crypto { cipher, hash });
     }
     Ok(())
 }
@@ -139,26 +140,28 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
 
     #[test]
-    fn every_plan_is_proven_and_leads_to_rest_through_quorate_states(mut world in worlds()) {
+    fn every_plan_passes_the_guards_and_converges_without_losing_quorum(mut world in worlds()) {
         for _ in 0..60 {
             let planned = plan(&world.desired, &world.observed);
             match planned.report.state {
                 State::Proposing => {
                     let plan = planned.plan.unwrap();
                     let proven = guard(plan, &world.desired, &world.observed);
-                    world.apply(&proven.map_err(|refusal| TestCaseError::fail(refusal.to_string()))?);
+                    let proven = proven.map_err(|refusal| TestCaseError::fail(refusal.to_string()));
+                    world.apply(&proven?);
                 }
-                State::Settled => return wanted_is_in_force(&world),
+                State::Settled => return matches_spec(&world),
                 State::Blocked(Blocker::NoVotes) => return Ok(()),
                 State::Blocked(_) => return Err(TestCaseError::fail(planned.report.sentence)),
                 State::Waiting | State::Reported => return Err(TestCaseError::fail("not paused")),
             }
         }
-        prop_assert!(false, "no rest: {}", plan(&world.desired, &world.observed).report.sentence);
+        let report = plan(&world.desired, &world.observed).report;
+        prop_assert!(false, "did not converge: {}", report.sentence);
     }
 
     #[test]
-    fn whatever_stage_a_plan_ends_in_the_next_ones_lead_to_rest(
+    fn converges_after_an_interruption_at_any_stage(
         mut world in worlds(),
         stops in prop::collection::vec(0..5usize, 1..6),
     ) {
@@ -166,7 +169,7 @@ proptest! {
             let planned = plan(&world.desired, &world.observed);
             match (planned.report.state, planned.plan) {
                 (State::Proposing, Some(mut plan)) => {
-                    // A join that stops halfway is another story: the hosts undo it.
+                    // An interrupted join is not covered here, because the hosts roll it back.
                     if plan.stages.iter().all(|stage| stage.course == Course::Write) {
                         plan.stages.truncate(stop.max(1));
                     }
@@ -178,12 +181,13 @@ proptest! {
                         Err(refusal) => return Err(TestCaseError::fail(refusal.to_string())),
                     }
                 }
-                (State::Settled, _) => return wanted_is_in_force(&world),
+                (State::Settled, _) => return matches_spec(&world),
                 (State::Blocked(Blocker::NoVotes), _) => return Ok(()),
                 (_, _) => return Err(TestCaseError::fail(planned.report.sentence)),
             }
         }
-        prop_assert!(false, "no rest: {}", plan(&world.desired, &world.observed).report.sentence);
+        let report = plan(&world.desired, &world.observed).report;
+        prop_assert!(false, "did not converge: {}", report.sentence);
     }
 
     #[test]

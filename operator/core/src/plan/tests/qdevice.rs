@@ -1,4 +1,4 @@
-//! What is planned of a QDevice.
+//! Plans for the QDevice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ use crate::qdevice::{
     StagedCertificateView, Voter, WitnessView,
 };
 
-/// The votes that a text expects of a device.
+/// The QDevice's votes in a configuration.
 pub(crate) fn device_votes(config: &Config) -> u64 {
     let of_nodes = config.nodes.iter().map(|node| u64::from(node.votes())).sum();
     config.quorum.device.as_ref().map_or(0, |device| device.votes_of(of_nodes))
@@ -25,7 +25,7 @@ fn authority(certificate: &str) -> Authority {
 }
 
 impl World {
-    /// The same cluster with a witness, and a wish for its vote.
+    /// Adds a witness, and a QDevice to the spec.
     pub fn witnessed(mut self, algorithm: AlgorithmWish) -> Self {
         let voter = Voter::Managed { witness: "w1".parse().unwrap(), address: None };
         self.desired.device =
@@ -47,7 +47,7 @@ impl World {
         self
     }
 
-    /// The same with all of it done.
+    /// Adds a QDevice and applies the change.
     pub fn voting(self, algorithm: AlgorithmWish) -> Self {
         let mut world = self.witnessed(algorithm);
         round(&mut world);
@@ -62,11 +62,11 @@ impl World {
     pub fn wanted(&mut self) -> &mut DesiredDevice {
         match self.desired.device.as_mut() {
             Some(DeviceWish::Present(device)) => device,
-            Some(DeviceWish::Absent) | None => panic!("no device is wanted"),
+            Some(DeviceWish::Absent) | None => panic!("the spec has no QDevice"),
         }
     }
 
-    /// The same wish of a `QNetd` that somebody else runs, with what a Secret holds for it.
+    /// Switches the spec to an external QNetd with a usable Secret.
     pub fn lent(mut self) -> Self {
         let address = "10.9.0.77".parse().unwrap();
         self.wanted().voter = Voter::External { address, secret: "qnetd".to_owned() };
@@ -75,7 +75,7 @@ impl World {
         self
     }
 
-    /// What hosts make of the device's actions.
+    /// Applies the QDevice actions of a stage.
     pub(super) fn act_on_device(&mut self, stage: &Stage) {
         for (host, actions) in &stage.actions {
             let device = &mut self.observed.hosts.get_mut(host).unwrap().device;
@@ -114,7 +114,7 @@ impl World {
         }
     }
 
-    fn casting(&self) -> Vec<&str> {
+    fn voting_hosts(&self) -> Vec<&str> {
         let casts = self.observed.hosts.values().filter(|view| view.device.casts);
         casts.map(|view| view.hostname.as_str()).collect()
     }
@@ -129,11 +129,11 @@ fn summaries(plan: &Plan<Proposed>) -> Vec<&str> {
 }
 
 #[test]
-fn a_device_is_put_on_with_a_certificate_for_each_node_and_taken_away_without_a_trace() {
+fn adds_a_qdevice_with_certificates_and_removes_it_completely() {
     let mut world = of_two().witnessed(AlgorithmWish::Auto);
     insta::assert_snapshot!("device_on", round(&mut world));
     settles(&world);
-    assert_eq!(world.casting(), ["n1", "n2"]);
+    assert_eq!(world.voting_hosts(), ["n1", "n2"]);
     world.desired.device = Some(DeviceWish::Absent);
     insta::assert_snapshot!("device_off", round(&mut world));
     settles(&world);
@@ -141,7 +141,7 @@ fn a_device_is_put_on_with_a_certificate_for_each_node_and_taken_away_without_a_
 }
 
 #[test]
-fn a_device_follows_the_parity_of_a_cluster_that_grows_and_shrinks() {
+fn the_qdevice_follows_the_parity_of_the_node_count() {
     let mut world = World::running(2, &[0]).voting(AlgorithmWish::Auto);
     let all = World::new(4);
     for (nodes, votes) in [(3, 0), (4, 1), (3, 0), (2, 1)] {
@@ -151,7 +151,7 @@ fn a_device_follows_the_parity_of_a_cluster_that_grows_and_shrinks() {
         world.desired.nodes = all.desired.nodes[..nodes].to_vec();
         let shown = round(&mut world);
         assert_eq!(device_votes(&world.text()), votes, "{shown}");
-        assert_eq!(world.casting().len(), if votes == 1 { nodes } else { 0 }, "{shown}");
+        assert_eq!(world.voting_hosts().len(), if votes == 1 { nodes } else { 0 }, "{shown}");
         let gone = world.observed.hosts.values_mut().filter(|view| view.is_empty());
         gone.for_each(|view| view.device = DeviceView::default());
         settles(&world);
@@ -159,28 +159,28 @@ fn a_device_follows_the_parity_of_a_cluster_that_grows_and_shrinks() {
 }
 
 #[test]
-fn no_vote_of_the_device_is_there_while_members_move() {
+fn the_qdevice_does_not_vote_during_a_join() {
     let mut world = World::running(2, &[0]).voting(AlgorithmWish::Lms);
     world.desired.nodes = World::new(3).desired.nodes;
     world.observed.hosts.insert(host(3), World::new(3).observed.hosts[&host(3)].clone());
     insta::assert_snapshot!("device_lms_join", round(&mut world));
     settles(&world);
-    assert_eq!((device_votes(&world.text()), world.casting().len()), (2, 3));
+    assert_eq!((device_votes(&world.text()), world.voting_hosts().len()), (2, 3));
 }
 
 #[test]
-fn a_device_is_out_of_the_way_of_votes_and_restarts_and_comes_back() {
+fn the_qdevice_is_removed_during_restarts_and_restored() {
     let mut world = of_two().voting(AlgorithmWish::Auto);
     world.desired.totem.link_mode = Some(LinkMode::Active);
     let planned = proven(&world);
     let stages = summaries(&planned);
     let at = |want: &str| stages.iter().position(|summary| summary.starts_with(want)).unwrap();
     let restart = planned.stages.iter().position(|stage| stage.course == Course::Restart).unwrap();
-    assert!(at("Stop corosync-qdevice on n1, n2") < at("Take the QDevice out"));
-    assert!(at("Take the QDevice out") < restart && restart < at("Add the QDevice"));
+    assert!(at("Stop corosync-qdevice on n1, n2") < at("Remove the QDevice"));
+    assert!(at("Remove the QDevice") < restart && restart < at("Add the QDevice"));
     round(&mut world);
     settles(&world);
-    assert_eq!(world.casting().len(), 2);
+    assert_eq!(world.voting_hosts().len(), 2);
 }
 
 #[test]
@@ -191,7 +191,7 @@ fn another_algorithm_is_written_between_a_stop_and_a_start() {
     let wanted = [
         "Stop corosync-qdevice on n1, n2, n3, n4",
         "Add the QDevice at 10.9.0.9: lms",
-        "Start corosync-qdevice on n1, n2, n3, n4, until its votes count",
+        "Start corosync-qdevice on n1, n2, n3, n4 and wait for its votes",
     ];
     assert_eq!(summaries(&planned), wanted);
     round(&mut world);
@@ -200,19 +200,19 @@ fn another_algorithm_is_written_between_a_stop_and_a_start() {
 }
 
 #[test]
-fn a_device_that_somebody_edits_is_shown_and_put_back() {
+fn a_manual_edit_of_the_qdevice_is_shown_and_reverted() {
     let mut world = of_two().voting(AlgorithmWish::Auto);
     let text = world.rewrite(|text| text.replace("algorithm: ffsplit", "algorithm: lms"));
     let key = "quorum.device.net.algorithm";
-    let wishes = wishes(&world.desired, &world.observed, &text);
-    assert_eq!(wishes, [(key.to_owned(), Some("ffsplit".to_owned()))].into());
+    let keys = wishes(&world.desired, &world.observed, &text);
+    assert_eq!(keys, [(key.to_owned(), Some("ffsplit".to_owned()))].into());
     assert!(is_managed(&world.desired, key));
     round(&mut world);
     settles(&world);
 }
 
 #[test]
-fn another_witness_gets_keys_of_its_own_before_the_first_one_goes() {
+fn certificates_for_a_new_witness_are_issued_before_the_old_one_is_dropped() {
     let mut world = of_two().voting(AlgorithmWish::Auto);
     world.witness().authority = Some(authority("another's own"));
     world.witness().addresses = vec!["10.9.0.10".parse().unwrap()];
@@ -220,87 +220,90 @@ fn another_witness_gets_keys_of_its_own_before_the_first_one_goes() {
     settles(&world);
 }
 
-/// The outage: a typing mistake in the address leaves two nodes expecting a vote that nobody casts.
+/// Otherwise a typo in the address would leave two nodes expecting a vote that never comes.
 #[test]
-fn another_address_of_the_same_witness_is_tried_before_the_device_stops() {
+fn a_new_witness_address_is_tested_before_the_qdevice_stops() {
     let mut world = of_two().voting(AlgorithmWish::Auto);
     world.witness().addresses = vec!["10.9.0.10".parse().unwrap()];
-    assert_eq!(summaries(&proven(&world))[0], "Make keys on n1, n2 and ask w1 for certificates");
+    assert_eq!(
+        summaries(&proven(&world))[0],
+        "Generate keys on n1, n2 and ask w1 for certificates"
+    );
     round(&mut world);
     settles(&world);
 }
 
 #[test]
-fn certificates_are_made_anew_when_they_are_asked_for_and_when_the_witness_has_another_one() {
+fn certificates_are_renewed_on_request_and_for_a_new_ca() {
     let mut world = of_two().voting(AlgorithmWish::Auto);
     world.wanted().generation = 1;
     let wanted = [
-        "Make keys on n1, n2 and ask w1 for certificates",
-        "Take the certificates that w1 issued on n1, n2",
-        "Start corosync-qdevice on n1, n2, until its votes count",
+        "Generate keys on n1, n2 and ask w1 for certificates",
+        "Install the certificates from w1 on n1, n2",
+        "Start corosync-qdevice on n1, n2 and wait for its votes",
     ];
     assert_eq!(summaries(&proven(&world)), wanted);
     round(&mut world);
     settles(&world);
-    world.witness().authority = Some(authority("w1's own, made anew"));
+    world.witness().authority = Some(authority("w1's new CA"));
     assert_eq!(summaries(&proven(&world)), wanted);
-    // Nobody knows whether a witness that says nothing has another one.
+    // If the witness reports no CA, it is assumed to be unchanged.
     world.witness().authority = None;
     settles(&world);
 }
 
 #[test]
-fn a_qnetd_of_somebody_else_votes_by_the_key_of_a_secret_that_every_node_is_given() {
+fn an_external_qnetd_uses_the_certificate_from_a_secret() {
     let mut world = of_two().witnessed(AlgorithmWish::Auto).lent();
     insta::assert_snapshot!("device_lent", round(&mut world));
     settles(&world);
-    assert_eq!(world.casting(), ["n1", "n2"]);
-    // What is deleted when it has done its part is not missed.
+    assert_eq!(world.voting_hosts(), ["n1", "n2"]);
+    // The Secret may be deleted once all nodes have the certificate.
     world.observed.secret = Some(SecretView::Unusable("there is no Secret qnetd".to_owned()));
     settles(&world);
     world.desired.totem.link_mode = Some(LinkMode::Active);
-    let said = round(&mut world);
-    assert!(said.contains("Stop corosync-qdevice"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Stop corosync-qdevice"), "{output}");
     settles(&world);
-    assert_eq!(world.casting(), ["n1", "n2"], "the device is back after the restarts");
+    assert_eq!(world.voting_hosts(), ["n1", "n2"], "the QDevice is back after the restarts");
     world.wanted().generation = 1;
     assert!(blocks(&world, Blocker::SecretUnusable).contains("no Secret qnetd"));
     world.observed.secret = Some(SecretView::Usable(authority("the QNetd's own")));
     let wanted = [
-        "Take the certificate for the QNetd at 10.9.0.77 from the Secret qnetd on n1, n2",
-        "Start corosync-qdevice on n1, n2, until its votes count",
+        "Import the certificate for the QNetd at 10.9.0.77 from the Secret qnetd on n1, n2",
+        "Start corosync-qdevice on n1, n2 and wait for its votes",
     ];
     assert_eq!(summaries(&proven(&world)), wanted);
     round(&mut world);
     settles(&world);
-    // Set up anew, it lets nobody in any more.
-    world.observed.secret = Some(SecretView::Usable(authority("the QNetd's own, made anew")));
+    // A reinstalled QNetd rejects the old certificate.
+    world.observed.secret = Some(SecretView::Usable(authority("the QNetd's new CA")));
     assert_eq!(summaries(&proven(&world)), wanted);
 }
 
-/// The outage: of two nodes the first has two votes since a change was undone, and the device that would let one go on alone
-/// waits for a person.
+/// A rollback has left n1 with two votes. The QDevice must not wait for the administrator to fix
+/// that.
 #[test]
-fn a_vote_that_an_interrupted_change_had_lent_is_taken_back_for_the_device() {
+fn a_leftover_temporary_vote_is_removed_for_the_qdevice() {
     let mut world = of_two().voting(AlgorithmWish::Auto);
     world.install(&[(1, 2), (2, 1)], &[0]);
     blocks(&world, Blocker::DeviceUnfit);
     world.observed.lent = [(id(1), 1)].into();
-    let said = round(&mut world);
-    assert!(said.contains("Take a vote from n1: 1"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Remove a vote from n1 (2 -> 1)"), "{output}");
     world.observed.lent.clear();
     settles(&world);
-    assert_eq!(world.casting(), ["n1", "n2"]);
+    assert_eq!(world.voting_hosts(), ["n1", "n2"]);
 }
 
 #[test]
-fn a_device_moves_from_a_witness_to_a_qnetd_of_somebody_else_and_back() {
+fn the_qdevice_moves_to_an_external_qnetd_and_back() {
     let mut world = of_two().voting(AlgorithmWish::Auto).lent();
     let wanted = [
-        "Take the certificate for the QNetd at 10.9.0.77 from the Secret qnetd on n1, n2",
+        "Import the certificate for the QNetd at 10.9.0.77 from the Secret qnetd on n1, n2",
         "Stop corosync-qdevice on n1, n2",
         "Add the QDevice at 10.9.0.77: ffsplit",
-        "Start corosync-qdevice on n1, n2, until its votes count",
+        "Start corosync-qdevice on n1, n2 and wait for its votes",
     ];
     assert_eq!(summaries(&proven(&world)), wanted);
     round(&mut world);
@@ -315,32 +318,32 @@ fn a_device_moves_from_a_witness_to_a_qnetd_of_somebody_else_and_back() {
 }
 
 #[test]
-fn a_secret_that_is_of_no_use_and_a_host_that_could_not_read_it_are_named() {
+fn an_unread_secret_or_a_missing_public_key_blocks() {
     let mut world = of_two().witnessed(AlgorithmWish::Auto).lent();
     world.host(2).sealing_key = None;
     assert!(blocks(&world, Blocker::SealingKeyMissing).contains("n2"));
     world.observed.secret = None;
-    assert!(blocks(&world, Blocker::SecretUnusable).contains("nobody has looked into"));
+    assert!(blocks(&world, Blocker::SecretUnusable).contains("has not been read yet"));
     let lms = World::running(3, &[0]).witnessed(AlgorithmWish::Lms).lent();
     let remarks = plan(&lms.desired, &lms.observed).report.waiting_for;
     assert!(remarks.iter().any(|remark| remark.contains("with lms the QNetd at 10.9.0.77 has 2")));
 }
 
 #[test]
-fn agents_that_do_not_know_what_a_change_needs_are_named_and_hold_no_other_change() {
+fn old_agents_only_block_changes_that_they_do_not_support() {
     let mut world = of_two().witnessed(AlgorithmWish::Auto).lent();
     for (number, version) in [(1, "0.0.1"), (2, "0.1.0")] {
         world.host(number).fitness.agent_version = Some(version.to_owned());
     }
-    let said = blocks(&world, Blocker::AgentTooOld);
-    let wanted = "that needs pvecm-agent 0.1.0 or later on every host; upgrade it on n1 (0.0.1)";
-    assert!(said.ends_with(wanted), "{said}");
-    // A witness of ours asks for nothing that an older agent does not know.
+    let output = blocks(&world, Blocker::AgentTooOld);
+    let wanted = "requires pvecm-agent 0.1.0 or later on every host; upgrade it on n1 (0.0.1)";
+    assert!(output.ends_with(wanted), "{output}");
+    // A managed witness needs no action that an older agent lacks.
     proven(&world.witnessed(AlgorithmWish::Auto));
 }
 
 #[test]
-fn what_lies_there_already_is_not_asked_for_again() {
+fn a_staged_certificate_is_not_requested_again() {
     let mut world = of_two().witnessed(AlgorithmWish::Auto);
     let certificate =
         CertificateView { authority: authority("w1's own").fingerprint, generation: 0 };
@@ -354,22 +357,22 @@ fn what_lies_there_already_is_not_asked_for_again() {
 }
 
 #[test]
-fn a_daemon_that_somebody_took_out_of_the_boot_is_started_again() {
+fn a_disabled_daemon_is_started_again() {
     let mut world = of_two().voting(AlgorithmWish::Auto);
     (world.host(2).device.enabled, world.host(2).device.alive) = (false, false);
-    let wanted = ["Start corosync-qdevice on n2, until its votes count"];
+    let wanted = ["Start corosync-qdevice on n2 and wait for its votes"];
     assert_eq!(summaries(&proven(&world)), wanted);
-    // One that only does not answer is its agent's.
+    // The agent handles a daemon that is enabled but does not answer.
     (world.host(2).device.enabled, world.host(2).device.casts) = (true, false);
     settles(&world);
 }
 
 #[test]
-fn a_device_of_an_odd_number_of_nodes_is_off_and_its_certificates_stay() {
+fn an_odd_node_count_disables_the_qdevice_and_keeps_its_certificates() {
     let mut world = World::running(3, &[0]).witnessed(AlgorithmWish::Auto);
     settles(&world);
     let remarks = plan(&world.desired, &world.observed).report.waiting_for;
-    assert!(remarks.iter().any(|remark| remark.starts_with("with an odd number of nodes, 3,")));
+    assert!(remarks.iter().any(|remark| remark.starts_with("with an odd number of nodes (3),")));
     world.wanted().algorithm = AlgorithmWish::Lms;
     let remarks = plan(&world.desired, &world.observed).report.waiting_for;
     assert!(remarks.iter().any(|remark| remark.contains("with lms w1 has 2 votes of 5")));
@@ -381,7 +384,7 @@ fn a_device_of_an_odd_number_of_nodes_is_off_and_its_certificates_stay() {
 }
 
 #[test]
-fn what_does_not_go_with_a_device_is_refused() {
+fn unsuitable_node_counts_and_votes_are_refused() {
     let odd = World::running(3, &[0]).witnessed(AlgorithmWish::FfSplit);
     assert!(blocks(&odd, Blocker::DeviceUnfit).contains("the spec names 3"));
     let mut votes = of_two().witnessed(AlgorithmWish::Auto);
@@ -394,15 +397,15 @@ fn what_does_not_go_with_a_device_is_refused() {
 #[test]
 fn a_witness_that_cannot_vote_is_named() {
     let world = || of_two().witnessed(AlgorithmWish::Auto);
-    let refused = |spoil: fn(&mut World), blocker, word: &str| {
+    let refused = |spoil: fn(&mut World), blocker, expected: &str| {
         let mut world = world();
         spoil(&mut world);
-        let sentence = blocks(&world, blocker);
-        assert!(sentence.contains(word), "{sentence}");
+        let message = blocks(&world, blocker);
+        assert!(message.contains(expected), "{message}");
     };
     refused(|w| w.observed.witness = None, Blocker::HostMissing, "no PveHost w1");
-    refused(|w| w.witness().is_witness = false, Blocker::NotAWitness, "not the role");
-    refused(|w| w.witness().connected = false, Blocker::HostNotConnected, "is not heard");
+    refused(|w| w.witness().is_witness = false, Blocker::NotAWitness, "not have the role");
+    refused(|w| w.witness().connected = false, Blocker::HostNotConnected, "is not connected");
     refused(|w| w.witness().paused = true, Blocker::HostPaused, "is paused");
     refused(|w| w.witness().serves = false, Blocker::WitnessNotReady, "does not run");
     refused(|w| w.witness().authority = None, Blocker::WitnessNotReady, "does not run");
@@ -413,7 +416,7 @@ fn a_witness_that_cannot_vote_is_named() {
         let address = Some("10.9.2.9".parse().unwrap());
         w.wanted().voter = Voter::Managed { witness: "w1".parse().unwrap(), address };
     };
-    refused(elsewhere, Blocker::AddressNotOnHost, "no address 10.9.2.9");
+    refused(elsewhere, Blocker::AddressNotOnHost, "not have the address 10.9.2.9");
     let taken = |w: &mut World| {
         let name = w.desired.name.clone();
         w.witness().names.insert(name, "the PveCluster other".to_owned());
@@ -427,21 +430,21 @@ fn a_witness_that_cannot_vote_is_named() {
 }
 
 #[test]
-fn members_move_also_while_the_witness_is_away_and_its_vote_comes_later() {
+fn a_node_joins_while_the_witness_is_unreachable() {
     let mut world = World::running(3, &[0]).witnessed(AlgorithmWish::Auto);
     world.desired.nodes = World::new(4).desired.nodes;
     world.observed.hosts.insert(host(4), World::new(4).observed.hosts[&host(4)].clone());
     world.witness().connected = false;
     round(&mut world);
-    assert_eq!((world.text().nodes.len(), world.casting().len()), (4, 0));
+    assert_eq!((world.text().nodes.len(), world.voting_hosts().len()), (4, 0));
     blocks(&world, Blocker::HostNotConnected);
     world.witness().connected = true;
     round(&mut world);
     settles(&world);
-    assert_eq!(world.casting().len(), 4);
+    assert_eq!(world.voting_hosts().len(), 4);
 }
 
-/// Nodes with a device, of which some are dead: the others have quorum by the device's votes alone.
+/// A cluster with dead nodes, whose survivors only have quorum with the QDevice's votes.
 pub(crate) fn widowed(nodes: u32, dead: &[u32], algorithm: AlgorithmWish) -> World {
     let mut world = World::running(nodes, &[0]).voting(algorithm).without(dead);
     for number in (1..=nodes).filter(|number| !dead.contains(number)) {
@@ -451,34 +454,34 @@ pub(crate) fn widowed(nodes: u32, dead: &[u32], algorithm: AlgorithmWish) -> Wor
 }
 
 #[test]
-fn a_dead_node_of_two_goes_together_with_the_device_by_which_the_other_one_has_quorum() {
+fn a_dead_node_of_two_is_removed_together_with_the_qdevice() {
     let mut world = widowed(2, &[2], AlgorithmWish::Auto);
     insta::assert_snapshot!("device_dead", round(&mut world));
     assert_eq!((world.text().nodes.len(), world.host(1).device.casts), (1, false));
 }
 
 #[test]
-fn the_vote_by_which_alone_there_is_quorum_is_not_taken_for_anything_else() {
+fn a_qdevice_that_quorum_depends_on_is_not_removed_for_other_changes() {
     let mut world = widowed(2, &[2], AlgorithmWish::Auto);
     world.host(2).absence = None;
     world.desired.nodes.truncate(1);
     world.host(2).stop();
     world.host(2).connected = true;
-    let sentence = blocks(&world, Blocker::NotQuorate);
-    assert!(sentence.contains("by the vote of the QDevice alone"), "{sentence}");
+    let message = blocks(&world, Blocker::NotQuorate);
+    assert!(message.contains("only have quorum with the vote of the QDevice"), "{message}");
 }
 
 #[test]
-fn an_lms_device_by_which_a_dead_node_is_outlived_is_not_taken_either() {
+fn an_lms_qdevice_is_not_removed_if_two_partitions_could_be_quorate() {
     let mut world = widowed(4, &[4], AlgorithmWish::Lms);
-    let sentence = blocks(&world, Blocker::NotQuorate);
-    assert!(sentence.contains("one node with those votes and the others"), "{sentence}");
+    let message = blocks(&world, Blocker::NotQuorate);
+    assert!(message.contains("one node with those votes and the others"), "{message}");
     world.wanted().algorithm = AlgorithmWish::FfSplit;
     blocks(&world, Blocker::NotQuorate);
 }
 
 #[test]
-fn a_dead_node_of_three_goes_with_the_votes_of_lms_and_those_come_back() {
+fn a_dead_node_of_three_is_removed_and_the_lms_qdevice_is_restored() {
     let mut world = widowed(3, &[3], AlgorithmWish::Lms);
     assert!(summaries(&proven(&world))[0].contains("QDevice"));
     round(&mut world);
@@ -487,21 +490,21 @@ fn a_dead_node_of_three_goes_with_the_votes_of_lms_and_those_come_back() {
     assert!([1, 2].iter().all(|number| world.host(*number).device.casts));
 }
 
-/// Its votes would be expected besides that of the node that does not run yet.
+/// Its votes would be expected in addition to the missing vote of the unstarted node.
 #[test]
-fn the_device_does_not_come_back_before_a_node_that_was_installed_anew() {
+fn the_qdevice_is_not_restored_before_a_reinstalled_node_starts() {
     let mut world = widowed(5, &[4], AlgorithmWish::Lms).unstarted(5);
-    let said = round(&mut world);
-    assert!(said.contains("Take n4, node 4, off the list"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Remove n4 (node 4) from the nodelist"), "{output}");
     assert_eq!((world.text().nodes.len(), world.text().quorum.device.is_some()), (4, false));
 }
 
-/// One of two rooms burned down.
+/// One of two sites is lost.
 #[test]
-fn of_several_dead_the_first_goes_with_the_device_and_the_next_one_alone() {
+fn the_qdevice_is_removed_with_the_first_dead_node_and_restored_after_the_last() {
     for algorithm in [AlgorithmWish::FfSplit, AlgorithmWish::Lms] {
         let mut world = widowed(4, &[3, 4], algorithm);
-        assert!(summaries(&proven(&world))[0].contains("and the QDevice out"));
+        assert!(summaries(&proven(&world))[0].contains("and remove the QDevice"));
         round(&mut world);
         assert_eq!((world.text().nodes.len(), world.text().quorum.device.is_some()), (3, false));
         round(&mut world);
@@ -510,15 +513,15 @@ fn of_several_dead_the_first_goes_with_the_device_and_the_next_one_alone() {
 }
 
 #[test]
-fn what_holds_one_of_the_dead_back_is_said_before_the_device_goes() {
+fn all_dead_nodes_are_checked_before_the_qdevice_is_removed() {
     let mut world = widowed(4, &[3, 4], AlgorithmWish::FfSplit);
     world.host(4).guests = [100].into();
-    let sentence = blocks(&world, Blocker::StillReferenced);
-    assert!(sentence.contains("n4 is to leave"), "{sentence}");
+    let message = blocks(&world, Blocker::StillReferenced);
+    assert!(message.contains("n4 cannot leave"), "{message}");
 }
 
 #[test]
-fn the_device_does_not_come_back_for_a_list_that_has_one_of_the_dead() {
+fn the_qdevice_is_not_restored_while_a_dead_node_is_listed() {
     let mut world = widowed(4, &[3, 4], AlgorithmWish::Lms);
     let fifth = World::new(5);
     world.desired.nodes.push(fifth.desired.nodes[4].clone());
@@ -533,13 +536,13 @@ fn the_device_does_not_come_back_for_a_list_that_has_one_of_the_dead() {
 }
 
 #[test]
-fn the_last_one_of_three_does_not_outlive_the_device() {
-    let sentence = blocks(&widowed(3, &[2, 3], AlgorithmWish::Lms), Blocker::NotQuorate);
-    assert!(sentence.contains("they would have 1 of 2 votes"), "{sentence}");
+fn the_last_survivor_of_three_cannot_remove_the_qdevice() {
+    let message = blocks(&widowed(3, &[2, 3], AlgorithmWish::Lms), Blocker::NotQuorate);
+    assert!(message.contains("they would have 1 of 2 votes"), "{message}");
 }
 
 #[test]
-fn a_device_that_the_spec_does_not_speak_of_stays_and_keeps_members_where_they_are() {
+fn an_unmanaged_qdevice_is_kept_and_blocks_membership_changes() {
     let mut world = of_two().voting(AlgorithmWish::Auto);
     world.desired.device = None;
     settles(&world);
@@ -547,8 +550,8 @@ fn a_device_that_the_spec_does_not_speak_of_stays_and_keeps_members_where_they_a
     assert_eq!(proven(&world).stages.len(), 2);
     world.desired.totem.token_millis = None;
     world.desired.nodes.truncate(1);
-    let sentence = blocks(&world, Blocker::QuorumOptionsNotSupported);
-    assert!(sentence.contains("quorum.device"), "{sentence}");
+    let message = blocks(&world, Blocker::QuorumOptionsNotSupported);
+    assert!(message.contains("quorum.device"), "{message}");
 }
 
 #[test]

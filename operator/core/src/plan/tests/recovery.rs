@@ -1,4 +1,4 @@
-//! Quorum is lost, and those whom it was lost with are dead.
+//! Recovery of quorum after the missing nodes are declared dead.
 
 use super::goldens::{proven, round, settles};
 use super::world::{World, host, id};
@@ -21,34 +21,34 @@ fn blocker(world: &World) -> (Blocker, String) {
     }
 }
 
-/// Both others of three are dead.
+/// Two of three nodes are dead.
 fn lost() -> World {
     World::running(3, &[0]).without(&[2, 3])
 }
 
 #[test]
-fn the_survivor_of_three_gets_quorum_back_without_both_dead_at_once() {
+fn the_survivor_of_three_removes_both_dead_nodes_at_once() {
     let mut world = lost();
     insta::assert_snapshot!(round(&mut world));
     assert_eq!(world.text().nodes.len(), 1);
     world.host(1).link_faults.clear();
-    let said = round(&mut world);
-    assert!(said.contains("exchange the authkey, generation 1"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Rotate the authkey to generation 1"), "{output}");
     settles(&world);
 }
 
-/// A spec that was edited before the others died does not keep the rest without quorum.
+/// A removal that was requested before the failure must not block the recovery.
 #[test]
-fn one_that_is_to_leave_takes_part_and_leaves_afterwards() {
+fn a_leaving_member_takes_part_in_the_recovery() {
     let mut world = World::running(4, &[0]).without(&[2, 3]);
     world.desired.nodes.pop();
-    let said = round(&mut world);
-    assert!(said.contains("Recover quorum on n1, n4 without n2, n3"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Recover quorum on n1, n4 without n2, n3"), "{output}");
     assert_eq!(world.text().nodes.len(), 2);
 }
 
 #[test]
-fn they_come_back_one_by_one_once_nobody_calls_them_dead_any_more() {
+fn reinstalled_nodes_rejoin_one_by_one() {
     let mut world = lost();
     round(&mut world);
     world.host(1).link_faults.clear();
@@ -56,54 +56,54 @@ fn they_come_back_one_by_one_once_nobody_calls_them_dead_any_more() {
     for number in [2, 3] {
         let fresh = World::new(3).observed.hosts.remove(&host(number)).unwrap();
         world.observed.hosts.insert(host(number), fresh);
-        // It takes the key of those whom it joins.
+        // It gets the key of the cluster that it joins.
         world.host(number).authkey = world.host(1).authkey;
         let plan = planned(&world).plan.unwrap();
         let mut actions = plan.stages.iter().flat_map(|stage| stage.actions.values().flatten());
-        let swept = actions.find_map(|action| match action {
+        let cleanup = actions.find_map(|action| match action {
             Action::Sweep(gone) => Some(gone.keeps_key),
             _other => None,
         });
         assert_eq!(
-            swept,
+            cleanup,
             Some(None),
-            "the key by which the dead one asks would stay for the new one"
+            "the new node would inherit its predecessor's query-only key"
         );
-        let said = round(&mut world);
-        assert!(said.contains(&format!("n{number} joins")), "{said}");
+        let output = round(&mut world);
+        assert!(output.contains(&format!("Join n{number} to the cluster")), "{output}");
     }
     assert_eq!(world.text().nodes.len(), 3);
     let numbers: Vec<_> = world.text().nodes.iter().map(|node| node.id).collect();
-    assert_eq!(numbers, [1, 4, 5].map(id), "the numbers of the dead are given to nobody");
+    assert_eq!(numbers, [1, 4, 5].map(id), "the IDs of dead nodes are not reused");
 }
 
 #[test]
-fn whoever_could_be_a_second_cluster_is_named_in_the_first_sentence() {
-    let said = |world: &World| planned(world).report.sentence;
-    let warns = "without n2, n3, whose 2 of 3 votes are enough for a second quorate cluster";
-    assert!(said(&lost()).contains(warns), "{}", said(&lost()));
+fn the_summary_warns_if_the_dead_nodes_could_form_a_second_quorum() {
+    let output = |world: &World| planned(world).report.sentence;
+    let warns = "without n2, n3, whose 2 of 3 votes would form a second quorate cluster";
+    assert!(output(&lost()).contains(warns), "{}", output(&lost()));
     let half = World::running(2, &[0]).without(&[2]);
-    assert!(!said(&half).contains("second"), "{}", said(&half));
+    assert!(!output(&half).contains("second"), "{}", output(&half));
 }
 
 #[test]
-fn all_survivors_act_and_none_of_them_begins_by_itself() {
+fn all_survivors_act_and_the_plan_has_recovery_risk() {
     let world = World::running(5, &[0]).without(&[2, 4, 5]);
     let plan = planned(&world).plan.unwrap();
     assert_eq!(plan.risk(), Risk::Recovery);
     let lower = Action::SetExpectedVotes { votes: 2, dead: [2, 4, 5].map(id).into() };
-    let wanted = [1, 3].map(|number| (host(number), vec![lower.clone()]));
-    assert_eq!(plan.stages[0].actions, wanted.into());
+    let expected = [1, 3].map(|number| (host(number), vec![lower.clone()]));
+    assert_eq!(plan.stages[0].actions, expected.into());
     assert_eq!(plan.stages[1].course, Course::Write);
-    assert_eq!(plan.stages[1].actions[&host(3)].len(), 3, "each buries every one");
+    assert_eq!(plan.stages[1].actions[&host(3)].len(), 3, "each survivor records every tombstone");
 }
 
 #[test]
-fn those_who_are_quorate_without_the_dead_recover_nothing() {
+fn no_recovery_is_planned_if_the_survivors_have_enough_votes() {
     let world = World::running(4, &[0]).without(&[4]);
-    let said = planned(&world).plan.unwrap().summary;
-    assert!(said.contains("n4, declared dead, leaves the cluster"), "{said}");
-    // Their votes are enough: what they lack is something else, and taking votes does not mend it.
+    let output = planned(&world).plan.unwrap().summary;
+    assert!(output.contains("Remove n4 from the cluster prod (declared dead)"), "{output}");
+    // They have enough votes, so lowering the expected votes would not fix the problem.
     let mut world = world;
     for number in 1..4 {
         world.host(number).quorate = false;
@@ -112,7 +112,7 @@ fn those_who_are_quorate_without_the_dead_recover_nothing() {
 }
 
 #[test]
-fn one_that_has_stopped_to_leave_is_not_dead_and_a_part_with_quorum_lacks_nothing() {
+fn no_recovery_is_planned_for_a_quorate_partition_or_a_stopped_leaving_node() {
     let recovers =
         |world: &World| planned(world).plan.is_some_and(|plan| plan.risk() == Risk::Recovery);
     let mut world = lost();
@@ -128,7 +128,7 @@ fn one_that_has_stopped_to_leave_is_not_dead_and_a_part_with_quorum_lacks_nothin
 }
 
 #[test]
-fn nothing_is_recovered_while_somebody_else_is_missing_than_the_dead() {
+fn a_missing_node_that_is_not_declared_dead_blocks_the_recovery() {
     let mut world = World::running(5, &[0]).without(&[2, 4, 5]);
     world.host(2).absence = None;
     assert_eq!(blocker(&world).0, Blocker::HostNotConnected);
@@ -137,13 +137,13 @@ fn nothing_is_recovered_while_somebody_else_is_missing_than_the_dead() {
     world.host(3).ring = Some("3.d".to_owned());
     world.host(1).members = [id(1)].into();
     world.host(1).ring = Some("1.d".to_owned());
-    let (found, sentence) = blocker(&world);
+    let (found, message) = blocker(&world);
     assert_eq!(found, Blocker::NotQuorate);
-    assert!(sentence.contains("n1 (node 1) sees the nodes 1,"), "{sentence}");
+    assert!(message.contains("n1 (node 1) sees the nodes 1,"), "{message}");
 }
 
 #[test]
-fn a_dead_one_that_anybody_sees_stops_it() {
+fn a_reachable_dead_node_blocks_the_recovery() {
     let spoils: [fn(&mut World); 3] = [
         |world| world.host(2).connected = true,
         |world| world.host(1).members.extend([id(2)]),
@@ -156,32 +156,32 @@ fn a_dead_one_that_anybody_sees_stops_it() {
     }
 }
 
-/// What without quorum nobody could move: else a guest on a dead machine would be lost with the cluster.
+/// Guests cannot be moved without quorum, so they must not block the recovery.
 #[test]
-fn the_guests_of_the_dead_hold_nothing_back_and_stay_where_they_are() {
+fn guests_of_dead_nodes_do_not_block_the_recovery_and_are_kept() {
     let mut world = lost();
     world.host(2).guests = [100].into();
     world.host(1).ha = HaState::Active;
-    let said = round(&mut world);
-    // With their keys the dead ask the survivors before they start.
-    assert!(!said.contains("keeps of"), "{said}");
+    let output = round(&mut world);
+    // The SSH keys stay, so that a dead node can ask the survivors before it starts.
+    assert!(!output.contains("Archive the files of"), "{output}");
 }
 
 #[test]
-fn without_knet_nobody_sees_who_is_switched_on() {
+fn a_recovery_needs_knet() {
     let mut world = lost();
     world.host(1).started_with.insert(TRANSPORT.to_owned(), "udpu".to_owned());
     assert_eq!(blocker(&world).0, Blocker::OldTransport);
 }
 
 #[test]
-fn survivors_without_a_vote_have_nothing_to_be_quorate_by() {
+fn survivors_without_a_vote_cannot_recover() {
     let mut world = World::new(3);
     world.install(&[(1, 0), (2, 1), (3, 1)], &[0]);
     assert_eq!(blocker(&world.without(&[2, 3])).0, Blocker::NoVotes);
 }
 
-/// Of these nodes with a device some are dead, and the witness went with them.
+/// A cluster with a QDevice in which these nodes are dead and the witness is off.
 pub(crate) fn bereft(nodes: u32, dead: &[u32], algorithm: AlgorithmWish) -> World {
     let mut world = World::running(nodes, &[0]).voting(algorithm).without(dead);
     for number in (1..=nodes).filter(|number| !dead.contains(number)) {
@@ -193,7 +193,7 @@ pub(crate) fn bereft(nodes: u32, dead: &[u32], algorithm: AlgorithmWish) -> Worl
     world
 }
 
-/// Two nodes with `two_node`, of which the second is dead. The other one was booted since then, and waits for it.
+/// Two nodes with `two_node`. The second is dead, and the first has rebooted and waits for it.
 pub(crate) fn waiting() -> World {
     let mut world = World::running(2, &[0]);
     world.rewrite(|text| text.replace("quorum {", "quorum {\n  two_node: 1"));
@@ -201,7 +201,7 @@ pub(crate) fn waiting() -> World {
 }
 
 #[test]
-fn the_survivor_of_two_gets_quorum_back_without_the_witness_that_went_with_the_other() {
+fn the_survivor_of_two_recovers_without_the_witness() {
     let mut world = bereft(2, &[2], AlgorithmWish::Auto);
     insta::assert_snapshot!(round(&mut world));
     assert!(world.text().quorum.device.is_none());
@@ -212,7 +212,7 @@ fn the_survivor_of_two_gets_quorum_back_without_the_witness_that_went_with_the_o
 }
 
 #[test]
-fn half_of_four_get_quorum_back_and_the_device_with_its_witness() {
+fn two_of_four_recover_and_restore_the_qdevice_when_the_witness_returns() {
     for algorithm in [AlgorithmWish::FfSplit, AlgorithmWish::Lms] {
         let mut world = bereft(4, &[3, 4], algorithm);
         round(&mut world);
@@ -229,22 +229,24 @@ fn half_of_four_get_quorum_back_and_the_device_with_its_witness() {
     }
 }
 
-/// By the nodes alone two of three are a majority, and with the votes of lms expected they are none.
+/// Two of three nodes are a majority, but not when the votes of an lms QDevice are expected too.
 #[test]
-fn what_an_lms_device_had_is_missing_as_well() {
+fn the_votes_of_an_lms_qdevice_count_as_missing() {
     let mut world = bereft(3, &[3], AlgorithmWish::Lms);
-    assert!(round(&mut world).contains("Lower the expected votes on n1, n2: 2, and none of the"));
+    assert!(
+        round(&mut world).contains("Lower the expected votes to 2 without the QDevice on n1, n2")
+    );
     assert_eq!(world.text().nodes.len(), 2);
 }
 
 #[test]
-fn a_witness_that_nobody_hears_may_vote_for_the_dead_unless_a_person_knows_better() {
+fn an_unreachable_witness_blocks_the_recovery_until_it_is_declared_away() {
     let mut world = bereft(2, &[2], AlgorithmWish::Auto);
     world.witness().absence = None;
-    let (found, sentence) = blocker(&world);
+    let (found, message) = blocker(&world);
     assert_eq!(found, Blocker::HostNotConnected);
-    assert!(sentence.contains("kubectl pvecm host away w1"), "{sentence}");
-    // Of a device that is none of ours nobody here can tell.
+    assert!(message.contains("kubectl pvecm host away w1"), "{message}");
+    // An unmanaged QDevice cannot be checked.
     world.desired.device = None;
     assert_eq!(proven(&world).risk(), Risk::Recovery);
     let world = bereft(2, &[2], AlgorithmWish::Auto).lent();
@@ -252,35 +254,35 @@ fn a_witness_that_nobody_hears_may_vote_for_the_dead_unless_a_person_knows_bette
 }
 
 #[test]
-fn where_the_witness_answers_its_vote_is_what_is_missing_if_it_is_enough() {
+fn a_reachable_witness_blocks_the_recovery_if_its_vote_would_suffice() {
     let mut world = bereft(2, &[2], AlgorithmWish::Auto);
     world.witness().connected = true;
-    let (found, sentence) = blocker(&world);
+    let (found, message) = blocker(&world);
     assert_eq!(found, Blocker::NotQuorate);
-    assert!(sentence.contains("nothing but the vote of w1, which answers"), "{sentence}");
+    assert!(message.contains("only lack the vote of w1, which is reachable"), "{message}");
     let mut world = bereft(4, &[2, 3, 4], AlgorithmWish::FfSplit);
     world.witness().connected = true;
     assert_eq!(proven(&world).risk(), Risk::Recovery);
 }
 
-/// What only the witness can see: a machine on the other side of a cut.
+/// Only the witness can see a node on the other side of a network split.
 #[test]
-fn a_dead_one_that_is_connected_to_the_witness_stops_it() {
+fn a_dead_node_that_is_connected_to_the_witness_blocks_the_recovery() {
     let mut world = bereft(4, &[2, 3, 4], AlgorithmWish::FfSplit);
     world.witness().connected = true;
     world.witness().voters.insert("10.0.0.3".parse().unwrap());
-    let (found, sentence) = blocker(&world);
+    let (found, message) = blocker(&world);
     assert_eq!(found, Blocker::DeadIsSeen);
     assert!(
-        sentence.contains("n3 is declared dead") && sentence.contains("connected to the witness")
+        message.contains("n3 is declared dead") && message.contains("connected to the witness")
     );
-    // What it said before it fell silent is old.
+    // The last report of a disconnected witness is outdated.
     world.witness().connected = false;
     assert_eq!(proven(&world).risk(), Risk::Recovery);
 }
 
 #[test]
-fn one_of_two_that_waits_for_the_dead_one_gets_quorum_and_a_file_without_two_node() {
+fn the_recovery_of_a_two_node_cluster_removes_two_node() {
     let mut world = waiting();
     insta::assert_snapshot!(round(&mut world));
     assert!(!world.text().quorum.two_node);
@@ -290,16 +292,18 @@ fn one_of_two_that_waits_for_the_dead_one_gets_quorum_and_a_file_without_two_nod
 }
 
 #[test]
-fn one_of_two_that_has_quorum_by_two_node_takes_the_dead_one_off_with_it() {
+fn a_quorate_survivor_removes_the_dead_node_together_with_two_node() {
     let mut world = waiting();
     (world.host(1).quorate, world.host(1).pmxcfs_writable) = (true, true);
-    let said = round(&mut world);
+    let output = round(&mut world);
     assert!(
-        said.contains("Take n2, node 2, off the list, and `two_node` out (Write, NodeRestart)"),
-        "{said}"
+        output.contains(
+            "Remove n2 (node 2) from the nodelist, and remove `two_node` (Write, NodeRestart)"
+        ),
+        "{output}"
     );
-    assert!(!said.contains("Lend"), "{said}");
-    // A member that only leaves is not dead: both are quorate by themselves meanwhile.
+    assert!(!output.contains("a temporary vote"), "{output}");
+    // A leaving member is not dead. With `two_node`, each node would be quorate on its own.
     let mut world = waiting();
     (world.host(1).quorate, world.host(1).pmxcfs_writable) = (true, true);
     world.host(2).absence = None;
@@ -310,30 +314,30 @@ fn one_of_two_that_has_quorum_by_two_node_takes_the_dead_one_off_with_it() {
 }
 
 #[test]
-fn whoever_could_be_a_second_cluster_by_the_witness_or_alone_is_named_too() {
-    let said = |world: &World| planned(world).report.sentence;
-    let of_two = said(&bereft(2, &[2], AlgorithmWish::Auto));
-    assert!(of_two.contains("n2, whose 1 of 3 votes and the witness are enough"));
-    assert!(said(&waiting()).contains("a second quorate cluster if it runs, by `two_node`"));
+fn the_summary_warns_of_a_second_quorum_through_the_witness_or_two_node() {
+    let output = |world: &World| planned(world).report.sentence;
+    let of_two = output(&bereft(2, &[2], AlgorithmWish::Auto));
+    assert!(of_two.contains("n2, whose 1 of 3 votes plus the witness would form"));
+    assert!(output(&waiting()).contains("a second quorate cluster through `two_node` if it runs"));
 }
 
-/// What stays in force until corosync starts anew, and what nobody here has measured.
+/// These options stay active until corosync restarts, or are untested.
 #[test]
-fn options_that_a_reload_does_not_take_back_are_for_a_person() {
+fn other_quorum_options_need_a_manual_recovery() {
     for option in ["wait_for_all: 1", "last_man_standing: 1", "expected_votes: 3", "two_node: 1"] {
         let mut world = lost();
         world.rewrite(|text| text.replace("quorum {", &format!("quorum {{\n  {option}")));
-        let (found, sentence) = blocker(&world);
+        let (found, message) = blocker(&world);
         assert_eq!(found, Blocker::QuorumOptionsNotSupported);
-        assert!(sentence.contains("pvecm expected"), "{sentence}");
+        assert!(message.contains("pvecm expected"), "{message}");
     }
 }
 
 #[test]
-fn where_all_are_dead_that_is_said() {
-    let (found, said) = blocker(&World::running(2, &[0]).without(&[1, 2]));
-    assert_eq!(found, Blocker::NoVotes, "{said}");
-    assert!(said.contains("every member is declared dead"), "{said}");
+fn reports_that_all_members_are_dead() {
+    let (found, output) = blocker(&World::running(2, &[0]).without(&[1, 2]));
+    assert_eq!(found, Blocker::NoVotes, "{output}");
+    assert!(output.contains("every member is declared dead"), "{output}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Members that leave.
+//! Removal of members.
 
 use super::dead_nodes::dead;
 use super::goldens::{round, settles};
@@ -15,7 +15,7 @@ use crate::plan::{Blocker, State, plan};
 use crate::references::{Reference, ReferenceKind};
 use crate::removed_nodes::is_listed;
 
-/// A cluster of so many nodes, and a spec of the first of them.
+/// A cluster of `from` nodes whose spec keeps the first `to`.
 fn shrinking(from: u32, to: usize) -> World {
     let mut world = World::running(from, &[0]);
     world.desired.nodes.truncate(to);
@@ -23,37 +23,37 @@ fn shrinking(from: u32, to: usize) -> World {
 }
 
 #[test]
-fn a_member_that_the_spec_names_no_more_stops_and_is_taken_off_the_list() {
+fn removes_a_member_that_is_not_in_the_spec() {
     let mut world = shrinking(4, 3);
     insta::assert_snapshot!(round(&mut world));
     settles(&world);
 }
 
 #[test]
-fn the_one_that_stays_of_two_is_lent_a_vote() {
+fn the_remaining_node_of_two_gets_a_temporary_vote() {
     let mut world = shrinking(2, 1);
     insta::assert_snapshot!(round(&mut world));
     settles(&world);
-    assert_eq!(world.text().nodes[0].votes(), 2, "nothing is taken from one that is alone");
+    assert_eq!(world.text().nodes[0].votes(), 2, "a single node keeps its votes");
     world.node(1).votes = Some(1);
     settles(&world);
     world.desired.nodes.push(World::new(2).desired.nodes[1].clone());
     world.node(1).votes = None;
-    let said = round(&mut world);
-    assert!(!said.contains("Lend"), "{said}");
+    let output = round(&mut world);
+    assert!(!output.contains("a temporary vote"), "{output}");
     settles(&world);
     assert_eq!(world.text().nodes[0].votes(), 1);
 }
 
 #[test]
-fn several_leave_one_by_one_and_the_lowest_last() {
+fn removes_members_one_by_one_highest_id_first() {
     let mut world = World::running(5, &[0]);
     world.desired.nodes.retain(|node| ["n2", "n4"].contains(&node.name.as_str()));
     let mut gone = Vec::new();
     for _ in 0..3 {
         let planned = plan(&world.desired, &world.observed);
         let plan = guard(planned.plan.unwrap(), &world.desired, &world.observed).unwrap();
-        gone.push(plan.summary.split(' ').next().unwrap().to_owned());
+        gone.push(plan.summary.split(' ').nth(1).unwrap().to_owned());
         world.apply(&plan);
     }
     assert_eq!(gone, ["n5", "n3", "n1"]);
@@ -61,37 +61,38 @@ fn several_leave_one_by_one_and_the_lowest_last() {
 }
 
 #[test]
-fn a_member_with_several_votes_gives_them_up_one_by_one_before_it_goes() {
+fn lowers_the_votes_of_a_leaving_member_one_by_one() {
     let mut world = World::new(3);
     world.install(&[(1, 1), (2, 1), (3, 3)], &[0]);
     world.desired.nodes.pop();
-    let said = round(&mut world);
+    let output = round(&mut world);
     assert!(
-        said.contains("Take a vote from n3: 2") && said.contains("Take a vote from n3: 1"),
-        "{said}"
+        output.contains("Remove a vote from n3 (3 -> 2)")
+            && output.contains("Remove a vote from n3 (2 -> 1)"),
+        "{output}"
     );
     settles(&world);
 }
 
 #[test]
-fn a_removal_is_a_restart_to_whoever_allows_changes() {
+fn a_removal_has_the_risk_of_a_node_restart() {
     let world = shrinking(3, 2);
     assert_eq!(plan(&world.desired, &world.observed).plan.unwrap().risk(), Risk::NodeRestart);
 }
 
 #[test]
-fn one_that_has_stopped_already_is_taken_off_the_list() {
+fn removes_a_member_that_has_already_stopped() {
     let mut world = shrinking(4, 3);
     up_to(&mut world, 1);
     world.host(1).link_faults.insert((super::world::link(0), id(4)));
-    let said = round(&mut world);
-    assert!(said.contains("Take n4, node 4, off the list"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Remove n4 (node 4) from the nodelist"), "{output}");
     world.host(1).link_faults.clear();
     settles(&world);
 }
 
 #[test]
-fn a_second_one_that_has_stopped_is_not_taken_for_granted() {
+fn two_stopped_members_block_a_removal() {
     let mut world = shrinking(5, 3);
     for number in [4, 5] {
         world.host(number).stop();
@@ -105,59 +106,59 @@ fn a_second_one_that_has_stopped_is_not_taken_for_granted() {
 }
 
 #[test]
-fn a_join_that_ended_before_its_start_goes_on_before_anybody_leaves() {
+fn an_interrupted_join_finishes_before_a_removal() {
     let mut world = shrinking(4, 3).unstarted(3);
     let planned = plan(&world.desired, &world.observed);
-    assert_eq!(planned.report.waiting_for, ["n4 leaves"]);
-    let said = round(&mut world);
-    assert!(said.contains("Start corosync and pmxcfs on n3"), "{said}");
-    let said = round(&mut world);
-    assert!(said.contains("Take n4, node 4, off the list"), "{said}");
+    assert_eq!(planned.report.waiting_for, ["Remove n4 from the cluster"]);
+    let output = round(&mut world);
+    assert!(output.contains("Start corosync and pmxcfs on n3"), "{output}");
+    let output = round(&mut world);
+    assert!(output.contains("Remove n4 (node 4) from the nodelist"), "{output}");
     settles(&world);
 }
 
-/// The plan as far as its stages go, carried out up to and with this one.
+/// Applies the first `stages` stages of the next plan.
 fn up_to(world: &mut World, stages: usize) {
     let whole = plan(&world.desired, &world.observed).plan.unwrap();
     let stages = whole.stages[..stages].to_vec();
     world.apply(&Plan::proposed(whole.parent, whole.generation, whole.summary, stages));
 }
 
-/// Nobody buried it as one that keeps the key: it lived when it was taken off the list.
+/// Its tombstone has no `keeps_key`, because the node was alive when it was removed.
 #[test]
-fn the_key_of_one_that_died_before_it_put_that_away_is_exchanged() {
+fn rotates_the_authkey_when_a_removed_node_dies_before_its_cleanup() {
     let mut world = shrinking(4, 3);
     up_to(&mut world, 2);
     let gone = world.host(4);
     gone.connected = false;
     gone.absence = Some(Absence { is_dead: true, because: "burnt".to_owned() });
-    let said = round(&mut world);
-    assert!(said.contains("exchange the authkey, generation 1"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Rotate the authkey to generation 1"), "{output}");
     settles(&world);
 }
 
 #[test]
-fn one_that_is_off_the_list_puts_away_what_it_has_once_nothing_else_is_to_be_done() {
+fn finishes_a_removal_after_all_other_changes() {
     let mut world = shrinking(4, 3);
     up_to(&mut world, 2);
     world.node(1).votes = Some(2);
-    let said = round(&mut world);
-    assert!(said.contains("votes") && !world.host(4).is_empty(), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("votes") && !world.host(4).is_empty(), "{output}");
     let mut with_guests = world.clone();
     with_guests.host(4).inventory_state = InventoryState::Read;
     with_guests.host(4).guests = [100].into();
     let planned = plan(&with_guests.desired, &with_guests.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
-    let mut silent = world.clone();
-    silent.host(4).connected = false;
-    settles(&silent);
-    let said = round(&mut world);
-    assert!(said.contains("n4 puts away what it has of the cluster"), "{said}");
+    let mut disconnected = world.clone();
+    disconnected.host(4).connected = false;
+    settles(&disconnected);
+    let output = round(&mut world);
+    assert!(output.contains("Archive the cluster files on n4"), "{output}");
     assert!(world.host(4).is_empty());
     settles(&world);
 }
 
-/// A cluster of its own on n4, which has the same name and lists nobody else.
+/// Makes n4 the only node of a separate cluster with the same name.
 fn founds_its_own(world: &mut World) {
     let file = world.host(4).disk_file.clone().unwrap();
     let document = Document::parse(file.text.unwrap().as_bytes());
@@ -171,7 +172,7 @@ fn founds_its_own(world: &mut World) {
 }
 
 #[test]
-fn one_that_is_named_again_before_it_has_put_everything_away_does_so_and_joins() {
+fn a_node_that_is_added_again_finishes_its_removal_before_it_joins() {
     let mut world = shrinking(4, 3);
     up_to(&mut world, 2);
     world.desired.nodes.push(World::new(4).desired.nodes[3].clone());
@@ -180,36 +181,37 @@ fn one_that_is_named_again_before_it_has_put_everything_away_does_so_and_joins()
         |world| world.host(4).claim = Claim::Free,
         |world| {
             for view in world.observed.hosts.values_mut() {
-                let stones = std::mem::take(&mut view.tombstones).into_iter();
-                view.tombstones = stones.map(|gone| Tombstone { node_id: id(9), ..gone }).collect();
+                let tombstones_before = std::mem::take(&mut view.tombstones).into_iter();
+                view.tombstones =
+                    tombstones_before.map(|gone| Tombstone { node_id: id(9), ..gone }).collect();
             }
         },
         |world| world.observed.hosts.values_mut().for_each(|view| view.tombstones.clear()),
         founds_its_own,
     ];
     for spoil in spoils {
-        let mut strange = world.clone();
-        strange.host(4).inventory_state = InventoryState::Read;
-        spoil(&mut strange);
-        let planned = plan(&strange.desired, &strange.observed);
+        let mut modified = world.clone();
+        modified.host(4).inventory_state = InventoryState::Read;
+        spoil(&mut modified);
+        let planned = plan(&modified.desired, &modified.observed);
         assert_eq!(planned.report.state, State::Blocked(Blocker::HostNotEmpty));
         let mut before = plan(&world.desired, &world.observed).plan.unwrap();
         // Without the tombstone, another guard would refuse the cleanup stage first.
         before.stages.truncate(1);
-        let verdict = guard(before, &strange.desired, &strange.observed);
+        let verdict = guard(before, &modified.desired, &modified.observed);
         assert!(matches!(verdict, Err(Refusal::ActionMisplaced { stage: 1, .. })), "{verdict:?}");
     }
     let planned = plan(&world.desired, &world.observed);
-    assert_eq!(planned.report.waiting_for, ["n4 joins"]);
-    let said = round(&mut world);
-    assert!(said.contains("n4 puts away what it has of the cluster"), "{said}");
-    let said = round(&mut world);
-    assert!(said.contains("List n4 as node 5"), "{said}");
+    assert_eq!(planned.report.waiting_for, ["Join n4 to the cluster"]);
+    let output = round(&mut world);
+    assert!(output.contains("Archive the cluster files on n4"), "{output}");
+    let output = round(&mut world);
+    assert!(output.contains("Add n4 to the nodelist as node 5"), "{output}");
     settles(&world);
 }
 
 #[test]
-fn one_that_came_as_it_was_removed_has_the_text_without_itself_and_joins_all_the_same() {
+fn a_removed_node_that_received_the_new_nodelist_can_rejoin() {
     let mut world = shrinking(4, 3);
     up_to(&mut world, 2);
     world.desired.nodes.push(World::new(4).desired.nodes[3].clone());
@@ -217,36 +219,37 @@ fn one_that_came_as_it_was_removed_has_the_text_without_itself_and_joins_all_the
     world.host(4).pmxcfs_file.clone_from(&file);
     world.host(4).disk_file = file;
     let planned = plan(&world.desired, &world.observed);
-    assert_eq!(planned.report.waiting_for, ["n4 joins"], "{:?}", planned.report);
-    assert!(round(&mut world).contains("n4 puts away what it has of the cluster"));
+    assert_eq!(planned.report.waiting_for, ["Join n4 to the cluster"], "{:?}", planned.report);
+    assert!(round(&mut world).contains("Archive the cluster files on n4"));
 }
 
-/// n5, off the list and silent, still has the file that lists n4 as well.
+/// n5 is removed and disconnected, and its old file still lists n4.
 #[test]
-fn who_has_put_everything_away_is_not_asked_again_while_an_old_file_lists_it() {
+fn an_outdated_file_does_not_repeat_a_finished_removal() {
     let mut world = shrinking(5, 4);
     up_to(&mut world, 2);
     world.host(5).connected = false;
     world.desired.nodes.pop();
-    let said = round(&mut world);
-    assert!(said.contains("n4 puts away what it has of the cluster"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Archive the cluster files on n4"), "{output}");
     settles(&world);
 }
 
 #[test]
-fn one_that_was_listed_and_never_started_is_only_taken_off_the_list() {
+fn a_node_that_never_started_is_only_removed_from_the_nodelist() {
     let mut world = shrinking(4, 3).unstarted(4);
     let plan = plan(&world.desired, &world.observed).plan.unwrap();
     let summaries: Vec<_> = plan.stages.iter().map(|stage| stage.summary.as_str()).collect();
-    let wanted = ["Take n4, node 4, off the list", "n1 puts away what /etc/pve keeps of n4"];
-    assert_eq!(summaries, wanted);
+    let expected =
+        ["Remove n4 (node 4) from the nodelist", "Archive the files of n4 in /etc/pve on n1"];
+    assert_eq!(summaries, expected);
     round(&mut world);
     world.observed.hosts.values_mut().for_each(|view| view.link_faults.clear());
     settles(&world);
 }
 
 #[test]
-fn nobody_who_has_stopped_is_taken_off_while_another_was_never_started() {
+fn a_stopped_node_is_not_removed_while_another_never_started() {
     let mut world = shrinking(5, 4).unstarted(4);
     world.host(5).stop();
     for number in 1..4 {
@@ -254,12 +257,12 @@ fn nobody_who_has_stopped_is_taken_off_while_another_was_never_started() {
     }
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::NotQuorate));
-    let sentence = planned.report.sentence;
-    assert!(sentence.contains("n4") && sentence.contains("n5"), "{sentence}");
+    let message = planned.report.sentence;
+    assert!(message.contains("n4") && message.contains("n5"), "{message}");
 }
 
 #[test]
-fn nobody_leaves_while_another_member_is_offline() {
+fn an_offline_member_blocks_a_removal() {
     let mut world = shrinking(4, 3);
     world.host(2).connected = false;
     let planned = plan(&world.desired, &world.observed);
@@ -271,7 +274,7 @@ fn nobody_leaves_while_another_member_is_offline() {
 }
 
 #[test]
-fn one_that_nobody_hears_does_not_leave_by_being_silent() {
+fn a_disconnected_member_is_not_removed() {
     let mut world = shrinking(4, 3);
     world.host(4).connected = false;
     let planned = plan(&world.desired, &world.observed);
@@ -280,21 +283,21 @@ fn one_that_nobody_hears_does_not_leave_by_being_silent() {
 }
 
 #[test]
-fn a_member_with_guests_does_not_leave_and_they_are_named() {
+fn guests_block_a_removal_and_are_listed() {
     let mut world = shrinking(4, 3);
     world.host(4).guests = (100..125).collect();
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
-    let sentence = planned.report.sentence;
-    assert!(sentence.contains("n4") && sentence.contains("100, 101"), "{sentence}");
-    assert!(sentence.contains("119, 5 more"), "{sentence}");
+    let message = planned.report.sentence;
+    assert!(message.contains("n4") && message.contains("100, 101"), "{message}");
+    assert!(message.contains("119, 5 more"), "{message}");
     let mut world = shrinking(4, 3);
     world.host(1).guests = [100].into();
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
 }
 
 #[test]
-fn a_member_that_the_cluster_refers_to_does_not_leave_and_everything_is_named() {
+fn references_block_a_removal_and_are_listed() {
     for kind in ReferenceKind::ALL {
         let mut world = shrinking(4, 3);
         let reference = |name: &str| Reference { kind, name: name.to_owned(), names_others: true };
@@ -302,8 +305,8 @@ fn a_member_that_the_cluster_refers_to_does_not_leave_and_everything_is_named() 
         world.host(4).guests = [100].into();
         let planned = plan(&world.desired, &world.observed);
         assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
-        let (sentence, said) = (planned.report.sentence, format!("{} one, two", kind.plural()));
-        assert!(sentence.contains("guests 100; ") && sentence.contains(&said), "{sentence}");
+        let (message, output) = (planned.report.sentence, format!("{} one, two", kind.plural()));
+        assert!(message.contains("guests 100; ") && message.contains(&output), "{message}");
         world.host(4).guests.clear();
         let planned = plan(&world.desired, &world.observed);
         assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
@@ -313,9 +316,9 @@ fn a_member_that_the_cluster_refers_to_does_not_leave_and_everything_is_named() 
     }
 }
 
-/// The outage: a host that was removed after it stays claimed for ever, and no other cluster gets it.
+/// Otherwise a host that is removed later would stay claimed, and no other cluster could use it.
 #[test]
-fn who_is_listed_is_not_said_by_the_old_file_of_the_dead() {
+fn the_outdated_file_of_a_dead_node_does_not_count_as_the_nodelist() {
     let mut world = World::running(4, &[0]).without(&[4]);
     let dead = world.observed.hosts[&host(4)].clone();
     assert!(dead.pmxcfs_file.is_some() && is_listed(&world.observed, "n3"));
@@ -327,7 +330,7 @@ fn who_is_listed_is_not_said_by_the_old_file_of_the_dead() {
 }
 
 #[test]
-fn nobody_leaves_while_a_watchdog_runs() {
+fn an_active_watchdog_blocks_a_removal() {
     let mut world = shrinking(4, 3);
     world.host(2).ha = HaState::Active;
     let planned = plan(&world.desired, &world.observed);
@@ -335,12 +338,12 @@ fn nobody_leaves_while_a_watchdog_runs() {
 }
 
 #[test]
-fn the_number_of_one_that_has_left_is_never_given_away() {
+fn the_id_of_a_removed_node_is_never_reused() {
     let mut world = shrinking(3, 2);
     round(&mut world);
     world.desired.nodes.push(World::new(3).desired.nodes[2].clone());
-    let said = round(&mut world);
-    assert!(said.contains("List n3 as node 4"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Add n3 to the nodelist as node 4"), "{output}");
     settles(&world);
     let mut world = shrinking(3, 2);
     round(&mut world);
@@ -351,13 +354,13 @@ fn the_number_of_one_that_has_left_is_never_given_away() {
 }
 
 #[test]
-fn everybody_that_stays_remembers_who_has_left_and_the_one_that_left_keeps_nothing() {
+fn remaining_members_keep_a_tombstone_and_the_removed_host_keeps_nothing() {
     let mut world = shrinking(3, 2);
     let proposed = plan(&world.desired, &world.observed).plan.unwrap();
-    let [.., swept, away] = proposed.stages.as_slice() else { panic!("{proposed:?}") };
-    assert_eq!(away.actions[&host(3)], [Action::LeaveCluster {}]);
-    let [Action::Sweep(gone)] = swept.actions[&host(1)].as_slice() else { panic!("{swept:?}") };
-    assert_eq!((gone.name.as_str(), swept.actions.len()), ("n3", 1));
+    let [.., cleanup, leave] = proposed.stages.as_slice() else { panic!("{proposed:?}") };
+    assert_eq!(leave.actions[&host(3)], [Action::LeaveCluster {}]);
+    let [Action::Sweep(gone)] = cleanup.actions[&host(1)].as_slice() else { panic!("{cleanup:?}") };
+    assert_eq!((gone.name.as_str(), cleanup.actions.len()), ("n3", 1));
     world.apply(&proposed);
     for number in [1, 2] {
         let tombstone = world.host(number).tombstones.first().unwrap().clone();
@@ -368,7 +371,7 @@ fn everybody_that_stays_remembers_who_has_left_and_the_one_that_left_keeps_nothi
 }
 
 #[test]
-fn who_joins_later_remembers_who_has_left_also_when_nobody_else_does_any_more() {
+fn a_joiner_inherits_the_tombstones_and_outlasts_the_original_members() {
     let mut world = shrinking(3, 2);
     round(&mut world);
     let spec = World::new(4).desired.nodes;
@@ -381,7 +384,7 @@ fn who_joins_later_remembers_who_has_left_also_when_nobody_else_does_any_more() 
     round(&mut world);
     settles(&world);
     let known = world.host(4).tombstones.clone();
-    assert_eq!(known, world.host(1).tombstones, "and nothing of another cluster");
+    assert_eq!(known, world.host(1).tombstones, "tombstones of another cluster are dropped");
     for staying in [&["n2", "n4"][..], &["n4"]] {
         world.desired.nodes.retain(|node| staying.contains(&node.name.as_str()));
         round(&mut world);
@@ -389,12 +392,12 @@ fn who_joins_later_remembers_who_has_left_also_when_nobody_else_does_any_more() 
     let ids: Vec<_> = world.host(4).tombstones.iter().map(|gone| gone.node_id).collect();
     assert_eq!(ids, [1, 2, 3].map(id));
     world.desired.nodes.push(spec[2].clone());
-    let said = round(&mut world);
-    assert!(said.contains("List n3 as node 5"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Add n3 to the nodelist as node 5"), "{output}");
 }
 
 #[test]
-fn a_node_that_was_listed_and_not_started_is_told_as_well() {
+fn a_resumed_join_also_receives_the_tombstones() {
     let mut world = shrinking(4, 3);
     round(&mut world);
     let mut world = world.unstarted(3);
@@ -406,7 +409,7 @@ fn reference(kind: ReferenceKind, name: &str, names_others: bool) -> Reference {
     Reference { kind, name: name.to_owned(), names_others }
 }
 
-/// n4 of four is to leave, two storages and a rule name it and others, and that is to be cleaned.
+/// n4 of four leaves with `CleanReferences`. Two storages and an HA rule name it and other nodes.
 fn referred_to() -> World {
     let mut world = shrinking(4, 3);
     world.desired.rollout.removal = Removal::CleanReferences;
@@ -420,39 +423,39 @@ fn referred_to() -> World {
 }
 
 #[test]
-fn what_names_others_as_well_is_cleaned_before_the_stop_where_that_is_wanted() {
+fn shared_references_are_removed_before_the_node_stops() {
     let mut world = referred_to();
     let plan = plan(&world.desired, &world.observed).plan.unwrap();
     let summaries: Vec<_> = plan.stages.iter().map(|stage| stage.summary.as_str()).collect();
-    let cleans = "n1 takes n4 out of ha/rules.cfg: near; storage.cfg: fast, slow";
+    let cleans = "Remove references to n4 on n1 (ha/rules.cfg: near; storage.cfg: fast, slow)";
     assert_eq!(summaries[..2], [cleans, "Stop corosync and pmxcfs on n4"]);
     round(&mut world);
     settles(&world);
 }
 
 #[test]
-fn one_that_stays_cleans_also_where_the_writer_leaves() {
+fn a_remaining_member_cleans_up_when_the_writer_leaves() {
     let mut world = World::running(3, &[0]);
     world.desired.nodes.remove(0);
     world.desired.rollout.removal = Removal::CleanReferences;
     world.host(1).references = [reference(ReferenceKind::Storage, "fast", true)].into();
-    let said = round(&mut world);
-    assert!(said.contains("n2 takes n1 out of storage.cfg: fast"), "{said}");
-    assert!(said.contains("n2 puts away what /etc/pve keeps of n1"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Remove references to n1 on n2 (storage.cfg: fast)"), "{output}");
+    assert!(output.contains("Archive the files of n1 in /etc/pve on n2"), "{output}");
     settles(&world);
 }
 
 #[test]
-fn what_is_for_the_leaving_node_alone_and_guests_are_never_cleaned() {
+fn guests_and_exclusive_references_are_never_removed() {
     let kinds = [ReferenceKind::Storage, ReferenceKind::BackupJob, ReferenceKind::ReplicationJob];
     for kind in kinds {
         let mut world = referred_to();
         world.host(4).references.insert(reference(kind, "only", false));
         let planned = plan(&world.desired, &world.observed);
         assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
-        let sentence = planned.report.sentence;
-        assert!(sentence.contains(&format!("{} only;", kind.plural())), "{sentence}");
-        assert!(!sentence.contains("fast"), "{sentence}");
+        let message = planned.report.sentence;
+        assert!(message.contains(&format!("{} only;", kind.plural())), "{message}");
+        assert!(!message.contains("fast"), "{message}");
     }
     let mut world = referred_to();
     world.host(4).guests = [100].into();
@@ -460,7 +463,7 @@ fn what_is_for_the_leaving_node_alone_and_guests_are_never_cleaned() {
     assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
 }
 
-/// n4 of four, off the list, with what is left of its file.
+/// n4 of four is no longer in the nodelist, and its file is damaged.
 fn torn(text: fn(&str) -> String) -> World {
     let mut world = shrinking(4, 3);
     up_to(&mut world, 2);
@@ -480,27 +483,27 @@ fn half(text: &str) -> String {
 }
 
 #[test]
-fn one_that_is_off_the_list_stops_nobody_with_a_file_that_says_nothing_of_the_cluster() {
+fn an_invalid_or_foreign_file_on_a_removed_host_blocks_nothing() {
     let elsewhere: fn(&str) -> String = |text| text.replace("prod", "test");
-    for (text, why) in [(half as fn(&str) -> String, "is not understood"), (elsewhere, "`test`")] {
+    for (text, why) in [(half as fn(&str) -> String, "is invalid"), (elsewhere, "`test`")] {
         let mut world = torn(text);
         let planned = plan(&world.desired, &world.observed);
         assert_eq!(planned.report.state, State::Settled, "{}", planned.report.sentence);
         let [remark] = planned.report.waiting_for.as_slice() else { panic!("{planned:?}") };
         assert!(remark.contains("n4") && remark.contains(why), "{remark}");
         world.node(1).votes = Some(2);
-        let said = round(&mut world);
-        assert!(said.contains("votes") && !world.host(4).is_empty(), "{said}");
+        let output = round(&mut world);
+        assert!(output.contains("votes") && !world.host(4).is_empty(), "{output}");
     }
 }
 
 #[test]
-fn who_is_wanted_or_a_member_stops_everybody_with_such_a_file() {
-    let mut wanted = torn(half);
-    wanted.desired.nodes.push(World::new(4).desired.nodes[3].clone());
+fn an_invalid_file_on_a_member_or_joiner_blocks() {
+    let mut expected = torn(half);
+    expected.desired.nodes.push(World::new(4).desired.nodes[3].clone());
     let mut member = shrinking(4, 3);
     spoil(&mut member, 4, half);
-    for world in [wanted, member] {
+    for world in [expected, member] {
         let planned = plan(&world.desired, &world.observed);
         assert_eq!(planned.report.state, State::Blocked(Blocker::ConfigNotUnderstood));
         assert!(planned.report.sentence.contains("n4"), "{}", planned.report.sentence);
@@ -508,16 +511,16 @@ fn who_is_wanted_or_a_member_stops_everybody_with_such_a_file() {
 }
 
 #[test]
-fn the_file_of_the_dead_is_nobodys_business() {
+fn the_file_of_a_dead_node_is_ignored() {
     let mut world = dead();
     spoil(&mut world, 4, half);
-    let said = round(&mut world);
-    assert!(said.contains("Take n4, node 4, off the list"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("Remove n4 (node 4) from the nodelist"), "{output}");
 }
 
-/// Nothing is known of a cluster but what such a file says: none is formed beside it.
+/// An invalid file is the only trace of the cluster. No second cluster may be created next to it.
 #[test]
-fn where_it_is_all_that_is_left_nothing_is_formed_and_nothing_has_ended() {
+fn an_invalid_file_as_the_only_trace_blocks_creation_and_dissolution() {
     let mut world = torn(half);
     world.observed.hosts.retain(|name, _| *name == host(4));
     for number in 1..4 {

@@ -1,4 +1,4 @@
-//! Members that go on alone once they have left, and clusters that end.
+//! Members that become standalone, and clusters that are dissolved.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::observed::Claim;
 use crate::plan::{Blocker, State, plan};
 use crate::references::{Reference, ReferenceKind};
 
-/// n4 of four is to go on alone, with two guests and two storages that it shares.
+/// n4 of four becomes standalone, with two guests and two shared storages.
 fn separating() -> World {
     let mut world = World::running(4, &[0]);
     world.desired.nodes.truncate(3);
@@ -31,7 +31,7 @@ fn reference(kind: ReferenceKind, names_others: bool) -> Reference {
 }
 
 #[test]
-fn a_member_with_guests_goes_on_alone_and_what_it_shares_is_said() {
+fn separates_a_member_with_guests_and_lists_shared_storages() {
     let mut world = separating();
     insta::assert_snapshot!(round(&mut world));
     settles(&world);
@@ -41,19 +41,19 @@ fn a_member_with_guests_goes_on_alone_and_what_it_shares_is_said() {
     let mut shares_nothing = separating();
     shares_nothing.host(4).may_share.clear();
     shares_nothing.host(4).shared_storages.clear();
-    let said = round(&mut shares_nothing);
-    assert!(said.contains("leaves the cluster prod and goes on alone\n"), "{said}");
+    let output = round(&mut shares_nothing);
+    assert!(output.contains("from the cluster prod and make it standalone\n"), "{output}");
 }
 
-/// Two clusters on one storage lose the disks of guests.
+/// Two clusters on one storage can destroy guest disks.
 #[test]
-fn a_storage_that_both_sides_reach_is_named_until_a_person_has_said_that_they_may() {
+fn a_shared_storage_blocks_until_the_administrator_accepts_it() {
     let mut world = separating();
     world.host(4).may_share = names(&["san", "gone since"]);
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
-    let sentence = planned.report.sentence;
-    assert!(sentence.contains("n4") && sentence.contains(": backup; "), "{sentence}");
+    let message = planned.report.sentence;
+    assert!(message.contains("n4") && message.contains(": backup; "), "{message}");
     world.host(4).lives_alone = false;
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
@@ -61,61 +61,65 @@ fn a_storage_that_both_sides_reach_is_named_until_a_person_has_said_that_they_ma
     assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
 }
 
-/// A guest of its own under high availability would be started a second time by those who stay.
+/// The remaining nodes would start an HA guest of the separated host a second time.
 #[test]
-fn what_the_cluster_does_for_a_guest_holds_its_host_and_a_storage_of_its_own_does_not() {
+fn all_references_but_an_exclusive_storage_block_a_separation() {
     for kind in ReferenceKind::ALL {
         for others in [false, true] {
             let mut world = separating();
             world.host(4).references = [reference(kind, others)].into();
             let state = plan(&world.desired, &world.observed).report.state;
             let goes_along = kind == ReferenceKind::Storage && !others;
-            let wanted = if goes_along {
+            let expected = if goes_along {
                 State::Proposing
             } else {
                 State::Blocked(Blocker::StillReferenced)
             };
-            assert_eq!(state, wanted, "{kind:?} {others}");
+            assert_eq!(state, expected, "{kind:?} {others}");
         }
     }
 }
 
-/// As far as its stages go, carried out up to and with this one.
+/// Applies the first `stages` stages of the next plan.
 fn up_to(world: &mut World, stages: usize) {
     let whole = plan(&world.desired, &world.observed).plan.unwrap();
     let stages = whole.stages[..stages].to_vec();
     world.apply(&Plan::proposed(whole.parent, whole.generation, whole.summary, stages));
 }
 
-/// Its guests are in the database that it would put away.
+/// Its guests are in the database that would otherwise be archived.
 #[test]
-fn one_that_left_to_go_on_alone_does_so_also_when_that_was_taken_back_since() {
+fn a_started_separation_finishes_even_if_the_setting_is_withdrawn() {
     let mut world = separating();
     world.host(4).shared_storages.clear();
     up_to(&mut world, 2);
     world.host(4).lives_alone = false;
-    let away = plan(&world.desired, &world.observed).plan.unwrap();
-    assert!(matches!(away.stages[0].actions[&host(4)][..], [Action::Separate { .. }]), "{away:?}");
+    let leave = plan(&world.desired, &world.observed).plan.unwrap();
+    assert!(
+        matches!(leave.stages[0].actions[&host(4)][..], [Action::Separate { .. }]),
+        "{leave:?}"
+    );
     round(&mut world);
     settles(&world);
-    // Not what an earlier machine of its name did.
+    // The tombstone of an earlier machine with the same name does not count.
     let mut world = separating();
     world.host(4).shared_storages.clear();
     world.host(4).guests.clear();
     up_to(&mut world, 2);
     world.host(4).lives_alone = false;
     for number in 1..4 {
-        let stones = std::mem::take(&mut world.host(number).tombstones).into_iter();
-        let other = stones.map(|gone| crate::change::Tombstone { node_id: id(9), ..gone });
+        let tombstones_before = std::mem::take(&mut world.host(number).tombstones).into_iter();
+        let other =
+            tombstones_before.map(|gone| crate::change::Tombstone { node_id: id(9), ..gone });
         world.host(number).tombstones = other.collect();
     }
     world.host(4).inventory_state = InventoryState::Read;
-    let away = plan(&world.desired, &world.observed).plan.unwrap();
-    assert_eq!(away.stages[0].actions[&host(4)], [Action::LeaveCluster {}]);
+    let leave = plan(&world.desired, &world.observed).plan.unwrap();
+    assert_eq!(leave.stages[0].actions[&host(4)], [Action::LeaveCluster {}]);
 }
 
 #[test]
-fn one_that_could_not_go_on_alone_tries_again_once_nothing_else_is_to_be_done() {
+fn a_failed_separation_is_retried() {
     let mut world = separating();
     up_to(&mut world, 2);
     // After a failed separation pmxcfs runs again with the old database.
@@ -124,13 +128,13 @@ fn one_that_could_not_go_on_alone_tries_again_once_nothing_else_is_to_be_done() 
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
     world.host(4).shared_storages = names(&["san"]);
-    let said = round(&mut world);
-    assert!(said.contains("out of its own database"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("from the database of n4"), "{output}");
     settles(&world);
 }
 
 #[test]
-fn one_that_never_started_or_is_dead_has_nothing_to_go_on_with() {
+fn a_node_that_never_started_does_not_become_standalone() {
     let mut world = World::running(4, &[0]);
     world.desired.nodes.truncate(3);
     let mut world = world.unstarted(4);
@@ -139,23 +143,23 @@ fn one_that_never_started_or_is_dead_has_nothing_to_go_on_with() {
     assert!(!world.host(1).tombstones.first().unwrap().lives_alone);
 }
 
-/// The keys of the earlier machine would be those of nobody, and its guests have their ids twice.
+/// The earlier machine's SSH keys would be stale, and its guest IDs would be duplicated.
 #[test]
-fn what_is_kept_of_an_earlier_node_of_its_name_is_put_away_before_a_host_joins() {
+fn files_of_an_earlier_node_with_the_same_name_are_archived_before_a_join() {
     let mut world = separating();
     round(&mut world);
     world.desired.nodes.push(World::new(4).desired.nodes[3].clone());
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::GuestsOnJoiner));
     world.host(4).guests.clear();
-    let said = round(&mut world);
-    let swept = said.find("n1 puts away what /etc/pve keeps of n4").unwrap();
-    assert!(swept < said.find("List n4 as node 5").unwrap(), "{said}");
+    let output = round(&mut world);
+    let cleanup = output.find("Archive the files of n4 in /etc/pve on n1").unwrap();
+    assert!(cleanup < output.find("Add n4 to the nodelist as node 5").unwrap(), "{output}");
     settles(&world);
 }
 
-/// A cluster of three whose object is being deleted, with guests everywhere.
-fn ending() -> World {
+/// A cluster of three whose PveCluster is being deleted, with guests on every node.
+fn dissolving() -> World {
     let mut world = World::running(3, &[0]);
     world.desired.dissolves = true;
     for number in 1..4 {
@@ -164,21 +168,21 @@ fn ending() -> World {
     world
 }
 
-/// Nothing is said there of a machine that is removed from a cluster that goes on.
+/// A dissolution needs the same acceptance of shared storages as a single separation.
 #[test]
-fn a_cluster_ends_once_it_is_said_what_its_hosts_may_share() {
-    let mut world = ending();
+fn a_dissolution_needs_shared_storages_to_be_accepted() {
+    let mut world = dissolving();
     world.host(3).shared_storages = names(&["san"]);
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
     world.host(3).may_share = names(&["san"]);
-    let said = round(&mut world);
-    assert!(said.contains("both may use the storages san"), "{said}");
+    let output = round(&mut world);
+    assert!(output.contains("(shared storages: san)"), "{output}");
 }
 
 #[test]
-fn a_cluster_ends_host_by_host_and_the_last_one_goes_on_alone_as_well() {
-    let mut world = ending();
+fn a_dissolution_makes_every_host_standalone_in_turn() {
+    let mut world = dissolving();
     let mut gone = Vec::new();
     for _ in 0..3 {
         let planned = plan(&world.desired, &world.observed);
@@ -188,14 +192,14 @@ fn a_cluster_ends_host_by_host_and_the_last_one_goes_on_alone_as_well() {
         gone.push(plan.summary.clone());
         world.apply(&plan);
     }
-    let said = [
-        "n3 leaves the cluster prod and goes on alone",
-        "n2 leaves the cluster prod and goes on alone",
-        "n1 goes on alone, and the cluster prod ends",
+    let output = [
+        "Remove n3 from the cluster prod and make it standalone",
+        "Remove n2 from the cluster prod and make it standalone",
+        "Dissolve the cluster prod and make n1 standalone",
     ];
-    assert_eq!(gone, said);
+    assert_eq!(gone, output);
     let planned = plan(&world.desired, &world.observed);
-    assert_eq!(planned.report.sentence, "no host has anything of prod any more");
+    assert_eq!(planned.report.sentence, "the cluster prod is dissolved on all hosts");
     assert_eq!(planned.report.state, State::Settled);
     for number in 1..4 {
         assert!(world.host(number).is_empty() && !world.host(number).guests.is_empty());
@@ -203,22 +207,25 @@ fn a_cluster_ends_host_by_host_and_the_last_one_goes_on_alone_as_well() {
 }
 
 #[test]
-fn in_a_cluster_that_ends_one_that_is_off_the_list_goes_before_the_next_one() {
-    let mut world = ending();
+fn a_dissolution_finishes_one_removal_before_the_next() {
+    let mut world = dissolving();
     let stages = plan(&world.desired, &world.observed).plan.unwrap().stages;
-    let listed_off = |stage: &Stage| stage.summary.contains("off the list");
-    up_to(&mut world, stages.iter().position(listed_off).unwrap() + 1);
+    let removes_node = |stage: &Stage| stage.summary.contains("from the nodelist");
+    up_to(&mut world, stages.iter().position(removes_node).unwrap() + 1);
     let planned = plan(&world.desired, &world.observed);
-    assert_eq!(planned.report.waiting_for, ["n2 leaves", "n1 leaves"]);
+    assert_eq!(
+        planned.report.waiting_for,
+        ["Remove n2 from the cluster", "Remove n1 from the cluster"]
+    );
     let plan = guard(planned.plan.unwrap(), &world.desired, &world.observed).unwrap();
     assert!(plan.stages[0].actions.contains_key(&host(3)), "{plan:?}");
-    // That it goes was approved, and nothing stops any more.
+    // Its removal was already approved, and nothing else stops.
     assert_eq!(plan.risk(), Risk::Live);
 }
 
 #[test]
-fn a_cluster_that_ends_waits_for_those_who_share_and_for_the_last_to_run() {
-    let mut world = ending();
+fn shared_storage_or_a_stopped_last_member_blocks_a_dissolution() {
+    let mut world = dissolving();
     world.host(3).shared_storages = names(&["san"]);
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
@@ -230,15 +237,15 @@ fn a_cluster_that_ends_waits_for_those_who_share_and_for_the_last_to_run() {
 }
 
 #[test]
-fn a_host_that_nobody_claimed_is_not_taken_apart() {
-    let mut world = ending();
+fn an_unclaimed_host_blocks_a_dissolution() {
+    let mut world = dissolving();
     world.host(3).claim = Claim::Free;
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::MemberNotManaged));
 }
 
 #[test]
-fn the_end_of_a_cluster_is_not_carried_out_for_one_that_is_wanted() {
+fn the_guards_refuse_a_dissolution_that_the_spec_does_not_ask_for() {
     let mut world = World::running(1, &[0]);
     world.desired.dissolves = true;
     let last = plan(&world.desired, &world.observed).plan.unwrap();

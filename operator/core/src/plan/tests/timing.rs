@@ -1,4 +1,5 @@
-//! The token timeout, the ping times that follow from it, and link 0, with which the number of nodes counts for both.
+//! The token timeout and the ping times that derive from it. With link 0, both depend on the number
+//! of nodes.
 
 use super::goldens::{proven, round, settles};
 use super::world::{World, link, moved, read, wanted_link};
@@ -7,7 +8,7 @@ use crate::guard::{Refusal, guard};
 use crate::plan::plan;
 
 #[test]
-fn a_wanted_token_counts_the_nodes_without_link_0_as_well() {
+fn the_token_timeout_scales_with_the_nodes_without_link_0_too() {
     let mut world = World::running(5, &[0, 1]);
     world.desired.links.remove(0);
     world.desired.totem.token_millis = Some(2000);
@@ -18,9 +19,9 @@ fn a_wanted_token_counts_the_nodes_without_link_0_as_well() {
     assert_eq!(world.text().totem.token_millis, Some(2300));
 }
 
-/// Where the file sets every ping time, a second reload would prove nothing.
+/// If the file sets every ping time, a second reload would change nothing.
 #[test]
-fn a_token_timeout_is_read_once_where_no_ping_time_follows_from_it() {
+fn a_token_timeout_needs_one_reload_if_all_ping_times_are_explicit() {
     let mut world = World::running(3, &[0]);
     let pings = "    linknumber: 0\n    knet_ping_interval: 400\n    knet_ping_timeout: 800\n";
     world.rewrite(|text| text.replace("    linknumber: 0\n", pings));
@@ -30,7 +31,7 @@ fn a_token_timeout_is_read_once_where_no_ping_time_follows_from_it() {
     settles(&world);
 }
 
-/// Any of the two alone leaves the other one to the token timeout.
+/// If only one of interval and timeout is set, the other derives from the token timeout.
 #[test]
 fn links_that_would_go_down_between_two_pings_are_refused() {
     let interval = LinkOptions { ping_interval_millis: Some(5000), ..LinkOptions::default() };
@@ -52,9 +53,9 @@ fn links_that_would_go_down_between_two_pings_are_refused() {
     round(&mut world);
 }
 
-/// With the list the token timeout shrinks, and with it the time that an answer may take.
+/// A shorter nodelist lowers the token timeout, and with it the ping timeout.
 #[test]
-fn pings_that_would_come_too_rarely_do_not_keep_the_dead_on_the_list() {
+fn a_long_ping_interval_does_not_block_the_removal_of_dead_nodes() {
     for dead in [&[4][..], &[3, 4]] {
         let mut world = World::running(4, &[0]);
         world.rewrite(|text| text.replace("  token_coefficient: 125\n", ""));
@@ -62,15 +63,15 @@ fn pings_that_would_come_too_rarely_do_not_keep_the_dead_on_the_list() {
         round(&mut world);
         settles(&world);
         let mut world = world.without(dead);
-        let said = round(&mut world);
-        assert!(said.contains("off the list"), "{said}");
+        let output = round(&mut world);
+        assert!(output.contains("from the nodelist"), "{output}");
         assert!(!world.text().is_pinged_too_rarely(link(0)));
     }
 }
 
-/// The outage: a start that fails is undone into a cluster whose links go down and come back without end.
+/// Otherwise a failed start would roll back to a configuration whose links flap.
 #[test]
-fn the_way_back_from_a_start_pings_often_enough() {
+fn the_rollback_config_of_a_start_pings_often_enough() {
     let mut world = World::running(4, &[0]);
     world.rewrite(|text| text.replace("  token_coefficient: 125\n", ""));
     world.desired.links[0].options.ping_interval_millis = Some(2000);
@@ -81,19 +82,19 @@ fn the_way_back_from_a_start_pings_often_enough() {
     assert!(!back.is_pinged_too_rarely(link(0)));
 }
 
-/// A cluster that was put on other addresses by hand may have no link 0, and its timeout no line in the file.
+/// A cluster that was readdressed by hand may have no link 0 and no `token` line.
 #[test]
-fn link_0_comes_and_the_token_timeout_grows_with_the_nodes_as_everywhere() {
+fn adding_link_0_lets_the_default_token_timeout_scale() {
     for nodes in [3, 6, 7] {
         let mut world = World::running(nodes, &[1]);
         world.rewrite(|text| text.replace("  token_coefficient: 125\n", ""));
         world.desired.links.insert(0, wanted_link(0, None));
-        let said = round(&mut world);
-        assert!(said.contains("Reload once more"), "{said}");
+        let output = round(&mut world);
+        assert!(output.contains("Reload again"), "{output}");
         settles(&world);
         assert_eq!(world.text().totem.token_millis, None);
         assert_eq!(world.text().token_in_force_millis(), 3000 + 650 * (nodes - 2));
-        // Renumbered, it is not held at what it was without link 0 either.
+        // Replacing link 1 with link 0 does not pin the old timeout either.
         let mut world = World::running(nodes, &[1]);
         world.rewrite(|text| text.replace("  token_coefficient: 125\n", ""));
         world.desired.links = vec![wanted_link(0, None)];
@@ -103,9 +104,10 @@ fn link_0_comes_and_the_token_timeout_grows_with_the_nodes_as_everywhere() {
     }
 }
 
-/// With the move's quick pings left in the file, a short token timeout would be refused for a line that nobody wrote.
+/// If the move's short ping interval stayed in the file, it could block a later, shorter token
+/// timeout.
 #[test]
-fn a_move_that_ends_before_its_last_stage_leaves_the_pings_as_they_were() {
+fn an_interrupted_move_restores_the_ping_interval() {
     for by_hand in [None, Some(200), Some(500)] {
         let mut world = World::running(3, &[0]);
         if let Some(millis) = by_hand {

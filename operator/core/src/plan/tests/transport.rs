@@ -1,4 +1,4 @@
-//! Clusters on udp and udpu: moved to knet before anything else, and back.
+//! Switching between knet and the udp and udpu transports.
 
 use super::goldens::{round, settles};
 use super::world::{World, host, id, link, wanted_link};
@@ -6,7 +6,7 @@ use crate::conf::{Cipher, Config, Document, Hash, IP_VERSION, IpVersion, TRANSPO
 use crate::ids::Digest;
 use crate::plan::{Blocker, State, plan, wishes};
 
-/// Three nodes on udpu, with what corosync 2 left in their file, and a spec that says so.
+/// A cluster on udpu with keys left over from corosync 2, and a matching spec.
 pub(crate) fn on_udpu(nodes: u32) -> World {
     let mut world = World::running(nodes, &[0]);
     world.rewrite(|text| {
@@ -24,7 +24,7 @@ pub(crate) fn on_udpu(nodes: u32) -> World {
     world
 }
 
-/// The same cluster, and a spec that wants it on knet and encrypted.
+/// The same cluster with a spec that asks for knet and encryption.
 pub(crate) fn to_knet(nodes: u32) -> World {
     let mut world = on_udpu(nodes);
     let totem = &mut world.desired.totem;
@@ -33,7 +33,7 @@ pub(crate) fn to_knet(nodes: u32) -> World {
     world
 }
 
-/// Three encrypted nodes on knet, and a spec that wants them on udpu.
+/// Three encrypted nodes on knet, and a spec that asks for udpu.
 pub(crate) fn to_udpu() -> World {
     let mut world = World::running(3, &[0]);
     let totem = &mut world.desired.totem;
@@ -42,7 +42,7 @@ pub(crate) fn to_udpu() -> World {
     world
 }
 
-/// What is said where nothing is planned for the transport's sake.
+/// Asserts that the transport blocks planning, and returns the message.
 #[track_caller]
 fn refused(world: &World) -> String {
     let planned = plan(&world.desired, &world.observed);
@@ -51,21 +51,21 @@ fn refused(world: &World) -> String {
 }
 
 #[test]
-fn a_cluster_on_udpu_is_moved_to_knet_by_all_at_once_and_encrypted_as_the_spec_says() {
+fn switches_from_udpu_to_knet_with_encryption_in_a_full_restart() {
     let mut world = to_knet(3);
     insta::assert_snapshot!(round(&mut world));
     settles(&world);
 }
 
 #[test]
-fn a_cluster_on_knet_is_moved_to_udpu_and_loses_its_encryption_by_name() {
+fn switches_from_knet_to_udpu_when_the_spec_disables_encryption() {
     let mut world = to_udpu();
     insta::assert_snapshot!(round(&mut world));
     settles(&world);
 }
 
 #[test]
-fn what_is_described_as_it_runs_is_left_as_it_is() {
+fn a_udpu_cluster_that_matches_the_spec_is_left_alone() {
     let mut world = on_udpu(3);
     settles(&world);
     world.desired.totem.transport = None;
@@ -73,28 +73,30 @@ fn what_is_described_as_it_runs_is_left_as_it_is() {
 }
 
 #[test]
-fn on_udpu_nothing_but_the_transport_is_changed() {
-    type Wish = fn(&mut World);
-    let wishes: [(&str, Wish); 5] = [
-        ("add link 1", |world| world.desired.links.push(wanted_link(1, None))),
-        ("set token 4000", |world| world.desired.totem.token_millis = Some(4000)),
-        ("n4 joins", |world| world.desired.nodes.push(World::new(4).desired.nodes[3].clone())),
-        ("n3 leaves", |world| world.desired.nodes.truncate(2)),
+fn on_udpu_only_the_transport_can_change() {
+    type Edit = fn(&mut World);
+    let edits: [(&str, Edit); 5] = [
+        ("Add link 1", |world| world.desired.links.push(wanted_link(1, None))),
+        ("Set token 4000", |world| world.desired.totem.token_millis = Some(4000)),
+        ("Join n4 to the cluster", |world| {
+            world.desired.nodes.push(World::new(4).desired.nodes[3].clone())
+        }),
+        ("Remove n3 from the cluster", |world| world.desired.nodes.truncate(2)),
         ("ip_version ipv4", |world| world.desired.totem.ip_version = Some(IpVersion::Ipv4)),
     ];
-    for (waits, wish) in wishes {
+    for (waits, edit) in edits {
         let mut world = on_udpu(3);
         world.observed.hosts.extend(World::new(4).observed.hosts.split_off(&host(4)));
         settles(&world);
-        wish(&mut world);
-        let said = refused(&world);
-        assert!(said.contains("`totem.transport: Knet` first; what waits: "), "{said}");
-        assert!(said.ends_with(waits), "{said}");
+        edit(&mut world);
+        let output = refused(&world);
+        assert!(output.contains("`totem.transport: Knet` first (pending: "), "{output}");
+        assert!(output.ends_with(&format!("{waits})")), "{output}");
     }
 }
 
 #[test]
-fn the_move_comes_first_and_the_rest_of_the_spec_after_it() {
+fn the_transport_changes_before_the_rest_of_the_spec() {
     let mut world = to_knet(3);
     world.desired.links.push(wanted_link(1, None));
     world.desired.totem.token_millis = Some(4000);
@@ -102,7 +104,9 @@ fn the_move_comes_first_and_the_rest_of_the_spec_after_it() {
     let first = round(&mut world);
     assert!(first.contains("start it with") && first.contains("Outage"), "{first}");
     assert!(
-        first.contains("later: [\"add link 1\", \"set token 4000\", \"n3 leaves\"]"),
+        first.contains(
+            "later: [\"Add link 1\", \"Set token 4000\", \"Remove n3 from the cluster\"]"
+        ),
         "{first}"
     );
     assert!(!first.contains("token: 4000"), "{first}");
@@ -116,7 +120,7 @@ fn the_move_comes_first_and_the_rest_of_the_spec_after_it() {
 }
 
 #[test]
-fn one_outage_is_for_both_keys_that_need_one() {
+fn one_full_restart_changes_both_transport_and_ip_version() {
     let mut world = to_knet(3);
     world.desired.totem.ip_version = Some(IpVersion::Ipv4);
     let first = round(&mut world);
@@ -126,7 +130,7 @@ fn one_outage_is_for_both_keys_that_need_one() {
 
 /// Without the key udp resolves names to IPv4, and knet to IPv6 first.
 #[test]
-fn one_outage_is_enough_where_the_missing_key_means_something_else_afterwards() {
+fn one_full_restart_suffices_when_the_default_ip_version_changes() {
     let mut world = to_knet(3);
     world.rewrite(|text| {
         text.replace("transport: udpu", "transport: udp").replace("  ip_version: ipv4-6\n", "")
@@ -143,7 +147,7 @@ fn one_outage_is_enough_where_the_missing_key_means_something_else_afterwards() 
 }
 
 #[test]
-fn a_cluster_without_encryption_stays_so_on_knet_where_the_spec_does_not_speak_of_it() {
+fn encryption_stays_off_on_knet_unless_the_spec_sets_it() {
     let mut world = to_knet(3);
     (world.desired.totem.cipher, world.desired.totem.hash) = (None, None);
     round(&mut world);
@@ -152,61 +156,67 @@ fn a_cluster_without_encryption_stays_so_on_knet_where_the_spec_does_not_speak_o
 }
 
 #[test]
-fn who_would_not_stop_with_the_others_is_mended_first() {
-    let stray = |world: &mut World| {
+fn a_drifted_or_stopped_member_blocks_the_switch() {
+    let add_drift = |world: &mut World| {
         let view = world.host(2);
         view.disk_file.as_mut().unwrap().digest = Digest::of(b"other");
         let key = crate::drift::WHOLE_FILE.to_owned();
         view.drift = vec![crate::drift::HostDrift { key, pmxcfs: None, disk: None, running: None }];
     };
     let mut world = to_knet(3);
-    stray(&mut world);
+    add_drift(&mut world);
     assert!(refused(&world).starts_with("n2 differs from /etc/pve"));
     let unstarted = to_knet(3).unstarted(3);
-    assert!(refused(&unstarted).starts_with("corosync does not run on n3"));
-    let mut rests = on_udpu(3);
-    stray(&mut rests);
-    assert!(refused(&rests).ends_with("what waits: n2 differs from /etc/pve"));
+    assert!(refused(&unstarted).starts_with("corosync is not running on n3"));
+    let mut unchanged = on_udpu(3);
+    add_drift(&mut unchanged);
+    assert!(refused(&unchanged).ends_with("(pending: n2 differs from /etc/pve)"));
 }
 
 #[test]
-fn no_key_for_the_encryption_that_comes_with_knet_is_waited_for() {
+fn the_switch_to_encrypted_knet_waits_for_all_authkeys() {
     let mut world = to_knet(3);
     world.host(2).authkey = None;
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::AuthkeyUnknown));
     (world.desired.totem.cipher, world.desired.totem.hash) = (None, None);
-    assert!(round(&mut world).contains("Outage"), "nothing reads a key");
+    assert!(round(&mut world).contains("Outage"), "no key is needed without encryption");
 }
 
 #[test]
-fn nothing_goes_to_udpu_with_a_second_link_or_with_encryption_that_nobody_gave_up() {
+fn a_second_link_or_encryption_blocks_the_switch_to_udpu() {
     let mut world = to_udpu();
     (world.desired.totem.cipher, world.desired.totem.hash) = (None, None);
-    let said = refused(&world);
-    assert!(said.starts_with("udpu encrypts nothing, and now aes256 and sha256 do"), "{said}");
+    let output = refused(&world);
+    assert!(
+        output.starts_with("udpu has no encryption, but the cluster uses aes256 and sha256"),
+        "{output}"
+    );
 
     let mut two = World::running(3, &[0, 1]);
     two.desired.totem = to_udpu().desired.totem;
     two.desired.links.clear();
-    assert_eq!(refused(&two), "udpu has link 0 alone: list that one alone in `links` first");
+    assert_eq!(
+        refused(&two),
+        "udpu supports only link 0; remove the other links from `links` first"
+    );
     two.desired.links = vec![wanted_link(0, None)];
-    assert!(round(&mut two).contains("Remove link 1"), "the link goes first, while all runs");
+    assert!(round(&mut two).contains("Remove link 1"), "the link is removed live first");
     assert!(round(&mut two).contains("Outage"));
     settles(&two);
 }
 
 #[test]
-fn a_transport_that_somebody_wrote_into_the_file_alone_is_told_or_put_right() {
+fn a_manually_edited_transport_is_reported_or_corrected() {
     let mut world = World::running(3, &[0]);
     world.rewrite(|text| {
         text.replace("secauth: on", "secauth: off")
             .replace("  version: 2", "  transport: udpu\n  version: 2")
     });
-    let said = refused(&world);
+    let output = refused(&world);
     assert!(
-        said.starts_with("corosync on n1 was started on knet, and corosync.conf says udpu"),
-        "{said}"
+        output.starts_with("corosync on n1 was started with knet, but corosync.conf has udpu"),
+        "{output}"
     );
     world.desired.totem.transport = Some(Transport::Knet);
     assert!(round(&mut world).contains("Outage"));
@@ -217,7 +227,7 @@ fn a_transport_that_somebody_wrote_into_the_file_alone_is_told_or_put_right() {
         text.replace("transport: udpu", "transport: knet").replace("ringnumber", "linknumber")
     });
     world.desired.totem.token_millis = Some(4000);
-    assert!(refused(&world).contains("what waits: set token 4000"));
+    assert!(refused(&world).contains("(pending: Set token 4000"));
     world.desired.totem.token_millis = None;
     let first = round(&mut world);
     assert!(first.contains("start it with transport udpu"), "{first}");
@@ -227,24 +237,24 @@ fn a_transport_that_somebody_wrote_into_the_file_alone_is_told_or_put_right() {
 fn a_new_cluster_is_formed_on_knet() {
     let mut world = World::new(2);
     world.desired.totem.transport = Some(Transport::Udp);
-    assert!(refused(&world).starts_with("a new cluster is formed on knet"));
+    assert!(refused(&world).starts_with("a new cluster must use knet"));
     world.desired.totem.transport = Some(Transport::Knet);
     assert!(round(&mut world).contains("transport: knet"));
 }
 
 #[test]
-fn what_the_move_will_write_is_a_wish_of_the_spec() {
+fn the_keys_of_the_switch_are_listed_as_differences() {
     let world = to_knet(3);
     let text = world.observed.hosts[&host(1)].pmxcfs_file.clone().unwrap();
     let conf = crate::change::ConfText::new(text.version.unwrap(), text.text.unwrap());
-    let wishes = wishes(&world.desired, &world.observed, &conf);
-    assert_eq!(wishes[TRANSPORT], Some("knet".to_owned()));
-    assert_eq!(wishes["totem.crypto_cipher"], Some("aes256".to_owned()));
-    assert_eq!(wishes.len(), 3, "{wishes:?}");
+    let keys = wishes(&world.desired, &world.observed, &conf);
+    assert_eq!(keys[TRANSPORT], Some("knet".to_owned()));
+    assert_eq!(keys["totem.crypto_cipher"], Some("aes256".to_owned()));
+    assert_eq!(keys.len(), 3, "{keys:?}");
 }
 
 #[test]
-fn a_broken_membership_is_mended_before_it_is_stopped() {
+fn a_broken_link_blocks_the_switch() {
     let mut world = to_knet(3);
     world.host(1).link_faults.insert((link(0), id(2)));
     let planned = plan(&world.desired, &world.observed);
@@ -252,7 +262,7 @@ fn a_broken_membership_is_mended_before_it_is_stopped() {
 }
 
 #[test]
-fn the_way_back_is_the_old_text_byte_for_byte_but_for_its_number() {
+fn the_rollback_config_differs_from_the_old_one_only_in_its_version() {
     let world = to_knet(3);
     let stage = plan(&world.desired, &world.observed).plan.unwrap().stages.remove(0);
     let old = world.observed.hosts[&host(1)].pmxcfs_file.clone().unwrap().text.unwrap();

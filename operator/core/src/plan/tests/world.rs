@@ -1,4 +1,4 @@
-//! A cluster on paper: what hosts would report, and what carrying out a plan makes of it.
+//! A model of a cluster: what the hosts report, and how a plan changes that.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ use crate::plan::tests::qdevice::device_votes;
 use crate::qdevice::DeviceView;
 use crate::quorum::{expected, is_quorate, needed_by};
 
-/// A spec and the hosts that it speaks of.
+/// A spec and the reports of its hosts.
 #[derive(Debug, Clone)]
 pub(crate) struct World {
     pub desired: DesiredCluster,
@@ -79,7 +79,7 @@ impl World {
         Self { desired, observed: ObservedCluster { hosts, ..ObservedCluster::default() } }
     }
 
-    /// The same spec with a cluster of all its nodes in force, one vote each, version 7.
+    /// Like `new`, with all nodes running in a cluster, one vote each, at version 7.
     pub fn running(nodes: u32, links: &[u32]) -> Self {
         let mut world = Self::new(nodes);
         world.desired.links = links.iter().map(|number| wanted_link(*number, None)).collect();
@@ -87,7 +87,7 @@ impl World {
         world
     }
 
-    /// Puts a cluster of these nodes (number and votes) in force.
+    /// Starts a cluster of these nodes, given as number and votes.
     pub fn install(&mut self, nodes: &[(u32, u32)], links: &[u32]) {
         let address = |n: u32, l: u32| (link(l), format!("10.0.{l}.{n}"));
         let entry = |(n, votes): &(u32, u32)| NodeEntry {
@@ -106,11 +106,11 @@ impl World {
         });
         let text = String::from_utf8(text.unwrap()).unwrap();
         let ids: BTreeSet<_> = nodes.iter().map(|(n, _)| id(*n)).collect();
-        self.in_force(&ConfText::new(ConfigVersion(7), text), &ids);
+        self.activate(&ConfText::new(ConfigVersion(7), text), &ids);
     }
 
-    /// The same cluster with one of its nodes as a join leaves it that ended between the list and the
-    /// start: listed, and without anything.
+    /// Leaves one node as after an interrupted join: in the nodelist, but without any cluster
+    /// state.
     pub fn unstarted(mut self, number: u32) -> Self {
         let links = self.text().links();
         self.observed.hosts.insert(host(number), empty_host(number));
@@ -122,7 +122,7 @@ impl World {
         self
     }
 
-    /// The same cluster with one of its nodes powered off and declared away.
+    /// Powers one node off and declares it away.
     pub fn away(mut self, number: u32) -> Self {
         let links = self.text().links();
         let absence = Absence { is_dead: false, because: "new board".to_owned() };
@@ -136,8 +136,8 @@ impl World {
         self
     }
 
-    /// The same cluster with some of its nodes powered off, and declared dead. Those who are left have quorum if
-    /// their votes are enough.
+    /// Powers these nodes off and declares them dead. The others keep quorum if they have enough
+    /// votes.
     pub fn without(mut self, dead: &[u32]) -> Self {
         let text = self.text();
         let dead: BTreeSet<_> = dead.iter().map(|number| id(*number)).collect();
@@ -176,7 +176,7 @@ impl World {
         &mut self.desired.nodes[number - 1]
     }
 
-    /// Carries a plan out, as the hosts would, and holds every state on the way against quorum.
+    /// Applies a plan as the hosts would, and asserts that every intermediate state has quorum.
     pub fn apply<S>(&mut self, plan: &Plan<S>) {
         for stage in &plan.stages {
             self.carry_out(stage);
@@ -189,7 +189,7 @@ impl World {
     fn carry_out(&mut self, stage: &Stage) {
         let forms = stage.actions.values().flatten().any(|a| *a == Action::FormCluster {});
         let mut up: BTreeSet<_> = stage.group.keys().copied().collect();
-        // Undone, a recovery leaves those without quorum who had none.
+        // Rolling back a recovery loses quorum again.
         let back = stage.back.as_ref().filter(|_| stage.risk != Risk::Recovery);
         for text in [Some(&stage.config), back].into_iter().flatten() {
             if !up.is_empty() {
@@ -204,12 +204,12 @@ impl World {
             }
             Course::Local => {
                 self.act_on_device(stage);
-                return self.act_alone(stage);
+                return self.act_locally(stage);
             }
             Course::Datacenter => return self.write_datacenter(stage),
             Course::Write => {
                 self.exchange(stage);
-                self.bury(stage);
+                self.record_tombstones(stage);
                 self.reload(&stage.config);
             }
             Course::Outage => {
@@ -222,10 +222,10 @@ impl World {
             Course::Restart => self.restart(stage),
         }
         self.stays_quorate(&stage.config, &up);
-        self.in_force(&stage.config, &up);
+        self.activate(&stage.config, &up);
     }
 
-    /// Every member derives the same file. What else is in it does not matter here.
+    /// Every member derives the same file. Its other lines do not matter here.
     fn write_datacenter(&mut self, stage: &Stage) {
         for (host, actions) in &stage.actions {
             let [Action::WriteDatacenterConfig(write)] = actions.as_slice() else { panic!() };
@@ -245,8 +245,8 @@ impl World {
         }
     }
 
-    /// A host that leaves stops, or puts its files away.
-    fn act_alone(&mut self, stage: &Stage) {
+    /// Applies local actions, such as those of a leaving host.
+    fn act_locally(&mut self, stage: &Stage) {
         for (host, actions) in &stage.actions {
             let view = self.observed.hosts.get_mut(host).unwrap();
             if actions.iter().any(Action::stops_for_good) {
@@ -257,9 +257,9 @@ impl World {
                 let up = up.filter(|node| names.contains(node.name.as_str())).map(|node| node.id);
                 let up = up.collect();
                 self.stays_quorate(&stage.config, &up);
-                self.in_force(&stage.config, &up);
+                self.activate(&stage.config, &up);
             } else if actions.contains(&Action::LeaveCluster {}) {
-                assert_eq!(view.running_version, None, "it runs");
+                assert_eq!(view.running_version, None, "corosync is still running");
                 view.stop();
                 (view.disk_file, view.pmxcfs_writable) = (None, true);
                 view.inventory_state = InventoryState::Read;
@@ -288,7 +288,7 @@ impl World {
         }
     }
 
-    fn bury(&mut self, stage: &Stage) {
+    fn record_tombstones(&mut self, stage: &Stage) {
         for (host, actions) in &stage.actions {
             let view = self.observed.hosts.get_mut(host).unwrap();
             view.tombstones.extend(actions.iter().filter_map(|action| match action {
@@ -308,7 +308,7 @@ impl World {
         }
     }
 
-    /// Who starts is connected to everybody, and remembers what it was told.
+    /// Connects a joiner to all nodes, and gives it the tombstones.
     fn connect(&mut self, stage: &Stage) {
         for (host, actions) in &stage.actions {
             if let [Action::Join { tombstones }] = actions.as_slice() {
@@ -320,7 +320,7 @@ impl World {
         }
     }
 
-    /// The host that restarts takes the keys that a reload does not change.
+    /// A restart applies the keys that a reload does not change.
     fn restart(&mut self, stage: &Stage) {
         let started = values_at_start(&read(&stage.config));
         for host in stage.joining.values() {
@@ -328,8 +328,8 @@ impl World {
         }
     }
 
-    /// What corosync makes of a text over the one that runs: it refuses another address of a link that
-    /// stays and ignores another port, and a link carries only where it did before.
+    /// Models a reload. corosync rejects a new address on an existing link and ignores a new port.
+    /// A broken link stays broken.
     fn reload(&mut self, new: &ConfText) {
         let old = self.text();
         let new = read(new);
@@ -359,19 +359,19 @@ impl World {
                     || dropped
             );
         } else {
-            assert!(staying.any(|link| !faulty(&link)), "nothing carries");
+            assert!(staying.any(|link| !faulty(&link)), "no working link is left");
             assert_eq!(new.token_in_force_millis(), old.token_in_force_millis());
         }
         for view in self.observed.hosts.values_mut().filter(|view| view.connected) {
             view.link_faults.retain(|(link, _)| new.links().contains(link));
-            // Nobody answers on a new link either.
+            // Nodes that are away do not answer on a new link either.
             for to in &away {
                 view.link_faults.extend(new.links().into_iter().map(|link| (link, *to)));
             }
         }
     }
 
-    /// Who is away and silent.
+    /// Returns the nodes that are declared away and disconnected.
     fn absent(&self, config: &Config) -> BTreeSet<NodeId> {
         let is_away = |view: &HostView| !view.connected && view.declared_away().is_some();
         let away = self.observed.hosts.values().filter(|view| is_away(view));
@@ -385,7 +385,7 @@ impl World {
         totem.token_millis.is_some() || totem.token_coefficient_millis.is_some()
     }
 
-    /// Puts another text in the place of the one in force, under its version.
+    /// Edits the current configuration on all hosts, without changing its version.
     pub fn rewrite(&mut self, change: impl Fn(&str) -> String) -> ConfText {
         let file = self.host(1).pmxcfs_file.clone().unwrap();
         let conf = ConfText::new(file.version.unwrap(), change(&file.text.unwrap()));
@@ -396,13 +396,14 @@ impl World {
         conf
     }
 
-    /// The text in force.
+    /// Returns the current configuration.
     pub fn text(&self) -> Config {
         let file = self.observed.hosts.values().find_map(|view| view.pmxcfs_file.clone()).unwrap();
         Config::read(&Document::parse(file.text.unwrap().as_bytes())).unwrap()
     }
 
-    /// With the votes of a device as far as every one of these counts them.
+    /// Asserts that `up` has quorum. The QDevice's votes count only if all of these nodes receive
+    /// them.
     fn stays_quorate(&self, conf: &ConfText, up: &BTreeSet<NodeId>) {
         let config = read(conf);
         let of_device = device_votes(&config);
@@ -417,7 +418,7 @@ impl World {
         assert!(there >= needed, "{there} votes of\n{}", conf.text);
     }
 
-    fn in_force(&mut self, conf: &ConfText, up: &BTreeSet<NodeId>) {
+    fn activate(&mut self, conf: &ConfText, up: &BTreeSet<NodeId>) {
         let mut members =
             self.observed.hosts.values().filter(|view| view.connected && view.quorate);
         let first = KeyView { fingerprint: Fingerprint::of(b"key"), generation: 0 };
@@ -441,7 +442,7 @@ impl World {
 }
 
 impl HostView {
-    /// corosync and pmxcfs end.
+    /// Stops corosync and pmxcfs.
     pub fn stop(&mut self) {
         (self.running_version, self.pmxcfs_file, self.ring) = (None, None, None);
         (self.quorate, self.pmxcfs_writable) = (false, false);
@@ -503,7 +504,7 @@ fn empty_host(number: u32) -> HostView {
     }
 }
 
-/// Puts a wanted link into the network that the hosts have for it at the other site.
+/// Moves a link in the spec to the hosts' second network for it.
 pub(crate) fn moved(wanted: &mut DesiredLink) {
     wanted.network = Some(format!("10.1.{}.0/24", wanted.number).parse().unwrap());
 }
