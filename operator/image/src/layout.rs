@@ -100,8 +100,13 @@ fn config(layer: &[u8], about: &About) -> Result<Value> {
 fn index(manifest: &[u8], about: &About) -> Result<Value> {
     let platform =
         PlatformBuilder::default().architecture(about.architecture).os("linux").build()?;
-    let name =
-        HashMap::from([("org.opencontainers.image.ref.name".to_owned(), about.version.to_owned())]);
+    let version = about.version;
+    // The kubelet expands the chart's default image to this name, and `ctr images import` uses it.
+    let full_name = format!("docker.io/library/{PACKAGE}:{version}");
+    let name = HashMap::from([
+        ("org.opencontainers.image.ref.name".to_owned(), version.to_owned()),
+        ("io.containerd.image.name".to_owned(), full_name),
+    ]);
     let manifest = DescriptorBuilder::default()
         .media_type(MediaType::ImageManifest)
         .size(manifest.len() as u64)
@@ -242,5 +247,17 @@ mod tests {
         let first = image(b"program", &ABOUT).unwrap();
         assert_eq!(first, image(b"program", &ABOUT).unwrap());
         assert_ne!(first.digest, image(b"another", &ABOUT).unwrap().digest);
+    }
+
+    #[test]
+    fn containerd_imports_the_image_under_the_name_that_the_chart_uses() {
+        let values = include_str!("../../../charts/pvecm-operator/values.yaml");
+        let repository = values.lines().find_map(|line| line.strip_prefix("  repository: "));
+        let blobs = files(&image(b"program", &ABOUT).unwrap().archive);
+        let index: Value = serde_json::from_slice(&blobs["index.json"]).unwrap();
+        assert_eq!(
+            index["manifests"][0]["annotations"]["io.containerd.image.name"],
+            format!("docker.io/library/{}:1.2.3", repository.unwrap())
+        );
     }
 }
