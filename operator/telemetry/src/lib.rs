@@ -5,6 +5,7 @@
 pub mod traces;
 
 use std::fmt;
+use std::io::{IsTerminal, Write};
 
 use serde_json::{Map, Value};
 use tracing::{Event, Subscriber};
@@ -12,9 +13,7 @@ use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt as lines;
 use tracing_subscriber::fmt::format::{JsonFields, Writer};
 use tracing_subscriber::fmt::time::{FormatTime as _, SystemTime};
-use tracing_subscriber::fmt::{
-    FmtContext, FormatEvent, FormatFields as _, FormattedFields, MakeWriter,
-};
+use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields as _, FormattedFields};
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::registry::{LookupSpan, Scope};
 use tracing_subscriber::util::SubscriberInitExt as _;
@@ -29,13 +28,18 @@ pub enum Format {
 }
 
 /// Starts the log of this program. What is logged follows from `RUST_LOG`; `host` stands in each line of JSON.
-pub fn start<W>(format: Format, host: Option<String>, writer: W)
+/// Text has colours only on a terminal.
+pub fn start<F, W>(format: Format, host: Option<String>, writer: F)
 where
-    W: for<'w> MakeWriter<'w> + Send + Sync + 'static,
+    F: Fn() -> W + Send + Sync + 'static,
+    W: Write + IsTerminal,
 {
     let log =
         tracing_subscriber::registry().with(levels(std::env::var("RUST_LOG").ok().as_deref()));
-    let lines = lines::layer().with_writer(writer);
+    // The default already respects `NO_COLOR`.
+    let lines =
+        if writer().is_terminal() { lines::layer() } else { lines::layer().with_ansi(false) };
+    let lines = lines.with_writer(writer);
     match format {
         Format::Json => {
             log.with(lines.fmt_fields(JsonFields::new()).event_format(Flat { host })).init();
@@ -105,7 +109,7 @@ mod tests {
     #[derive(Clone, Default)]
     struct Written(Arc<Mutex<Vec<u8>>>);
 
-    impl io::Write for Written {
+    impl Write for Written {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
             self.0.lock().unwrap().write(bytes)
         }
