@@ -152,6 +152,30 @@ fn helm_installs_upgrades_and_leaves_clusters_alone() -> Result<()> {
     Ok(())
 }
 
+/// To run it with Helm 4, put that `helm` into the directory in `KUBEBUILDER_ASSETS`.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_documented_repair_after_a_rollback_leaves_the_crds_to_helm() -> Result<()> {
+    let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("helm-repair") };
+    let lab = Lab::up(options, &mut |_| ())?;
+    let chart = chart::folder().display().to_string();
+    helm(&lab, &["install", RELEASE, &Previous::chart().display().to_string()])?;
+    helm(&lab, &["upgrade", RELEASE, &chart])?;
+    helm(&lab, &["rollback", RELEASE, "1"])?;
+    let mut spans = include_str!("../../../operator/docs/install.md").split('`');
+    let repair = spans.find(|span| span.ends_with("image.tag=OLD"));
+    let repair =
+        repair.and_then(|repair| repair.strip_prefix("helm ")).context("no helm command")?;
+    let path = |word| if word == "charts/pvecm-operator" { chart.as_str() } else { word };
+    helm(&lab, &repair.split(' ').map(path).collect::<Vec<_>>())?;
+    let crd = ["get", "crd/pvehosts.pvecm.io", "--show-managed-fields", "--output=json"];
+    let crd = kubectl(&lab, &crd)?;
+    ensure!(crd.contains("guestsUnknown"), "the CRD is still the old one");
+    // A second owner makes the next upgrade with Helm 4 fail.
+    ensure!(crd.matches(r#""f:versions""#).count() == 1, "the CRD has several owners");
+    Ok(())
+}
+
 /// Runs helm and expects it to succeed.
 pub fn helm(lab: &Lab, arguments: &[&str]) -> Result<String> {
     command::run(&mut lab.control_plane()?.helm_command(arguments)?)
