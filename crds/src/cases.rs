@@ -1,6 +1,8 @@
 //! Objects that the rules must accept or refuse, for tests only: here against the rules themselves,
 //! in the end-to-end tests against a real API server.
 
+pub mod extreme;
+
 use std::fmt::Display;
 
 use serde::Deserialize;

@@ -79,6 +79,15 @@ pub mod reason {
             means: "The API server failed or refused the operator.",
             act: "Nothing if it passes: it is tried again with growing pauses. If it stays, compare the operator's ClusterRole with the chart's."
         }
+        OBJECT_UNREADABLE = "ObjectUnreadable" {
+            means: "The PveCluster or one of its changes has a value that the operator cannot \
+                read. The operator does nothing for this cluster. Hosts finish or roll back a \
+                running stage, and other clusters are not affected.",
+            act: "If a newer version wrote the object, upgrade the operator. Otherwise correct the \
+                field that the message names with `kubectl edit`, and add `--subresource=status` \
+                for a status field. You can also delete a PveChange that has ended or has not \
+                started."
+        }
         INTERNAL_ERROR = "InternalError" {
             means: "The operator met a defect of its own.",
             act: "Report it with the operator's log. The cluster goes on as it is."

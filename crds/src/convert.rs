@@ -1,6 +1,7 @@
 //! The way between the wire form and the checked types of `pvecm-core`. Parsed once, here.
 
 mod adopted;
+mod counters;
 mod desired;
 mod host;
 mod limits;
@@ -45,6 +46,24 @@ pub enum ConvertError {
     /// A list names the same thing twice.
     #[error("{0} names `{1}` twice")]
     Twice(&'static str, String),
+    /// A field could not be decoded. The string has its path and the cause.
+    #[error("{0}")]
+    Undecodable(String),
+    /// One host's counter is far above the rest of its cluster.
+    #[error("{counter} is {value}, but the cluster's hosts and changes allow at most {limit}")]
+    Implausible {
+        /// The counter's name.
+        counter: &'static str,
+        /// The reported value.
+        value: u64,
+        /// The highest plausible value.
+        limit: u64,
+    },
+}
+
+/// Refuses a partial object.
+fn complete(host: &crate::PveHost) -> Result<(), ConvertError> {
+    crate::decode::check(host).map_err(|error| ConvertError::Undecodable(error.cause))
 }
 
 /// Turns a number of the wire into one of the core, or back.

@@ -4,6 +4,7 @@
 //! Owns the wire form. Never decides what happens to a cluster: that is `pvecm-core`.
 
 pub mod bootstrap;
+pub mod bounds;
 #[cfg(feature = "cases")]
 pub mod cases;
 pub mod change;
@@ -11,6 +12,7 @@ pub mod cluster;
 mod compat;
 pub mod condition;
 pub mod convert;
+pub mod decode;
 pub mod host;
 pub mod install;
 pub mod reference;

@@ -29,3 +29,31 @@ pub fn write<T: Serialize>(value: &T) -> Result<String, YamlError> {
     let value = serde_json::to_value(value).map_err(YamlError::Shape)?;
     serde_yaml::to_string(&value).map_err(YamlError::Syntax)
 }
+
+/// Escapes the characters in a JSON document that YAML refuses or reads as line breaks. The API
+/// server parses the body of a server-side apply as YAML.
+#[must_use]
+pub fn escape_json(json: &[u8]) -> Vec<u8> {
+    let mut escaped = String::with_capacity(json.len());
+    for char in String::from_utf8_lossy(json).chars() {
+        if matches!(char, '\u{7f}'..='\u{9f}' | '\u{2028}' | '\u{2029}' | '\u{fffe}' | '\u{ffff}') {
+            escaped.push_str(&format!("\\u{:04x}", u32::from(char)));
+        } else {
+            escaped.push(char);
+        }
+    }
+    escaped.into_bytes()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn escaped_json_has_the_same_value_as_yaml() {
+        let text: String = ('\0'..='\u{ff}').chain("\u{2028} \u{fffe}🦀".chars()).collect();
+        let json = serde_json::to_vec(&text).unwrap();
+        assert!(serde_yaml::from_slice::<String>(&json).is_err());
+        assert_eq!(serde_yaml::from_slice::<String>(&escape_json(&json)).unwrap(), text);
+    }
+}

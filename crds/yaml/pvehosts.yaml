@@ -634,8 +634,8 @@ spec:
                 description: Ids of the guests configured on this machine. A standalone host lists every guest in its database.
                 items:
                   format: int32
-                  maximum: 999999999.0
-                  minimum: 100.0
+                  maximum: 2147483647.0
+                  minimum: 1.0
                   type: integer
                 maxItems: 4096
                 type: array
@@ -908,8 +908,8 @@ spec:
                       description: Ids of the guests that are configured on it.
                       items:
                         format: int32
-                        maximum: 999999999.0
-                        minimum: 100.0
+                        maximum: 2147483647.0
+                        minimum: 1.0
                         type: integer
                       maxItems: 4096
                       type: array

@@ -37,6 +37,7 @@ pub fn host_view(
     cluster_uid: &str,
     known: Option<&ConfText>,
 ) -> Result<HostView, ConvertError> {
+    super::complete(host)?;
     let nothing = PveHostStatus::default();
     let status = host.status.as_ref().unwrap_or(&nothing);
     let fitness = fitness(status)?;

@@ -11,7 +11,9 @@ use pvecm_core::inventory::InventoryState;
 use pvecm_core::observed::{HostView, LastSynced, ObservedCluster};
 use pvecm_core::quorum::Votes;
 
+use super::counters::CounterLimits;
 use super::temporary_votes::lent;
+use super::unreadable::unreadable_view;
 use super::{ConvertError, host_view, host_view_or_unreadable, stage_to_core};
 use crate::change::{ConfigText, Course, Outcome, PveChange, Stage, StageResult};
 use crate::cluster::{PveCluster, SpecMet};
@@ -56,7 +58,14 @@ pub fn observed_with_unreadable<'a>(
     let texts = texts(changes.iter().copied());
     let mut views: BTreeMap<HostName, HostView> = BTreeMap::new();
     let (mut ledgers, mut missing) = (Vec::new(), BTreeMap::new());
+    let hosts: Vec<_> = hosts.into_iter().collect();
+    let objects: Vec<_> = hosts.iter().map(|(_, host, _)| *host).collect();
+    let limits = CounterLimits::new(&objects, changes);
     for (name, host, connected) in hosts {
+        if let Err(error) = limits.check(host) {
+            views.insert(name.clone(), unreadable_view(host, &error, uid));
+            continue;
+        }
         let mut view = host_view_or_unreadable(host, (connected, now), uid);
         for file in view.pmxcfs_file.iter_mut().chain(&mut view.disk_file) {
             let known = texts.get(file.digest.to_string().as_str());

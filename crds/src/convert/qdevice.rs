@@ -51,6 +51,7 @@ pub fn witness_view(
     (connected, now): (bool, Timestamp),
     (holder, own): (impl Fn(&ServedCluster) -> Holder, &BTreeSet<IpAddr>),
 ) -> Result<WitnessView, ConvertError> {
+    super::complete(host)?;
     let status = host.status.clone().unwrap_or_default();
     let HostWitness { serves, authority, fingerprint, certificates, voters } =
         status.witness.unwrap_or_default();

@@ -7,10 +7,11 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use jiff::Timestamp;
+use kube::api::ObjectMeta;
 use pvecm_core::observed::HostView;
 use pvecm_core::qdevice::WitnessView;
 
-use super::{Holder, host_view, witness_view};
+use super::{ConvertError, Holder, host_view, witness_view};
 use crate::host::{PveHost, PveHostSpec, PveHostStatus, ServedCluster};
 
 /// Like [`host_view`], but an invalid status gives a view that is marked as unreadable.
@@ -20,11 +21,15 @@ pub fn host_view_or_unreadable(
     (connected, now): (bool, Timestamp),
     cluster_uid: &str,
 ) -> HostView {
-    host_view(host, (connected, now), cluster_uid, None).unwrap_or_else(|error| {
-        let view = host_view(&without_facts(host), (false, now), cluster_uid, None);
-        let view = view.expect("a status without facts has no value to parse");
-        HostView { unreadable: Some(error.to_string()), ..view }
-    })
+    host_view(host, (connected, now), cluster_uid, None)
+        .unwrap_or_else(|error| unreadable_view(host, &error, cluster_uid))
+}
+
+/// The view of a host that is invalid for this reason.
+pub(super) fn unreadable_view(host: &PveHost, error: &ConvertError, cluster_uid: &str) -> HostView {
+    let view = host_view(&without_facts(host), (false, Timestamp::MIN), cluster_uid, None);
+    let view = view.expect("a status without facts has no value to parse");
+    HostView { unreadable: Some(error.to_string()), ..view }
 }
 
 /// Like [`witness_view`], but an invalid status gives a view that is marked as unreadable.
@@ -49,5 +54,5 @@ fn without_facts(host: &PveHost) -> PveHost {
         ..PveHostStatus::default()
     });
     let spec = PveHostSpec { absence: None, ..host.spec.clone() };
-    PveHost { metadata: host.metadata.clone(), spec, status }
+    PveHost { metadata: ObjectMeta::default(), spec, status }
 }

@@ -112,7 +112,7 @@ pub struct PveHostStatus {
     pub guests_unknown: bool,
     /// Ids of the guests configured on this machine. A standalone host lists every guest in its database.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 4096), inner(range(min = 100, max = 999_999_999)))]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub guests: Vec<i32>,
     /// What in the cluster's own files names this machine's node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -249,7 +249,7 @@ pub struct MissingNode {
     pub name: String,
     /// Ids of the guests that are configured on it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 4096), inner(range(min = 100, max = 999_999_999)))]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub guests: Vec<i32>,
     /// Storages that both it and another node use.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -347,3 +347,13 @@ fn find<'a>(objects: &'a [Value], kind: &str) -> Result<&'a Value> {
 fn pod(objects: &[Value]) -> Result<&Value> {
     Ok(&find(objects, "Deployment")?["spec"]["template"]["spec"])
 }
+
+#[test]
+fn the_user_and_group_can_be_left_to_the_platform() -> Result<()> {
+    let objects =
+        objects(&["--set=securityContext.runAsUser=null,securityContext.runAsGroup=null"])?;
+    let expected = json!({"runAsNonRoot": true, "seccompProfile": {"type": "RuntimeDefault"}});
+    let context = &pod(&objects)?["securityContext"];
+    ensure!(*context == expected, "{context}");
+    Ok(())
+}

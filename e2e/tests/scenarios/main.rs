@@ -28,6 +28,7 @@ mod idle_writes;
 mod image;
 mod install;
 mod interruptions;
+mod isolation;
 mod join_requirements;
 mod lab;
 mod link_migration;

@@ -404,7 +404,8 @@ impl Agent {
         match wanted {
             ApiUpdate::Host(host) => {
                 // Mostly it is this agent's own word that comes back.
-                self.news |= self.pve_host.as_deref().map(orders) != Some(orders(&host));
+                self.news |= self.pve_host.as_deref().map(orders) != Some(orders(&host))
+                    || pvecm_crds::decode::check(&*host).is_err();
                 self.unheld = Some(Instant::now());
                 let known = host.status.as_ref().map(|status| status.conditions.as_slice());
                 self.conditions.seed(known.unwrap_or_default());
@@ -463,7 +464,8 @@ impl Agent {
     /// Begins the released stage, if there is one for this host.
     fn begin_released(&mut self) -> anyhow::Result<()> {
         if self.is_paused_for(Work::Other) {
-            self.refusal = None;
+            let unreadable = self.pve_host.as_deref().map(pvecm_crds::decode::check);
+            self.refusal = unreadable.and_then(Result::err).map(|error| error.to_string());
             return Ok(());
         }
         let Some(host) = &self.pve_host else { return Ok(()) };

@@ -254,7 +254,7 @@ pub fn status(seen: &Observation, identity: &Identity, known: Option<&str>) -> P
         quorum: corosync.and_then(quorum),
         link_faults: corosync.map(link_faults).unwrap_or_default(),
         guests_unknown: seen.mounted && seen.inventory.is_none(),
-        guests: guests.iter().filter_map(|id| i32::try_from(*id).ok()).take(4096).collect(),
+        guests: guest_ids(&guests),
         references: references.iter().take(64).cloned().map(Into::into).collect(),
         node_settings: node_settings.iter().take(64).map(Into::into).collect(),
         root_key_digest: seen.root_key.as_ref().map(ToString::to_string),
@@ -279,6 +279,11 @@ fn few(addresses: &BTreeSet<IpAddr>) -> Vec<String> {
 /// As far as the schema has room for a name.
 pub(crate) fn limited(name: &str) -> String {
     name.chars().take(128).collect()
+}
+
+/// An ID that is too large is reported as the largest one, because the guest still counts.
+pub(crate) fn guest_ids(guests: &BTreeSet<u32>) -> Vec<i32> {
+    guests.iter().map(|id| i32::try_from(*id).unwrap_or(i32::MAX)).collect()
 }
 
 fn storage_server((address, name): (&IpAddr, &String)) -> StorageServer {

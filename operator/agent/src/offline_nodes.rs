@@ -7,7 +7,7 @@ use pvecm_crds::host::MissingNode;
 
 use crate::conf_file::ConfFile;
 use crate::inventory::Inventory;
-use crate::observe::limited;
+use crate::observe::{guest_ids, limited};
 use crate::ports::{CorosyncView, Host, Votes};
 
 /// Of each node that the file lists and corosync does not see. Without quorum the files may be old.
@@ -33,7 +33,7 @@ pub fn missing(
 pub fn told(missing: &BTreeMap<String, Inventory>) -> Vec<MissingNode> {
     let told = |(name, left): (&String, &Inventory)| MissingNode {
         name: name.clone(),
-        guests: left.guests.iter().filter_map(|id| i32::try_from(*id).ok()).take(4096).collect(),
+        guests: guest_ids(&left.guests),
         shared_storages: left.shared_storages.iter().take(64).map(|name| limited(name)).collect(),
         node_settings: left.node_settings.iter().take(64).map(Into::into).collect(),
         references: left.references.iter().take(64).cloned().map(Into::into).collect(),

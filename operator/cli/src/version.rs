@@ -7,6 +7,7 @@ use k8s_openapi::api::apps::v1::Deployment;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::PveHost;
+use pvecm_crds::decode::Decoded;
 use serde::Serialize;
 
 use crate::connection::{Connection, online};
@@ -50,8 +51,8 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
 impl Versions {
     async fn read(&mut self, connection: &Connection) -> anyhow::Result<()> {
         let (client, namespace) = connection.connect().await?;
-        let hosts = Api::<PveHost>::namespaced(client.clone(), &namespace);
-        let hosts = hosts.list(&ListParams::default()).await.context("cannot read the PveHosts")?;
+        let hosts = Api::<Decoded<PveHost>>::namespaced(client.clone(), &namespace);
+        let hosts = crate::cluster::read::list(&hosts, &ListParams::default()).await?;
         let agent = |host: &PveHost| host.status.as_ref()?.agent_version.clone();
         self.agents = Some(group(hosts.iter().map(|host| (agent(host), host.name_any()))));
         // Users with access to one namespace cannot see the operator.

@@ -10,7 +10,8 @@ use k8s_openapi::NamespaceResourceScope;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams, Preconditions};
 use kube::core::Request;
 use kube::{Api, Client, Resource};
-use serde::de::DeserializeOwned;
+use pvecm_crds::decode::{Decode, Decoded};
+use pvecm_crds::yaml::escape_json;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -51,11 +52,7 @@ impl From<kube::Error> for ApiError {
 
 /// A kind of this API group, or any other namespaced one.
 pub trait Kind:
-    Resource<DynamicType = (), Scope = NamespaceResourceScope>
-    + Clone
-    + Debug
-    + DeserializeOwned
-    + Serialize
+    Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + Decode + Serialize
 {
 }
 
@@ -63,7 +60,7 @@ impl<K> Kind for K where
     K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
         + Clone
         + Debug
-        + DeserializeOwned
+        + Decode
         + Serialize
 {
 }
@@ -134,26 +131,29 @@ impl ApiClient {
         if self.leads() { Ok(()) } else { Err(ApiError::NotLeading) }
     }
 
-    fn api<K: Kind>(&self, namespace: &str) -> Api<K> {
+    /// The objects that it reads may be partial. See [`pvecm_crds::decode`].
+    fn api<K: Kind>(&self, namespace: &str) -> Api<Decoded<K>> {
         Api::namespaced(self.client.clone(), namespace)
     }
 
     /// Reads one object from the server.
     pub async fn get<K: Kind>(&self, namespace: &str, name: &str) -> Result<Option<K>, ApiError> {
-        within(self.api(namespace).get_opt(name)).await
+        Ok(within(self.api::<K>(namespace).get_opt(name)).await?.map(Decoded::or_partial))
     }
 
     /// Reads the objects under a label from the server.
     pub async fn list<K: Kind>(&self, namespace: &str, label: &str) -> Result<Vec<K>, ApiError> {
         let labelled = ListParams::default().labels(label);
-        Ok(within(self.api(namespace).list(&labelled)).await?.items)
+        let list = within(self.api::<K>(namespace).list(&labelled)).await?;
+        Ok(list.items.into_iter().map(Decoded::or_partial).collect())
     }
 
     /// Creates an object; false: one of this name is there already.
     pub async fn create<K: Kind>(&self, namespace: &str, object: &K) -> Result<bool, ApiError> {
         self.to_write()?;
         let under = PostParams { field_manager: Some(MANAGER.to_owned()), ..PostParams::default() };
-        match within(self.api(namespace).create(&under, object)).await {
+        let api: Api<K> = Api::namespaced(self.client.clone(), namespace);
+        match within(api.create(&under, object)).await {
             Ok(_) => Ok(true),
             Err(ApiError::Refused(error)) if matches!(&*error, kube::Error::Api(status) if status.is_already_exists()) => {
                 Ok(false)
@@ -202,7 +202,8 @@ impl ApiClient {
             Part::Main => requests.patch(name, &under, &object),
             Part::Status => requests.patch_subresource("status", name, &under, &object),
         };
-        let mut request = request.map_err(kube::Error::BuildRequest)?;
+        let mut request =
+            request.map_err(kube::Error::BuildRequest)?.map(|body| escape_json(&body));
         request.headers_mut().insert(ACCEPT, HeaderValue::from_static(METADATA_ONLY));
         within(self.client.request(request)).await
     }

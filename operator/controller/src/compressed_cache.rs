@@ -11,6 +11,7 @@ use std::sync::Arc;
 use kube::ResourceExt as _;
 use lru::LruCache;
 use parking_lot::{Mutex, MutexGuard};
+use pvecm_crds::decode::Decoded;
 
 use crate::client::Kind;
 
@@ -229,7 +230,9 @@ fn unpack<K: Cacheable>(packed: &[u8]) -> K {
     let json = lz4_flex::block::decompress_size_prepended(packed).expect("it was packed here");
     // As text, like what the API server sends: the program then has one parser of each type.
     let json = String::from_utf8(json).expect("JSON is UTF-8");
-    serde_json::from_str(&json).expect("the same type was packed")
+    // A date before the year 0 can be decoded, but it is encoded in a form that cannot.
+    let tolerant = |_| serde_json::from_str(&json).map(Decoded::or_partial);
+    serde_json::from_str(&json).or_else(tolerant).expect("any JSON value decodes in part")
 }
 
 #[cfg(test)]
@@ -353,5 +356,15 @@ mod tests {
         }))
         .unwrap();
         assert_eq!(unpack::<PveChange>(&pack(&change)), change);
+    }
+
+    #[test]
+    fn a_date_before_the_year_0_does_not_make_unpacking_panic() {
+        let mut host = json!(host("n1", "1", Some("prod")));
+        host["status"]["tokenExpiry"] = json!("0000-01-01T00:00:00+23:59");
+        let host: PveHost = serde_json::from_value(host).unwrap();
+        let unpacked = unpack::<PveHost>(&pack(&host));
+        assert!(serde_json::from_value::<PveHost>(json!(host)).is_err());
+        assert_eq!(unpacked.marks(), host.marks());
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Client;
-use kube::runtime::events::{Event, Recorder, Reporter};
+use kube::runtime::events::{Event, Reporter};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
@@ -19,6 +19,7 @@ use crate::metrics::Metrics;
 use crate::object_key::{ClusterKey, HostKey};
 use crate::queue::Triggers;
 use crate::reconcile::{Prediction, Question, Stages};
+use crate::recorder::EventRecorder;
 use crate::stores::Stores;
 
 /// What every pass is handed. Nothing in here is a decision that outlives its pass.
@@ -44,7 +45,7 @@ pub struct Context {
     /// What traces need to know of stages.
     pub stages: Stages,
     /// Events.
-    pub recorder: Recorder,
+    pub recorder: EventRecorder,
     /// The time of day.
     pub time: TimeOfDay,
 }
@@ -78,7 +79,7 @@ impl Context {
             margins: Margins::default(),
             metrics: Arc::default(),
             stages: Stages::default(),
-            recorder: Recorder::new(client, reporter),
+            recorder: EventRecorder::new(client, reporter),
             time,
         })
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{Parser, ValueEnum};
 use pvecm_telemetry::Format;
 
-use crate::leader::LeaseTimes;
+use crate::leader::{LeaseTimes, MAX_LEASE_SECONDS};
 
 /// Watches `PveCluster`s, plans the next safe change, and releases it stage by stage to the agents.
 #[derive(Debug, Clone, Parser)]
@@ -16,12 +16,13 @@ pub struct Flags {
     #[arg(long = "namespace", value_name = "NAME")]
     pub namespaces: Vec<String>,
 
-    /// Where /live, /ready and /metrics are served.
-    #[arg(long, default_value = "0.0.0.0:8080", value_name = "ADDRESS")]
+    /// Where /live, /ready and /metrics are served. `[::]` means all IPv4 and IPv6 addresses.
+    #[arg(long, default_value = "[::]:8080", value_name = "ADDRESS")]
     pub listen: SocketAddr,
 
     /// Seconds after which a silent leader is replaced.
-    #[arg(long, default_value_t = 15, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(3..=600))]
+    #[arg(long, default_value_t = 15, value_name = "SECONDS",
+          value_parser = clap::value_parser!(u32).range(3..=i64::from(MAX_LEASE_SECONDS)))]
     pub lease_duration: u32,
 
     /// Seconds after which a leader that cannot renew stops writing; less than the duration.

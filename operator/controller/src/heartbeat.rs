@@ -18,6 +18,9 @@ use crate::object_key::HostKey;
 
 /// For a Lease that names no duration: the agents' default heartbeat of 30 s, missed three times.
 const USUAL_DURATION: Duration = Duration::from_secs(90);
+/// Four times the longest heartbeat that enrolment allows. A host that is off must not stay
+/// connected because its Lease names a longer duration.
+const MAX_DURATION: Duration = Duration::from_secs(4 * 600);
 
 /// Whether an agent is heard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,7 +93,8 @@ impl Heartbeats {
         let duration = spec
             .lease_duration_seconds
             .and_then(|seconds| u64::try_from(seconds).ok())
-            .map_or(USUAL_DURATION, Duration::from_secs);
+            .map_or(USUAL_DURATION, Duration::from_secs)
+            .min(MAX_DURATION);
         let mut hosts = self.0.lock();
         match &mut hosts.entry(key.clone()).or_default().beat {
             Some(beat) if beat.renewed == renewed => beat.duration = duration,
@@ -238,5 +242,14 @@ mod tests {
         tokio::time::advance(Duration::from_secs(7)).await;
         assert_eq!(beats.flips(), [n1()]);
         assert!(beats.report_flip(&n1()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_huge_lease_duration_does_not_keep_a_host_connected() {
+        let (beats, mut lease) = (Heartbeats::default(), lease(1));
+        lease.spec.as_mut().unwrap().lease_duration_seconds = Some(i32::MAX);
+        beats.saw(&n1(), &lease, false);
+        tokio::time::advance(Duration::from_secs(2401)).await;
+        assert_eq!(beats.heard(&n1()), Liveness::Silent);
     }
 }

@@ -1,5 +1,7 @@
 //! `/live`, `/ready` and `/metrics`. Says how this process is, never how a cluster is.
 
+use std::io;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 
 use axum::Router;
@@ -21,13 +23,27 @@ struct Serving {
     warm: watch::Receiver<bool>,
 }
 
+/// Binds the address. In a pod, `[::]` also accepts IPv4. It fails on a kernel without IPv6, and
+/// `0.0.0.0` is then used instead.
+pub async fn listen<L, F: Future<Output = io::Result<L>>>(
+    address: SocketAddr,
+    bind: impl Fn(SocketAddr) -> F,
+) -> io::Result<L> {
+    match bind(address).await {
+        Err(_) if address.ip() == Ipv6Addr::UNSPECIFIED => {
+            bind((Ipv4Addr::UNSPECIFIED, address.port()).into()).await
+        }
+        bound => bound,
+    }
+}
+
 /// Serves until `stop` resolves. `warm` is true once all stores are filled.
 pub async fn serve(
     listener: TcpListener,
     (metrics, leadership): (Arc<Metrics>, Leadership),
     warm: watch::Receiver<bool>,
     stop: impl Future<Output = ()> + Send + 'static,
-) -> std::io::Result<()> {
+) -> io::Result<()> {
     let routes = Router::new()
         .route("/live", get(async || "ok\n"))
         .route("/ready", get(ready))
@@ -55,7 +71,7 @@ async fn exposition(State(serving): State<Serving>) -> impl IntoResponse {
 #[cfg(test)]
 mod tests {
     use std::io::{BufRead as _, BufReader, Write as _};
-    use std::net::{SocketAddr, TcpStream};
+    use std::net::TcpStream;
 
     use super::*;
 
@@ -76,5 +92,15 @@ mod tests {
         assert!(!succeeds(server, "GET /no-such-route"));
         let routes = pvecm_compat::listed("routes").into_iter();
         pvecm_compat::assert_kept("routes", routes.filter(|route| succeeds(server, route)));
+    }
+
+    #[tokio::test]
+    async fn without_ipv6_only_the_wildcard_address_falls_back_to_ipv4() {
+        let ipv4_only = async |address: SocketAddr| {
+            if address.is_ipv4() { Ok(address) } else { Err(io::ErrorKind::Unsupported.into()) }
+        };
+        let bound = listen("[::]:8080".parse().unwrap(), ipv4_only).await;
+        assert_eq!(bound.unwrap().to_string(), "0.0.0.0:8080");
+        assert!(listen("[::1]:8080".parse().unwrap(), ipv4_only).await.is_err());
     }
 }

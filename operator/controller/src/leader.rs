@@ -13,6 +13,7 @@ use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, Client};
+use pvecm_crds::decode::Decoded;
 use pvecm_crds::restore_detection::Revision;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -22,6 +23,9 @@ pub const LEASE: &str = pvecm_crds::LEADER_LEASE;
 
 /// A lease has run out after its last moment, not in it.
 const INSTANT: Duration = Duration::from_millis(1);
+
+/// The highest `--lease-duration`. A longer duration in the Lease is not waited for.
+pub const MAX_LEASE_SECONDS: u32 = 600;
 
 /// The three times of a lease.
 #[derive(Debug, Clone, Copy)]
@@ -212,7 +216,11 @@ impl Claim {
 
     /// Whether this process holds the lease after this try.
     async fn try_once(&mut self) -> Result<bool, kube::Error> {
-        let lease = self.api.get_opt(LEASE).await?;
+        // A partial record is still good for a takeover, which replaces it.
+        let client = self.api.clone().into_client();
+        let api: Api<Decoded<Lease>> =
+            Api::namespaced(client, self.api.namespace().unwrap_or_default());
+        let lease = api.get_opt(LEASE).await?.map(Decoded::or_partial);
         self.count_restores(lease.as_ref());
         self.look_at(lease, Instant::now());
         let step = decide(self.seen.as_ref(), &self.identity, Instant::now());
@@ -280,7 +288,8 @@ fn pause(seen: Option<&ObservedLease>, retry_period: Duration, now: Instant) -> 
 
 /// How long a holder may be silent.
 fn duration(spec: &LeaseSpec) -> Duration {
-    Duration::from_secs(u64::try_from(spec.lease_duration_seconds.unwrap_or(0)).unwrap_or(0))
+    let seconds = u32::try_from(spec.lease_duration_seconds.unwrap_or(0)).unwrap_or(0);
+    Duration::from_secs(seconds.min(MAX_LEASE_SECONDS).into())
 }
 
 /// What a process does with a record: renew its own, take over a free or silent one, else wait.
@@ -309,7 +318,7 @@ fn record(step: Move, old: Option<&LeaseSpec>, identity: &str, duration: Duratio
         lease_duration_seconds: Some(if released { 1 } else { seconds }),
         acquire_time: Some(kept.unwrap_or_else(|| now.clone())),
         renew_time: Some(now),
-        lease_transitions: Some(transitions + i32::from(step == Move::TakeOver)),
+        lease_transitions: Some(transitions.saturating_add(i32::from(step == Move::TakeOver))),
         ..LeaseSpec::default()
     }
 }
@@ -399,5 +408,13 @@ mod tests {
         assert_eq!(renewed.lease_transitions, Some(0));
         let taken = record(Move::TakeOver, Some(&old), "you", Duration::from_secs(15));
         assert_eq!(taken.lease_transitions, Some(1));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_huge_lease_duration_does_not_prevent_a_takeover() {
+        let mut record = seen("other", Instant::now());
+        record.spec.lease_duration_seconds = Some(i32::MAX);
+        let later = Instant::now() + Duration::from_secs(601);
+        assert_eq!(decide(Some(&record), "me", later), Move::TakeOver);
     }
 }

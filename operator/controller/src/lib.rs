@@ -18,6 +18,7 @@ pub mod metrics;
 pub mod object_key;
 pub mod queue;
 pub mod reconcile;
+pub mod recorder;
 pub mod run;
 pub mod stores;
 

@@ -37,7 +37,8 @@ pub async fn run(flags: Flags) -> anyhow::Result<()> {
     let namespace = flags.lease_namespace.as_deref().unwrap_or(client.default_namespace());
     let (mut claim, leadership) =
         Claim::new(client.clone(), namespace, identity.clone(), flags.lease_times()?);
-    let listener = TcpListener::bind(flags.listen).await.context("cannot listen")?;
+    let listener = http::listen(flags.listen, TcpListener::bind).await;
+    let listener = listener.with_context(|| format!("cannot listen on {}", flags.listen))?;
     let stop = until_told()?;
     let (cluster_queue, clusters) = Queue::new();
     let (host_queue, host_triggers) = Queue::new();

@@ -4,6 +4,7 @@
 //! server first. Triggers come after the copy has the new object, so that no pass works with an older
 //! one than the one that started it; nobody writes before all first lists are complete.
 
+mod decoding;
 mod list_splitter;
 mod prune;
 mod reflector;
@@ -15,7 +16,7 @@ use std::sync::Arc;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::ResourceExt;
 use kube::runtime::watcher::Event;
-use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost};
+use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, decode};
 
 use crate::compressed_cache::{Cacheable, CompressedCache, Mark};
 use crate::heartbeat::Heartbeats;
@@ -153,7 +154,9 @@ impl Cacheable for PveCluster {
             let meta = &cluster.metadata;
             (meta.generation, meta.deletion_timestamp.is_some())
         }
-        gist(self) != gist(before) || self.status != before.status
+        gist(self) != gist(before)
+            || self.status != before.status
+            || decode::check(self) != decode::check(before)
     }
 }
 
@@ -310,6 +313,11 @@ impl Listener {
     pub fn take(&mut self, event: &Event<Lease>) {
         let Self(Notifiers { beats, hosts, .. }) = self;
         let key = match event {
+            Event::Apply(lease) | Event::InitApply(lease) | Event::Delete(lease)
+                if !is_heartbeat(lease) =>
+            {
+                return;
+            }
             Event::Apply(lease) | Event::InitApply(lease) => {
                 let key = host_key(lease);
                 beats.saw(&key, lease, matches!(event, Event::InitApply(_)));
@@ -327,6 +335,13 @@ impl Listener {
             hosts.now(key);
         }
     }
+}
+
+/// An agent holds its Lease under the Lease's own name. A label cannot select these Leases, because
+/// older agents set none.
+fn is_heartbeat(lease: &Lease) -> bool {
+    let holder = lease.spec.as_ref().and_then(|spec| spec.holder_identity.as_ref());
+    holder.is_some() && holder == lease.metadata.name.as_ref()
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ pub mod boot_check;
 pub mod change;
 mod compat;
 pub mod conf;
+pub mod counters;
 pub mod datacenter;
 pub mod desired;
 pub mod drift;

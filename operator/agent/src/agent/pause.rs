@@ -8,6 +8,8 @@
 
 use std::time::Duration;
 
+use pvecm_crds::decode;
+
 use super::Agent;
 
 /// How long a paused agent waits for its PveHost before the exception applies.
@@ -26,7 +28,8 @@ impl Agent {
     /// Whether `spec.paused` forbids this work.
     pub(super) fn is_paused_for(&self, work: Work) -> bool {
         if let Some(host) = &self.pve_host {
-            return host.spec.paused;
+            // The unreadable field may be one that the work depends on.
+            return host.spec.paused || work == Work::Other && decode::check(&**host).is_err();
         }
         let is_exempt = work == Work::RestoreQuorum && self.started.elapsed() >= API_WAIT;
         self.ledger_file.ledger().paused && !is_exempt

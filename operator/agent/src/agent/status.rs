@@ -180,9 +180,9 @@ fn own_part(status: Option<&PveHostStatus>) -> Option<PveHostStatus> {
     Some(own)
 }
 
-/// The server keeps lists in an order of its own.
+/// The form in which statuses are compared: within the schema's bounds, and with sorted lists.
 fn sorted(status: Option<PveHostStatus>) -> Option<Value> {
-    let mut value = serde_json::to_value(status?).ok()?;
+    let mut value = pvecm_crds::bounds::host_status(&status?).json;
     sort(&mut value);
     Some(value)
 }

@@ -1,5 +1,7 @@
 //! The loop, called by hand.
 
+mod isolation;
+
 use super::*;
 use crate::fake::{FakeHost, MemoryStore};
 use crate::ledger::{Ledger, Pending};

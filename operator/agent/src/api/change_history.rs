@@ -7,6 +7,7 @@ use kube::Api;
 use kube::api::ListParams;
 use pvecm_core::boot_check::{Said, Weight};
 use pvecm_crds::convert::was_in_force;
+use pvecm_crds::decode::{self, Decoded};
 use pvecm_crds::{PveChange, PveHost};
 
 use super::{client, in_time, read_bootstrap};
@@ -16,11 +17,12 @@ use super::{client, in_time, read_bootstrap};
 pub async fn left_by_changes(bootstrap_path: &Path) -> anyhow::Result<Vec<Said>> {
     let bootstrap = read_bootstrap(bootstrap_path)?;
     let client = client(&bootstrap, bootstrap_path)?;
-    let hosts: Api<PveHost> = Api::namespaced(client.clone(), &bootstrap.namespace);
-    let changes: Api<PveChange> = Api::namespaced(client, &bootstrap.namespace);
+    let hosts: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), &bootstrap.namespace);
+    let changes: Api<Decoded<PveChange>> = Api::namespaced(client, &bootstrap.namespace);
     let host = in_time(hosts.get(bootstrap.host.as_str())).await?;
     let all = in_time(changes.list(&ListParams::default())).await?.items;
-    Ok(left_for(&host, all.iter().collect()))
+    let all: Vec<_> = all.into_iter().map(Decoded::or_partial).collect();
+    Ok(left_for(&host.or_partial(), all.iter().collect()))
 }
 
 /// Of these changes.
@@ -36,6 +38,11 @@ pub fn left_for(host: &PveHost, mut all: Vec<&PveChange>) -> Vec<Said> {
     let wanted = |uid: &str| claim.is_none_or(|claim| claim == uid);
     let of = of.iter().filter(|(uid, _)| wanted(uid));
     let said = of.filter_map(|(uid, changes)| {
+        // The unreadable change may have replaced the configuration that the others show.
+        if let Err(error) = changes.iter().try_for_each(|change| decode::check(*change)) {
+            tracing::warn!(%error, "the changes of this cluster are ignored");
+            return None;
+        }
         let conf = was_in_force(changes, uid)?;
         let by = format!("the last change of {}", changes.last()?.spec.cluster_ref.name);
         Some(Said { by, text: conf.text, weight: Weight::Change })

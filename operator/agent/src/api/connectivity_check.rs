@@ -13,6 +13,7 @@ use kube::api::PostParams;
 use kube::{Api, Client};
 use pvecm_crds::PveHost;
 use pvecm_crds::bootstrap::{Bootstrap, account_name};
+use pvecm_crds::decode::Decoded;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
@@ -120,8 +121,9 @@ pub async fn reach(bootstrap: &Bootstrap) -> Result<ConnectivityInfo, Connectivi
     let server = server(bootstrap).map_err(file)?;
     connect(server.host(), server.port_u16()).await?;
     let client = client_of(bootstrap).map_err(file)?;
-    let api: Api<PveHost> = Api::namespaced(client.clone(), &bootstrap.namespace);
+    let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), &bootstrap.namespace);
     let found = in_time(api.get(bootstrap.host.as_str())).await;
+    let found = found.and_then(|host| Ok(host.complete()?));
     let host = found.map_err(|error| unreached(bootstrap, &error))?;
     Ok(ConnectivityInfo { host, lacks: lacks(&client, bootstrap).await })
 }

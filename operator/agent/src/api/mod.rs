@@ -84,7 +84,7 @@ impl Backoff {
     async fn wait(&mut self) {
         let millis = 250_u64 << self.0.min(7);
         self.0 += 1;
-        tokio::time::sleep(Duration::from_millis(millis.min(30_000))).await;
+        tokio::time::sleep(with_jitter(Duration::from_millis(millis.min(30_000)))).await;
     }
 
     fn reset(&mut self) {
@@ -97,4 +97,29 @@ async fn in_time<T>(
     call: impl Future<Output = Result<T, kube::Error>>,
 ) -> Result<T, anyhow::Error> {
     Ok(tokio::time::timeout(CALL_TIMEOUT, call).await??)
+}
+
+/// Between half of the pause and all of it. All agents lose the API server at the same moment, and
+/// must not all retry at the same moment.
+fn with_jitter(pause: Duration) -> Duration {
+    pause.mul_f64(1.0 - fastrand::f64() / 2.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn agents_that_fail_together_retry_at_different_times() {
+        let mut waits = BTreeSet::new();
+        for _ in 0..20 {
+            let start = tokio::time::Instant::now();
+            Backoff(9).wait().await;
+            waits.insert(start.elapsed().as_millis());
+        }
+        assert!(waits.len() > 10, "{waits:?}");
+        assert!(waits.iter().all(|wait| (15_000..=30_001).contains(wait)), "{waits:?}");
+    }
 }

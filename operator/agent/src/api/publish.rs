@@ -5,9 +5,13 @@ use std::time::Duration;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::Api;
 use kube::api::{Patch, PatchParams};
-use pvecm_crds::PveHost;
+use kube::core::Request;
+use pvecm_crds::bounds::{self, Fitted};
+use pvecm_crds::decode::Decoded;
 use pvecm_crds::host::PveHostStatus;
 use pvecm_crds::restore_detection::Revision;
+use pvecm_crds::{PveHost, yaml};
+use serde::de::IgnoredAny;
 use serde_json::json;
 use tokio::sync::watch;
 
@@ -57,17 +61,25 @@ async fn patch_status(
     api: &Api<PveHost>,
     host: &str,
     status: &PveHostStatus,
-) -> anyhow::Result<PveHost> {
+) -> anyhow::Result<()> {
+    let Fitted { json: status, adjusted } = bounds::host_status(status);
+    if !adjusted.is_empty() {
+        tracing::warn!(fields = ?adjusted, "values are outside the CRD's limits and are adjusted");
+    }
     let params = PatchParams::apply(FIELD_MANAGER).force();
     let object = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "status": status});
-    in_time(api.patch_status(host, &params, &Patch::Apply(object))).await
+    let hosts = Request::new(api.resource_url());
+    let request = hosts.patch_subresource("status", host, &params, &Patch::Apply(object))?;
+    let request = request.map(|body| yaml::escape_json(&body));
+    // The answer is the whole object, which may have a field that cannot be decoded.
+    in_time(api.clone().into_client().request::<IgnoredAny>(request)).await.map(drop)
 }
 
 /// Renews the host's Lease as often as the bootstrap file says, as long as the API server holds what the host
 /// told last: who is heard is believed, and a status from before a power cut says that the host is quorate.
 /// Returns when the API server was restored from a backup: watches hear nothing then.
 pub(super) async fn heartbeat((client, bootstrap): HostClient, mut held: watch::Receiver<bool>) {
-    let api: Api<Lease> = Api::namespaced(client, &bootstrap.namespace);
+    let api: Api<Decoded<Lease>> = Api::namespaced(client, &bootstrap.namespace);
     let seconds = bootstrap.heartbeat_seconds.max(1);
     let mut ticks = tokio::time::interval(Duration::from_secs(u64::from(seconds)));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
@@ -89,7 +101,7 @@ fn tell_of_restore() {
     tracing::warn!("the API server was restored from a backup; what it holds is read anew");
 }
 
-async fn renew(api: &Api<Lease>, host: &str, seconds: u32) -> Option<Lease> {
+async fn renew(api: &Api<Decoded<Lease>>, host: &str, seconds: u32) -> Option<Lease> {
     let params = PatchParams::apply(FIELD_MANAGER).force();
     let now = jiff::Timestamp::now();
     let object = json!({
@@ -105,7 +117,7 @@ async fn renew(api: &Api<Lease>, host: &str, seconds: u32) -> Option<Lease> {
     let missed = |error: &anyhow::Error| {
         tracing::warn!(error = format!("{error:#}"), "cannot renew the heartbeat");
     };
-    renewed.inspect_err(missed).ok()
+    renewed.inspect_err(missed).ok().map(Decoded::or_partial)
 }
 
 #[cfg(test)]
@@ -201,5 +213,19 @@ mod tests {
         assert!(tokio::time::timeout(soon, &mut beating).await.is_err(), "it only went on");
         server.version.store(300, Ordering::Relaxed);
         assert!(tokio::time::timeout(soon, beating).await.is_ok(), "it was not noticed");
+    }
+
+    #[tokio::test]
+    async fn an_odd_status_is_sent_within_the_bounds_and_an_unreadable_answer_is_no_failure() {
+        let service = tower::service_fn(async |request: Request<Body>| {
+            let body = request.into_body().collect_bytes().await.unwrap();
+            let sent: serde_json::Value = serde_yaml::from_slice(&body).unwrap();
+            assert_eq!(sent["status"]["hostname"], "\u{7f}".repeat(64));
+            let answer = json!({"metadata": {}, "spec": {"role": "OfANewerVersion"}});
+            Response::builder().body(Body::from(answer.to_string().into_bytes()))
+        });
+        let api = Api::namespaced(Client::new(service, "pve"), "pve");
+        let status = PveHostStatus { hostname: Some("\u{7f}".repeat(65)), ..Default::default() };
+        assert!(apply(&api, "n1", &status).await);
     }
 }

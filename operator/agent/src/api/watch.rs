@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use kube::core::{DeserializeGuard, error_boundary::InvalidObject};
 use kube::runtime::WatchStreamExt;
 use kube::runtime::utils::Backoff;
 use kube::runtime::watcher::{self, DefaultBackoff, Event};
 use kube::{Api, ResourceExt};
+use pvecm_crds::decode::{self, Decode, Decoded};
 use pvecm_crds::{PveChange, PveHost};
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::{ApiUpdate, HostClient};
+use super::{ApiUpdate, HostClient, with_jitter};
 
 /// A silent connection is noticed after so many seconds; the library's own limit is five minutes.
 const WATCH_SECONDS: u32 = 30;
@@ -28,7 +28,7 @@ impl Iterator for CappedBackoff {
     type Item = Duration;
 
     fn next(&mut self) -> Option<Duration> {
-        self.0.next().map(|pause| pause.min(LONGEST_PAUSE))
+        self.0.next().map(|pause| with_jitter(pause.min(LONGEST_PAUSE)))
     }
 }
 
@@ -42,7 +42,7 @@ pub(super) async fn watch_host(
     (client, bootstrap): HostClient,
     wanted: UnboundedSender<ApiUpdate>,
 ) {
-    let api: Api<PveHost> = Api::namespaced(client, &bootstrap.namespace);
+    let api: Api<Decoded<PveHost>> = Api::namespaced(client, &bootstrap.namespace);
     let only_own = format!("metadata.name={}", bootstrap.host);
     let config = watcher::Config::default().timeout(WATCH_SECONDS).fields(&only_own);
     let events = watcher::watcher(api, config).backoff(CappedBackoff::default());
@@ -50,7 +50,7 @@ pub(super) async fn watch_host(
     while let Some(event) = events.next().await {
         match event {
             Ok(Event::Apply(host) | Event::InitApply(host)) => {
-                let _ = wanted.send(ApiUpdate::Host(Box::new(host)));
+                let _ = wanted.send(ApiUpdate::Host(Box::new(logged(host))));
             }
             Ok(Event::Init | Event::InitDone | Event::Delete(_)) => {}
             Err(error) => tracing::warn!(%error, "cannot watch the own PveHost"),
@@ -58,20 +58,20 @@ pub(super) async fn watch_host(
     }
 }
 
-/// By name. One that is not understood hides no other: a newer operator may have made it for another cluster.
+/// The changes by name. An unreadable one is partial.
 type Changes = BTreeMap<String, Arc<PveChange>>;
 
-fn keep(changes: &mut Changes, DeserializeGuard(read): DeserializeGuard<PveChange>) {
-    match read {
-        Ok(change) => {
-            changes.insert(change.name_any(), Arc::new(change));
-        }
-        Err(InvalidObject { error, metadata }) => {
-            let change = metadata.name.unwrap_or_default();
-            tracing::warn!(change, error, "a change is not understood; this agent may be too old");
-            changes.remove(&change);
-        }
+fn keep(changes: &mut Changes, change: Decoded<PveChange>) {
+    changes.insert(change.name_any(), Arc::new(logged(change)));
+}
+
+/// Logs an unreadable object, and returns what is readable of it.
+fn logged<K: Decode>(object: Decoded<K>) -> K {
+    let object = object.or_partial();
+    if let Err(error) = decode::check(&object) {
+        tracing::warn!(%error, "an object is unreadable");
     }
+    object
 }
 
 /// The changes as the API server has them, and those of a list that is not whole yet.
@@ -84,7 +84,7 @@ struct Watched {
 impl Watched {
     /// Takes in what has happened, and returns the changes when all of them are known. While the first list is on its way
     /// they are not: an agent that takes none for all removes what it has prepared for one.
-    fn take(&mut self, event: Event<DeserializeGuard<PveChange>>) -> Option<Changes> {
+    fn take(&mut self, event: Event<Decoded<PveChange>>) -> Option<Changes> {
         match event {
             Event::Init => {
                 self.listed = Changes::new();
@@ -108,7 +108,7 @@ pub(super) async fn watch_changes(
     (client, bootstrap): HostClient,
     wanted: UnboundedSender<ApiUpdate>,
 ) {
-    let api: Api<DeserializeGuard<PveChange>> = Api::namespaced(client, &bootstrap.namespace);
+    let api: Api<Decoded<PveChange>> = Api::namespaced(client, &bootstrap.namespace);
     let config = watcher::Config::default().timeout(WATCH_SECONDS);
     let events = watcher::watcher(api, config).backoff(CappedBackoff::default());
     let mut events = std::pin::pin!(events);
@@ -128,7 +128,7 @@ mod tests {
 
     use super::*;
 
-    fn change(name: &str, action: &Value) -> DeserializeGuard<PveChange> {
+    fn change(name: &str, action: &Value) -> Decoded<PveChange> {
         let digest = "0".repeat(64);
         let config = json!({"version": 5, "text": "", "digest": digest});
         let stage = json!({"summary": "s", "risk": "Live", "course": "Local", "config": config,
@@ -145,7 +145,8 @@ mod tests {
         let mut changes = Changes::new();
         keep(&mut changes, change("prod-5", &json!({"reload": {}})));
         keep(&mut changes, change("test-9", &json!({"doWhatComesNextYear": {}})));
-        assert_eq!(changes.keys().collect::<Vec<_>>(), ["prod-5"]);
+        assert_eq!(decode::check(&*changes["prod-5"]), Ok(()));
+        assert_eq!(decode::check(&*changes["test-9"]).unwrap_err().name, "test-9");
     }
 
     #[test]

@@ -78,6 +78,9 @@ pub fn select(
     if released == 0 || status.outcome.is_some() {
         return Choice::Nothing;
     }
+    if let Err(error) = pvecm_crds::decode::check(&*change) {
+        return Choice::Refuse(error.to_string());
+    }
     let number = ChangeNumber(u64::try_from(change.spec.number).unwrap_or(0));
     let digest = change.spec.plan.digest();
     match ledger.admit(number, digest) {

@@ -3,6 +3,7 @@
 use anyhow::Context as _;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, Resource as _, ResourceExt as _};
+use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveChange, PveCluster};
 use serde_json::{Value, json};
 
@@ -91,14 +92,14 @@ enum ApprovalTarget {
 }
 
 async fn find(client: &Client, namespace: &str, name: &str) -> anyhow::Result<ApprovalTarget> {
-    let changes: Api<PveChange> = Api::namespaced(client.clone(), namespace);
-    let clusters: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
+    let changes: Api<Decoded<PveChange>> = Api::namespaced(client.clone(), namespace);
+    let clusters: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
     let change = match object_name::parse::<PveChange>(name) {
-        Ok(name) => changes.get_opt(&name).await.context("cannot read the PveChange")?,
+        Ok(name) => read::get(&changes, &name).await?,
         Err(_) => None,
     };
     let cluster = match object_name::parse::<PveCluster>(name) {
-        Ok(name) => clusters.get_opt(&name).await.context("cannot read the PveCluster")?,
+        Ok(name) => read::get(&clusters, &name).await?,
         Err(_) => None,
     };
     Ok(match (change, cluster) {

@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use anyhow::Context as _;
 use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
@@ -31,18 +30,18 @@ pub struct Args {
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
     let (cluster, changes) = if args.all_namespaces {
-        let all = Api::<PveChange>::all(client).list(&ListParams::default()).await;
-        let mut changes = all.context("cannot read the PveChanges")?.items;
+        let mut changes =
+            read::list::<PveChange>(&Api::all(client), &ListParams::default()).await?;
         changes.sort_by_key(|change| Reverse((change.creation_timestamp(), change.spec.number)));
         (None, changes)
     } else {
         let name = read::cluster_name(&client, &namespace, args.cluster.name()).await?;
         read::cluster(&client, &namespace, &name).await?;
-        let mut changes = read::changes(&client, &namespace, &name).await?;
+        let mut changes = read::changes_or_partial(&client, &namespace, &name).await?;
         changes.reverse();
         (Some(name), changes)
     };
-    let now = Timestamp::now();
+    let (changes, now) = (read::readable(changes), Timestamp::now());
     print_listing(args.output, &changes, |wide| text(cluster.as_deref(), &changes, wide, now))?;
     Ok(Verdict::Fine)
 }

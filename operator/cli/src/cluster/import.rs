@@ -11,6 +11,7 @@ use kube::{Api, Client, ResourceExt as _};
 use pvecm_core::adopt::{Adoption, Finding, Kind, adopt, choose, places, read_alone};
 use pvecm_core::ids::HostName;
 use pvecm_core::observed::HostView;
+use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveChange, PveCluster, PveHost, convert, yaml};
 use serde_json::Value;
 
@@ -71,23 +72,28 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
 }
 
 async fn of_cluster(client: &Client, namespace: &str, args: &Args) -> anyhow::Result<Import> {
-    let clusters: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
-    let there = clusters.get_opt(&args.name).await.context("cannot read the PveCluster")?;
-    let api: Api<PveHost> = Api::namespaced(client.clone(), namespace);
-    let found = api.list(&ListParams::default()).await.context("cannot read the PveHosts")?;
-    let hosts = found.items.into_iter().map(|host| Ok((host.name_any().parse()?, host)));
-    let hosts = hosts.collect::<anyhow::Result<BTreeMap<HostName, PveHost>>>()?;
+    let clusters: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
+    let there = read::get(&clusters, &args.name).await?;
+    let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
+    let found = read::list(&api, &ListParams::default()).await?;
     // A text is told once: where a host is of another cluster, it may stand in that one's changes alone.
-    let api: Api<PveChange> = Api::namespaced(client.clone(), namespace);
-    let changes = api.list(&ListParams::default()).await.context("cannot read the PveChanges")?;
-    let all = hosts.iter().map(|(name, host)| (name, host, read::heard(host)));
+    let api: Api<Decoded<PveChange>> = Api::namespaced(client.clone(), namespace);
+    let changes = read::list(&api, &ListParams::default()).await?;
+    let changes: Vec<_> = changes.iter().collect();
     let uid = there.as_ref().and_then(PveCluster::uid).unwrap_or_default();
-    let observed = convert::observed_with_unreadable(
-        all,
-        &changes.items.iter().collect::<Vec<_>>(),
-        (&uid, Timestamp::now()),
-    );
-    let hosts = chosen(observed.hosts, args)?;
+    let mut all = BTreeMap::new();
+    for host in &found {
+        match host.name_any().parse::<HostName>() {
+            // One at a time, because the counters of different clusters must not be compared.
+            Ok(name) => {
+                let one = [(&name, host, read::heard(host))];
+                let now = Timestamp::now();
+                all.extend(convert::observed_with_unreadable(one, &changes, (&uid, now)).hosts);
+            }
+            Err(error) => output::note(format!("warning: a PveHost is skipped: {error}")),
+        }
+    }
+    let hosts = chosen(all, args)?;
     let mut import = Import::of(&args.name, Some(namespace), (&hosts, adopt(&hosts)))?;
     if there.is_some() {
         let said = "a PveCluster of this name exists already: applying this changes its spec";

@@ -10,6 +10,7 @@ use kube::api::{ListParams, ObjectList};
 use kube::client::Body;
 use kube::core::Request;
 use kube::{Client, Resource as _, ResourceExt as _};
+use pvecm_crds::decode::Decoded;
 use pvecm_crds::{LEADER_LEASE, PveCluster};
 
 use super::read::{self, ClusterSnapshot};
@@ -68,8 +69,9 @@ async fn leader_leases(client: &Client) -> anyhow::Result<(Vec<Lease>, Timestamp
     );
     let date = head.headers.get("date");
     let date = date.and_then(|date| DateTimeParser::new().parse_timestamp(date.as_bytes()).ok());
-    let leases: ObjectList<Lease> = serde_json::from_slice(&body.collect_bytes().await?)?;
-    Ok((leases.items, date.unwrap_or_else(Timestamp::now)))
+    let leases: ObjectList<Decoded<Lease>> = serde_json::from_slice(&body.collect_bytes().await?)?;
+    let leases = read::readable(leases.items.into_iter().map(Decoded::or_partial).collect());
+    Ok((leases, date.unwrap_or_else(Timestamp::now)))
 }
 
 fn warning(leases: &[Lease], cluster: Option<&PveCluster>, now: Timestamp) -> Option<String> {

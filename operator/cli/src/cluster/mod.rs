@@ -15,7 +15,7 @@ mod offline;
 mod pause;
 mod plan;
 mod plan_output;
-mod read;
+pub mod read;
 mod recover;
 mod report;
 pub mod status;

@@ -1,6 +1,7 @@
 //! Reads the objects of one cluster from the API server.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 
 use anyhow::{Context as _, bail};
 use ipnet::IpNet;
@@ -11,6 +12,7 @@ use pvecm_core::ids::HostName;
 use pvecm_core::observed::ObservedCluster;
 use pvecm_crds::condition::kind;
 use pvecm_crds::convert::Holder;
+use pvecm_crds::decode::{self, Decode, Decoded};
 use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
 
@@ -28,6 +30,33 @@ pub struct ClusterSnapshot {
     pub witness: Option<(PveHost, Vec<PveCluster>)>,
     /// Its changes, the oldest first.
     pub changes: Vec<PveChange>,
+}
+
+/// Lists objects. An unreadable one is partial, so it does not fail the list.
+pub async fn list<K: Decode + Clone + Debug>(
+    api: &Api<Decoded<K>>,
+    params: &ListParams,
+) -> anyhow::Result<Vec<K>> {
+    let list =
+        api.list(params).await.with_context(|| format!("cannot read the {}s", K::kind(&())))?;
+    Ok(list.items.into_iter().map(Decoded::or_partial).collect())
+}
+
+/// Leaves out the partial objects, and names each on standard error.
+pub fn readable<K: Decode>(mut objects: Vec<K>) -> Vec<K> {
+    let warn = |error: &_| crate::output::note(format!("warning: {error}"));
+    objects.retain(|object| decode::check(object).inspect_err(warn).is_ok());
+    objects
+}
+
+/// Reads one object. An unreadable one is an error that names the field.
+pub async fn get<K: Decode + Clone + Debug>(
+    api: &Api<Decoded<K>>,
+    name: &str,
+) -> anyhow::Result<Option<K>> {
+    let found =
+        api.get_opt(name).await.with_context(|| format!("cannot read the {}", K::kind(&())))?;
+    Ok(found.map(Decoded::complete).transpose()?)
 }
 
 /// The given name or, without one, the name of the only cluster in the namespace.
@@ -54,20 +83,32 @@ pub async fn cluster_name(
 
 /// Reads one cluster.
 pub async fn cluster(client: &Client, namespace: &str, name: &str) -> anyhow::Result<PveCluster> {
-    let api: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
-    let found = api.get_opt(name).await.context("cannot read the PveCluster")?;
+    let api: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
+    let found = get(&api, name).await?;
     found.with_context(|| format!("there is no PveCluster {namespace}/{name}; {FIND_CLUSTERS}"))
 }
 
-/// The changes that are labelled with a cluster's name, oldest first.
+/// The changes that are labelled with a cluster's name, oldest first. Fails if one is unreadable,
+/// because it may be the one that is running.
 pub async fn changes(
     client: &Client,
     namespace: &str,
     name: &str,
 ) -> anyhow::Result<Vec<PveChange>> {
-    let api: Api<PveChange> = Api::namespaced(client.clone(), namespace);
+    let changes = changes_or_partial(client, namespace, name).await?;
+    changes.iter().try_for_each(decode::check)?;
+    Ok(changes)
+}
+
+/// Like [`changes`], but an unreadable change is partial.
+pub async fn changes_or_partial(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+) -> anyhow::Result<Vec<PveChange>> {
+    let api: Api<Decoded<PveChange>> = Api::namespaced(client.clone(), namespace);
     let ours = ListParams::default().labels(&format!("{CLUSTER_LABEL}={name}"));
-    let mut changes = api.list(&ours).await.context("cannot read the PveChanges")?.items;
+    let mut changes = list(&api, &ours).await?;
     changes.sort_by_key(|change| change.spec.number);
     Ok(changes)
 }
@@ -79,8 +120,8 @@ pub async fn snapshot(
     name: &str,
 ) -> anyhow::Result<ClusterSnapshot> {
     let cluster = cluster(client, namespace, name).await?;
-    let api: Api<PveHost> = Api::namespaced(client.clone(), namespace);
-    let found = api.list(&ListParams::default()).await.context("cannot read the PveHosts")?;
+    let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
+    let found = list(&api, &ListParams::default()).await?;
     let uid = cluster.uid();
     let is_ours = |host: &PveHost| {
         let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
@@ -89,12 +130,12 @@ pub async fn snapshot(
             || claim.is_some_and(|claim| uid.as_deref() == Some(claim.uid.as_str()))
     };
     let wanted = cluster.spec.witness();
-    let witness = found.items.iter().find(|host| wanted == Some(host.name_any().as_str())).cloned();
+    let witness = found.iter().find(|host| wanted == Some(host.name_any().as_str())).cloned();
     let witness = match witness {
         Some(witness) => Some((witness, clusters(client, namespace).await?)),
         None => None,
     };
-    let ours = found.items.into_iter().filter(is_ours);
+    let ours = found.into_iter().filter(is_ours);
     let hosts = ours.map(|host| Ok((host.name_any().parse()?, host)));
     let hosts = hosts.collect::<anyhow::Result<BTreeMap<HostName, PveHost>>>()?;
     Ok(ClusterSnapshot {
@@ -106,8 +147,8 @@ pub async fn snapshot(
 }
 
 async fn clusters(client: &Client, namespace: &str) -> anyhow::Result<Vec<PveCluster>> {
-    let api: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
-    Ok(api.list(&ListParams::default()).await.context("cannot read the PveClusters")?.items)
+    let api: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
+    list(&api, &ListParams::default()).await
 }
 
 impl ClusterSnapshot {

@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Event, Pod};
 use kube::api::{ListParams, LogParams};
 use kube::{Api, Client, ResourceExt as _};
+use pvecm_crds::decode::Decoded;
 
 use self::bundle::{Bundle, Log};
 use super::{ClusterArg, read};
@@ -55,9 +56,10 @@ async fn gather(client: &Client, namespace: &str, name: &str) -> anyhow::Result<
     };
     let server = client.apiserver_version().await;
     let server = server.inspect_err(|error| note_missing("version of the API server", error)).ok();
-    let events: Api<Event> = Api::namespaced(client.clone(), namespace);
+    let events: Api<Decoded<Event>> = Api::namespaced(client.clone(), namespace);
     let events = events.list(&ListParams::default()).await;
     let events = events.inspect_err(|error| note_missing("events", error)).map(|list| list.items);
+    let events = events.map(|events| events.into_iter().map(Decoded::or_partial).collect());
     let logs = operators(client, &mut note_missing).await;
     let outage = super::liveness::outage(client, Some(&snapshot.cluster)).await;
     let outage =
@@ -75,7 +77,7 @@ async fn gather(client: &Client, namespace: &str, name: &str) -> anyhow::Result<
 /// The logs of all operator pods that the user may read. A pod that never started has none.
 async fn operators(client: &Client, note_missing: &mut impl FnMut(&str, &kube::Error)) -> Vec<Log> {
     let ours = ListParams::default().labels("app.kubernetes.io/name=pvecm-operator");
-    let pods = Api::<Pod>::all(client.clone()).list(&ours).await;
+    let pods = Api::<Decoded<Pod>>::all(client.clone()).list(&ours).await;
     let pods = pods.inspect_err(|error| note_missing("logs of the operator", error));
     let mut logs = Vec::new();
     for pod in pods.into_iter().flatten() {

@@ -5,6 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::PveHost;
+use pvecm_crds::decode::{self, Decoded};
 use pvecm_crds::host::{AbsenceKind, Role};
 use serde_json::{Value, json};
 
@@ -50,7 +51,7 @@ pub async fn set(
     (name, statement): (&str, Option<Statement>),
     now: Timestamp,
 ) -> anyhow::Result<Verdict> {
-    let api: Api<PveHost> = Api::namespaced(client.clone(), namespace);
+    let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
     for _ in 0..TRIES {
         if let Some(verdict) = try_once(&api, (name, statement.as_ref()), now).await? {
             return Ok(verdict);
@@ -61,11 +62,16 @@ pub async fn set(
 
 /// Returns `None` if the object changed between the read and the write.
 async fn try_once(
-    api: &Api<PveHost>,
+    api: &Api<Decoded<PveHost>>,
     (name, statement): (&str, Option<&Statement>),
     now: Timestamp,
 ) -> anyhow::Result<Option<Verdict>> {
     let host = api.get(name).await.with_context(|| format!("cannot read PveHost {name}"))?;
+    let host = host.or_partial();
+    // `host back` needs no facts about the host, and it removes an unreadable declaration.
+    if statement.is_some() {
+        decode::check(&host)?;
+    }
     if let Some(owner) = owner(&host, &["spec", "absence"]) {
         return Ok(Some(Verdict::refused(&format!(
             "`spec.absence` of {name} is managed by {owner}, which would revert it; change it there"

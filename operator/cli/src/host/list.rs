@@ -1,16 +1,16 @@
 //! `kubectl pvecm hosts`: lists the hosts.
 
-use anyhow::Context as _;
 use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 use pvecm_core::freshness::Freshness;
 use pvecm_crds::condition::kind;
 use pvecm_crds::convert::host_view_or_unreadable;
+use pvecm_crds::decode::Decoded;
 use pvecm_crds::host::{FileView, HaState, PveHostStatus, Role};
 use pvecm_crds::{PveCluster, PveHost};
 
-use crate::cluster::{heard, liveness};
+use crate::cluster::{heard, liveness, read};
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::output::{Listing, Text, age, note, print_listing, select_columns};
@@ -34,20 +34,22 @@ pub struct Args {
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let Args { cluster, all_namespaces, output } = args;
     let (client, namespace) = connection.connect().await?;
-    let api: Api<PveHost> = if *all_namespaces {
+    let api: Api<Decoded<PveHost>> = if *all_namespaces {
         Api::all(client.clone())
     } else {
         Api::namespaced(client.clone(), &namespace)
     };
-    let listed = api.list(&ListParams::default()).await.context("cannot read the PveHosts")?;
+    let listed = read::list(&api, &ListParams::default()).await?;
     let is_selected = |host: &PveHost| cluster.is_none() || cluster_of(host) == cluster.as_deref();
-    let hosts: Vec<_> = listed.items.into_iter().filter(is_selected).collect();
+    let hosts: Vec<_> = listed.into_iter().filter(is_selected).collect();
     let outage = liveness::outage_if_known(&client, None).await;
     let is_table = matches!(output, Listing::Text | Listing::Wide);
     liveness::warn(outage.as_deref(), is_table)?;
     if is_table && hosts.is_empty() && !all_namespaces {
         note(format!("no hosts found in the namespace {namespace}; try --all-namespaces"));
     }
+    // The table names an unreadable host in its row. Data for programs has only whole objects.
+    let hosts = if is_table { hosts } else { read::readable(hosts) };
     let rows = || rows(&hosts, outage.is_some(), Timestamp::now());
     print_listing(*output, &hosts, |wide| table(rows(), wide, *all_namespaces))?;
     Ok(Verdict::Fine)
@@ -142,7 +144,7 @@ fn row(host: &PveHost, freshness: Freshness<'_>, now: Timestamp) -> [String; 14]
         match freshness {
             Freshness::Current | Freshness::Disconnected => message(host, &status),
             Freshness::Superseded => "no report since the membership changed".to_owned(),
-            Freshness::Unreadable(error) => format!("the status is invalid: {error}"),
+            Freshness::Unreadable(error) => format!("the PveHost is invalid: {error}"),
         },
     ]
 }

@@ -10,12 +10,13 @@ use jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::condition::{kind, reason};
+use pvecm_crds::decode::{self, Decoded};
 use pvecm_crds::host::AbsenceKind;
 use pvecm_crds::{PveCluster, PveHost};
 use tokio::time::{Instant, sleep};
 
 use super::absence::{POWER_OFF, Statement, set};
-use crate::cluster::{heard, nobody_says};
+use crate::cluster::{heard, nobody_says, read};
 use crate::connection::Connection;
 use crate::exit::Verdict;
 
@@ -128,13 +129,14 @@ struct Snapshot {
 impl Snapshot {
     async fn take(client: &Client, namespace: &str, name: &str) -> anyhow::Result<Self> {
         let all = ListParams::default();
-        let hosts: Api<PveHost> = Api::namespaced(client.clone(), namespace);
-        let clusters: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
-        let found = hosts.list(&all).await.context("cannot read the PveHosts")?.items;
+        let hosts: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
+        let clusters: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
+        let found = read::list(&hosts, &all).await?;
         let (mut own, others): (Vec<_>, Vec<_>) =
             found.into_iter().partition(|host| host.name_any() == name);
         let host = own.pop().with_context(|| format!("there is no PveHost {namespace}/{name}"))?;
-        let clusters = clusters.list(&all).await.context("cannot read the PveClusters")?.items;
+        decode::check(&host)?;
+        let clusters = read::list(&clusters, &all).await?;
         Ok(Self { host, others, clusters })
     }
 

@@ -5,6 +5,7 @@
 mod check;
 mod every_command;
 mod flags;
+mod isolation;
 mod json_keys;
 mod login;
 mod plugin;

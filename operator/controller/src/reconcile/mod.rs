@@ -187,21 +187,29 @@ async fn handle_error(key: &ClusterKey, error: &Error, context: &Context) -> Opt
     let panicked = matches!(error, Error::Panicked);
     context.metrics.passed(if panicked { ReconcileResult::Panic } else { ReconcileResult::Error });
     let (count, wait) = context.cluster_backoff.failed(key.clone());
-    let said = crate::chain(error);
-    tracing::warn!(error = %said, count, "pass failed");
-    if panicked || count >= TOLD_FROM {
-        report_error(key, panicked, said, context).await;
+    tracing::warn!(error = %crate::chain(error), count, "pass failed");
+    if let Some(verdict) = error_verdict(error, count) {
+        report_error(key, verdict, context).await;
     }
     Some(wait)
 }
 
-/// Puts a failure into the status, as far as the API server takes it; the next pass tries again.
-async fn report_error(key: &ClusterKey, panicked: bool, said: String, context: &Context) {
-    let verdict = if panicked {
-        Verdict::new(Status::Stalled, reason::INTERNAL_ERROR, said)
-    } else {
-        Verdict::new(Status::Waiting, reason::API_ERROR, said)
-    };
+/// What the status says about the `count`th failure in a row. An API error often passes by itself.
+fn error_verdict(error: &Error, count: u32) -> Option<Verdict> {
+    let message = crate::chain(error);
+    match error {
+        Error::Panicked => Some(Verdict::new(Status::Stalled, reason::INTERNAL_ERROR, message)),
+        Error::Observe(
+            bad @ (ObserveError::Unreadable(_) | ObserveError::NotUnderstood { .. }),
+        ) => Some(Verdict::new(Status::Stalled, reason::OBJECT_UNREADABLE, bad.to_string())),
+        Error::Observe(ObserveError::Access(_)) | Error::Dispatch(_) | Error::Report(_) => {
+            (count >= TOLD_FROM).then(|| Verdict::new(Status::Waiting, reason::API_ERROR, message))
+        }
+    }
+}
+
+/// Puts a failure into the status. If that fails too, the next reconcile tries again.
+async fn report_error(key: &ClusterKey, verdict: Verdict, context: &Context) {
     let reported = report_failure(key, &verdict, context).await;
     tracing::debug!(ok = reported.is_ok(), "failure reported");
 }

@@ -15,6 +15,7 @@ use pvecm_core::desired::DesiredCluster;
 use pvecm_core::ids::{ChangeNumber, HostName};
 use pvecm_core::observed::ObservedCluster;
 use pvecm_core::plan::{Planned, plan};
+use pvecm_crds::decode::{self, Unreadable};
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
 
 use super::advance::{OpenChange, next_stage};
@@ -41,6 +42,9 @@ pub enum ObserveError {
     /// A read failed.
     #[error("cannot read the cluster's objects")]
     Access(#[from] ApiError),
+    /// The cluster or one of its changes is partial.
+    #[error(transparent)]
+    Unreadable(#[from] Unreadable),
     /// An object says something that its schema should have refused.
     #[error("{object} is not understood: {why}")]
     NotUnderstood {
@@ -110,6 +114,9 @@ pub async fn observe(
 ) -> Result<Observation, ObserveError> {
     let cluster = read_cluster(key, sight, context).await?;
     let changes = read_changes(key, sight, context).await?;
+    // An unreadable change may be running, and even a finished one has reserved versions.
+    cluster.as_deref().map_or(Ok(()), decode::check)?;
+    changes.iter().try_for_each(|change| decode::check(&**change))?;
     let uid = cluster.as_ref().and_then(|cluster| cluster.uid());
     let open_object = changes.iter().find(|change| change.outcome().is_none()).cloned();
     let open = open_object

@@ -83,7 +83,9 @@ async fn write(
 ) -> Result<(), ApiError> {
     let target =
         Target { namespace: &key.namespace, name: &key.name, version: None, manager: MANAGER };
-    context.access.apply_status::<PveCluster>(target, status).await.map(drop)
+    // One host's odd values must not make the API server refuse the whole status.
+    let status = pvecm_crds::bounds::cluster_status(status).json;
+    context.access.apply_status::<PveCluster>(target, &status).await.map(drop)
 }
 
 fn cluster_name(cluster: &PveCluster) -> String {

@@ -26,6 +26,7 @@ mod claims;
 mod dissolution;
 mod etcd_restore;
 mod freshness;
+mod isolation;
 mod links;
 mod quorum;
 mod relay_outcome;

@@ -26,6 +26,9 @@ pub trait Watched: Kind + Send + Sync + 'static {
     /// So long its events may be left to gather.
     const GATHERED: Duration = Duration::ZERO;
 
+    /// The field selector of its lists and watches.
+    const FIELDS: Option<&str> = None;
+
     /// An object with what is kept of these parts.
     fn of(metadata: ObjectMeta, spec: Self::Spec, status: Option<Self::Status>) -> Self;
 }
@@ -65,6 +68,9 @@ impl Watched for Lease {
 
     /// A fleet sends hundreds a second, and waking up for one costs more than reading it.
     const GATHERED: Duration = Duration::from_millis(200);
+
+    /// A kubelet holds its Lease under the Lease's name, as an agent does.
+    const FIELDS: Option<&str> = Some("metadata.namespace!=kube-node-lease");
 
     fn of(metadata: ObjectMeta, spec: Self::Spec, _: Option<IgnoredAny>) -> Self {
         Self { metadata, spec }

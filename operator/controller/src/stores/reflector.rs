@@ -13,11 +13,11 @@ use kube::core::{ListMeta, Request};
 use kube::runtime::watcher::Event;
 use kube::{Client, ResourceExt as _};
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 use tokio::time::{sleep, timeout};
 
+use super::decoding::Decoder;
 use super::list_splitter::ListSplitter;
-use super::prune::{Pruned, Watched};
+use super::prune::Watched;
 
 /// After so long the API server ends a watch.
 const WATCH_SECONDS: u32 = 30;
@@ -63,6 +63,7 @@ pub struct Reflector<K> {
     objects: Request,
     /// `None`: they have to be listed.
     version: Option<String>,
+    decoder: Decoder,
     kind: PhantomData<K>,
 }
 
@@ -70,7 +71,7 @@ impl<K: Watched> Reflector<K> {
     /// Of one namespace, or of all.
     pub fn new(client: Client, scope: Option<&str>) -> Self {
         let objects = Request::new(K::url_path(&(), scope));
-        Self { client, objects, version: None, kind: PhantomData }
+        Self { client, objects, version: None, decoder: Decoder::default(), kind: PhantomData }
     }
 
     /// The next request is for a list.
@@ -89,19 +90,23 @@ impl<K: Watched> Reflector<K> {
     }
 
     async fn list(&mut self, take: &mut impl FnMut(Event<K>)) -> Result<(), Broken> {
-        let request =
-            self.objects.list(&ListParams::default()).map_err(kube::Error::BuildRequest)?;
+        let field_selector = K::FIELDS.map(str::to_owned);
+        let params = ListParams { field_selector, ..ListParams::default() };
+        let request = self.objects.list(&params).map_err(kube::Error::BuildRequest)?;
         let mut body = pin!(self.client.request_stream(request).await?);
         let mut items = ListSplitter::default();
         take(Event::Init);
         while let bytes @ [_, ..] = body.fill_buf().await.map_err(kube::Error::ReadEvents)? {
             items.feed(bytes, |item| {
-                parse(item).map(|Pruned(object)| take(Event::InitApply(object)))
+                let object = self.decoder.item(str::from_utf8(item)?);
+                take(Event::InitApply(object.map_err(kube::Error::SerdeError)?));
+                Ok::<_, Broken>(())
             })?;
             let length = bytes.len();
             body.consume_unpin(length);
         }
-        let Frame { metadata } = parse(items.frame())?;
+        let frame = serde_json::from_slice(items.frame());
+        let Frame { metadata } = frame.map_err(kube::Error::SerdeError)?;
         self.version = Some(metadata.resource_version.ok_or(Broken::NoVersion)?);
         take(Event::InitDone);
         tracing::info!(kind = %K::kind(&()), "list complete");
@@ -109,39 +114,29 @@ impl<K: Watched> Reflector<K> {
     }
 
     async fn watch(&mut self, from: &str, take: &mut impl FnMut(Event<K>)) -> Result<(), Broken> {
-        let params = WatchParams::default().timeout(WATCH_SECONDS);
+        let field_selector = K::FIELDS.map(str::to_owned);
+        let params =
+            WatchParams { field_selector, ..WatchParams::default() }.timeout(WATCH_SECONDS);
         let request = self.objects.watch(&params, from).map_err(kube::Error::BuildRequest)?;
-        let events = self.client.request_events::<Pruned<K>>(request).await?;
-        let mut events = pin!(gathered(events, K::GATHERED));
-        while let Some(event) = events.next().await {
-            match event {
-                Ok(WatchEvent::Added(Pruned(object)) | WatchEvent::Modified(Pruned(object))) => {
+        let lines = self.client.request_stream(request).await?.lines();
+        let mut lines = pin!(gathered(lines, K::GATHERED));
+        while let Some(line) = lines.next().await {
+            let line = line.map_err(kube::Error::ReadEvents)?;
+            match self.decoder.event::<K>(&line).map_err(kube::Error::SerdeError)? {
+                WatchEvent::Added(object) | WatchEvent::Modified(object) => {
                     self.version = object.resource_version();
                     take(Event::Apply(object));
                 }
-                Ok(WatchEvent::Deleted(Pruned(object))) => {
+                WatchEvent::Deleted(object) => {
                     self.version = object.resource_version();
                     take(Event::Delete(object));
                 }
-                Ok(WatchEvent::Bookmark(mark)) => {
-                    self.version = Some(mark.metadata.resource_version);
-                }
-                Ok(WatchEvent::Error(status)) => return Err(kube::Error::Api(status).into()),
-                // So kube tells of an object that it cannot read. The next watch would end at the same one.
-                Err(kube::Error::Api(status)) if status.code == 0 => pass_over::<K>(),
-                Err(error) => return Err(error.into()),
+                WatchEvent::Bookmark(mark) => self.version = Some(mark.metadata.resource_version),
+                WatchEvent::Error(status) => return Err(kube::Error::Api(status).into()),
             }
         }
         Ok(())
     }
-}
-
-fn pass_over<K: Watched>() {
-    tracing::warn!(kind = %K::kind(&()), "an object is not understood");
-}
-
-fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, Broken> {
-    Ok(serde_json::from_str(str::from_utf8(json)?).map_err(kube::Error::SerdeError)?)
 }
 
 /// The same events, with a pause wherever they have run dry.
@@ -232,15 +227,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_object_that_is_not_understood_holds_up_no_other() {
-        let strange = event("ADDED", &json!({"metadata": {}, "spec": 7}));
-        let told = story(&[list("5"), strange + &event("ADDED", &lease("7"))]).await;
-        assert_eq!(told, "listed, watch 5, Apply");
-    }
-
-    #[test]
-    fn bytes_that_are_no_text_are_not_guessed_at() {
-        assert!(matches!(parse::<String>(b"\"n\xff\""), Err(Broken::NoText(_))));
+    async fn an_unreadable_object_is_passed_on_and_holds_up_no_other() {
+        let mut bad = lease("6");
+        bad["spec"] = json!({"renewTime": "9999-12-31T23:59:59.000000Z"});
+        let list = json!({"metadata": {"resourceVersion": "5"}, "items": [bad]}).to_string();
+        let events = event("MODIFIED", &bad) + &event("ADDED", &lease("7"));
+        let steps = story(&[list, events, event("DELETED", &bad)]).await;
+        assert_eq!(steps, "listed, watch 5, Apply, Apply, watch 7, Delete");
     }
 
     #[tokio::test(start_paused = true)]

@@ -10,6 +10,7 @@ use kube::client::Body;
 use tokio::sync::watch;
 
 use super::*;
+use crate::heartbeat::Liveness;
 
 /// An API server without objects, whose watches stay silent, and that shows nothing of the namespace `closed`.
 fn empty(lists: Arc<AtomicUsize>) -> Client {
@@ -111,5 +112,17 @@ async fn a_list_that_failed_is_waited_for() {
         let (_stores, _watches) = watch_all(&source, &namespaces, &nowhere(), warm);
         let came = tokio::time::timeout(Duration::from_secs(60), is_warm.wait_for(|warm| *warm));
         assert!(came.await.is_err(), "warm after {code}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lease_of_another_program_is_not_a_heartbeat() {
+    let notifiers = nowhere();
+    let (_stores, mut intakes) = intakes(1, &notifiers);
+    for (holder, liveness) in [("scheduler", Liveness::Silent), ("n1", Liveness::Fresh)] {
+        let lease = serde_json::json!({"metadata": {"name": "n1", "namespace": "pve"},
+            "spec": {"holderIdentity": holder, "renewTime": "2026-01-01T00:00:00.000000Z"}});
+        intakes[0].beats.take(&Event::Apply(serde_json::from_value(lease).unwrap()));
+        assert_eq!(notifiers.beats.heard(&HostKey::new("pve", "n1")), liveness, "{holder}");
     }
 }

@@ -61,7 +61,7 @@ pub(super) fn refuse_unreadable(hosts: &BTreeMap<HostName, HostView>, found: &mu
     for (host, view) in hosts {
         let Some(error) = &view.unreadable else { continue };
         let message = format!(
-            "the status of PveHost {host} cannot be read ({error}); run `pvecm-agent doctor` on \
+            "PveHost {host} cannot be read ({error}); run `pvecm-agent doctor` on \
              that host, upgrade or restart its agent, and import again"
         );
         found.add(Kind::Refusal, message);

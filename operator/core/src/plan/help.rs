@@ -22,14 +22,19 @@ pages! { Blocker:
             NAME`."
     }
     HostUnreadable {
-        means: "The status of a PveHost has an invalid value, so the state of that host is \
-            unknown. The other hosts are still reported.",
+        means: "A PveHost has an invalid value, so the state of that host is unknown. A change \
+            number or `config_version` that is more than a million above the rest of the cluster \
+            is invalid too. The other hosts are still reported.",
         prevents: "An unknown host could be mistaken for an empty or a powered-off one, and be \
-            overwritten or removed while it runs.",
-        act: "Run `systemctl restart pvecm-agent` on that host to publish the status again. If the \
-            machine is off, correct the field that the message names with `kubectl edit pvehost \
-            NAME --subresource=status`. `host dead` and `host away` have no effect until the \
-            status is valid."
+            overwritten or removed while it runs. One huge number would leave no room for later \
+            changes.",
+        act: "For `spec.absence`, run `kubectl pvecm host back NAME` and declare the absence \
+            again. For a status field, run `systemctl restart pvecm-agent` on that host. If a \
+            number is too high, first stop the agent and correct `highest` in \
+            /var/lib/pvecm-agent/ledger.json, or correct `config_version` in the host's \
+            corosync.conf. If the machine is off, use `kubectl edit pvehost NAME \
+            --subresource=status`. `host dead` and `host away` have no effect until the object is \
+            valid."
     }
     HostClaimed {
         means: "The host belongs to another PveCluster.",

@@ -10,7 +10,7 @@ use crate::observed::HostView;
 /// Stops at a host whose status is invalid.
 pub(super) fn check_readable(host: &HostName, error: Option<&str>) -> Result<(), Obstacle> {
     let Some(error) = error else { return Ok(()) };
-    let message = format!("the status of PveHost {host} is invalid: {error}");
+    let message = format!("PveHost {host} is invalid: {error}");
     Obstacle::stop(Blocker::HostUnreadable, message)
 }
 

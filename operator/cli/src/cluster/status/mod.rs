@@ -7,7 +7,6 @@ pub mod screen;
 use std::pin::pin;
 use std::time::Duration;
 
-use anyhow::Context as _;
 use futures::StreamExt as _;
 use jiff::SignedDuration;
 use kube::api::ListParams;
@@ -15,6 +14,7 @@ use kube::runtime::WatchStreamExt as _;
 use kube::runtime::watcher::watch_object;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::PveCluster;
+use pvecm_crds::decode::Decoded;
 use tokio::time::timeout;
 
 use self::screen::{overview, screen};
@@ -87,9 +87,8 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
 }
 
 async fn list(client: &Client, format: Format) -> anyhow::Result<Verdict> {
-    let api = Api::<PveCluster>::all(client.clone());
-    let clusters = api.list(&ListParams::default()).await.context("cannot read the PveClusters")?;
-    let clusters = clusters.items;
+    let api = Api::<Decoded<PveCluster>>::all(client.clone());
+    let clusters = read::readable(read::list(&api, &ListParams::default()).await?);
     let outage = liveness::outage_if_known(client, None).await;
     liveness::warn(outage.as_deref(), format == Format::Text)?;
     output::print(format, &output::list(&clusters), || overview(&clusters, outage.is_some()))?;
@@ -100,12 +99,13 @@ async fn list(client: &Client, format: Format) -> anyhow::Result<Verdict> {
 /// closed. A broken watch is restarted, so the command survives an outage of the control plane.
 async fn watch(client: &Client, mut cluster: PveCluster, format: Format) -> anyhow::Result<()> {
     let name = cluster.name_any();
-    let api = Api::namespaced(client.clone(), &cluster.namespace().unwrap_or_default());
+    let api: Api<Decoded<PveCluster>> =
+        Api::namespaced(client.clone(), &cluster.namespace().unwrap_or_default());
     let (mut printed, mut outage) = (Text::default(), None);
     let mut states = pin!(watch_object(api, &name).default_backoff());
     loop {
         match timeout(LIVENESS_INTERVAL, states.next()).await {
-            Ok(Some(Ok(Some(changed)))) => cluster = changed,
+            Ok(Some(Ok(Some(changed)))) => cluster = changed.complete()?,
             Ok(Some(Ok(None))) => {
                 output::note(format!("{name} was deleted"));
                 return Ok(());

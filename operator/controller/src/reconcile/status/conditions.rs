@@ -183,7 +183,7 @@ fn unreadable_hosts(seen: &Observation) -> Option<Claim> {
     let hosts = seen.view.hosts.iter().map(|(name, view)| (name, &view.unreadable));
     let witnesses = seen.witnesses.iter().map(|(name, witness)| (name, &witness.view.unreadable));
     let errors = hosts.chain(witnesses).filter_map(|(name, error)| {
-        Some(format!("the status of PveHost {name} is invalid: {}", error.as_ref()?))
+        Some(format!("PveHost {name} is invalid: {}", error.as_ref()?))
     });
     let errors: Vec<_> = errors.collect();
     (!errors.is_empty()).then(|| {

@@ -72,7 +72,7 @@ fn trouble(view: Option<&HostView>, seen: &Observation) -> Option<String> {
             Some("the agent has not reported since the membership changed".to_owned())
         }
         Freshness::Disconnected => Some("the agent is not heard".to_owned()),
-        Freshness::Unreadable(error) => Some(format!("the host's status is invalid: {error}")),
+        Freshness::Unreadable(error) => Some(format!("the PveHost is invalid: {error}")),
     }
 }
 
