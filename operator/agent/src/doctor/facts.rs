@@ -198,9 +198,27 @@ fn held(state: &Path) -> StoredState {
     let store = FileStore(state.join("ledger.json"));
     let ledger = LedgerFile::open(std::sync::Arc::new(store))
         .map(|ledger_file| ledger_file.ledger().clone());
-    let probe = tempfile::Builder::new().prefix(".doctor-").tempfile_in(state);
+    // systemd creates the directory when the agent first starts, which is after the enrolment.
+    let existing = state.ancestors().find(|directory| directory.exists()).unwrap_or(state);
+    let probe = tempfile::Builder::new().prefix(".doctor-").tempfile_in(existing);
     StoredState {
         ledger: ledger.map_err(|error| format!("{:#}", anyhow::Error::from(error))),
         writable: probe.map(drop).map_err(|error| error.to_string()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_state_directory_that_does_not_exist_yet_is_not_a_full_disk() {
+        let parent = tempfile::tempdir().unwrap();
+        let state = parent.path().join("pvecm-agent");
+        assert_eq!(held(&state).writable, Ok(()));
+        assert!(!state.exists(), "doctor changes nothing");
+
+        fs::write(&state, "not a directory").unwrap();
+        assert!(held(&state).writable.is_err());
     }
 }
