@@ -57,7 +57,11 @@ use crate::reference::HostRef;
         type_ = "string",
         json_path = r#".status.conditions[?(@.type=="Quorate")].status"#
     ),
-    printcolumn(name = "Plan", type_ = "string", json_path = ".status.plan.sentence"),
+    printcolumn(
+        name = "Reason",
+        type_ = "string",
+        json_path = r#".status.conditions[?(@.type=="Ready")].reason"#
+    ),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     printcolumn(
         name = "Config",
@@ -65,6 +69,7 @@ use crate::reference::HostRef;
         json_path = ".status.configVersion",
         priority = 1
     ),
+    printcolumn(name = "Plan", type_ = "string", json_path = ".status.plan.sentence", priority = 1),
     printcolumn(
         name = "Message",
         type_ = "string",

@@ -24,8 +24,8 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Quorate")].status
       name: Quorate
       type: string
-    - jsonPath: .status.plan.sentence
-      name: Plan
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
       type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
@@ -34,6 +34,10 @@ spec:
       name: Config
       priority: 1
       type: integer
+    - jsonPath: .status.plan.sentence
+      name: Plan
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1

@@ -1,5 +1,7 @@
 //! The commands, flags and arguments that kubectl users expect.
 
+use kube::CustomResourceExt as _;
+use pvecm_crds::{PveChange, PveCluster, PveHost};
 use serde_json::Value;
 
 use crate::plugin::Plugin;
@@ -97,4 +99,16 @@ fn no_color_overrides_a_request_for_colour() {
     assert!(
         !plugin.run_with("status prod", &[forced, ("NO_COLOR", "1")]).success().contains('\x1b')
     );
+}
+
+/// kubectl does not wrap a column, and a message can be hundreds of characters long.
+#[test]
+fn kubectl_get_shows_messages_only_with_wide_output() {
+    let crds = [PveCluster::crd(), PveHost::crd(), PveChange::crd()];
+    let versions = crds.into_iter().flat_map(|crd| crd.spec.versions);
+    for column in versions.flat_map(|version| version.additional_printer_columns.unwrap()) {
+        let field = column.json_path.rsplit('.').next().unwrap();
+        let is_message = ["message", "sentence", "summary"].contains(&field);
+        assert!(!is_message || column.priority == Some(1), "{}", column.name);
+    }
 }
