@@ -24,7 +24,7 @@ fn a_link_moves_without_a_machine_in_repair_and_what_needs_it_waits() -> Result<
     send_away(&lab)?;
     wait_ready(&lab, LONG)?;
     // One that is heard is a member like any other, and so is one of which only the agent is silent.
-    told(&lab, "n3 is declared away (new board), but is a member that is there")?;
+    told(&lab, "n3 is declared away (new board), but is online")?;
     lab.host("n3")?.run(&["systemctl", "stop", "pvecm-agent"])?;
     silent(&lab)?;
     let moved = with_links(&json!([{"number": 0, "network": "10.52.0.0/24"}]));

@@ -75,7 +75,7 @@ fn a_machine_declared_dead_is_removed_once_nobody_hears_it_and_its_key_is_worth_
 fn declare(lab: &Lab) -> Result<()> {
     let words = ["host", "dead", "n3", "--because", "PDU port 7 off", "--namespace", "pve"];
     let said = plugin(lab, &lab.control_plane()?.kubeconfig(), &words)?;
-    ensure!(!said.success() && said.stderr.contains("is heard"), "not refused: {said:?}");
+    ensure!(!said.success() && said.stderr.contains("n3 is not dead"), "not refused: {said:?}");
     let absence = json!({"spec": {"absence": {"kind": "Dead", "because": "PDU port 7 off"}}});
     kubectl(lab, &["patch", "pvehost", "n3", "--type=merge", "-p", &absence.to_string()])?;
     Ok(())

@@ -47,17 +47,17 @@ fn a_failed_link_node_or_operator_is_shown_with_the_default_heartbeat() -> Resul
     let node = Expected {
         failure: "node n3",
         corosync: ("Total votes", "2"),
-        status: "2 of 3 votes present, 2 needed: nodes that may still fail: 0",
+        status: "2 of 3 votes, 2 needed; no node may fail",
         metric: ("nodes_online", "} 2"),
         whatif: "Current fault: n3 is offline",
         after_detection: Some(AFTER_DETECTION),
     };
     measure(&lab, &node, || n3.crash())?;
     let status = ask(&lab, &["status", CLUSTER])?.stdout;
-    ensure!(status.contains("not Ready (quorate without n3)"), "{status}");
+    ensure!(status.contains("Degraded (n3 offline)"), "{status}");
 
     lab.operator()?.kill()?;
-    warns_first(&lab, "old; see `kubectl get pods")?;
+    warns_first(&lab, "old); see `kubectl get pods")?;
     kubectl(&lab, &["delete", "lease", "pvecm-operator", "--namespace", "pvecm-system"])?;
     warns_first(&lab, "install the operator")
 }
@@ -76,7 +76,7 @@ fn a_failed_witness_is_shown_with_the_default_heartbeat() -> Result<()> {
     let witness = Expected {
         failure: "the witness",
         corosync: ("Total votes", "2"),
-        status: "nodes that may still fail: 0",
+        status: "needed; no node may fail",
         metric: ("failures_survived", "} 0"),
         whatif: "not survived: n1 lost; n2 lost",
         after_detection: None,

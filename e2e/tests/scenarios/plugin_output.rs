@@ -60,14 +60,14 @@ fn follow(lab: &Lab, seen: impl Fn() -> Result<String>) -> Result<()> {
             if text.contains(what) { Ok(()) } else { Err(text) }
         })
     };
-    shown("three-nodes: Ready, config_version")?;
+    shown("three-nodes: Ready\n")?;
     apply_sample(lab, "three-nodes-two-links.yaml")?;
     wait_ready(lab, SOON)?;
     shown("0=10.50.0.1 1=10.51.0.1")?;
     let text = seen()?;
     println!("{text}");
-    ensure!(text.contains("not Ready (ChangeInProgress)") && text.contains(", stage 1/"), "{text}");
-    let screens: Vec<_> = text.split("\n\n").collect();
+    ensure!(text.contains(": Change in progress") && text.contains(", stage 1 of "), "{text}");
+    let screens: Vec<_> = text.split("---\n").collect();
     ensure!(screens.windows(2).all(|pair| pair[0] != pair[1]), "shown twice: {text}");
     ensure!(!text.contains('\x1b'), "colours in a pipe: {text}");
     Ok(())
