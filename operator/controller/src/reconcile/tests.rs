@@ -195,7 +195,7 @@ fn hearing(server: &Shared, leadership: Leadership, just_started: bool) -> Arc<C
     );
     drop(held);
     let beats = Heartbeats::default();
-    for name in ["n1", "n2", "w1"] {
+    for name in ["n1", "n2", "n3", "w1"] {
         beats.saw(&HostKey::new("pve", name), &lease(), just_started);
     }
     let client = client(server);
