@@ -55,4 +55,5 @@ mod totem;
 mod tour;
 mod transport;
 mod upgrade;
+mod validation;
 mod whatif;

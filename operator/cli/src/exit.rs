@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use crate::failure::describe;
+use crate::input::Invalid;
 use crate::output::note;
 
 /// The result of a command that ran to its end.
@@ -56,6 +57,7 @@ pub fn code(result: anyhow::Result<Verdict>) -> ExitCode {
         Ok(Verdict::Fine) => ExitCode::SUCCESS,
         Ok(Verdict::Findings) => ExitCode::from(1),
         Ok(Verdict::Monitored(state)) => ExitCode::from(state as u8),
+        Err(ref error) if let Some(invalid) = error.downcast_ref::<Invalid>() => invalid.report(),
         Err(error) => {
             note(format!("error: {}", describe(&error)));
             ExitCode::from(2)

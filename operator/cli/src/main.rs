@@ -17,6 +17,7 @@ mod failure;
 mod field_owner;
 mod help;
 mod host;
+mod input;
 mod object_name;
 mod output;
 mod version;

@@ -24,6 +24,7 @@ pub mod counters;
 pub mod datacenter;
 pub mod desired;
 pub mod drift;
+pub mod encoding;
 pub mod explain;
 pub mod freshness;
 pub mod guard;

@@ -1,10 +1,12 @@
 //! The other nodes, asked over the trust that Proxmox VE's nodes have in each other (facts/pve.md 1.3): root's
 //! key, and the host keys of /etc/pve/nodes. No key of our own, and nothing runs there but two tools.
 
+use std::io;
 use std::path::Path;
-use std::process::Stdio;
+use std::process::{Output, Stdio};
 
 use pvecm_core::boot_check::{Said, Weight};
+use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::process::Command;
 
 use super::NoAnswer;
@@ -17,6 +19,8 @@ pub const QUESTION: &str = "stat --format=%f /etc/pve/local && \
 const FIRST: &str = "==> /etc/pve/corosync.conf <==\n";
 const SECOND: &str = "\n==> /etc/corosync/corosync.conf <==\n";
 const WRITABLE: u32 = 0o200;
+/// An answer has two files, and pmxcfs stores no file above 1 MiB.
+const MAX_ANSWER_MIB: u64 = 3;
 
 /// Asks one node at one address, once.
 pub async fn ask(name: &str, address: &str) -> Result<Said, NoAnswer> {
@@ -30,14 +34,33 @@ pub async fn ask(name: &str, address: &str) -> Result<Said, NoAnswer> {
         ssh.args(["-o", "GlobalKnownHostsFile=none"]);
     }
     ssh.arg(format!("root@{address}")).arg(QUESTION);
-    ssh.stdin(Stdio::null()).kill_on_drop(true);
-    let output = ssh.output().await;
+    let output = limited_output(ssh).await;
     let output = output.map_err(|error| NoAnswer::Refused(format!("cannot run ssh: {error}")))?;
     if !output.status.success() {
         return Err(failure(&String::from_utf8_lossy(&output.stderr)));
     }
     let said = answer(name, &output.stdout);
     said.ok_or_else(|| NoAnswer::Refused("the answer is not understood".to_owned()))
+}
+
+/// Like `Command::output`, but kills a command that prints too much. A peer's shell can print
+/// without end, and that would exhaust this host's memory while it boots.
+async fn limited_output(mut command: Command) -> io::Result<Output> {
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.kill_on_drop(true).spawn()?;
+    let (stdout, stderr) =
+        tokio::try_join!(read_limited(child.stdout.take()), read_limited(child.stderr.take()))?;
+    Ok(Output { status: child.wait().await?, stdout, stderr })
+}
+
+async fn read_limited(pipe: Option<impl AsyncRead + Unpin>) -> io::Result<Vec<u8>> {
+    let mut pipe = pipe.ok_or(io::ErrorKind::BrokenPipe)?.take((MAX_ANSWER_MIB << 20) + 1);
+    let mut bytes = Vec::new();
+    pipe.read_to_end(&mut bytes).await?;
+    if pipe.limit() == 0 {
+        return Err(io::Error::other(format!("the answer is larger than {MAX_ANSWER_MIB} MiB")));
+    }
+    Ok(bytes)
 }
 
 /// ssh exits with 255 for every failure, so only its message tells a refused login from a network error.
@@ -68,6 +91,22 @@ fn answer(name: &str, output: &[u8]) -> Option<Said> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn an_oversized_answer_is_refused() {
+        let run = |script: &str| {
+            let mut shell = Command::new("sh");
+            shell.args(["-c", script]);
+            limited_output(shell)
+        };
+        for script in ["exec head -c 64M /dev/zero", "exec head -c 64M /dev/zero >&2"] {
+            let error = run(script).await.map(|output| output.status).unwrap_err();
+            assert_eq!(error.to_string(), "the answer is larger than 3 MiB");
+        }
+        let output = run("head -c 3M /dev/zero; echo no >&2; exit 4").await.unwrap();
+        assert_eq!((output.stdout.len(), output.status.code()), (3 << 20, Some(4)));
+        assert_eq!(output.stderr, b"no\n");
+    }
 
     #[test]
     fn a_refused_login_is_distinguished_from_a_network_error() {

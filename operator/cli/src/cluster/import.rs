@@ -1,7 +1,6 @@
 //! `kubectl pvecm import`: the `PveCluster` that describes what runs. Applies nothing.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use clap::ValueEnum;
@@ -18,6 +17,7 @@ use serde_json::Value;
 use super::{offline, read};
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
+use crate::input::{Input, Validator};
 use crate::output::{self, Format, escape};
 
 /// What `import` is told.
@@ -31,10 +31,10 @@ pub struct Args {
     hosts: Vec<HostName>,
     /// Work offline: the corosync.conf in force.
     #[arg(long, value_name = "FILE", conflicts_with = "hosts")]
-    conf: Option<PathBuf>,
+    conf: Option<Input>,
     /// Offline: what is known of the hosts, as `kubectl get pvehosts -o yaml` prints it.
     #[arg(long, value_name = "FILE", requires = "conf")]
-    known: Option<PathBuf>,
+    known: Option<Input>,
     /// The form of the object. With JSON, what was found goes to standard error.
     #[arg(short, long, value_enum, default_value_t)]
     output: Form,
@@ -61,7 +61,7 @@ struct Import {
 /// Looks and prints. Not fine when the cluster cannot be adopted.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let import = match &args.conf {
-        Some(conf) => of_file(&args.name, conf, args.known.as_deref())?,
+        Some(conf) => of_file(&args.name, conf, args.known.as_ref())?,
         None => online(async {
             let (client, namespace) = connection.connect().await?;
             of_cluster(&client, &namespace, args).await
@@ -116,8 +116,8 @@ fn chosen(
     named.collect()
 }
 
-fn of_file(name: &str, conf: &Path, known: Option<&Path>) -> anyhow::Result<Import> {
-    let text = offline::read(conf)?;
+fn of_file(name: &str, conf: &Input, known: Option<&Input>) -> anyhow::Result<Import> {
+    let text = conf.cluster_config()?;
     let known = known.map(offline::known).transpose()?.unwrap_or_default();
     let Some(hosts) = offline::members(&text, &known) else {
         let adoption = Adoption { desired: None, findings: read_alone(&text) };
@@ -147,14 +147,15 @@ impl Import {
                 cluster.metadata.namespace = namespace.map(ToOwned::to_owned);
                 let left = left.iter().map(ToString::to_string);
                 findings.extend(left.map(|sentence| Finding { kind: Kind::Unmanaged, sentence }));
-                match convert::desired(&cluster) {
-                    Ok(_) => Some(bare(&cluster)?),
-                    Err(why) => {
-                        let sentence = why.to_string();
-                        findings.push(Finding { kind: Kind::Refusal, sentence });
-                        None
-                    }
-                }
+                let object = bare(&cluster)?;
+                let refusals = match convert::desired(&cluster) {
+                    Ok(_) => schema_refusals(&object)?,
+                    Err(why) => vec![why.to_string()],
+                };
+                let is_valid = refusals.is_empty();
+                let refusal = |sentence| Finding { kind: Kind::Refusal, sentence };
+                findings.extend(refusals.into_iter().map(refusal));
+                is_valid.then_some(object)
             }
             None => None,
         };
@@ -196,6 +197,13 @@ impl Import {
         }
         Ok(text)
     }
+}
+
+/// The reasons for which the API server would refuse the `PveCluster`.
+fn schema_refusals(object: &Value) -> anyhow::Result<Vec<String>> {
+    let violations = Validator::new("PveCluster")?.validate(object).violations;
+    let refusal = |violation| format!("the API server would refuse the PveCluster: {violation}");
+    Ok(violations.iter().map(refusal).collect())
 }
 
 /// The object as a person would write it: without what has a default.
@@ -417,11 +425,12 @@ mod tests {
         std::fs::write(known.path(), hosts).unwrap();
         let conf = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(conf.path(), GROWN).unwrap();
-        let networks = |known: Option<&Path>| {
-            let object = of_file("grown", conf.path(), known).unwrap().object.unwrap();
+        let networks = |known: Option<&Input>| {
+            let object =
+                of_file("grown", &Input::File(conf.path().into()), known).unwrap().object.unwrap();
             object["spec"]["links"][1]["network"].clone()
         };
-        assert_eq!(networks(Some(known.path())), "10.0.1.0/24");
+        assert_eq!(networks(Some(&Input::File(known.path().into()))), "10.0.1.0/24");
         assert_eq!(networks(None), Value::Null);
     }
 }

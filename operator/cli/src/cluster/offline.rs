@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::path::Path;
 
 use anyhow::Context as _;
 use ipnet::IpNet;
@@ -22,55 +21,55 @@ use pvecm_core::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
 use pvecm_core::qdevice::WitnessView;
 use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
-use pvecm_crds::{PveCluster, PveHost, convert, yaml};
-use serde_json::Value;
+use pvecm_crds::{PveCluster, PveHost, convert};
 
 use super::plan_output::{PlanOutput, ask};
+use crate::input::{Input, Invalid, Manifests};
 
 /// The files to plan from.
 #[derive(Debug, Clone, Copy)]
 pub struct Files<'a> {
     /// The `PveCluster` that is wanted.
-    pub spec: &'a Path,
+    pub spec: &'a Input,
     /// The file in force; `None`: there is no cluster yet.
-    pub conf: Option<&'a Path>,
+    pub conf: Option<&'a Input>,
     /// The datacenter.cfg beside it, which may hold any bytes.
-    pub datacenter: Option<&'a Path>,
+    pub datacenter: Option<&'a Input>,
 }
 
 /// Plans from files. `hosts` are `PveHost`s, from which names, addresses, guests and keys are taken.
-pub fn answer(files: Files<'_>, hosts: Option<&Path>) -> anyhow::Result<PlanOutput> {
-    let cluster: PveCluster = yaml::read(&read(files.spec)?)
-        .with_context(|| format!("{} holds no PveCluster", files.spec.display()))?;
-    let conf = files.conf.map(read).transpose()?;
-    let hosts = hosts.map(read).transpose()?;
-    let hosts = hosts.map(|text| objects(&text)).transpose()?.unwrap_or_default();
-    match convert::desired(&cluster) {
+pub fn answer(files: Files<'_>, hosts: Option<&Input>) -> anyhow::Result<PlanOutput> {
+    let manifests = match Manifests::read(files.spec) {
+        Ok(manifests) => manifests,
+        Err(error) => return error.downcast_ref().and_then(invalid_spec).ok_or(error),
+    };
+    let cluster = &manifests.cluster(None)?.value;
+    let conf = files.conf.map(Input::cluster_config).transpose()?;
+    let hosts = hosts.map(Manifests::read_hosts).transpose()?.unwrap_or_default();
+    match convert::desired(cluster) {
         Ok(desired) => {
-            let datacenter = files.datacenter.map(bytes).transpose()?;
+            let datacenter = files.datacenter.map(Input::config).transpose()?;
             let facts = facts(&hosts)?;
-            let witness = witness(&cluster, &hosts, &facts)?;
+            let witness = witness(cluster, &hosts, &facts)?;
             plan(&desired, (conf.as_deref(), datacenter.as_deref()), (&facts, witness))
         }
         Err(why) => Ok(PlanOutput::invalid(cluster.name_any(), &why)),
     }
 }
 
-/// A file's text.
-pub fn read(path: &Path) -> anyhow::Result<String> {
-    std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
-}
-
-fn bytes(path: &Path) -> anyhow::Result<Vec<u8>> {
-    std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))
+/// The `InvalidSpec` answer, if the only fault of a file is the values of one `PveCluster`.
+fn invalid_spec(invalid: &Invalid) -> Option<PlanOutput> {
+    let [(kind, name)] = invalid.objects.as_slice() else { return None };
+    (kind == "PveCluster" && !invalid.is_malformed)
+        .then(|| PlanOutput::invalid(name.clone(), invalid))
 }
 
 /// What is known of hosts, by name.
 pub type Facts = BTreeMap<HostName, HostView>;
 
 /// What a file knows of hosts.
-pub fn known(path: &Path) -> anyhow::Result<Facts> {
-    facts(&objects(&read(path)?)?)
+pub fn known(file: &Input) -> anyhow::Result<Facts> {
+    facts(&Manifests::read_hosts(file)?)
 }
 
 /// The members of a file, all well, each with what is known of the host that calls itself so; `None`: the
@@ -96,16 +95,6 @@ pub fn members(text: &str, facts: &Facts) -> Option<Facts> {
 fn unmanaged(listed: &Node, host: HostName) -> DesiredNode {
     let (name, addresses) = (listed.name.clone(), BTreeMap::new());
     DesiredNode { name, host, node_id: None, votes: None, addresses }
-}
-
-/// One `PveHost`, or a list of them.
-fn objects(text: &str) -> anyhow::Result<Vec<PveHost>> {
-    let value: Value = yaml::read(text).context("the file of the hosts is not understood")?;
-    let hosts = match value.get("items") {
-        Some(items) => serde_json::from_value(items.clone()),
-        None => serde_json::from_value(value).map(|host| vec![host]),
-    };
-    hosts.context("the file of the hosts holds no PveHosts")
 }
 
 fn facts(hosts: &[PveHost]) -> anyhow::Result<Facts> {
@@ -309,7 +298,7 @@ fn not_known(
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
     use crate::cluster::fake;
@@ -365,8 +354,7 @@ quorum {
                    "metadata": {"name": format!("n{n}")}, "spec": {},
                    "status": {"addresses": addresses}})
         };
-        let list = json!({"kind": "List", "items": [host(1), host(2), host(3)]});
-        facts(&objects(&list.to_string()).unwrap()).unwrap()
+        facts(&[1, 2, 3].map(|n| serde_json::from_value(host(n)).unwrap())).unwrap()
     }
 
     #[test]
@@ -443,7 +431,7 @@ quorum {
                 "witness": {"serves": true, "authority": "w1's own",
                             "fingerprint": pvecm_core::ids::Digest::of(b"").to_string()},
                 "clusters": [{"clusterName": "prod", "name": "prod", "uid": "u-1"}]}});
-        let found = witness(&object, &objects(&w1.to_string()).unwrap(), &hosts()).unwrap();
+        let found = witness(&object, &[serde_json::from_value(w1).unwrap()], &hosts()).unwrap();
         let wanted = spec(even(managed));
         let answer = plan(&wanted, (Some(CONF), None), (&hosts(), found)).unwrap();
         assert!(answer.plan.unwrap().stages[0].summary.contains("ask w1 for certificates"));

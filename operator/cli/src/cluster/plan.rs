@@ -1,7 +1,5 @@
 //! `kubectl pvecm plan`: what the operator does next, on a cluster or on files.
 
-use std::path::PathBuf;
-
 use clap::ArgGroup;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
@@ -19,6 +17,7 @@ use super::{approve, offline};
 use crate::completion;
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
+use crate::input::Input;
 use crate::output::{Format, print};
 
 /// What `plan` is told.
@@ -30,16 +29,16 @@ pub struct Args {
     cluster: Option<String>,
     /// Work offline: a file with the `PveCluster` that is wanted.
     #[arg(short, long, value_name = "SPEC")]
-    file: Option<PathBuf>,
+    file: Option<Input>,
     /// Offline: the corosync.conf in force; without it there is no cluster yet.
     #[arg(long, value_name = "FILE", requires = "file")]
-    conf: Option<PathBuf>,
+    conf: Option<Input>,
     /// Offline: the datacenter.cfg in force; without it none is taken to be there.
     #[arg(long, value_name = "FILE", requires = "conf")]
-    datacenter: Option<PathBuf>,
+    datacenter: Option<Input>,
     /// Offline: what is known of the hosts, the witness among them, as `kubectl get pvehosts -o yaml` prints it.
     #[arg(long, value_name = "FILE", requires = "file")]
-    hosts: Option<PathBuf>,
+    hosts: Option<Input>,
     /// Show what each stage changes in corosync.conf, or in datacenter.cfg.
     #[arg(long)]
     diff: bool,
@@ -56,9 +55,9 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
             super::liveness::checked_snapshot(&client, &namespace, cluster, args.output).await
         })?)?,
         (None, Some(file)) => {
-            let (conf, datacenter) = (args.conf.as_deref(), args.datacenter.as_deref());
+            let (conf, datacenter) = (args.conf.as_ref(), args.datacenter.as_ref());
             let files = offline::Files { spec: file, conf, datacenter };
-            offline::answer(files, args.hosts.as_deref())?
+            offline::answer(files, args.hosts.as_ref())?
         }
         (None, None) => anyhow::bail!("name a cluster, or a file"),
     };

@@ -16,7 +16,6 @@ use pvecm_core::observed::{HostView, ObservedCluster};
 use pvecm_core::plan::{Planned, State, plan};
 use pvecm_core::qdevice::{Authority, DesiredDevice, DeviceWish, SecretView, Voter};
 use pvecm_crds::condition::reason;
-use pvecm_crds::convert::InvalidSpec;
 use serde::Serialize;
 
 use super::later_changes::RemainingWork;
@@ -197,7 +196,7 @@ fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> PlanO
 
 impl PlanOutput {
     /// The answer for a spec that cannot be carried out whatever the hosts say.
-    pub fn invalid(cluster: String, why: &InvalidSpec) -> Self {
+    pub fn invalid(cluster: String, why: &impl ToString) -> Self {
         Self {
             cluster,
             reason: reason::INVALID_SPEC.to_owned(),

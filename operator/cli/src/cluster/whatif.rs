@@ -4,7 +4,6 @@
 //! business.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
 use clap::ArgGroup;
@@ -19,9 +18,10 @@ use pvecm_core::whatif::{
 use pvecm_crds::PveCluster;
 use serde::Serialize;
 
-use super::{liveness, offline};
+use super::liveness;
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
+use crate::input::Input;
 use crate::output::{Format, Text, print};
 use crate::{completion, object_name};
 
@@ -34,7 +34,7 @@ pub struct Args {
     cluster: Option<String>,
     /// Work offline: a corosync.conf that all its nodes run.
     #[arg(long, value_name = "FILE")]
-    conf: Option<PathBuf>,
+    conf: Option<Input>,
     /// Nodes that fail at the same time; `witness` stands for the QDevice's host.
     #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
     lose: Vec<String>,
@@ -120,8 +120,8 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
             }
         }
         Some(file) => Cluster {
-            name: file.display().to_string(),
-            text: offline::read(file)?,
+            name: file.to_string(),
+            text: file.cluster_config()?,
             ha: BTreeMap::new(),
             faults: Faults::default(),
             assumed: vec!["all nodes run this file, are up and quorate".to_owned()],
@@ -318,6 +318,7 @@ fn rows(part: &Part) -> Vec<[String; 5]> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cluster::offline;
 
     fn args(words: &str) -> Args {
         #[derive(clap::Parser)]

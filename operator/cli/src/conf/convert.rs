@@ -8,9 +8,9 @@ use pvecm_core::conf::{Converted, Document, Step, convert};
 use serde::Serialize;
 
 use super::Verdict;
-use super::input::Input;
 use super::lint::{is_harm, line};
 use super::output::{self, Format};
+use crate::input::Input;
 
 /// Turn a file for corosync 2, or for udp or udpu, into one for corosync 3 with knet.
 ///
@@ -55,7 +55,7 @@ struct Report {
 impl Convert {
     pub(super) fn run(self) -> Result<Verdict> {
         let Target::Knet = self.to;
-        let document = Document::parse(&self.file.read()?);
+        let document = Document::parse(&self.file.config()?);
         let (report, text) = match converted(&document) {
             Ok((converted, findings)) => report(converted, findings),
             Err(error) => (refusal(format!("{error:#}")), None),

@@ -1,12 +1,12 @@
 //! `conf diff`: what a new file changes, and whom that interrupts.
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use clap::Args as ClapArgs;
 use pvecm_core::conf::{Document, Reload, diff};
 
 use super::Verdict;
-use super::input::Input;
 use super::output::{self, Format};
+use crate::input::Input;
 
 /// Say what a new file changes, how each change takes effect, and what a reload makes of them.
 ///
@@ -25,9 +25,8 @@ pub struct Diff {
 
 impl Diff {
     pub(super) fn run(self) -> Result<Verdict> {
-        let both = self.old == Input::Stdin && self.new == Input::Stdin;
-        ensure!(!both, "standard input holds one file; name the other one");
-        let (old, new) = (Document::parse(&self.old.read()?), Document::parse(&self.new.read()?));
+        let (old, new) =
+            (Document::parse(&self.old.config()?), Document::parse(&self.new.config()?));
         let diff = diff(&old, &new);
         output::print(self.output, &diff, || text(&diff).into_bytes())?;
         Ok(Verdict::when(diff.changes.is_empty()))

@@ -3,11 +3,12 @@
 use anyhow::{Context as _, Result, bail};
 use clap::Args as ClapArgs;
 use pvecm_core::conf::lint::{self, Code, Effect, Finding, Reader};
+use pvecm_core::encoding::{self, Encoding};
 use pvecm_core::{conf, datacenter};
 
 use super::Verdict;
-use super::input::Input;
 use super::output::{self, Format, Text, Tone};
+use crate::input::Input;
 
 /// Check a corosync.conf: what would each program that reads it refuse, misread or be harmed by?
 ///
@@ -41,14 +42,19 @@ impl Lint {
             return explain(name, self.output);
         }
         let file = self.file.context("the file is missing")?;
-        let bytes = file.read()?;
-        let (readers, findings) = if self.datacenter {
+        let bytes = file.bytes()?;
+        let (mut readers, mut findings) = if self.datacenter {
             (vec![Reader::Pve], datacenter::lint(&datacenter::Document::parse(&bytes)))
         } else {
             let readers = if self.reader.is_empty() { Reader::TODAY.to_vec() } else { self.reader };
             let findings = lint::lint(&conf::Document::parse(&bytes), &readers);
             (readers, findings)
         };
+        if let Some(encoding) = Encoding::detect(&bytes) {
+            findings = vec![encoding.finding(&findings, readers[0])];
+            // The findings of the other readers are hidden, so their verdicts would be wrong.
+            readers.clear();
+        }
         output::print(self.output, &findings, || text(&file, &findings, &readers))?;
         Ok(Verdict::when(findings.iter().all(|finding| !is_harm(finding))))
     }
@@ -98,7 +104,7 @@ fn verdict(findings: &[Finding], reader: Reader) -> &'static str {
 
 /// Every code that a finding of this command can have.
 fn codes() -> impl Iterator<Item = &'static Code> {
-    lint::codes().chain(datacenter::codes())
+    lint::codes().chain(datacenter::codes()).chain([&encoding::CODE])
 }
 
 fn explain(name: &str, format: Format) -> Result<Verdict> {

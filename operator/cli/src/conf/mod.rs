@@ -7,7 +7,6 @@
 mod convert;
 mod diff;
 mod edit;
-mod input;
 mod lint;
 mod show;
 

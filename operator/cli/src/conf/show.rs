@@ -8,8 +8,8 @@ use pvecm_core::conf::overview::{LinkView, Row};
 use pvecm_core::conf::{Document, Overview, Valued};
 
 use super::Verdict;
-use super::input::Input;
 use super::output::{self, Format};
+use crate::input::Input;
 
 /// Show what a file makes of a cluster: nodes, links, timers and votes, with the defaults that hold.
 ///
@@ -26,7 +26,10 @@ pub struct Show {
 
 impl Show {
     pub(super) fn run(self) -> Result<Verdict> {
-        let document = Document::parse(&self.file.read()?);
+        let document = Document::parse(&self.file.config()?);
+        if document.root().all_sections().next().is_none() && document.problems().is_empty() {
+            return Ok(Verdict::refused(&format!("{} contains no configuration", self.file)));
+        }
         let overview = Overview::of(&document);
         output::print(self.output, &overview, || text(&overview).into_bytes())?;
         for problem in document.problems() {

@@ -1,13 +1,14 @@
 //! Finds and merges kubeconfig files by kubectl's rules, and applies the flags to them.
 
 use std::env;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use kube::Config;
 use kube::config::Kubeconfig;
 
 use super::Connection;
+use crate::input::Input;
 
 /// The settings of the selected context.
 pub struct Selected {
@@ -45,20 +46,20 @@ fn paths() -> Vec<PathBuf> {
 
 /// A file that `--kubeconfig` names must exist. Missing files in `KUBECONFIG` are skipped.
 fn read(flags: &Connection) -> Result<Option<Kubeconfig>> {
-    if let Some(path) = &flags.kubeconfig {
-        return read_file(path).map(Some);
+    if let Some(file) = &flags.kubeconfig {
+        return read_file(file).map(Some);
     }
     let mut merged: Option<Kubeconfig> = None;
     for path in paths().iter().filter(|path| path.try_exists().unwrap_or(true)) {
-        let next = merged.unwrap_or_default().merge(read_file(path)?);
+        let next = merged.unwrap_or_default().merge(read_file(&Input::File(path.clone()))?);
         merged = Some(next.with_context(|| format!("cannot merge {}", path.display()))?);
     }
     Ok(merged)
 }
 
-fn read_file(path: &Path) -> Result<Kubeconfig> {
-    let mut kubeconfig = Kubeconfig::read_from(path)
-        .with_context(|| format!("cannot use the kubeconfig {}", path.display()))?;
+fn read_file(file: &Input) -> Result<Kubeconfig> {
+    let mut kubeconfig =
+        file.kubeconfig().with_context(|| format!("cannot use the kubeconfig {file}"))?;
     // kubectl writes an empty value for "not set". It must not hide the value of a later file.
     kubeconfig.current_context.take_if(|name| name.is_empty());
     Ok(kubeconfig)

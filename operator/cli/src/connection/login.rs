@@ -18,6 +18,7 @@ use tokio::process::Command;
 use tokio::sync::Mutex;
 
 use super::Connection;
+use crate::input::Input;
 
 /// kubectl refreshes an OIDC token this long before it expires.
 const OIDC_MARGIN: SignedDuration = SignedDuration::from_secs(10);
@@ -157,7 +158,8 @@ fn jwt_expiry(token: &str) -> Option<Timestamp> {
 async fn refresh_oidc_token(flags: &Connection) -> Result<Credentials> {
     let mut kubectl = Command::new("kubectl");
     kubectl.args(["get", "--raw", "/version", "--request-timeout", "30s"]).kill_on_drop(true);
-    if let Some(path) = &flags.kubeconfig {
+    if let Some(file) = flags.kubeconfig.as_ref().map(Input::path) {
+        let path = file.context("the OIDC token on standard input has expired; log in again")?;
         kubectl.arg("--kubeconfig").arg(path);
     }
     if let Some(context) = &flags.context {

@@ -5,7 +5,6 @@ mod kubeconfig;
 mod login;
 mod proxy;
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -13,6 +12,7 @@ use kube::{Client, Config};
 
 use self::login::Login;
 use crate::duration;
+use crate::input::Input;
 
 /// The API server itself ends a request after one minute.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(70);
@@ -29,7 +29,7 @@ pub struct Connection {
     pub context: Option<String>,
     /// The kubeconfig to use [default: the files in `KUBECONFIG`, or ~/.kube/config].
     #[arg(long, global = true, value_name = "FILE")]
-    pub kubeconfig: Option<PathBuf>,
+    pub kubeconfig: Option<Input>,
     /// The user or ServiceAccount to impersonate.
     #[arg(long = "as", global = true, value_name = "USER")]
     pub as_user: Option<String>,

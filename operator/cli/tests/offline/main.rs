@@ -5,5 +5,6 @@
 mod edit;
 mod field_files;
 mod guide;
+mod input;
 mod output;
 mod sandbox;

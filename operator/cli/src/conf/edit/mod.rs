@@ -6,10 +6,10 @@ mod steps;
 mod write;
 
 use super::Verdict;
-use super::input::Input;
 use super::lint::line;
 use super::output::{self, Format};
 use crate::diff::unified_bytes;
+use crate::input::Input;
 use anyhow::{Context as _, Result, bail, ensure};
 use clap::Args as ClapArgs;
 use flags::Steps;
@@ -83,7 +83,7 @@ impl Edit {
         if self.write && self.file.path().is_none() {
             bail!("`--write` needs a file to replace; standard input is none");
         }
-        let old = Document::parse(&self.file.read()?);
+        let old = Document::parse(&self.file.config()?);
         ensure!(
             !(self.steps.touch_version() && has_version(&old)),
             "every edit raises config_version by one; it can only be set in a file that has none"

@@ -1,0 +1,72 @@
+//! Recognises files that an editor saved in an encoding which corosync and Proxmox VE do not read.
+//!
+//! Their parsers work on bytes, so they blame lines that look correct in the editor.
+
+use crate::conf::lint::{Code, Effect, Finding, Reader};
+
+/// The code of the finding that [`Encoding::finding`] returns.
+pub static CODE: Code = Code {
+    name: "file-encoding",
+    title: "The file is not plain UTF-8 with line feeds",
+    explanation: "corosync and Proxmox VE read bytes, and end a line at a line feed. A byte order \
+                  mark becomes part of the first name, UTF-16 and UTF-32 put NUL bytes into every \
+                  line, and a file with only carriage returns is one long line. Notepad and the \
+                  `>` of Windows PowerShell write such files. Save the file as UTF-8 without a \
+                  byte order mark.",
+    source: "exec/coroparse.c:parse_section",
+};
+
+/// A way to store text other than plain UTF-8 with line feeds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Encoding {
+    /// UTF-8 that starts with a byte order mark.
+    #[error(
+        "the file starts with a UTF-8 byte order mark (BOM); save it as UTF-8 without a BOM, or \
+         run `sed -i '1s/^\\xef\\xbb\\xbf//' FILE`"
+    )]
+    ByteOrderMark,
+    /// UTF-16 or UTF-32, by the name that `iconv` uses for it.
+    #[error(
+        "the file is encoded as {0}; save it as UTF-8 without a BOM, or convert it with \
+         `iconv -f {0} -t UTF-8 FILE`"
+    )]
+    Wide(&'static str),
+    /// Lines that end in a carriage return without a line feed.
+    #[error(
+        "the lines of the file end in a carriage return (CR); save it with LF line endings, or \
+         convert it with `tr '\\r' '\\n' < FILE`"
+    )]
+    CarriageReturns,
+}
+
+impl Encoding {
+    /// Returns the encoding of a file, or `None` if nothing is unusual about it.
+    #[must_use]
+    pub fn detect(bytes: &[u8]) -> Option<Self> {
+        Some(match bytes {
+            [0xef, 0xbb, 0xbf, ..] => Self::ByteOrderMark,
+            [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => Self::Wide("UTF-32"),
+            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => Self::Wide("UTF-16"),
+            // Without a byte order mark, the NUL bytes around the first ASCII characters decide.
+            [1..=0x7f, 0, 0, 0, ..] => Self::Wide("UTF-32LE"),
+            [0, 0, 0, 1..=0x7f, ..] => Self::Wide("UTF-32BE"),
+            [1..=0x7f, 0, 1..=0x7f, 0, ..] => Self::Wide("UTF-16LE"),
+            [0, 1..=0x7f, 0, 1..=0x7f, ..] => Self::Wide("UTF-16BE"),
+            _ if !bytes.contains(&b'\n') && bytes.trim_ascii_end().contains(&b'\r') => {
+                Self::CarriageReturns
+            }
+            _ => return None,
+        })
+    }
+
+    /// Returns the one finding to show in place of `symptoms`, which are the findings of a file in
+    /// this encoding. It has the reader and effect of the worst symptom. Without a harmful symptom
+    /// it says that `reader` misreads the file.
+    #[must_use]
+    pub fn finding(self, symptoms: &[Finding], reader: Reader) -> Finding {
+        let effects = symptoms.iter().map(|symptom| (symptom.effect, symptom.reader));
+        let worst = effects.filter(|(effect, _)| *effect != Effect::Advice).min();
+        let (effect, reader) = worst.unwrap_or((Effect::Misreads, reader));
+        Finding { code: &CODE, reader, effect, line: None, message: self.to_string() }
+    }
+}
