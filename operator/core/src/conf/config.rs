@@ -1,35 +1,34 @@
-//! The typed view of a file that corosync 3 runs.
+//! The typed view of a corosync 3 configuration.
 //!
-//! Owns the meaning of the keys that the operator manages. Never guesses: what it does not
-//! understand is an error that names the line.
+//! Interprets the keys that the operator manages. Anything ambiguous or unsupported is an error
+//! that names the line.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::document::{Document, SectionView, Value};
 use super::effective::{PONG_COUNT, TOKEN_MILLIS, default_port, pings_millis, token_growth_millis};
 use super::logging::LoggingOptions;
-use super::old_transports::{is_knet, refuse_other_transports, refuse_what_knet_has};
+use super::old_transports::{is_knet, refuse_knet_only_settings, refuse_other_transports};
 use super::options::{Crypto, IpVersion, LinkMode, LinkOptions, TotemOptions, Transport};
 use super::values::{
     ConfError, bad_value, first_version_for_pmxcfs, from_text, plain, plain_number, text,
 };
 use crate::ids::{ClusterName, ConfigVersion, LinkNumber, NodeId, NodeName};
 
-/// What a corosync.conf says, as far as the operator manages it.
+/// The part of a corosync.conf that the operator manages.
 ///
-/// `A` is what addresses are kept in: an edit, which is done with them before the document goes away,
-/// borrows them.
+/// `A` is the string type for addresses. Edits use `&str` to borrow them from the document.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Config<A = String> {
     /// `totem.cluster_name`.
     pub cluster_name: ClusterName,
     /// `totem.config_version`.
     pub version: ConfigVersion,
-    /// The keys of `totem` that a running cluster takes.
+    /// The managed options in `totem`.
     pub totem: TotemOptions,
-    /// `totem.secauth` is `on` and nothing else: corosync takes any other value for off.
+    /// Whether `totem.secauth` is exactly `on`. corosync treats any other value as off.
     pub secauth: bool,
-    /// `totem` has a `key`, or a `keyfile` of its own: /etc/corosync/authkey is not read.
+    /// Whether `totem` has a `key` or a custom `keyfile`, so /etc/corosync/authkey is not used.
     pub key_elsewhere: bool,
     /// The `interface` sections of `totem`, by link.
     pub interfaces: BTreeMap<LinkNumber, Interface>,
@@ -44,18 +43,18 @@ pub struct Config<A = String> {
 /// One `totem.interface` section.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Interface {
-    /// The line that opens it, counted from 1.
+    /// The section's first line, counted from 1.
     pub line: usize,
-    /// What it sets.
+    /// The link options that the section sets.
     pub options: LinkOptions,
 }
 
 /// One `nodelist.node` section.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node<A = String> {
-    /// The line that opens it, counted from 1.
+    /// The section's first line, counted from 1.
     pub line: usize,
-    /// `name`: the machine's host name. corosync needs it on more than one link; Proxmox VE always.
+    /// `name`: the host name. Proxmox VE always requires it, and corosync does with multiple links.
     pub name: NodeName,
     /// `nodeid`, 1 to 65535 with knet.
     pub id: NodeId,
@@ -66,7 +65,7 @@ pub struct Node<A = String> {
 }
 
 impl<A> Node<A> {
-    /// The node's votes: 1 where the file says nothing.
+    /// Returns the node's votes, which default to 1.
     #[must_use]
     pub fn votes(&self) -> u32 {
         self.quorum_votes.unwrap_or(1)
@@ -89,10 +88,10 @@ pub struct Quorum {
 pub struct QuorumDevice {
     /// `model`; `net` is the only one in use.
     pub model: String,
-    /// `votes`; `None`: the sum of the nodelist minus 1, which kills an ffsplit set-up
+    /// `votes`. `None` means the sum of the node votes minus 1, which breaks the ffsplit algorithm
     /// (corosync.md 1.7).
     pub votes: Option<u32>,
-    /// `net.host`: where QNetd is reached.
+    /// `net.host`: the address of QNetd.
     pub host: Option<String>,
     /// `net.algorithm`.
     pub algorithm: Option<String>,
@@ -101,14 +100,13 @@ pub struct QuorumDevice {
 }
 
 impl QuorumDevice {
-    /// Its votes beside so many of the nodes: written, or what corosync makes of none.
+    /// Returns the QDevice's votes: the configured value, or the nodes' total `of_nodes` minus 1.
     #[must_use]
     pub fn votes_of(&self, of_nodes: u64) -> u64 {
         self.votes.map_or_else(|| of_nodes.saturating_sub(1), u64::from)
     }
 
-    /// Its keys with their values, those of `net` behind its name, as the file and cmap call them below
-    /// `quorum.device`.
+    /// Returns the keys and values, named relative to `quorum.device` as in cmap (`net.host`).
     #[must_use]
     pub fn pairs(&self) -> Vec<(&'static str, String)> {
         let Self { model, votes, host, algorithm, tls } = self;
@@ -120,15 +118,17 @@ impl QuorumDevice {
 }
 
 impl Config {
-    /// Reads a document. The first thing that is not understood is the error.
+    /// Reads a document, and fails at the first invalid or unsupported setting.
     pub fn read(document: &Document) -> Result<Self, ConfError> {
         Self::read_as(document)
     }
 }
 
 impl<'d> Config<&'d str> {
-    /// The same, with what the document has, for an edit of nodes or links: on the transports that have one
-    /// link and no table of links nobody could prove it.
+    /// Reads a document for an edit of nodes or links, borrowing its addresses.
+    ///
+    /// Rejects udp and udpu: they have one link and no link status, so the edit could not be
+    /// verified.
     pub(super) fn borrow(document: &'d Document) -> Result<Self, ConfError> {
         let config = Self::read_as(document)?;
         refuse_other_transports(&single(document, "totem")?)?;
@@ -155,26 +155,26 @@ impl<'d, A: From<&'d str>> Config<A> {
             quorum: read_quorum(&single(document, "quorum")?)?,
             logging: LoggingOptions::read(document),
         };
-        refuse_what_knet_has(&config, &totem)?;
+        refuse_knet_only_settings(&config, &totem)?;
         Ok(config)
     }
 }
 
 impl<A> Config<A> {
-    /// The node of this id.
+    /// Returns the node with this ID.
     #[must_use]
     pub fn node(&self, id: NodeId) -> Option<&Node<A>> {
         self.nodes.iter().find(|node| node.id == id)
     }
 
-    /// What is set for a link.
+    /// Returns the options that are set for a link.
     #[must_use]
     pub fn link_options(&self, link: LinkNumber) -> LinkOptions {
         self.interfaces.get(&link).map(|interface| interface.options).unwrap_or_default()
     }
 
-    /// The interval and the timeout of a link's pings in milliseconds: as written, else made of the
-    /// token timeout (pve.md 2.5).
+    /// Returns a link's ping interval and ping timeout in milliseconds. Unset values are derived
+    /// from the token timeout (pve.md 2.5).
     #[must_use]
     pub fn pings_millis(&self, link: LinkNumber) -> (u32, u32) {
         let options = self.link_options(link);
@@ -184,48 +184,49 @@ impl<A> Config<A> {
         (interval, options.ping_timeout_millis.unwrap_or(timeout))
     }
 
-    /// Whether a link is pinged less often than an answer is due: it would go down and come back without end (corosync.md
-    /// 5.3).
+    /// Returns whether a link's ping interval is at least its ping timeout. Such a link flaps
+    /// indefinitely (corosync.md 5.3).
     #[must_use]
     pub fn is_pinged_too_rarely(&self, link: LinkNumber) -> bool {
         let (interval, timeout) = self.pings_millis(link);
         interval >= timeout
     }
 
-    /// The UDP port of a link: 5405 and its number where the file says nothing (pve.md 2.5).
+    /// Returns a link's UDP port, by default 5405 plus the link number (pve.md 2.5).
     #[must_use]
     pub fn port(&self, link: LinkNumber) -> u16 {
         self.link_options(link).port.unwrap_or(default_port(link))
     }
 
-    /// How traffic is encrypted and signed.
+    /// Returns the effective cipher and hash.
     #[must_use]
     pub fn crypto(&self) -> Crypto {
         Crypto::in_force(self.secauth, &self.totem)
     }
 
-    /// The token timeout in force, in milliseconds.
+    /// Returns the effective token timeout in milliseconds.
     #[must_use]
     pub fn token_in_force_millis(&self) -> u32 {
         let base = self.totem.token_millis.unwrap_or(TOKEN_MILLIS);
         base.saturating_add(self.token_growth_millis())
     }
 
-    /// What the number of nodes adds to the token timeout, in milliseconds. corosync counts the
-    /// nodes by their `ring0_addr`: without link 0 nothing is added (corosync.md 6.2).
+    /// Returns the milliseconds that `token_coefficient` adds to the token timeout. corosync counts
+    /// only nodes with a `ring0_addr`, so this is 0 without link 0 (corosync.md 6.2).
     #[must_use]
     pub fn token_growth_millis(&self) -> u32 {
         let counted = if self.has_link(LinkNumber::ZERO) { self.nodes.len() } else { 0 };
         token_growth_millis(self.totem.token_coefficient_millis, counted)
     }
 
-    /// How the messages go, once the daemon is started with this text.
+    /// Returns the transport that corosync uses when started with this configuration.
     #[must_use]
     pub fn transport(&self) -> Transport {
         self.totem.transport.unwrap_or(Transport::Knet)
     }
 
-    /// Which addresses a host name is resolved to, once the daemon is started with this text.
+    /// Returns the IP version used to resolve host names when corosync starts with this
+    /// configuration.
     #[must_use]
     pub fn ip_version(&self) -> IpVersion {
         let default = match self.transport() {
@@ -235,7 +236,7 @@ impl<A> Config<A> {
         self.totem.ip_version.unwrap_or(default)
     }
 
-    /// How knet shares the traffic among links, once the daemon is started with this text.
+    /// Returns the knet link mode that corosync uses when started with this configuration.
     #[must_use]
     pub fn link_mode(&self) -> LinkMode {
         self.totem.link_mode.unwrap_or(LinkMode::Passive)
@@ -247,14 +248,14 @@ impl<A> Config<A> {
         self.nodes.first().is_some_and(|node| node.addresses.contains_key(&link))
     }
 
-    /// The links that the nodes have addresses on: every node has the same.
+    /// Returns the configured links, which are the same for every node.
     #[must_use]
     pub fn links(&self) -> BTreeSet<LinkNumber> {
         self.nodes.first().into_iter().flat_map(|node| node.addresses.keys().copied()).collect()
     }
 }
 
-/// The one top-level section of this name.
+/// Returns the top-level section with this name, which must occur exactly once.
 pub(super) fn single<'a>(
     document: &'a Document,
     name: &'static str,
@@ -262,7 +263,7 @@ pub(super) fn single<'a>(
     only(&document.root(), name)?.ok_or(ConfError::NoSection(name))
 }
 
-/// The section of this name, refused when there are several.
+/// Returns the child section with this name, or an error if there are several.
 fn only<'a>(parent: &SectionView<'a>, name: &str) -> Result<Option<SectionView<'a>>, ConfError> {
     let mut sections = parent.sections(name);
     let first = sections.next();
@@ -275,7 +276,7 @@ fn only<'a>(parent: &SectionView<'a>, name: &str) -> Result<Option<SectionView<'
 }
 
 pub(super) fn cluster_name(totem: &SectionView<'_>) -> Result<ClusterName, ConfError> {
-    let expected = "a name of 1 to 15 letters, digits and inner dashes";
+    let expected = "1 to 15 letters, digits or inner hyphens";
     totem.required("cluster_name", totem.parsed("cluster_name", expected, from_text))
 }
 
@@ -286,7 +287,7 @@ fn has_key_elsewhere(totem: &SectionView<'_>) -> bool {
 
 pub(super) fn check_format(totem: &SectionView<'_>) -> Result<(), ConfError> {
     let is_two = |bytes: &[u8]| (bytes == b"2").then_some(());
-    totem.required("version", totem.parsed("version", "2, the only one that exists", is_two))
+    totem.required("version", totem.parsed("version", "2", is_two))
 }
 
 pub(super) fn read_version(
@@ -316,9 +317,11 @@ fn read_interfaces(totem: &SectionView<'_>) -> Result<BTreeMap<LinkNumber, Inter
     Ok(interfaces)
 }
 
-/// What Proxmox VE 5 wrote has a ring number in place of the link's, and many clusters run corosync 3 with that file. It
-/// means the same to both for ring 0, and with udp and udpu, which have one link. Of any other ring corosync 3 takes the
-/// section for link 0 as well (corosync.md 11).
+/// Reads one `interface` section.
+///
+/// Proxmox VE 5 wrote `ringnumber` instead of `linknumber`, and many clusters run corosync 3 with
+/// such a file. The two are equivalent for ring 0, and for udp and udpu, which have one link.
+/// corosync 3 also applies the section of any other ring to link 0 (corosync.md 11).
 pub(super) fn read_interface(
     section: &SectionView<'_>,
     is_knet: bool,
@@ -326,11 +329,15 @@ pub(super) fn read_interface(
     let ring = section.value("ringnumber");
     let is_other_ring = ring.is_some_and(|ring| plain_number(ring.bytes) != Some(0));
     if is_knet && is_other_ring && section.value("linknumber").is_none() {
-        refuse_key(section, "ringnumber", "corosync 3 puts every such section on link 0")?;
+        refuse_key(
+            section,
+            "ringnumber",
+            "corosync 3 applies this section to link 0; use `linknumber`",
+        )?;
     }
-    refuse_key(section, "knet_transport", "knet is only managed over its default, udp")?;
+    refuse_key(section, "knet_transport", "only the default knet transport, udp, can be managed")?;
     let number = |bytes: &[u8]| link_number(plain_number(bytes)?);
-    let number = section.parsed("linknumber", "a link, 0 to 7", number);
+    let number = section.parsed("linknumber", "a link number from 0 to 7", number);
     let is_zero = !is_knet || ring.is_some();
     let number = number.map(|link| link.or_else(|| is_zero.then_some(LinkNumber::ZERO)));
     let link = section.required("linknumber", number)?;
@@ -370,12 +377,12 @@ pub(super) fn read_nodes<'d, A: From<&'d str>>(
     }
 }
 
-/// The order in which numbered names come, `n9` before `n10`: such a list needs no sorting.
+/// Sort key that puts `n9` before `n10`, so that a typical nodelist is already sorted.
 fn short_first<A>(node: &Node<A>) -> (usize, &str) {
     (node.name.as_str().len(), node.name.as_str())
 }
 
-/// The first node without an address on a link that another one has, and that link.
+/// Finds the first node that lacks a link that another node has, and returns both.
 fn uneven<A>(nodes: &[Node<A>]) -> Option<(&Node<A>, LinkNumber)> {
     let is_same = |pair: &[Node<A>]| pair[0].addresses.keys().eq(pair[1].addresses.keys());
     if nodes.windows(2).all(is_same) {
@@ -387,7 +394,7 @@ fn uneven<A>(nodes: &[Node<A>]) -> Option<(&Node<A>, LinkNumber)> {
     nodes.iter().find_map(|node| Some((node, lacks(node)?)))
 }
 
-/// The first node with something that a node before it has as well.
+/// Finds the first node whose key, as returned by `of`, duplicates that of an earlier node.
 fn repeated<'a, A, T: Ord>(
     nodes: &'a [Node<A>],
     of: impl Fn(&'a Node<A>) -> T,
@@ -417,10 +424,10 @@ pub(super) fn read_node<'d, A: From<&'d str>>(
             }
         }
     }
-    let of_knet =
+    let knet_id =
         |bytes: &[u8]| NodeId::try_from(u32::from(u16::try_from(plain_number(bytes)?).ok()?)).ok();
-    let name = name.map(|v| v.parsed("name", "a node name as Proxmox VE takes it", from_text));
-    let id = id.map(|v| v.parsed("nodeid", "a number from 1 to 65535", of_knet));
+    let name = name.map(|v| v.parsed("name", "a valid Proxmox VE node name", from_text));
+    let id = id.map(|v| v.parsed("nodeid", "a number from 1 to 65535", knet_id));
     Ok(Node {
         line: section.line(),
         name: section.required("name", name.transpose())?,
@@ -430,7 +437,7 @@ pub(super) fn read_node<'d, A: From<&'d str>>(
     })
 }
 
-/// The link and the address, where a key of a node is one.
+/// Returns the link and address if this node key is a `ringN_addr`, and `None` for other keys.
 fn read_address<'d>(
     key: &[u8],
     value: Value<'d>,
@@ -440,11 +447,11 @@ fn read_address<'d>(
         |why| Err(ConfError::NotUnderstood { line: value.line, what: text(key), why });
     if kind.starts_with(b"link") {
         // PVE matches (ring|link)N_addr, corosync only knows ringN_addr (pve.md 1.1).
-        return not_understood("corosync ignores it, Proxmox VE takes it for an address");
+        return not_understood("corosync ignores it, but Proxmox VE reads it as an address");
     }
     let Some(number) = kind.strip_prefix(b"ring") else { return Ok(None) };
     let Some(link) = plain_number(number).and_then(link_number) else {
-        return not_understood("corosync has links 0 to 7");
+        return not_understood("corosync only supports links 0 to 7");
     };
     match plain(value.bytes) {
         Some(address) => Ok(Some((link, address))),
@@ -453,7 +460,7 @@ fn read_address<'d>(
 }
 
 pub(super) fn read_quorum(quorum: &SectionView<'_>) -> Result<Quorum, ConfError> {
-    let expected = "corosync_votequorum, the only one that exists";
+    let expected = "corosync_votequorum";
     let provider = |bytes: &[u8]| (bytes == b"corosync_votequorum").then_some(());
     quorum.required("provider", quorum.parsed("provider", expected, provider))?;
     let flag = |bytes: &[u8]| match bytes {

@@ -1,4 +1,5 @@
-//! The text of a new cluster, as `pvecm create` of Proxmox VE 9 writes it (pve.md 1.4, 2.1).
+//! Generates a new cluster's corosync.conf, as `pvecm create` does in Proxmox VE 9
+//! (pve.md 1.4, 2.1).
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -10,7 +11,7 @@ use super::options::{LinkOptions, TotemOptions};
 use super::values::{ConfError, check_writable};
 use crate::ids::{ClusterName, ConfigVersion, LinkNumber, NodeId, NodeName};
 
-/// What a new cluster is made of.
+/// The settings of a new cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Formation {
     /// `totem.cluster_name`.
@@ -19,21 +20,21 @@ pub struct Formation {
     pub version: ConfigVersion,
     /// The nodes, each with an address on every link. Written in the order of their names.
     pub nodes: Vec<NodeEntry>,
-    /// The links with what is set for them.
+    /// The links and their options.
     pub links: BTreeMap<LinkNumber, LinkOptions>,
-    /// What is set in `totem` besides what `pvecm create` writes. A `token_coefficient` that is left
-    /// out is 125 milliseconds, as Proxmox VE 9.1 writes it (pve.md 1.3).
+    /// `totem` options on top of those that `pvecm create` writes. `token_coefficient` defaults to
+    /// 125 ms, as in Proxmox VE 9.1 (pve.md 1.3).
     pub totem: TotemOptions,
-    /// What is set in `logging`; the rest of it is as `pvecm create` writes it.
+    /// `logging` options on top of those that `pvecm create` writes.
     pub logging: LoggingOptions,
 }
 
-/// One node as it is to stand in the nodelist.
+/// A node to write to the nodelist.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeEntry {
     /// The machine's host name.
     pub name: NodeName,
-    /// Its number, at most 65535.
+    /// The node ID, at most 65535.
     pub id: NodeId,
     /// `quorum_votes`.
     pub votes: u32,
@@ -81,17 +82,17 @@ pub(super) fn interface_pairs(
     pairs
 }
 
-/// The text of a new cluster's corosync.conf. An error when the parts make no cluster that
-/// [`Config::read`] understands (no node, an address missing, an id twice ...).
+/// Generates a new cluster's corosync.conf. Fails if [`Config::read`] would reject the result, for
+/// example because of an empty nodelist, a missing address or a duplicate node ID.
 ///
-/// Unlike `pvecm create` it writes a priority of 0 where 0 is asked for: corosync takes 0 for 1.
+/// Unlike `pvecm create`, it writes a requested priority of 0. corosync treats 0 as 1.
 pub fn form(formation: &Formation) -> Result<Vec<u8>, ConfError> {
     for (link, address) in formation.nodes.iter().flat_map(|node| &node.addresses) {
         check_writable(address_key(*link), address)?;
     }
     let text = write(formation);
     let config = Config::read(&Document::parse(text.as_bytes()))?;
-    // A link that no node has an address on would be an interface section without a link.
+    // Reject a link without node addresses, which would leave an orphaned interface section.
     for (node, link) in
         config.nodes.iter().flat_map(|n| formation.links.keys().map(move |l| (n, l)))
     {
@@ -126,7 +127,7 @@ fn write(formation: &Formation) -> String {
         push_section(&mut text, "node", &node.pairs());
     }
     text.push_str("}\n\nquorum {\n  provider: corosync_votequorum\n}\n\ntotem {\n");
-    // Bytewise, as Proxmox VE sorts; `interface` is one of the names.
+    // Proxmox VE sorts the keys bytewise, with the `interface` sections among them.
     let keys = totem_keys(formation);
     for (key, value) in keys.range(.."interface") {
         push_pair(&mut text, 1, (key, value));

@@ -1,7 +1,7 @@
-//! Addresses on a new network, made of those that the nodes have already.
+//! Derives node addresses in a new subnet from the current addresses.
 //!
-//! Owns the one rule by which they are made, and refuses wherever it leaves a choice: a wrong address
-//! makes corosync run alone without an error line (corosync.md 9.1).
+//! Any ambiguity is an error, because a wrong address isolates the node and corosync logs no error
+//! (corosync.md 9.1).
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -11,24 +11,24 @@ use ipnet::IpNet;
 use super::config::Config;
 use crate::ids::{LinkNumber, NodeId};
 
-/// Why no addresses are made. Nodes are called by their names.
+/// The reason why addresses cannot be derived. Nodes are identified by name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CarryError {
-    /// The network is written with an address inside of it.
-    #[error("{0} is an address inside a network; the network is {trunc}", trunc = .0.trunc())]
+    /// The subnet has host bits set.
+    #[error("{0} has host bits set; use the network address {trunc}", trunc = .0.trunc())]
     NotANetwork(IpNet),
     /// A host name has no host part.
-    #[error("node {node} has the host name {name} on link {link}, which tells no host part")]
+    #[error("cannot derive an address for node {node}: link {link} uses the host name {name}")]
     HostName {
         /// The node.
         node: String,
-        /// What stands in the place of its address.
+        /// The host name that the node has instead of an address.
         name: String,
         /// The link that the host parts are taken from.
         link: LinkNumber,
     },
-    /// The host parts of two families have nothing in common.
-    #[error("node {node} has {address} on link {link}, but {network} is of the other IP family")]
+    /// The current address and the new subnet are in different IP families.
+    #[error("node {node} has {address} on link {link}, but {network} is in a different IP family")]
     Family {
         /// The node.
         node: String,
@@ -39,38 +39,41 @@ pub enum CarryError {
         /// The new network.
         network: IpNet,
     },
-    /// Host parts of several networks may be equal.
+    /// The nodes are in different subnets, so their host parts could collide.
     #[error(
-        "nodes {one} and {other} are in {first} and {second} on link {link}: with /{length} their \
-         host parts do not belong together", length = .first.prefix_len()
+        "nodes {one} and {other} are in different /{length} subnets on link {link} ({first} and \
+         {second}), so their host parts could collide",
+        length = .first.prefix_len()
     )]
     SeveralNetworks {
         /// A node.
         one: String,
         /// Its network.
         first: IpNet,
-        /// A node outside of it.
+        /// A node in a different network.
         other: String,
-        /// The network of that one.
+        /// The other node's network.
         second: IpNet,
         /// The link that the host parts are taken from.
         link: LinkNumber,
     },
-    /// The first address of a network names the network, the last one of an IPv4 network everybody.
-    #[error("node {node} would get {address}, which is no host's address in {network}")]
+    /// The result would be the network address or the IPv4 broadcast address.
+    #[error("node {node} would get {address}, which is not a usable host address in {network}")]
     NoHost {
         /// The node.
         node: String,
-        /// What it would get.
+        /// The derived address.
         address: IpAddr,
         /// The new network.
         network: IpNet,
     },
 }
 
-/// For every node an address in the network: the network's bits, then those that its address on the
-/// lowest link has behind a prefix of the same length. Only where all those addresses are in one
-/// network of that length, so that no two nodes can get the same.
+/// Derives an address in `network` for every node, by combining the network's prefix with the host
+/// bits of the node's address on the lowest link.
+///
+/// All current addresses must be in one subnet of the same prefix length, so the results are
+/// unique.
 pub fn carried(config: &Config, network: IpNet) -> Result<BTreeMap<NodeId, String>, CarryError> {
     if network.trunc() != network {
         return Err(CarryError::NotANetwork(network));
@@ -91,7 +94,7 @@ pub fn carried(config: &Config, network: IpNet) -> Result<BTreeMap<NodeId, Strin
             let (other, second) = (name, old);
             return Err(CarryError::SeveralNetworks { one, first, other, second, link });
         }
-        if is_no_host(new, network) {
+        if is_reserved(new, network) {
             return Err(CarryError::NoHost { node: name, address: new, network });
         }
         addresses.insert(node.id, new.to_string());
@@ -99,7 +102,7 @@ pub fn carried(config: &Config, network: IpNet) -> Result<BTreeMap<NodeId, Strin
     Ok(addresses)
 }
 
-/// The address with the network's bits in front, and the network of that length that it was in.
+/// Returns the address moved into `network`, and its previous subnet of the same prefix length.
 fn moved(address: IpAddr, network: IpNet) -> Option<(IpAddr, IpNet)> {
     let old = IpNet::new(address, network.prefix_len()).ok()?.trunc();
     let new = match (address, network) {
@@ -116,8 +119,8 @@ fn moved(address: IpAddr, network: IpNet) -> Option<(IpAddr, IpNet)> {
     Some((new, old))
 }
 
-/// A /31, /32, /127 or /128 has no address to spare.
-fn is_no_host(address: IpAddr, network: IpNet) -> bool {
+/// Detects a network or broadcast address. A /31, /32, /127 or /128 reserves neither.
+fn is_reserved(address: IpAddr, network: IpNet) -> bool {
     let spare = network.max_prefix_len() - network.prefix_len() > 1;
     let last = matches!(network, IpNet::V4(_)) && address == network.broadcast();
     spare && (address == network.network() || last)

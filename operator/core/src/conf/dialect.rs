@@ -1,7 +1,7 @@
-//! Which corosync a file was written for.
+//! Detects which corosync version and transport a file was written for.
 //!
-//! Owns the signs alone. A file can be read by both (udpu with one ring, say); then the older
-//! dialect is told, because it is the one whose keys and defaults mean what the writer meant.
+//! Some files are valid for both versions, such as udpu with one ring. The older dialect is then
+//! reported, because its keys and defaults match the author's intent.
 
 use std::fmt;
 
@@ -24,8 +24,8 @@ pub enum Dialect {
     Udpu,
 }
 
-/// What only corosync 2 gives a meaning to. bindnetaddr is read by corosync 3 with udp as well, but
-/// no file that was made for it has one.
+/// Keys that indicate corosync 2, as do those in `INTERFACE_2`. corosync 3 also reads `bindnetaddr`
+/// with udp, but files written for corosync 3 do not contain it.
 const TOTEM_2: [&str; 7] = [
     "rrp_mode",
     "vsftype",
@@ -39,7 +39,8 @@ const INTERFACE_2: [&str; 2] = ["ringnumber", "bindnetaddr"];
 const TOTEM_3: [&str; 2] = ["link_mode", "crypto_model"];
 
 impl Dialect {
-    /// The dialect of a file. Where nothing tells, it is what corosync 3 takes the file for.
+    /// Detects the dialect of a file. Without corosync 2 indicators, the file is read as
+    /// corosync 3.
     #[must_use]
     pub fn of(document: &Document) -> Self {
         let root = document.root();
@@ -73,7 +74,7 @@ impl Dialect {
         }
     }
 
-    /// What corosync 3 takes a file for.
+    /// Returns the dialect in which corosync 3 reads the file.
     pub(crate) fn of_corosync3(document: &Document) -> Self {
         let root = document.root();
         let mut transport = root.sections("totem").filter_map(|totem| totem.value("transport"));

@@ -1,8 +1,7 @@
-//! The bytes of a corosync.conf and the sections and keys that corosync sees in them.
+//! The bytes of a corosync.conf, and the sections and keys that corosync finds in them.
 //!
-//! Owns the bytes. Never changes them: an edit makes a new document from spliced bytes, so that
-//! whatever it does not touch (comments, order, white space, CRLF, unknown keys, text that is not
-//! UTF-8) stays as it is.
+//! A document is immutable. An edit splices the bytes into a new document, which preserves
+//! everything else: comments, order, white space, CRLF, unknown keys and invalid UTF-8.
 
 use std::fmt;
 use std::ops::Range;
@@ -15,17 +14,17 @@ use crate::text::lines;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Document {
     bytes: Vec<u8>,
-    /// In file order, sections inside each other or not: a hostile file cannot nest us to death. The file
-    /// itself is the first and the last.
+    /// A flat list in file order, so that deep nesting cannot overflow the stack. The first and
+    /// last marks represent the root.
     marks: Vec<Mark>,
     problems: Vec<Problem>,
 }
 
 impl Document {
-    /// Takes any bytes. What corosync would refuse in them is in [`Document::problems`].
+    /// Parses any bytes. [`Document::problems`] lists the syntax errors.
     #[must_use]
     pub fn parse(bytes: &[u8]) -> Self {
-        // A line of fewer bytes than this is rare, and most lines are keys.
+        // Estimate the number of marks: most lines are keys, and few are shorter than 20 bytes.
         let mut reader = Reader::new(bytes, bytes.len() / 20);
         let (mut rare, mut place) = (Rare::new(bytes), Place::FIRST);
         for line in lines(bytes) {
@@ -35,7 +34,7 @@ impl Document {
         Self::of(bytes.to_vec(), reader.finish(place))
     }
 
-    /// The document of bytes that somebody has read.
+    /// Builds a document from bytes that are already parsed.
     pub(super) fn of(bytes: Vec<u8>, Read { marks, problems }: Read) -> Self {
         Self { bytes, marks, problems }
     }
@@ -49,7 +48,7 @@ impl Document {
         Value { bytes: &self.bytes[mark.value()], line: mark.place().line }
     }
 
-    /// The end of the text, behind its last line.
+    /// Returns the position after the last line.
     pub(super) fn end(&self) -> Place {
         self.root().close().place()
     }
@@ -66,14 +65,13 @@ impl Document {
         &self.bytes
     }
 
-    /// What corosync's parser would stop at, in file order. It stops at the first; an editor
-    /// wants them all.
+    /// Returns all syntax errors in file order. corosync's own parser stops at the first.
     #[must_use]
     pub fn problems(&self) -> &[Problem] {
         &self.problems
     }
 
-    /// The file itself as a section: its sections are the top-level ones.
+    /// Returns the root section, whose children are the top-level sections.
     #[must_use]
     pub fn root(&self) -> SectionView<'_> {
         SectionView { document: self, at: 0 }
@@ -93,15 +91,15 @@ impl Document {
             .try_fold(self.root(), |view, step| view.sections(&step.name).nth(step.nth))
     }
 
-    /// The value of a key in the section at a path. Of a repeated key the last one counts, for
-    /// corosync and for Proxmox VE alike (pve.md 2.1, 2.2).
+    /// Returns the value of a key in the section at `path`. If the key is repeated, the last value
+    /// wins, as in corosync and Proxmox VE (pve.md 2.1, 2.2).
     #[must_use]
     pub fn value(&self, path: &SectionPath, key: &str) -> Option<Value<'_>> {
         self.section(path)?.value(key)
     }
 }
 
-/// Where a section stands: names from the top, each with its place among those of the same name.
+/// The path to a section: names from the root, each with an index among same-named siblings.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct SectionPath {
     steps: Vec<Step>,
@@ -114,7 +112,7 @@ struct Step {
 }
 
 impl SectionPath {
-    /// The file itself.
+    /// The root section.
     #[must_use]
     pub fn root() -> Self {
         Self::default()
@@ -147,10 +145,10 @@ impl fmt::Display for SectionPath {
     }
 }
 
-/// A value as it stands in the file.
+/// A value as written in the file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Value<'a> {
-    /// The bytes as corosync takes them: surrounding white space gone, a trailing `# comment` not.
+    /// The bytes as corosync reads them: trimmed, but including any trailing `# comment`.
     pub bytes: &'a [u8],
     /// The line, counted from 1.
     pub line: usize,
@@ -168,12 +166,13 @@ impl<'a> SectionView<'a> {
         self.document
     }
 
-    /// The line that opens it; nothing before the first line for the file itself.
+    /// Returns the opening line. For the root, this is an empty mark before the first line.
     pub(super) fn open(&self) -> &'a Mark {
         &self.document.marks[self.at]
     }
 
-    /// The line that closes it; nothing behind the last line for the file itself, and where none was found.
+    /// Returns the closing line. For the root or an unclosed section, this is an empty mark after
+    /// the last line.
     pub(super) fn close(&self) -> &'a Mark {
         &self.document.marks[self.open().partner()]
     }
@@ -188,19 +187,19 @@ impl<'a> SectionView<'a> {
         Inside { marks: &self.document.marks, left: self.at + 1..self.open().partner() }
     }
 
-    /// The name as written; empty for the file itself.
+    /// The name as written. It is empty for the root.
     #[must_use]
     pub fn name(&self) -> &'a [u8] {
         &self.document.bytes[self.open().name()]
     }
 
-    /// The line that opens it, counted from 1; 0 for the file itself.
+    /// The opening line, counted from 1. It is 0 for the root.
     #[must_use]
     pub fn line(&self) -> usize {
         self.open().place().line
     }
 
-    /// Whether the line that closes it was found; the file itself has none.
+    /// Whether the section has a closing line. The root has none.
     #[must_use]
     pub fn is_closed(&self) -> bool {
         !self.close().span().is_empty()
@@ -226,13 +225,13 @@ impl<'a> SectionView<'a> {
         self.all_sections().filter(is_it)
     }
 
-    /// The value of a key; of a repeated key the last one, which is the one in force.
+    /// Returns the value of a key. If the key is repeated, the last value wins.
     #[must_use]
     pub fn value(&self, key: &str) -> Option<Value<'a>> {
         self.place(key).map(|mark| self.document.value_in(mark))
     }
 
-    /// The line that has such a value.
+    /// Returns the last line that sets the key.
     pub(super) fn place(&self, key: &str) -> Option<&'a Mark> {
         let bytes = &self.document.bytes;
         self.places().rfind(|mark| mark.is_named(key.as_bytes(), bytes))

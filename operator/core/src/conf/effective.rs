@@ -1,7 +1,6 @@
-//! What is in force under a file: the values that corosync works out of several keys.
+//! Computes the effective timers, votes and encryption that corosync derives from several keys.
 //!
-//! Owns the arithmetic of timers, votes and encryption, each with its source. Never knows what a
-//! running daemon was told by other means.
+//! Only the file is considered, not runtime changes made to a daemon by other means.
 
 use std::fmt;
 
@@ -21,43 +20,44 @@ pub(super) const OLD_TOKEN_MILLIS: u32 = 1000;
 /// corosync's default of `totem.token_coefficient`.
 pub(super) const TOKEN_COEFFICIENT_MILLIS: u32 = 650;
 
-/// The UDP port that corosync gives link 0 by itself, and every ring without knet.
+/// The default UDP port of link 0, and of every ring without knet.
 pub(super) const FIRST_PORT: u16 = 5405;
 
-/// `knet_pong_count` where none, or 0, is written.
+/// The `knet_pong_count` that applies if the key is unset or 0.
 pub(super) const PONG_COUNT: u32 = 2;
 
-/// The UDP port that corosync gives a link by itself.
+/// Returns a link's default UDP port.
 #[must_use]
 pub fn default_port(link: LinkNumber) -> u16 {
     FIRST_PORT + u16::from(link.get())
 }
 
-/// What this many nodes add to the token timeout, in milliseconds. Without a coefficient: corosync's.
+/// Returns the milliseconds that `nodes` nodes add to the token timeout. `None` selects corosync's
+/// default coefficient.
 #[must_use]
 pub fn token_growth_millis(coefficient_millis: Option<u32>, nodes: usize) -> u32 {
     let beyond = u32::try_from(nodes.saturating_sub(2)).unwrap_or(u32::MAX);
     coefficient_millis.unwrap_or(TOKEN_COEFFICIENT_MILLIS).saturating_mul(beyond)
 }
 
-/// The interval and the timeout of knet's pings in milliseconds that follow from the token timeout and
-/// the pong count, which is at least 1 (pve.md 2.5).
+/// Derives knet's ping interval and timeout, in milliseconds, from the token timeout. `pong_count`
+/// must be at least 1 (pve.md 2.5).
 pub(super) fn pings_millis(token_millis: u32, pong_count: u32) -> (u32, u32) {
     (token_millis / pong_count.saturating_mul(2), token_millis / pong_count)
 }
 
-/// A number of a file that corosync keeps in 32 bits.
+/// Clamps a number to the 32 bits that corosync stores it in.
 pub(super) fn u32_of(number: u64) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
-/// A value, and whether the file says so or a default holds.
+/// A value that is either set in the file or a default.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Valued<T> {
     /// The value.
     pub value: T,
-    /// Whether it is a default: the file does not write it, or writes 0 for it.
+    /// Whether the default applies, because the key is unset or 0.
     pub is_default: bool,
 }
 
@@ -68,7 +68,7 @@ impl<T> Valued<T> {
     }
 }
 
-/// The times that a failure is noticed by, all in milliseconds.
+/// The failure detection timeouts, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Timers {
@@ -76,10 +76,11 @@ pub struct Timers {
     pub token_millis: Valued<u64>,
     /// `token_coefficient`: for every node beyond the second that has an address on link 0.
     pub token_coefficient_millis: Valued<u64>,
-    /// What the token times out after: the base and the coefficients (pve.md 2.7). Only nodes with
-    /// a `ring0_addr` count (corosync.md 6.2).
+    /// The effective token timeout: the base plus the per-node additions (pve.md 2.7). Only nodes
+    /// with a `ring0_addr` count (corosync.md 6.2).
     pub token_effective_millis: u64,
-    /// `consensus`: how long is then waited for a new membership; by default 1.2 times the token.
+    /// `consensus`: the time allowed to agree on a new membership. Defaults to 1.2 times the token
+    /// timeout.
     pub consensus_millis: Valued<u64>,
 }
 
@@ -104,7 +105,7 @@ impl Timers {
     }
 }
 
-/// What the traffic between nodes is protected with; `none` where it is not.
+/// The cipher and hash for cluster traffic. Each is `none` if disabled.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Encryption {
     /// The cipher.
@@ -114,21 +115,21 @@ pub struct Encryption {
 }
 
 impl Encryption {
-    /// As corosync works it out: `secauth` gives the defaults, the other keys overrule them. Only
-    /// `on` counts in corosync 3, only `off` in corosync 2 (pve.md 2.4).
+    /// Computes the settings as corosync does: `secauth` selects the defaults, and the other keys
+    /// override them. corosync 3 only recognises `on`, and corosync 2 only `off` (pve.md 2.4).
     pub(super) fn of(settings: &Settings) -> Self {
         let secauth = settings.totem("secauth");
         let (cipher, hash) = match settings.dialect {
             Dialect::Corosync2 if secauth != Some("off") => ("aes256", "sha1"),
             Dialect::Knet if secauth == Some("on") => ("aes256", "sha256"),
-            // corosync 3 refuses to start udp and udpu with any of it.
+            // corosync 3 does not start with encryption on udp or udpu.
             Dialect::Corosync2 | Dialect::Knet | Dialect::Udp | Dialect::Udpu => ("none", "none"),
         };
         let written = |key, default: &str| settings.totem(key).unwrap_or(default).to_owned();
         Self { cipher: written("crypto_cipher", cipher), hash: written("crypto_hash", hash) }
     }
 
-    /// Whether the traffic can be read by anybody.
+    /// Whether the traffic is unencrypted.
     #[must_use]
     pub fn is_plain(&self) -> bool {
         self.cipher == "none"
@@ -144,19 +145,19 @@ impl fmt::Display for Encryption {
     }
 }
 
-/// The votes that a file hands out.
+/// The votes that a file configures.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Votes {
-    /// What the nodes have together.
+    /// The sum of the nodes' votes.
     pub node_votes: u64,
-    /// What the device has, if there is one; by default those of the nodes less 1.
+    /// The QDevice's votes, if there is one. Defaults to the node votes minus 1.
     pub device_votes: Option<Valued<u64>>,
-    /// `expected_votes`: by default all of the above.
+    /// `expected_votes`. Defaults to the sum of the node and QDevice votes.
     pub expected: Valued<u64>,
-    /// How many make a part quorate.
+    /// The votes that a partition needs for quorum.
     pub needed: u64,
-    /// How many nodes can fail at once, whichever they are, with the device still there.
+    /// The number of arbitrary nodes that can fail at once, assuming that the QDevice stays up.
     pub failures_survived: usize,
 }
 
@@ -171,9 +172,9 @@ impl Votes {
         let all = nodes.saturating_add(device.map_or(0, |device| device.value));
         let expected = Valued::new(settings.number("quorum", "expected_votes"), all);
         let two_node = settings.number("quorum", "two_node").is_some_and(|flag| flag > 0);
-        let in_force = expected_in_force(expected.value, all);
-        let needed = |nodes| needed_by(nodes, in_force, two_node);
-        // The worst case: those with the most votes fail first.
+        let effective = expected_in_force(expected.value, all);
+        let needed = |nodes| needed_by(nodes, effective, two_node);
+        // Assume the worst case: the nodes with the most votes fail first.
         votes.sort_unstable_by(|one, other| other.cmp(one));
         let mut left = all;
         let survived = (1..).zip(&votes).take_while(|(failed, lost)| {

@@ -1,18 +1,18 @@
-//! A file as one list of keys, for comparing places that may hold anything.
+//! Flattens a file or a cmap into one map of keys, so that they can be compared.
 //!
-//! Owns the names: sections with dots, and in brackets what tells one from its namesakes, as
-//! [`What::Key`](super::What) has them: `nodelist.node[n1].quorum_votes`, `totem.interface[0].mcastport`.
-//! A running daemon's cmap counts nodes by their place in the file; here both have the node's name.
+//! Keys are dotted paths with a label in brackets for repeated sections, as in
+//! [`What::Key`](super::What): `nodelist.node[n1].quorum_votes`, `totem.interface[0].mcastport`.
+//! cmap numbers nodes by their position in the file. Here they are labelled by name instead.
 
 use std::collections::BTreeMap;
 
 use super::document::Document;
 use super::settings::{Keys, Settings};
 
-/// Keys and values under the names of this module.
+/// Values by flattened key.
 pub type Flat = BTreeMap<String, String>;
 
-/// Every key of a text of any dialect.
+/// Flattens a file of any dialect.
 #[must_use]
 pub fn flat(document: &Document) -> Flat {
     let settings = Settings::of(document);
@@ -33,12 +33,12 @@ pub fn flat(document: &Document) -> Flat {
     all
 }
 
-/// A link's number is in the name of its section already; corosync keeps no key of it.
+/// Detects `linknumber`, which is already part of the section label and has no cmap key.
 fn is_in_name(key: &str) -> bool {
     key.ends_with("].linknumber")
 }
 
-/// What a running daemon shows in cmap, under the same names. Keys of the other trees stay as they are.
+/// Flattens a running daemon's cmap. Keys outside nodes and interfaces keep their names.
 #[must_use]
 pub fn flat_cmap(values: &BTreeMap<String, String>) -> Flat {
     let name = |place: &str| {
@@ -62,7 +62,7 @@ fn split<'k>(key: &'k str, tree: &str) -> Option<(&'k str, &'k str)> {
     key.strip_prefix(tree)?.split_once('.')
 }
 
-/// Section path and name of such a key, as [`find`](super::keys::find) takes them.
+/// Splits a flattened key into the section path and name that [`find`](super::keys::find) expects.
 #[must_use]
 pub fn section_and_name(key: &str) -> Option<(String, &str)> {
     let (place, name) = key.rsplit_once('.')?;

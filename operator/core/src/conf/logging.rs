@@ -1,14 +1,16 @@
-//! What can be set for `logging`: how much corosync tells, and whether the journal gets it.
+//! The managed `logging` options: verbosity, and whether corosync logs to the journal.
 //!
-//! Files and facilities are not managed: a path would travel in an object, and root writes there on every host.
+//! Log files and facilities are not managed. A path in a Kubernetes object would let its author
+//! choose where root writes on every host.
 
 use std::fmt;
 
 use super::document::Document;
-use super::options::{news, words};
+use super::options::{if_changed, words};
 
-/// The keys of `logging` that a reload takes at once (corosync.md 5.6). In a file `None` means that no
-/// word stands there that corosync knows, in a wish that the key is not managed.
+/// The `logging` keys that a reload applies at once (corosync.md 5.6).
+///
+/// In a file, `None` means that the key is unset or invalid. In a spec, it means unmanaged.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct LoggingOptions {
     /// `debug`: off by default.
@@ -20,9 +22,8 @@ pub struct LoggingOptions {
 }
 
 impl LoggingOptions {
-    /// Never an error: a wrong word here changes what is told and nothing that the cluster rests on, so
-    /// a file with one is not refused as a whole. `lint` names it. Of several sections corosync takes
-    /// the last value (pve.md 2.1, 2.2).
+    /// Reads the options. An invalid value only affects logging, so it is ignored here and reported
+    /// by `lint`. With several sections, the last value wins, as in corosync (pve.md 2.1, 2.2).
     pub(super) fn read(document: &Document) -> Self {
         let value = |key: &str| {
             let mut sections = document.root().sections(SECTION).rev();
@@ -35,14 +36,15 @@ impl LoggingOptions {
         }
     }
 
-    /// What of this wish a file that says `written` does not say yet. Two words for one thing are equal.
+    /// Returns the desired options that differ from `written`. Synonyms such as `yes` and `on` are
+    /// equal.
     #[must_use]
     pub fn beyond(self, written: Self) -> Self {
         let same_switch = self.to_syslog.map(Switch::is_on) == written.to_syslog.map(Switch::is_on);
         let [priority, before] =
-            [self, written].map(|options| options.syslog_priority.map(Priority::plain));
+            [self, written].map(|options| options.syslog_priority.map(Priority::canonical));
         Self {
-            debug: news(self.debug, written.debug),
+            debug: if_changed(self.debug, written.debug),
             syslog_priority: self.syslog_priority.filter(|_| priority != before),
             to_syslog: self.to_syslog.filter(|_| !same_switch),
         }
@@ -82,29 +84,29 @@ words! {
         Off = "off",
         /// Debug messages.
         On = "on",
-        /// Those of every call as well.
+        /// Debug messages and call tracing.
         Trace = "trace",
     }
 }
 
 words! {
-    /// `logging.syslog_priority`: messages of this weight and above.
+    /// `logging.syslog_priority`: the lowest severity that is logged.
     Priority {
         /// The system is unusable.
         Emerg = "emerg",
-        /// Somebody must act at once.
+        /// Immediate action is required.
         Alert = "alert",
         /// A critical condition.
         Crit = "crit",
         /// An error.
         Err = "err",
-        /// An error, by its other name.
+        /// A synonym of `err`.
         Error = "error",
         /// A warning.
         Warning = "warning",
         /// Normal but significant.
         Notice = "notice",
-        /// What is good to know.
+        /// An informational message.
         Info = "info",
         /// Everything.
         Debug = "debug",
@@ -112,8 +114,8 @@ words! {
 }
 
 impl Priority {
-    /// Under its first name.
-    const fn plain(self) -> Self {
+    /// Maps a synonym to its canonical value.
+    const fn canonical(self) -> Self {
         match self {
             Self::Error => Self::Err,
             Self::Emerg
@@ -129,7 +131,7 @@ impl Priority {
 }
 
 words! {
-    /// `logging.to_syslog`. Proxmox VE writes yes and no; corosync takes all four.
+    /// `logging.to_syslog`. Proxmox VE writes `yes` or `no`, and corosync accepts all four values.
     Switch {
         /// On.
         Yes = "yes",

@@ -1,22 +1,21 @@
-//! corosync.conf: read without loss, edited line by line, formed, and compared with what runs.
+//! Lossless parsing, editing, creation and comparison of corosync.conf.
 //!
-//! Owns the text of the file and what corosync 3 makes of it:
-//! - [`Document`]: any bytes, kept as they are, with the sections and keys that corosync's parser
-//!   sees in them;
-//! - [`Config`]: the typed view, refused in words where a guess would be needed;
-//! - [`edit`]: document in, document out, every untouched line byte-identical;
-//! - [`derive_addresses`](carried()): addresses on a new network, made of those on an old one;
-//! - [`create`]: the text of a new cluster, as Proxmox VE 9 writes it;
-//! - [`Dialect`], [`Overview`] and [`convert`](convert()): files of any dialect, also those which [`Config`]
-//!   refuses, shown and made fit for knet;
-//! - [`diff`](mod@diff): what a new text changes, and what a reload would do with it;
-//! - [`keys`]: every key there is, with what it takes and how a change of it takes effect;
-//! - [`flat`](flat()): all keys of a text or of a daemon under the same names;
-//! - [`running_values`] and [`changed_values`]: the cmap keys that prove that a text is in force.
+//! - [`Document`]: the unchanged bytes, with the sections and keys that corosync's parser finds.
+//! - [`Config`]: the typed view. It rejects anything whose meaning would have to be guessed.
+//! - [`edit`]: edits that return a new document and keep every other line byte-identical.
+//! - [`derive_addresses`](carried()): derives addresses in a new subnet from the current ones.
+//! - [`create`]: generates the file for a new cluster, as Proxmox VE 9 writes it.
+//! - [`Dialect`], [`Overview`] and [`convert`](convert()): summarise a file of any dialect and
+//!   convert it to knet, even if [`Config`] rejects it.
+//! - [`diff`](mod@diff): the changes between two files, and the effect of a reload.
+//! - [`keys`]: all known keys, their valid values, and how a change takes effect.
+//! - [`flat`](flat()): the keys of a file or of a running daemon, under common names.
+//! - [`running_values`] and [`changed_values`]: the cmap keys that show that a configuration is
+//!   active.
 //!
-//! Never reads or writes a file, never asks a clock, never repairs what it does not understand.
-//! Files that only corosync 2 runs are kept without loss but refused by [`Config::read`]; those of udp and udpu
-//! are read, and the only edit that takes them is that of the transport.
+//! This module does no I/O, reads no clock, and never repairs input that it does not understand.
+//! Files that only corosync 2 can run are parsed losslessly, but [`Config::read`] rejects them.
+//! Files for udp and udpu can be read, but the only supported edit is a change of transport.
 
 mod config;
 mod convert;

@@ -1,4 +1,4 @@
-//! What corosync 3 takes with udp and udpu, which have one link and no encryption.
+//! Checks for udp and udpu, which have one link and no encryption in corosync 3.
 
 use std::collections::BTreeSet;
 
@@ -8,26 +8,26 @@ use super::options::{Cipher, Crypto, Hash};
 use super::values::{ConfError, text};
 use crate::ids::LinkNumber;
 
-/// Whether a file is for knet, or for what nobody knows.
+/// Returns whether the transport is knet. An unknown transport counts as knet.
 pub(super) fn is_knet(totem: &SectionView<'_>) -> bool {
     !totem.value("transport").is_some_and(|value| matches!(value.bytes, b"udp" | b"udpu"))
 }
 
-/// For edits of nodes and links.
+/// Rejects any transport but knet, which edits of nodes and links require.
 pub(super) fn refuse_other_transports(totem: &SectionView<'_>) -> Result<(), ConfError> {
     match totem.value("transport") {
         Some(value) if value.bytes != b"knet" => Err(ConfError::NotUnderstood {
             line: value.line,
             what: format!("transport: {}", text(value.bytes)),
-            why: "nodes and links are only edited on knet",
+            why: "nodes and links can only be edited with knet",
         }),
         _ => Ok(()),
     }
 }
 
-/// corosync does not start on udp or udpu with what only knet has (corosync.md 11). The daemons that run may
-/// have been started before it came into the file.
-pub(super) fn refuse_what_knet_has<A>(
+/// Rejects encryption or extra links with udp and udpu, because corosync does not start with them
+/// (corosync.md 11). The running daemons may have started before the setting was added.
+pub(super) fn refuse_knet_only_settings<A>(
     config: &Config<A>,
     totem: &SectionView<'_>,
 ) -> Result<(), ConfError> {
@@ -36,9 +36,9 @@ pub(super) fn refuse_what_knet_has<A>(
     };
     let Crypto { cipher, hash } = config.crypto();
     let why = if (cipher, hash) != (Cipher::None, Hash::None) {
-        "corosync does not start with it beside `secauth: on`, `crypto_cipher` or `crypto_hash`"
+        "corosync cannot start with it and `secauth: on`, `crypto_cipher` or `crypto_hash`"
     } else if config.links() != BTreeSet::from([LinkNumber::ZERO]) {
-        "corosync does not start with it on more links than link 0"
+        "corosync cannot start with it and any link other than link 0"
     } else {
         return Ok(());
     };

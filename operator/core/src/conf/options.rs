@@ -1,14 +1,14 @@
-//! What can be set for totem as a whole and for a single link, and what corosync makes of it.
+//! The `totem` and per-link options.
 //!
-//! The same types serve a file and a wish: in a file `None` means that the key is not written and
-//! corosync's default holds (pve.md 2.5), in a wish that the key is not managed.
+//! The same types describe a file and a spec. In a file, `None` means that the key is unset and
+//! corosync's default applies (pve.md 2.5). In a spec, it means that the key is unmanaged.
 
 use std::fmt;
 
 use super::document::SectionView;
 use super::values::{ConfError, bad_value};
 
-/// What can be set for one link.
+/// The options of one link.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct LinkOptions {
     /// `knet_link_priority`; the higher number is preferred, 0 and 1 are equal (pve.md 0.4).
@@ -17,12 +17,12 @@ pub struct LinkOptions {
     pub ping_interval_millis: Option<u32>,
     /// `knet_ping_timeout` in milliseconds.
     pub ping_timeout_millis: Option<u32>,
-    /// `knet_ping_precision`: how many values the mean latency is taken over.
+    /// `knet_ping_precision`: the number of samples in the average latency.
     pub ping_precision: Option<u32>,
     /// `knet_pong_count`: pongs needed before the link counts as up.
     pub pong_count: Option<u32>,
-    /// `mcastport`: the UDP port, 5405 + link number by default. A change shows in cmap at once
-    /// but takes effect only at a start (corosync.md 5.3).
+    /// `mcastport`: the UDP port, by default 5405 plus the link number. cmap shows a change at
+    /// once, but it only takes effect after a restart (corosync.md 5.3).
     pub port: Option<u16>,
 }
 
@@ -54,53 +54,57 @@ impl LinkOptions {
         keys.into_iter().filter_map(written).collect()
     }
 
-    /// What of this wish a file that says `written` does not say yet.
+    /// Returns the desired options that differ from `written`.
     #[must_use]
     pub fn beyond(self, written: Self) -> Self {
         Self {
-            priority: news(self.priority, written.priority),
-            ping_interval_millis: news(self.ping_interval_millis, written.ping_interval_millis),
-            ping_timeout_millis: news(self.ping_timeout_millis, written.ping_timeout_millis),
-            ping_precision: news(self.ping_precision, written.ping_precision),
-            pong_count: news(self.pong_count, written.pong_count),
-            port: news(self.port, written.port),
+            priority: if_changed(self.priority, written.priority),
+            ping_interval_millis: if_changed(
+                self.ping_interval_millis,
+                written.ping_interval_millis,
+            ),
+            ping_timeout_millis: if_changed(self.ping_timeout_millis, written.ping_timeout_millis),
+            ping_precision: if_changed(self.ping_precision, written.ping_precision),
+            pong_count: if_changed(self.pong_count, written.pong_count),
+            port: if_changed(self.port, written.port),
         }
     }
 }
 
-/// A wish, where a file does not say it already.
-pub(super) fn news<T: Copy + PartialEq>(wanted: Option<T>, written: Option<T>) -> Option<T> {
-    if wanted == written { None } else { wanted }
+/// Returns the desired value, unless the file already has it.
+pub(super) fn if_changed<T: Copy + PartialEq>(desired: Option<T>, written: Option<T>) -> Option<T> {
+    if desired == written { None } else { desired }
 }
 
-/// What can be set for totem as a whole. A running cluster takes it at a reload (corosync.md 5.4, 5.5), all
-/// but three: of the link mode cmap shows another value at once, and the daemon takes it when it starts
-/// (corosync.md 5.3); those of the IP version and of the transport are refused with a line in the log
-/// (corosync.md 5.6).
+/// The cluster-wide `totem` options.
+///
+/// A reload applies most of them (corosync.md 5.4, 5.5). The link mode needs a restart, although
+/// cmap shows the new value at once (corosync.md 5.3). A reload ignores and logs a change of the IP
+/// version or transport (corosync.md 5.6).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct TotemOptions {
     /// `token` in milliseconds: corosync's default is 3000 since 3.1.0.
     pub token_millis: Option<u32>,
     /// `token_coefficient` in milliseconds per node beyond the second: 650 by default.
     pub token_coefficient_millis: Option<u32>,
-    /// `consensus` in milliseconds: 1.2 times the token timeout in force by default.
+    /// `consensus` in milliseconds: by default 1.2 times the effective token timeout.
     pub consensus_millis: Option<u32>,
     /// `ip_version`, the order of address families when a host name is resolved: ipv6-4 by default.
     pub ip_version: Option<IpVersion>,
     /// `link_mode`: passive by default.
     pub link_mode: Option<LinkMode>,
-    /// `knet_mtu` in bytes: 0, the default, measures the path. (`netmtu` is another key, which no
-    /// reload changes.)
+    /// `knet_mtu` in bytes. The default, 0, enables path MTU discovery. This is not `netmtu`, which
+    /// a reload cannot change.
     pub mtu_bytes: Option<u32>,
     /// `crypto_cipher`: none by default, aes256 with `secauth: on`.
     pub cipher: Option<Cipher>,
     /// `crypto_hash`: none by default, sha256 with `secauth: on`.
     pub hash: Option<Hash>,
-    /// `knet_compression_model`: no such key, no compression.
+    /// `knet_compression_model`: no compression if unset.
     pub compression: Option<Compression>,
     /// `knet_compression_threshold` in bytes: 100 by default.
     pub compression_threshold_bytes: Option<u32>,
-    /// `knet_compression_level`, as the method counts it.
+    /// `knet_compression_level`, on the scale of the compression model.
     pub compression_level: Option<i32>,
     /// `transport`: knet by default.
     pub transport: Option<Transport>,
@@ -123,38 +127,44 @@ impl TotemOptions {
             hash: word(totem, "crypto_hash", &Hash::ALL)?,
             compression: word(totem, "knet_compression_model", Compression::WORDS)?,
             compression_threshold_bytes: totem.number("knet_compression_threshold")?,
-            compression_level: totem.parsed("knet_compression_level", "a plain number", level)?,
+            compression_level: totem.parsed("a decimal integer", "a plain number", level)?,
             transport: Transport::read(totem)?,
         })
     }
 
-    /// What of this wish a file that says `written` does not say yet.
+    /// Returns the desired options that differ from `written`.
     #[must_use]
     pub fn beyond(self, written: Self) -> Self {
         let (own, old) = (self, written);
         Self {
-            token_millis: news(own.token_millis, old.token_millis),
-            token_coefficient_millis: news(
+            token_millis: if_changed(own.token_millis, old.token_millis),
+            token_coefficient_millis: if_changed(
                 own.token_coefficient_millis,
                 old.token_coefficient_millis,
             ),
-            consensus_millis: news(own.consensus_millis, old.consensus_millis),
-            ip_version: news(own.ip_version, Some(old.ip_version.unwrap_or(IpVersion::Ipv6Then4))),
-            link_mode: news(own.link_mode, Some(old.link_mode.unwrap_or(LinkMode::Passive))),
-            mtu_bytes: news(own.mtu_bytes, old.mtu_bytes),
-            cipher: news(own.cipher, old.cipher),
-            hash: news(own.hash, old.hash),
-            compression: news(own.compression, Some(old.compression.unwrap_or(Compression::None))),
-            compression_threshold_bytes: news(
+            consensus_millis: if_changed(own.consensus_millis, old.consensus_millis),
+            ip_version: if_changed(
+                own.ip_version,
+                Some(old.ip_version.unwrap_or(IpVersion::Ipv6Then4)),
+            ),
+            link_mode: if_changed(own.link_mode, Some(old.link_mode.unwrap_or(LinkMode::Passive))),
+            mtu_bytes: if_changed(own.mtu_bytes, old.mtu_bytes),
+            cipher: if_changed(own.cipher, old.cipher),
+            hash: if_changed(own.hash, old.hash),
+            compression: if_changed(
+                own.compression,
+                Some(old.compression.unwrap_or(Compression::None)),
+            ),
+            compression_threshold_bytes: if_changed(
                 own.compression_threshold_bytes,
                 old.compression_threshold_bytes,
             ),
-            compression_level: news(own.compression_level, old.compression_level),
-            transport: news(own.transport, Some(old.transport.unwrap_or(Transport::Knet))),
+            compression_level: if_changed(own.compression_level, old.compression_level),
+            transport: if_changed(own.transport, Some(old.transport.unwrap_or(Transport::Knet))),
         }
     }
 
-    /// The keys to write, in Proxmox VE's order (bytewise). Without a value: the key to take out.
+    /// The keys to write, in Proxmox VE's order (bytewise). A `None` value removes the key.
     pub(crate) fn pairs(&self) -> Vec<(&'static str, Option<String>)> {
         let Self { token_millis, token_coefficient_millis, consensus_millis, mtu_bytes, .. } = self;
         let Self { ip_version, link_mode, cipher, hash, transport, .. } = self;
@@ -199,7 +209,7 @@ impl Transport {
         word(totem, "transport", &Self::ALL)
     }
 
-    /// Only knet has several links, encryption, and a table of which links are connected.
+    /// Whether this is knet, the only transport with multiple links, encryption and link status.
     #[must_use]
     pub const fn is_knet(self) -> bool {
         matches!(self, Self::Knet)
@@ -207,7 +217,7 @@ impl Transport {
 }
 
 impl Compression {
-    /// What corosync takes in a file.
+    /// The values that corosync accepts in a file, which exclude `none`.
     const WORDS: &[Self] = Self::ALL.split_at(1).1;
 }
 
@@ -221,8 +231,8 @@ pub struct Crypto {
 }
 
 impl Crypto {
-    /// What these keys are to corosync: `secauth: on` stands for aes256 and sha256, and each of the
-    /// other keys overrides it (pve.md 2.5, corosync.md 5.5).
+    /// Computes the effective settings. `secauth: on` selects aes256 and sha256, and the explicit
+    /// keys override it (pve.md 2.5, corosync.md 5.5).
     pub(super) fn in_force(secauth: bool, totem: &TotemOptions) -> Self {
         let (cipher, hash) =
             if secauth { (Cipher::Aes256, Hash::Sha256) } else { (Cipher::None, Hash::None) };
@@ -230,7 +240,7 @@ impl Crypto {
     }
 }
 
-/// Reads one of a few words.
+/// Reads a key whose value must be one of `all`.
 fn word<T: Copy + fmt::Display>(
     totem: &SectionView<'_>,
     key: &str,
@@ -247,7 +257,9 @@ fn word<T: Copy + fmt::Display>(
 }
 
 macro_rules! words {
-    ($(#[$doc:meta])* $name:ident { $($(#[$variant_doc:meta])* $variant:ident = $word:literal,)* }) => {
+    ($(#[$doc:meta])* $name:ident {
+        $($(#[$variant_doc:meta])* $variant:ident = $word:literal,)*
+    }) => {
         $(#[$doc])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum $name {
@@ -259,7 +271,7 @@ macro_rules! words {
         }
 
         impl fmt::Display for $name {
-            /// The word in corosync.conf.
+            /// Writes the value as spelled in corosync.conf.
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(match self { $(Self::$variant => $word,)* })
             }
@@ -272,7 +284,7 @@ pub(super) use words;
 words! {
     /// `totem.crypto_cipher`.
     Cipher {
-        /// In the clear.
+        /// Unencrypted.
         None = "none",
         /// AES with 128 bits.
         Aes128 = "aes128",
@@ -320,9 +332,9 @@ words! {
     Transport {
         /// kronosnet.
         Knet = "knet",
-        /// Unicast, one link, in the clear.
+        /// Unicast, one link, unencrypted.
         Udpu = "udpu",
-        /// Multicast, one link, in the clear.
+        /// Multicast, one link, unencrypted.
         Udp = "udp",
     }
 }
@@ -330,11 +342,11 @@ words! {
 words! {
     /// `totem.link_mode`: how knet shares the traffic among connected links.
     LinkMode {
-        /// The link of the highest priority carries all.
+        /// All traffic uses the link with the highest priority.
         Passive = "passive",
-        /// Every link carries all.
+        /// All traffic is sent on every link.
         Active = "active",
-        /// The links of the highest priority take turns.
+        /// Traffic alternates between the links with the highest priority.
         RoundRobin = "rr",
     }
 }
@@ -342,7 +354,7 @@ words! {
 words! {
     /// `totem.knet_compression_model`.
     Compression {
-        /// Uncompressed: a file without the key. corosync 3.1.7 refuses a file with this word in it.
+        /// Uncompressed, written by omitting the key. corosync 3.1.7 rejects an explicit `none`.
         None = "none",
         /// zlib.
         Zlib = "zlib",

@@ -1,7 +1,6 @@
-//! A file as people look at it: nodes, links, timers, votes, with the defaults that hold where it
-//! says nothing. For any file, of any dialect.
+//! A summary of a file of any dialect: nodes, links, timers and votes, with defaults filled in.
 //!
-//! Owns the selection and the effective values; how they are laid out is the caller's business.
+//! This module selects and computes the values. The caller formats them.
 
 use std::collections::BTreeMap;
 
@@ -16,29 +15,29 @@ use super::keys::{Key, Kind, Standing, find, sections};
 use super::settings::{Keys, NodeSettings, Settings, read_number};
 use crate::ids::LinkNumber;
 
-/// What a corosync.conf makes of a cluster.
+/// The cluster settings that a corosync.conf results in.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Overview {
-    /// The dialect in which it is read: that of corosync 2 only if corosync 3 refuses the file.
+    /// The dialect in which the file is read. This is corosync 2 only if corosync 3 rejects it.
     pub dialect: Dialect,
     /// `totem.cluster_name`.
     pub cluster_name: Option<String>,
-    /// `totem.config_version` as corosync reads it; 0 where it is missing.
+    /// `totem.config_version` as corosync reads it, or 0 if it is missing.
     pub config_version: Valued<u64>,
-    /// What holds for all links.
+    /// The settings that apply to all links.
     pub totem: TotemView,
-    /// The links that nodes have addresses on or that the file speaks of, in their order.
+    /// The links that have node addresses or an interface section, ordered by number.
     pub links: Vec<LinkView>,
     /// The nodes, in file order.
     pub nodes: Vec<NodeView>,
-    /// Votes and what they are counted by.
+    /// The votes and quorum options.
     pub quorum: QuorumView,
-    /// The `logging` section; what single subsystems differ in is in `rest`.
+    /// The `logging` section. Per-subsystem overrides are in `rest`.
     pub logging: Vec<Row>,
-    /// Everything else that the file says, known to corosync or not.
+    /// All other keys in the file, including unknown ones.
     pub rest: Vec<Row>,
-    /// Lines whose value is no number, though their key takes one. Defaults are shown for them.
+    /// Numeric keys with an unparsable value. The other fields show their defaults.
     pub unreadable: Vec<Row>,
 }
 
@@ -46,17 +45,17 @@ pub struct Overview {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Row {
-    /// The names of its sections and its own, with dots.
+    /// The key's dotted path.
     pub key: String,
     /// The value.
     pub value: String,
-    /// The line, counted from 1; `None`: the file does not write it and this is the default.
+    /// The line, counted from 1. `None` if the key is unset and the value is its default.
     pub line: Option<usize>,
-    /// Whether somebody reads such a key.
+    /// Whether corosync or a related daemon uses the key.
     pub is_known: bool,
 }
 
-/// What holds for all links.
+/// The settings that apply to all links.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TotemView {
@@ -66,9 +65,9 @@ pub struct TotemView {
     pub ip_version: Valued<String>,
     /// `link_mode` of knet.
     pub link_mode: Option<Valued<String>>,
-    /// What the traffic is protected with.
+    /// The effective cipher and hash.
     pub crypto: Encryption,
-    /// The times that a failure is noticed by.
+    /// The failure detection timeouts.
     #[serde(flatten)]
     pub timers: Timers,
 }
@@ -83,21 +82,21 @@ pub struct LinkView {
     pub nodes: usize,
     /// Whether the file has an interface section for it.
     pub has_interface: bool,
-    /// The UDP port: by default 5405 and the link's number with knet, 5405 without.
+    /// The UDP port. Defaults to 5405, plus the link number with knet.
     pub port: Valued<u64>,
-    /// What knet does with it; `None` without knet.
+    /// The knet settings, or `None` with another transport.
     pub knet: Option<KnetView>,
 }
 
-/// What knet does with one link.
+/// The knet settings of one link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct KnetView {
     /// `knet_link_priority`: the higher is preferred (pve.md 0.4).
     pub priority: Valued<u64>,
-    /// `knet_ping_interval` in milliseconds; by default made of the token.
+    /// `knet_ping_interval` in milliseconds, by default derived from the token timeout.
     pub ping_interval_millis: Valued<u64>,
-    /// `knet_ping_timeout` in milliseconds; by default made of the token.
+    /// `knet_ping_timeout` in milliseconds, by default derived from the token timeout.
     pub ping_timeout_millis: Valued<u64>,
     /// `knet_pong_count`.
     pub pong_count: Valued<u64>,
@@ -121,26 +120,25 @@ pub struct NodeView {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct QuorumView {
-    /// `provider`; without one nothing is counted.
+    /// `provider`. Without one there is no quorum service.
     pub provider: Option<String>,
     /// The votes.
     #[serde(flatten)]
     pub votes: Votes,
     /// `two_node`.
     pub two_node: bool,
-    /// `wait_for_all`: by default that of `two_node`.
+    /// `wait_for_all`, which defaults to the value of `two_node`.
     pub wait_for_all: Valued<bool>,
     /// `last_man_standing`.
     pub last_man_standing: bool,
     /// `auto_tie_breaker`.
     pub auto_tie_breaker: bool,
-    /// The `device` section with what is inside, defaults included. Empty without a device.
+    /// The keys of the `device` section, including defaults. Empty without a QDevice.
     pub device: Vec<Row>,
 }
 
 impl Overview {
-    /// Looks at a document. Lines that corosync would stop at ([`Document::problems`]) are passed
-    /// over.
+    /// Summarises a document, skipping lines with syntax errors ([`Document::problems`]).
     #[must_use]
     pub fn of(document: &Document) -> Self {
         let settings = Settings::at_runtime(document);
@@ -161,7 +159,7 @@ impl Overview {
 }
 
 fn totem(settings: &Settings, timers: Timers) -> TotemView {
-    let word = |key: &str, default: &str| {
+    let or_default = |key: &str, default: &str| {
         Valued::new(settings.totem(key).map(ToOwned::to_owned), default.to_owned())
     };
     let (transport, ip_version) = match settings.dialect {
@@ -170,9 +168,9 @@ fn totem(settings: &Settings, timers: Timers) -> TotemView {
         Dialect::Knet | Dialect::Udpu => ("knet", "ipv6-4"),
     };
     TotemView {
-        transport: word("transport", transport),
-        ip_version: word("ip_version", ip_version),
-        link_mode: (settings.dialect == Dialect::Knet).then(|| word("link_mode", "passive")),
+        transport: or_default("transport", transport),
+        ip_version: or_default("ip_version", ip_version),
+        link_mode: (settings.dialect == Dialect::Knet).then(|| or_default("link_mode", "passive")),
         crypto: Encryption::of(settings),
         timers,
     }
@@ -201,7 +199,7 @@ fn links(settings: &Settings, timers: &Timers) -> Vec<LinkView> {
     numbers.into_iter().map(link).collect()
 }
 
-/// pve.md 2.5: the pings are made of the token unless both are written.
+/// The ping timers are derived from the token timeout unless both are set (pve.md 2.5).
 fn knet(value: &impl Fn(&str) -> Option<u64>, token_millis: u64) -> KnetView {
     let not_zero = |key: &str| value(key).filter(|number| *number > 0);
     let pong_count = Valued::new(not_zero("knet_pong_count"), u64::from(PONG_COUNT));
@@ -242,7 +240,7 @@ fn quorum(settings: &Settings) -> QuorumView {
     }
 }
 
-/// The known keys of a section with their values or defaults; an old name only where it is written.
+/// Lists a section's known keys with their values or defaults. Former names appear only if set.
 fn rows(settings: &Settings, section: &str) -> Vec<Row> {
     let known = sections().filter(|known| known.path == section).flat_map(|known| known.keys);
     let row = |key: &Key| {
@@ -251,14 +249,14 @@ fn rows(settings: &Settings, section: &str) -> Vec<Row> {
         let key = format!("{section}.{}", key.name);
         Row { key, value, line: written.map(|written| written.line), is_known: true }
     };
-    let is_told = |key: &&Key| {
+    let is_listed = |key: &&Key| {
         let is_old = key.standing == Standing::OldName;
         !key.name.ends_with('*') && (!is_old || settings.written(section, key.name).is_some())
     };
-    known.filter(is_told).map(row).collect()
+    known.filter(is_listed).map(row).collect()
 }
 
-/// What has its own place in the overview.
+/// Returns whether the key has a dedicated field in the overview.
 fn is_shown(section: &str, key: &str) -> bool {
     const TOTEM: [&str; 11] = [
         "version",
@@ -295,7 +293,7 @@ fn is_shown(section: &str, key: &str) -> bool {
         "quorum" => QUORUM.contains(&key),
         "totem.interface" => INTERFACE.contains(&key),
         "nodelist.node" => find(section, key).is_some(),
-        // A command of the heuristics is one of many names, so it is not among the rows.
+        // Heuristics commands (`exec_*`) have arbitrary names, so `rows` does not list them.
         "quorum.device" | "quorum.device.net" | "quorum.device.heuristics" | "logging" => {
             find(section, key).is_some_and(|known| !known.name.ends_with('*'))
         }
@@ -320,7 +318,7 @@ fn unreadable(settings: &Settings) -> Vec<Row> {
     all_rows(settings).filter(is_bad).map(|(.., row)| row).collect()
 }
 
-/// Every key of the file, with its section and name as the inventory knows them.
+/// Lists every key in the file, with its section path and name as used in the key catalogue.
 fn all_rows(settings: &Settings) -> impl Iterator<Item = (&str, &str, Row)> {
     let nodes = settings
         .nodes

@@ -1,7 +1,7 @@
-//! Splices for a document: what an edit replaces, inserts and takes out.
+//! Collects the replacements, insertions and removals of an edit.
 //!
-//! Owns the style of new lines: indentation and line end are those of the neighbours. All that it puts
-//! in or takes out are whole lines, so that the others need no second look.
+//! New lines copy the indentation and line ending of their neighbours. Every splice covers whole
+//! lines, so the other lines need not be parsed again.
 
 use std::borrow::Cow;
 
@@ -23,32 +23,32 @@ impl<'d> Patch<'d> {
         Self { document, splices: Splices::default() }
     }
 
-    /// Puts a value in the place of a key's value; spacing around it stays.
+    /// Replaces a key's value and keeps the spacing around it.
     pub(super) fn replace_value(&mut self, key: &Mark, value: &str) {
         let (bytes, line, old) = (self.document.as_bytes(), key.span(), key.value());
-        // PVE needs a space behind the colon; a key without value may have none to keep.
+        // Proxmox VE needs a space after the colon, which a key without a value may lack.
         let space = if old.is_empty() { " " } else { "" };
         let (before, after) = (&bytes[line.start..old.start], &bytes[old.end..line.end]);
         self.splices.replace(line, &[before, space.as_bytes(), value.as_bytes(), after]);
     }
 
-    /// Takes a line out.
+    /// Removes a line.
     pub(super) fn remove(&mut self, line: &Mark) {
         self.splices.remove(line.span());
     }
 
-    /// Takes a section out, with everything inside.
+    /// Removes a section and its contents.
     pub(super) fn remove_section(&mut self, view: &SectionView<'_>) {
         self.splices.remove(view.open().span().start..view.close().span().end);
     }
 
-    /// Adds keys behind a key of the section, in the style of that key's line.
+    /// Adds keys after `key`, in the style of its line.
     pub(super) fn insert_behind<S: AsRef<str>>(&mut self, key: &Mark, pairs: &[(&str, S)]) {
         let style = Style::of_line(&self.document.as_bytes()[key.span()]);
         self.insert_pairs(key.span().end, &style, pairs);
     }
 
-    /// Adds keys behind the last key of a section, or at its beginning when it has none.
+    /// Adds keys after the last key of a section, or at its start if it has none.
     pub(super) fn insert_keys<S: AsRef<str>>(
         &mut self,
         view: &SectionView<'_>,
@@ -60,8 +60,8 @@ impl<'d> Patch<'d> {
         self.insert_pairs(view.open().span().end, &Style::inside(view), pairs);
     }
 
-    /// Adds sections of one name at the end of a section: behind the last one of that name and in
-    /// its style, or before the closing line.
+    /// Adds child sections after the last child with the same name and in its style. If there is
+    /// none, adds them before the parent's closing line.
     pub(super) fn append_sections<S: AsRef<str>>(
         &mut self,
         parent: &SectionView<'d>,
@@ -89,7 +89,7 @@ impl<'d> Patch<'d> {
         self.insert_lines(at, style, pairs);
     }
 
-    /// Ends the line before: the last one of a file may lack its end.
+    /// Terminates the previous line, because the last line of a file may lack a newline.
     fn begin_line(&mut self, at: usize) {
         let bytes = self.document.as_bytes();
         if at > 0 && bytes[at - 1] != b'\n' {
@@ -110,32 +110,32 @@ impl<'d> Patch<'d> {
         self.splices.insert(at, &parts);
     }
 
-    /// The document with all changes made: the same as parsing its bytes, for a fraction of the time,
-    /// because lines that stay are not looked at again. No two changes are of the same line.
+    /// Returns the patched document. This equals parsing the new bytes, but is much faster because
+    /// unchanged lines are not parsed again. No two changes may affect the same line.
     pub(super) fn apply(self) -> Document {
         let Self { document, splices } = self;
         let Spliced { bytes, changes } = splices.apply(document.as_bytes());
-        // Without the file itself, which is the first and the last.
+        // Skip the first and last marks, which represent the root.
         let (old, end) = (document.marks(), document.marks().len() - 1);
         let mut reader = Reader::new(&bytes, old.len() + changes.len());
         let (mut at, mut moved) = (1, Moved { from: Place::FIRST, to: Place::FIRST });
-        for (gone, come) in changes {
+        for (removed, inserted) in changes {
             let up_to = |place: usize, at: usize| {
                 at + old[at..end].partition_point(|mark| mark.place().start < place)
             };
-            let kept = at..up_to(gone.start, at);
-            at = up_to(gone.end, kept.end);
+            let kept = at..up_to(removed.start, at);
+            at = up_to(removed.end, kept.end);
             let known = old[kept.clone()].last().map_or(moved.from, Mark::next);
             reader.keep(old, kept, moved);
 
-            let from = known.behind(&document.as_bytes()[known.start..gone.start]);
+            let from = known.behind(&document.as_bytes()[known.start..removed.start]);
             let mut to = moved.place(from);
-            // What comes is one line, or nothing.
-            if !come.is_empty() {
-                reader.take(to, come.len(), true);
-                to = to.next(come.len());
+            // Each change inserts at most one line.
+            if !inserted.is_empty() {
+                reader.take(to, inserted.len(), true);
+                to = to.next(inserted.len());
             }
-            moved = Moved { from: from.behind(&document.as_bytes()[gone]), to };
+            moved = Moved { from: from.behind(&document.as_bytes()[removed]), to };
         }
         reader.keep(old, at..end, moved);
         let read = reader.finish(moved.place(document.end()));
@@ -143,7 +143,7 @@ impl<'d> Patch<'d> {
     }
 }
 
-/// How a new line looks.
+/// The indentation and line ending of a new line.
 #[derive(Debug, Clone)]
 struct Style<'d> {
     indentation: Cow<'d, [u8]>,
@@ -174,8 +174,8 @@ impl<'d> Style<'d> {
     }
 }
 
-/// One step of indentation: that of the first key in a top-level section, else two spaces, as
-/// Proxmox VE writes.
+/// Returns one level of indentation, taken from the first key in a top-level section. Defaults to
+/// two spaces, as Proxmox VE writes.
 fn unit(document: &Document) -> &[u8] {
     let bytes = document.as_bytes();
     let first = document.root().all_sections().find_map(|view| view.places().next());

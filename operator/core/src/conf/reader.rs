@@ -1,7 +1,7 @@
-//! Reads the lines of a text into marks: where keys stand, and where sections begin and end.
+//! Parses a file into marks, which locate its keys and the start and end of its sections.
 //!
-//! Owns what a line means among the lines around it; the line by itself is [`scan`]'s. Never fails: what
-//! corosync would stop at becomes a [`Problem`], and the text is read to its end.
+//! This module handles nesting, and [`scan`] handles single lines. Parsing never fails: a syntax
+//! error is recorded as a [`Problem`], and parsing continues.
 
 use std::ops::Range;
 
@@ -12,63 +12,62 @@ use crate::text::lines;
 const SHORTEST_PATH: usize = 3;
 const LONGEST_PATH: usize = 254;
 
-/// Where a line stands.
+/// The position of a line.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Place {
-    /// Its first byte.
+    /// The offset of its first byte.
     pub(super) start: usize,
     /// Its number, from 1.
     pub(super) line: usize,
 }
 
 impl Place {
-    /// The first line of a text.
+    /// The first line of a file.
     pub(super) const FIRST: Self = Self { start: 0, line: 1 };
 
-    /// The line behind this one, which has so many bytes.
+    /// Returns the position of the next line, given this line's length in bytes.
     pub(super) fn next(self, length: usize) -> Self {
         Self { start: self.start + length, line: self.line + 1 }
     }
 
-    /// The line behind these, of which this is the first.
+    /// Returns the position after `text`, which starts at this line.
     pub(super) fn behind(self, text: &[u8]) -> Self {
         lines(text).fold(self, |place, line| place.next(line.len()))
     }
 }
 
-/// Where a text goes on that another one has as well.
+/// The offset between the old and new position of an unchanged run of lines.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Moved {
-    /// The line there.
+    /// The run's first line in the old file.
     pub(super) from: Place,
-    /// The line here.
+    /// The same line in the new file.
     pub(super) to: Place,
 }
 
 impl Moved {
-    /// The place here of a line there.
-    pub(super) fn place(self, there: Place) -> Place {
+    /// Maps a position in the old file to the new file.
+    pub(super) fn place(self, old: Place) -> Place {
         let Self { from, to } = self;
-        Place { start: there.start - from.start + to.start, line: there.line - from.line + to.line }
+        Place { start: old.start - from.start + to.start, line: old.line - from.line + to.line }
     }
 }
 
 /// A line that holds a key, or that opens or closes a section.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Mark {
-    /// The root is opened in line 0, before the first one, and closed behind the last one.
+    /// The root opens at line 0 and closes after the last line.
     place: Place,
     length: u16,
-    /// Counted from the start of the line, as the value is.
+    /// Relative to the start of the line, as is `value`.
     name: Range<u16>,
     value: Range<u16>,
-    /// The place of its partner among the marks: for the line that opens a section the one that closes
-    /// it, and the other way round; a key is its own.
+    /// The index of the matching opening or closing mark. A key's mark points to itself.
     partner: usize,
 }
 
 impl Mark {
-    /// The line behind it.
+    /// Returns the position of the next line.
     pub(super) fn next(&self) -> Place {
         self.place.next(usize::from(self.length))
     }
@@ -83,7 +82,8 @@ impl Mark {
         self.within(&self.name)
     }
 
-    /// Whether this is its name, in the text that it marks. Most names differ in length already.
+    /// Returns whether the mark has this name in `text`. Comparing lengths first rejects most
+    /// names.
     pub(super) fn is_named(&self, name: &[u8], text: &[u8]) -> bool {
         self.name.len() == name.len() && &text[self.name()] == name
     }
@@ -97,7 +97,7 @@ impl Mark {
         self.place
     }
 
-    /// Where its partner is among the marks.
+    /// Returns the index of the matching mark.
     pub(super) fn partner(&self) -> usize {
         self.partner
     }
@@ -108,15 +108,15 @@ impl Mark {
     }
 }
 
-/// A place in a line that corosync takes.
+/// Narrows an offset within a line that corosync accepts.
 fn in_line(at: usize) -> u16 {
-    u16::try_from(at).expect("the lines that corosync takes have at most 511 bytes")
+    u16::try_from(at).expect("corosync only accepts lines of at most 511 bytes")
 }
 
-/// An open section with what its cmap name means for the keys inside.
+/// An open section, with the length and validity of its cmap prefix.
 #[derive(Debug, Clone, Copy)]
 struct Open {
-    /// Its place among the marks.
+    /// The index of its opening mark.
     at: usize,
     path_length: usize,
     storable: bool,
@@ -125,50 +125,50 @@ struct Open {
 impl Open {
     const ROOT: Self = Self { at: 0, path_length: 0, storable: true };
 
-    /// A section inside.
+    /// Returns the state for a child section.
     fn inner(self, at: usize, name: &[u8]) -> Self {
         let storable = self.storable && is_storable(name);
         Self { at, path_length: self.path_length(name.len()), storable }
     }
 
-    /// The length of the cmap name of something inside with a name of so many bytes.
+    /// Returns the length of a child's cmap path, given the length of its name.
     fn path_length(self, name: usize) -> usize {
         if self.at == Self::ROOT.at { name } else { self.path_length + 1 + name }
     }
 
-    /// Whether corosync cannot store so long a name. It adds 1 for the dot at the top as well.
+    /// Returns whether a cmap path is too long. corosync counts a dot even at the top level.
     fn is_too_long(self, length: usize) -> bool {
         length + usize::from(self.at == Self::ROOT.at) > LONGEST_PATH
     }
 }
 
-/// What stands in a text.
+/// The result of parsing a file.
 #[derive(Debug)]
 pub(super) struct Read {
-    /// The file itself is the first mark and the last.
+    /// The first and last marks represent the root.
     pub(super) marks: Vec<Mark>,
     pub(super) problems: Vec<Problem>,
 }
 
-/// Takes the lines one by one, from the first to the last.
+/// Consumes the lines of a file in order.
 #[derive(Debug)]
 pub(super) struct Reader<'a> {
     bytes: &'a [u8],
     read: Read,
     current: Open,
-    /// Those around the current one, outermost first.
-    around: Vec<Open>,
+    /// The enclosing sections, outermost first.
+    enclosing: Vec<Open>,
 }
 
 impl<'a> Reader<'a> {
-    /// Begins with a text that will have about so many marks.
+    /// Creates a reader with capacity for about `marks` marks.
     pub(super) fn new(bytes: &'a [u8], marks: usize) -> Self {
         let mut read = Read { marks: Vec::with_capacity(marks + 2), problems: Vec::new() };
         read.marks.push(Mark::default());
-        Self { bytes, read, current: Open::ROOT, around: Vec::new() }
+        Self { bytes, read, current: Open::ROOT, enclosing: Vec::new() }
     }
 
-    /// Takes the next line, of so many bytes; `rare` as [`scan`] has it.
+    /// Parses the next line, of `length` bytes. See [`scan`] for `rare`.
     pub(super) fn take(&mut self, place: Place, length: usize, rare: bool) {
         let partner = self.read.marks.len();
         let mark = |name: Range<usize>, value: Range<usize>| Mark {
@@ -189,18 +189,18 @@ impl<'a> Reader<'a> {
         self.note(place.line, problem);
     }
 
-    /// Takes those of another text's marks, without a look into their lines, which are the next ones here.
-    pub(super) fn keep(&mut self, all: &[Mark], those: Range<usize>, moved: Moved) {
+    /// Copies the marks of the next, unchanged lines from the old document without parsing them.
+    pub(super) fn keep(&mut self, all: &[Mark], kept: Range<usize>, moved: Moved) {
         let first = self.read.marks.len();
-        for mark in &all[those.clone()] {
+        for mark in &all[kept.clone()] {
             let place = moved.place(mark.place);
-            // Two partners among them stay as far from each other as they are.
-            if those.contains(&mark.partner) {
-                let partner = mark.partner - those.start + first;
+            // If both marks of a pair are copied, their distance is unchanged.
+            if kept.contains(&mark.partner) {
+                let partner = mark.partner - kept.start + first;
                 self.read.marks.push(Mark { place, partner, ..mark.clone() });
                 continue;
             }
-            let is_closing = mark.partner < those.start;
+            let is_closing = mark.partner < kept.start;
             let mark = Mark { place, ..mark.clone() };
             let problem = if is_closing { self.close(mark) } else { self.open(mark) };
             self.note(place.line, problem);
@@ -214,13 +214,13 @@ impl<'a> Reader<'a> {
     fn open(&mut self, mark: Mark) -> Option<ProblemKind> {
         let inner = self.current.inner(self.read.marks.len(), &self.bytes[mark.name()]);
         let too_long = self.current.is_too_long(inner.path_length);
-        self.around.push(std::mem::replace(&mut self.current, inner));
+        self.enclosing.push(std::mem::replace(&mut self.current, inner));
         self.read.marks.push(mark);
         too_long.then_some(ProblemKind::PathTooLong)
     }
 
     fn close(&mut self, mark: Mark) -> Option<ProblemKind> {
-        let Some(outer) = self.around.pop() else {
+        let Some(outer) = self.enclosing.pop() else {
             return Some(ProblemKind::UnexpectedClosing);
         };
         self.end(mark);
@@ -228,7 +228,7 @@ impl<'a> Reader<'a> {
         None
     }
 
-    /// The end of the current section.
+    /// Closes the current section.
     fn end(&mut self, mark: Mark) {
         let partner = self.current.at;
         self.read.marks[partner].partner = self.read.marks.len();
@@ -242,10 +242,10 @@ impl<'a> Reader<'a> {
         (!fits || !storable || !self.current.storable).then_some(ProblemKind::BadKey)
     }
 
-    /// Ends the text, behind the last line.
+    /// Finishes parsing. `end` is the position after the last line.
     pub(super) fn finish(mut self, end: Place) -> Read {
         let mark = Mark { place: end, ..Mark::default() };
-        while let Some(outer) = self.around.pop() {
+        while let Some(outer) = self.enclosing.pop() {
             let opened_at = self.read.marks[self.current.at].place.line;
             self.note(end.line - 1, Some(ProblemKind::MissingClosing { opened_at }));
             self.end(mark.clone());

@@ -1,8 +1,8 @@
-//! What a running corosync shows in cmap when a text is in force.
+//! Predicts the cmap values of a corosync that runs a given configuration.
 //!
-//! Owns the key names and the form of the values; reading cmap is the agent's business. An equal
-//! `config_version` alone proves nothing: it is recorded even when other keys of the same file
-//! were refused (corosync.md 4).
+//! This module defines the key names and value formats, and the agent reads cmap. A matching
+//! `config_version` alone proves nothing, because corosync records it even if it rejects other keys
+//! in the same file (corosync.md 4).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,34 +13,33 @@ use super::create::address_key;
 use super::options::{Compression, LinkOptions, TotemOptions};
 use crate::ids::LinkNumber;
 
-/// The cmap keys that two texts differ in.
+/// The cmap keys that differ between two configurations.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ChangedValues {
     /// Keys that must have these values.
     pub set: BTreeMap<String, String>,
-    /// Keys that must not be there any more.
+    /// Keys that must no longer exist.
     pub gone: BTreeSet<String>,
 }
 
-/// The cmap keys that the operator's stages change, with the values that the daemon shows when
-/// this text is in force, numbers in decimal. Keys that the file does not write are not in cmap
-/// and not here.
+/// Returns the cmap keys that the operator's stages change, with their values under this
+/// configuration. Numbers are decimal. Keys that the file does not set are absent, as in cmap.
 #[must_use]
 pub fn running_values(config: &Config) -> Vec<(String, String)> {
     let nodes = config.nodes.iter().enumerate().flat_map(|(at, node)| {
         let values = node_values(Some(node)).into_iter();
         values.filter_map(move |(name, value)| Some((Key::of_node(at, name), value?.into())))
     });
-    nodes.chain(other_values(config)).map(in_words).collect()
+    nodes.chain(other_values(config)).map(format_entry).collect()
 }
 
-/// A key of cmap. It is put into words only where that is asked for: a large cluster has hundreds, of which few change.
+/// A cmap key, formatted only on demand. A large cluster has hundreds of keys, and few change.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Key {
-    /// The place of a node in the list, or the number of a link.
+    /// The node's index in the nodelist, or the link number.
     at: Option<usize>,
     name: &'static str,
-    /// What stands before these two, with its dot.
+    /// The prefix before `at` and `name`, including its trailing dot.
     tree: &'static str,
 }
 
@@ -67,7 +66,7 @@ impl From<Key> for String {
     }
 }
 
-fn in_words((key, value): (Key, String)) -> (String, String) {
+fn format_entry((key, value): (Key, String)) -> (String, String) {
     (key.into(), value)
 }
 
@@ -86,7 +85,7 @@ impl From<Value<'_>> for String {
     }
 }
 
-/// Every key that a node can have, always in the same order, with the values of this one.
+/// Returns every possible node key in a fixed order, with this node's values.
 fn node_values(node: Option<&Node>) -> [(&'static str, Option<Value<'_>>); 11] {
     let mut values = [("name", node.map(|node| Value::Text(node.name.as_str()))); 11];
     let [_name, id, votes, addresses @ ..] = &mut values;
@@ -99,7 +98,7 @@ fn node_values(node: Option<&Node>) -> [(&'static str, Option<Value<'_>>); 11] {
     values
 }
 
-/// All but the nodes.
+/// Returns all values outside the nodelist.
 fn other_values(config: &Config) -> Vec<(Key, String)> {
     let below = |tree| move |(name, value)| (Key::of(tree, name), value);
     let mut values = vec![(Key::of("totem.", "config_version"), config.version.0.to_string())];
@@ -119,9 +118,11 @@ fn other_values(config: &Config) -> Vec<(Key, String)> {
     values
 }
 
-/// The keys that the daemon takes when it starts and at no reload, with the values that this text gives
-/// them. cmap shows a new value at once and the daemon goes on with the old one (corosync.md 5.3): what
-/// proves them is a start after the text was written.
+/// Returns the keys that corosync only applies at startup, with their values under this
+/// configuration.
+///
+/// cmap can show a new value while the daemon still uses the old one (corosync.md 5.3). Only a
+/// start after the file was written proves that they are active.
 #[must_use]
 pub fn values_at_start(config: &Config) -> BTreeMap<String, String> {
     BTreeMap::from([
@@ -133,13 +134,13 @@ pub fn values_at_start(config: &Config) -> BTreeMap<String, String> {
 
 /// The key of the link mode in cmap and in [`values_at_start`].
 pub const LINK_MODE: &str = "totem.link_mode";
-/// The same for the IP version.
+/// The key of the IP version in cmap and in [`values_at_start`].
 pub const IP_VERSION: &str = "totem.ip_version";
-/// The same for the transport, of which cmap goes on to show the one that the daemon was started with; none
-/// where its file had none.
+/// The key of the transport in cmap and in [`values_at_start`]. cmap keeps the value from startup,
+/// and lacks the key if the file did not set it then.
 pub const TRANSPORT: &str = "totem.transport";
 
-/// Where cmap shows what the daemon works with, not what it has read.
+/// The cmap prefix of the values that the daemon uses, as opposed to those that it read.
 const EFFECTIVE: &str = "runtime.config.totem.";
 const EFFECTIVE_OF_LINK: &str = "runtime.config.totem.interface.";
 
@@ -164,14 +165,15 @@ fn effective_values(config: &Config) -> impl Iterator<Item = (Key, String)> + '_
     totem.chain(pings)
 }
 
-/// The effective ping values that follow from the token timeout, where the file sets none. corosync
-/// computes them anew only at the reload *after* the one that changes the timeout (corosync.md 5.4).
+/// Returns the ping timers that corosync derives from the token timeout where the file sets none.
+/// It only recomputes them at the reload *after* the one that changes the timeout
+/// (corosync.md 5.4).
 #[must_use]
 pub fn derived_pings(config: &Config) -> Vec<(String, String)> {
-    unwritten_pings(config).map(in_words).collect()
+    default_pings(config).map(format_entry).collect()
 }
 
-fn unwritten_pings(config: &Config) -> impl Iterator<Item = (Key, String)> + '_ {
+fn default_pings(config: &Config) -> impl Iterator<Item = (Key, String)> + '_ {
     config.links().into_iter().flat_map(|link| {
         let options = config.link_options(link);
         let unset = |set: Option<u32>, derived| set.is_none().then_some(derived);
@@ -181,7 +183,8 @@ fn unwritten_pings(config: &Config) -> impl Iterator<Item = (Key, String)> + '_ 
     })
 }
 
-/// The longest that a link of a running daemon counts as connected after the last answer, in milliseconds.
+/// Returns the longest ping timeout of any link in milliseconds, which is how long a link can still
+/// count as connected after its last reply.
 #[must_use]
 pub fn ping_timeout_millis(config: &Config) -> u32 {
     config.links().into_iter().map(|link| config.pings_millis(link).1).max().unwrap_or(0)
@@ -198,13 +201,13 @@ fn pings(
     all.into_iter().filter_map(key)
 }
 
-/// The keys that a reload from the old text to the new one changes. The token timeout in force is one
-/// of them as soon as any part of it is another one, also where the parts make up for each other.
+/// Returns the keys that a reload from `old` to `new` changes. The effective token timeout is
+/// included if either of its components changes, even if their sum does not.
 #[must_use]
 pub fn changed_values(old: &Config, new: &Config) -> ChangedValues {
     let (before, after) = (other_values(old), other_values(new));
     let is_gone = |key: &Key| after.iter().all(|(other, _)| other != key);
-    // An effective number falls back to a default and never goes, not even with its link.
+    // An effective value reverts to its default and never disappears, even if its link is removed.
     let (fall_back, mut gone): (Vec<_>, Vec<_>) = before
         .iter()
         .map(|(key, _)| *key)
@@ -212,10 +215,10 @@ pub fn changed_values(old: &Config, new: &Config) -> ChangedValues {
         .partition(|key| key.tree.starts_with(EFFECTIVE));
     let mut set: Vec<_> = after.into_iter().filter(|pair| !before.contains(pair)).collect();
     let token = new.token_in_force_millis();
-    // Ping times that the text no longer sets follow from the token timeout at this very reload, unless
-    // that is the one which moves the token timeout (corosync.md 5.4).
+    // Ping timers that are no longer set are derived from the token timeout at this reload, unless
+    // it also changes the token timeout (corosync.md 5.4).
     if !fall_back.is_empty() && old.token_in_force_millis() == token {
-        set.extend(unwritten_pings(new).filter(|(key, _)| fall_back.contains(key)));
+        set.extend(default_pings(new).filter(|(key, _)| fall_back.contains(key)));
     }
     let parts = |config: &Config| (config.totem.token_millis, config.token_growth_millis());
     if parts(old) != parts(new) {
@@ -232,7 +235,7 @@ pub fn changed_values(old: &Config, new: &Config) -> ChangedValues {
         }
     }
     ChangedValues {
-        set: set.into_iter().map(in_words).collect(),
+        set: set.into_iter().map(format_entry).collect(),
         gone: gone.into_iter().map(String::from).collect(),
     }
 }

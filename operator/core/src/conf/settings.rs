@@ -1,8 +1,8 @@
-//! A file of any dialect as corosync stores it: nodes in their order, interfaces by link, repeated
-//! sections merged.
+//! An untyped view of a file of any dialect, structured as corosync stores it: nodes in order,
+//! interfaces by link, and repeated sections merged.
 //!
-//! Owns the shape alone, for those that must not refuse a file: the diff, the conversion and the
-//! overview. Never decides whether a value is good; [`super::Config`] is the view that does.
+//! The diff, the conversion and the overview use it because they must accept any file. It does not
+//! validate values, which is the job of [`super::Config`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -15,7 +15,7 @@ use super::values::text;
 /// The keys of one section.
 pub(super) type Keys = BTreeMap<String, Written>;
 
-/// A value as it stands in the file.
+/// A value as written in the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Written {
     pub(super) value: String,
@@ -23,10 +23,10 @@ pub(super) struct Written {
     pub(super) line: usize,
 }
 
-/// A section by its names from the top, and what tells it from others of the same names.
+/// A section's dotted path, and a label that distinguishes it from others with that path.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Place {
-    /// As [`find`] takes it.
+    /// The path in the form that [`find`] expects.
     pub(super) section: String,
     /// Empty where such sections are merged.
     pub(super) label: String,
@@ -49,7 +49,7 @@ pub(super) struct NodeSettings {
     pub(super) keys: Keys,
 }
 
-/// All of a file.
+/// All settings in a file.
 #[derive(Debug, Clone)]
 pub(super) struct Settings {
     pub(super) dialect: Dialect,
@@ -78,7 +78,7 @@ impl Settings {
         settings
     }
 
-    /// All sections, without recursion: a hostile file cannot nest us to death.
+    /// Collects all sections iteratively, so that deep nesting cannot overflow the stack.
     fn take(&mut self, document: &Document) {
         let mut unnamed = 0;
         let mut waiting = vec![(document.root(), String::new())];
@@ -96,7 +96,7 @@ impl Settings {
                     self.others.entry(place).or_default().extend(keys);
                 }
             }
-            // The last one comes off first. corosync stops at longer paths (`PathTooLong`).
+            // Push in reverse to pop in file order. corosync rejects longer paths (`PathTooLong`).
             for inner in view.all_sections().rev().filter(|_| path.len() < 255) {
                 let name = text(inner.name());
                 let path = if path.is_empty() { name } else { format!("{path}.{name}") };
@@ -114,23 +114,23 @@ impl Settings {
         number("linknumber").or_else(|| number(older)).unwrap_or(0)
     }
 
-    /// A key outside nodes and interfaces.
+    /// Looks up a key outside nodes and interfaces.
     pub(super) fn written(&self, section: &str, key: &str) -> Option<&Written> {
         let place = Place { section: section.to_owned(), label: String::new() };
         self.others.get(&place)?.get(key)
     }
 
-    /// Its value.
+    /// Returns the value of a key outside nodes and interfaces.
     pub(super) fn value(&self, section: &str, key: &str) -> Option<&str> {
         self.written(section, key).map(|written| written.value.as_str())
     }
 
-    /// The same as a number, as corosync reads it. `None`: not written, or not a number.
+    /// Returns a key's value parsed as corosync does, or `None` if it is unset or not a number.
     pub(super) fn number(&self, section: &str, key: &str) -> Option<u64> {
         read_number(section, key, self.value(section, key)?)
     }
 
-    /// The keys of `totem`.
+    /// Returns the value of a key in `totem`.
     pub(super) fn totem(&self, key: &str) -> Option<&str> {
         self.value("totem", key)
     }
@@ -140,7 +140,8 @@ impl Settings {
         self.nodes.iter().flat_map(|node| node.addresses().into_keys()).collect()
     }
 
-    /// Whether a number of 64 bits is none, which corosync ends at (corosync.md 1.10).
+    /// Returns whether a 64-bit key has an unparsable value, which aborts corosync
+    /// (corosync.md 1.10).
     pub(super) fn aborts(&self) -> bool {
         let is_bad = |(place, name, written): (&Place, &String, &Written)| {
             let kind = find(&place.section, name).map(|key| key.kind);
@@ -152,19 +153,19 @@ impl Settings {
         all.any(is_bad)
     }
 
-    /// Whether there is a device.
+    /// Whether a QDevice is configured.
     pub(super) fn has_device(&self) -> bool {
         self.value("quorum.device", "model").is_some()
     }
 }
 
-/// What tells sections of this path from each other.
+/// Returns the label that distinguishes sections with this path.
 fn label(path: &str, keys: &Keys, unnamed: &mut usize) -> String {
     match path {
         "logging.logger_subsys" => {
             keys.get("subsys").map(|subsys| subsys.value.clone()).unwrap_or_default()
         }
-        // Each stands for itself; nothing names them.
+        // These sections are not merged and have no name, so number them.
         "uidgid" => {
             *unnamed += 1;
             (*unnamed - 1).to_string()
@@ -196,18 +197,18 @@ impl NodeSettings {
         self.value("name")
     }
 
-    /// 1 where the file says nothing.
+    /// Returns the node's votes, which default to 1.
     pub(super) fn votes(&self) -> u64 {
         self.number("quorum_votes").unwrap_or(1)
     }
 
-    /// Its addresses by link. An empty one is none.
+    /// Returns the node's addresses by link, skipping empty values.
     pub(super) fn addresses(&self) -> BTreeMap<u32, &str> {
         let address = |key: &String| Some((address_link(key)?, self.value(key)?));
         self.keys.keys().filter_map(address).collect()
     }
 
-    /// What people call it: its name, its address, or at least its place in the file.
+    /// Returns a display name: the node's name, else its address, else its line number.
     pub(super) fn label(&self) -> String {
         let address = || self.addresses().into_values().next().map(ToOwned::to_owned);
         let named = self.name().map(ToOwned::to_owned).or_else(address);
@@ -215,7 +216,7 @@ impl NodeSettings {
     }
 }
 
-/// The keys of a section; of a repeated one the last counts.
+/// Collects a section's keys. If a key is repeated, the last value wins.
 fn keys_of(view: &SectionView<'_>) -> Keys {
     let written = |value: super::Value<'_>| Written { value: text(value.bytes), line: value.line };
     view.keys().map(|(name, value)| (text(name), written(value))).collect()

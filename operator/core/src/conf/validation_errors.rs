@@ -1,6 +1,6 @@
-//! Everything for which a file is not understood, where [`Config::read`] stops at the first.
+//! Collects all validation errors, whereas [`Config::read`] stops at the first.
 //!
-//! For a person who has to mend the file by hand: one look, not one look per line.
+//! This lets an administrator fix a file in one go.
 
 use super::config::{
     Config, check_format, cluster_name, read_interface, read_node, read_quorum, read_version,
@@ -11,8 +11,8 @@ use super::old_transports::is_knet;
 use super::options::{TotemOptions, Transport};
 use super::values::ConfError;
 
-/// The reasons for which [`Config::read`] refuses a document, each once, in the order of the file's
-/// sections. Empty exactly where it does not.
+/// Returns the reasons why [`Config::read`] rejects a document, once each and grouped by section.
+/// The result is empty if and only if it accepts the document.
 #[must_use]
 pub fn objections(document: &Document) -> Vec<ConfError> {
     let problems = document.problems().iter().cloned().map(ConfError::from);
@@ -30,7 +30,7 @@ pub fn objections(document: &Document) -> Vec<ConfError> {
     }
     let quorum = single(document, "quorum").and_then(|quorum| read_quorum(&quorum));
     found.extend(quorum.err());
-    // What only shows when all is put together: names and ids that are there twice, uneven links.
+    // Errors that span sections, such as duplicate names or IDs and uneven links.
     if found.is_empty() {
         found.extend(Config::read(document).err());
     }
@@ -77,27 +77,27 @@ quorum {
 ";
 
     #[test]
-    fn every_reason_is_told_and_the_first_of_config_read_is_among_them() {
+    fn lists_all_errors_including_the_one_from_config_read() {
         let document = Document::parse(OLD.as_bytes());
-        let said: Vec<_> = objections(&document).iter().map(ToString::to_string).collect();
-        assert_eq!(said.len(), 5, "{said:#?}");
-        for (told, part) in
-            said.iter().zip(["transport", "token", "ringnumber", "name", "provider"])
+        let errors: Vec<_> = objections(&document).iter().map(ToString::to_string).collect();
+        assert_eq!(errors.len(), 5, "{errors:#?}");
+        for (message, part) in
+            errors.iter().zip(["transport", "token", "ringnumber", "name", "provider"])
         {
-            assert!(told.contains(part), "{told} does not speak of {part}");
+            assert!(message.contains(part), "{message} does not mention {part}");
         }
         let first = Config::read(&document).map(drop).unwrap_err().to_string();
-        assert!(said.contains(&first), "{first}");
+        assert!(errors.contains(&first), "{first}");
     }
 
     #[test]
-    fn what_only_shows_in_the_whole_is_told_as_well() {
-        let twice = "totem {\nversion: 2\ncluster_name: a\nconfig_version: 1\n}\nnodelist {\n\
-                     node {\nname: a\nnodeid: 1\nring0_addr: a\n}\nnode {\nname: b\nnodeid: 1\n\
-                     ring0_addr: b\n}\n}\nquorum {\nprovider: corosync_votequorum\n}\n";
-        let said = objections(&Document::parse(twice.as_bytes()));
-        assert_eq!(said.len(), 1);
-        assert!(said[0].to_string().contains("nodeid 1"), "{}", said[0]);
+    fn lists_errors_that_span_sections() {
+        let twice = "totem {\nversion: 2\ncluster_name: a\nconfig_version: 1\n}\nnodelist {\nnode \
+                     {\nname: a\nnodeid: 1\nring0_addr: a\n}\nnode {\nname: b\nnodeid: \
+                     1\nring0_addr: b\n}\n}\nquorum {\nprovider: corosync_votequorum\n}\n";
+        let errors = objections(&Document::parse(twice.as_bytes()));
+        assert_eq!(errors.len(), 1);
+        assert!(errors[0].to_string().contains("nodeid 1"), "{}", errors[0]);
         let once = twice.replacen("nodeid: 1", "nodeid: 2", 1);
         assert_eq!(objections(&Document::parse(once.as_bytes())), []);
     }

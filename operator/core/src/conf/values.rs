@@ -1,4 +1,4 @@
-//! Single values of corosync.conf, checked once, and what can be wrong with a file as a whole.
+//! Validation of single corosync.conf values, and the errors for an invalid file.
 
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -9,27 +9,24 @@ use super::document::{Document, SectionView, Value};
 use super::scan::Problem;
 use crate::ids::{ConfigVersion, LinkNumber, NodeId};
 
-/// Why a file is not understood. Lines are counted from 1.
+/// The reason why a file is invalid or unsupported. Lines are counted from 1.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConfError {
-    /// corosync itself refuses the text.
-    #[error("corosync refuses this file: {0}")]
+    /// corosync's parser rejects the file.
+    #[error("corosync rejects this file: {0}")]
     Refused(#[from] Problem),
     /// A section that every cluster has is missing.
     #[error("there is no section `{0}`")]
     NoSection(&'static str),
-    /// corosync merges such sections, Proxmox VE refuses the file (pve.md 2.1).
-    #[error(
-        "line {line}: section `{section}` is there a second time; corosync and Proxmox VE disagree \
-         on what that means"
-    )]
+    /// A section is repeated. corosync merges them, but Proxmox VE rejects the file (pve.md 2.1).
+    #[error("line {line}: duplicate section `{section}`, which Proxmox VE rejects; merge the two")]
     RepeatedSection {
         /// The second section's line.
         line: usize,
         /// Its name.
         section: String,
     },
-    /// A key that is needed is missing.
+    /// A required key is missing.
     #[error("line {line}: section `{section}` has no key `{key}`")]
     NoKey {
         /// The line that opens the section.
@@ -39,8 +36,8 @@ pub enum ConfError {
         /// The key.
         key: &'static str,
     },
-    /// The value is not what the key takes.
-    #[error("line {line}: `{key}` is `{value}`, but takes {expected}")]
+    /// The value is invalid for the key.
+    #[error("line {line}: `{key}` is `{value}`, but must be {expected}")]
     BadValue {
         /// The key's line.
         line: usize,
@@ -48,25 +45,25 @@ pub enum ConfError {
         key: String,
         /// The value as written.
         value: String,
-        /// What it takes, in words.
+        /// A description of the valid values.
         expected: String,
     },
-    /// Legal for some corosync, not understood here.
-    #[error("line {line}: `{what}` is not understood: {why}")]
+    /// A setting that some corosync version accepts, but the operator does not support.
+    #[error("line {line}: `{what}` is not supported: {why}")]
     NotUnderstood {
         /// The line.
         line: usize,
         /// The key or section, with its value where that matters.
         what: String,
-        /// Why no meaning is guessed.
+        /// The reason why it is unsupported.
         why: &'static str,
     },
-    /// The list of nodes is empty. corosync takes such a file on reload and loses the cluster
+    /// The nodelist is empty. A reload accepts such a file, which breaks the cluster
     /// (corosync.md 5.1).
-    #[error("the nodelist names no node")]
+    #[error("the nodelist has no nodes")]
     NoNodes,
-    /// Two nodes share an id or a name, or two interface sections a link.
-    #[error("line {line}: {what} is there a second time")]
+    /// Two nodes have the same ID or name, or two interface sections have the same link.
+    #[error("line {line}: duplicate {what}")]
     Twice {
         /// The second one's line.
         line: usize,
@@ -83,10 +80,10 @@ pub enum ConfError {
         /// The link that it lacks.
         link: LinkNumber,
     },
-    /// A value to be written that corosync and Proxmox VE would not read back alike (pve.md 2.2).
+    /// A value to be written that corosync and Proxmox VE would read differently (pve.md 2.2).
     #[error(
-        "`{value}` cannot be written as `{key}`: 1 to 255 printable characters without `#` and \
-         braces can"
+        "cannot set `{key}` to `{value}`: use 1 to 255 printable ASCII characters without spaces, \
+         `#` or braces"
     )]
     Unwritable {
         /// The key.
@@ -94,9 +91,10 @@ pub enum ConfError {
         /// The value.
         value: String,
     },
-    /// pmxcfs compares the first `config_version: N` in the text, comments included (pve.md 3.3).
+    /// pmxcfs uses the first `config_version: N` in the file, even in a comment (pve.md 3.3).
     #[error(
-        "corosync takes config_version {corosync}, but pmxcfs compares {pmxcfs}, the first in the text"
+        "corosync reads config_version {corosync}, but pmxcfs reads {pmxcfs}; it uses the first \
+         match in the file, even in a comment"
     )]
     VersionsDisagree {
         /// What corosync reads.
@@ -106,10 +104,12 @@ pub enum ConfError {
     },
 }
 
-/// The `config_version` that pmxcfs compares: the first match of `config_version\s*:\s*(\d+)`
-/// anywhere in the text, comments included (pve.md 3.3); a number that does not fit counts as the
-/// largest. `None`: no match, and pmxcfs never hands the file out. Text that is not UTF-8 from
-/// beginning to end never matches (measured with `GRegex` of glib 2.74).
+/// Returns the `config_version` that pmxcfs compares: the first match of
+/// `config_version\s*:\s*(\d+)` anywhere in the file, including comments (pve.md 3.3). An
+/// overflowing number saturates.
+///
+/// `None` means no match, in which case pmxcfs never distributes the file. A file with invalid
+/// UTF-8 never matches (measured with `GRegex` in glib 2.74).
 #[must_use]
 pub fn first_version_for_pmxcfs(bytes: &[u8]) -> Option<ConfigVersion> {
     let text = std::str::from_utf8(bytes).ok()?;
@@ -117,9 +117,9 @@ pub fn first_version_for_pmxcfs(bytes: &[u8]) -> Option<ConfigVersion> {
     Some(ConfigVersion(text[digits].parse().unwrap_or(u64::MAX)))
 }
 
-/// Where the digits are that pmxcfs takes for the version.
+/// Locates the digits that pmxcfs reads as the version.
 pub(super) fn version_digits(text: &str) -> Option<Range<usize>> {
-    /// Made ready once: an edit looks three times.
+    /// Built once, because each edit searches three times.
     static KEY: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("config_version"));
     KEY.find_iter(text.as_bytes()).find_map(|at| {
         let behind = text[at + KEY.needle().len()..].trim_start().strip_prefix(':')?.trim_start();
@@ -131,9 +131,8 @@ pub(super) fn version_digits(text: &str) -> Option<Range<usize>> {
 }
 
 impl Document {
-    /// `totem.config_version` as corosync and pmxcfs both read it; `None` where it is missing, is
-    /// not a plain number, or the two disagree. For a look at a file that need not be understood
-    /// as a whole.
+    /// Returns `totem.config_version` without validating the rest of the file. Returns `None` if it
+    /// is missing, is not a plain number, or corosync and pmxcfs read different values.
     #[must_use]
     pub fn version(&self) -> Option<ConfigVersion> {
         let value = self.top("totem")?.value("config_version")?;
@@ -142,8 +141,8 @@ impl Document {
     }
 }
 
-/// A number written in plain decimal: no sign, no leading zero. What is no number at all aborts every
-/// running corosync that reloads it as its `config_version` (corosync.md 1.10).
+/// Parses a decimal number without a sign or leading zeros. A non-numeric `config_version` aborts
+/// every running corosync that reloads it (corosync.md 1.10).
 pub(super) fn plain_number(bytes: &[u8]) -> Option<u64> {
     let has_leading_zero = bytes.len() > 1 && bytes.starts_with(b"0");
     if bytes.is_empty() || has_leading_zero {
@@ -155,19 +154,20 @@ pub(super) fn plain_number(bytes: &[u8]) -> Option<u64> {
     })
 }
 
-/// Whether corosync and Proxmox VE read the same value: no white space, no `#` (corosync keeps it,
-/// Proxmox VE cuts there), no brace (opens a section for corosync), at most 255 bytes.
+/// Returns whether corosync and Proxmox VE read the value identically. It must have at most 255
+/// bytes, and no white space, `#` (a comment only for Proxmox VE) or braces (a section for
+/// corosync).
 pub(super) fn is_plain(value: &[u8]) -> bool {
     let plain = |byte: &u8| byte.is_ascii_graphic() && !matches!(byte, b'#' | b'{' | b'}');
     (1..=255).contains(&value.len()) && value.iter().all(plain)
 }
 
-/// Such a value as text.
+/// Returns the value as a string if it passes `is_plain`.
 pub(super) fn plain(value: &[u8]) -> Option<&str> {
     if is_plain(value) { std::str::from_utf8(value).ok() } else { None }
 }
 
-/// Refuses a value that must not be written.
+/// Rejects a value that is unsafe to write.
 pub(super) fn check_writable(key: &str, value: &str) -> Result<(), ConfError> {
     if is_plain(value.as_bytes()) {
         return Ok(());
@@ -175,7 +175,7 @@ pub(super) fn check_writable(key: &str, value: &str) -> Result<(), ConfError> {
     Err(ConfError::Unwritable { key: key.to_owned(), value: value.to_owned() })
 }
 
-/// A value whose form is that of a checked name or number.
+/// Parses a value into a validated type, such as a name.
 pub(super) fn from_text<T: std::str::FromStr>(bytes: &[u8]) -> Option<T> {
     std::str::from_utf8(bytes).ok()?.parse().ok()
 }
@@ -184,22 +184,22 @@ pub(super) fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// Reading of checked values.
+/// Validating accessors.
 impl Value<'_> {
-    /// A plain number of the wanted size.
+    /// Parses a plain decimal number that fits in `N`.
     pub(super) fn number<N: TryFrom<u64>>(self, key: &str) -> Result<N, ConfError> {
         let expected = const {
             match size_of::<N>() {
-                1 => "a plain unsigned number of 8 bits",
-                2 => "a plain unsigned number of 16 bits",
-                4 => "a plain unsigned number of 32 bits",
-                _ => "a plain unsigned number of 64 bits",
+                1 => "an unsigned 8-bit decimal number",
+                2 => "an unsigned 16-bit decimal number",
+                4 => "an unsigned 32-bit decimal number",
+                _ => "an unsigned 64-bit decimal number",
             }
         };
         self.parsed(key, expected, |bytes| N::try_from(plain_number(bytes)?).ok())
     }
 
-    /// A value in the form that `parse` takes.
+    /// Parses the value with `parse`. `expected` describes the valid values in the error.
     pub(super) fn parsed<T>(
         self,
         key: &str,
@@ -210,20 +210,20 @@ impl Value<'_> {
     }
 }
 
-/// Reading of checked values out of a section.
+/// Validating accessors for the keys of a section.
 impl SectionView<'_> {
-    /// A value that corosync and Proxmox VE read alike, as text.
+    /// Reads a string that corosync and Proxmox VE interpret identically.
     pub(super) fn text(&self, key: &str) -> Result<Option<String>, ConfError> {
-        let expected = "a word of printable characters without `#` and braces";
+        let expected = "printable ASCII without spaces, `#` or braces";
         self.parsed(key, expected, |bytes| plain(bytes).map(str::to_owned))
     }
 
-    /// A plain number of the wanted size.
+    /// Reads a plain decimal number that fits in `N`.
     pub(super) fn number<N: TryFrom<u64>>(&self, key: &str) -> Result<Option<N>, ConfError> {
         self.value(key).map(|value| value.number(key)).transpose()
     }
 
-    /// A value in the form that `parse` takes.
+    /// Reads a key with `parse`. `expected` describes the valid values in the error.
     pub(super) fn parsed<T>(
         &self,
         key: &str,
@@ -233,7 +233,7 @@ impl SectionView<'_> {
         self.value(key).map(|value| value.parsed(key, expected, parse)).transpose()
     }
 
-    /// The same for a key that must be there.
+    /// Turns a missing value into an error.
     pub(super) fn required<T>(
         &self,
         key: &'static str,

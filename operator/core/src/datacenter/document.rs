@@ -1,7 +1,7 @@
-//! The bytes of a datacenter.cfg and the keys that Proxmox VE sees in them (pve.md 6.1).
+//! The bytes of a datacenter.cfg, and the keys that Proxmox VE finds in them (pve.md 6.1).
 //!
-//! Owns the bytes. Never changes them: an edit makes a new document from spliced bytes, so that whatever it
-//! does not touch (the description in comments, order, unknown keys, CRLF) stays as it is.
+//! A document is immutable. An edit splices the bytes into a new document, which preserves
+//! everything else: the description comments, order, unknown keys and CRLF.
 
 use std::ops::Range;
 
@@ -14,7 +14,7 @@ pub struct Document {
     lines: Vec<Line>,
 }
 
-/// A line's place in the bytes.
+/// A line's position and kind.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Line {
     /// With its terminator.
@@ -22,14 +22,14 @@ pub(super) struct Line {
     pub(super) what: What,
 }
 
-/// What Proxmox VE takes a line for.
+/// How Proxmox VE interprets a line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum What {
-    /// White space alone.
+    /// Only white space.
     Blank,
     /// `#` at the very beginning: a line of the datacenter's description.
     Description,
-    /// `#` behind white space: a comment that Proxmox VE does not keep.
+    /// `#` after white space: a comment that Proxmox VE does not keep.
     Indented,
     /// `key: value`; the value may be empty.
     Key { name: Range<usize>, value: Range<usize> },
@@ -37,7 +37,7 @@ pub(super) enum What {
     Ignored,
 }
 
-/// A key with its value, as it stands in the file.
+/// A key and its value, as written in the file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Entry<'a> {
     /// The key.
@@ -49,7 +49,7 @@ pub struct Entry<'a> {
 }
 
 impl Document {
-    /// Takes any bytes.
+    /// Parses any bytes.
     #[must_use]
     pub fn parse(bytes: &[u8]) -> Self {
         let line = |span: Range<usize>| Line { what: scan(bytes, span.clone()), span };
@@ -81,7 +81,7 @@ impl Document {
         })
     }
 
-    /// A key as it is in force: of repeated ones the last.
+    /// Looks up a key. If it is repeated, the last entry wins.
     #[must_use]
     pub fn entry(&self, key: &str) -> Option<Entry<'_>> {
         self.entries().rfind(|entry| entry.key == key.as_bytes())
@@ -92,8 +92,8 @@ impl Document {
     }
 }
 
-/// Takes one line as Proxmox VE takes it: a key ends at the first colon behind its first byte, and has no
-/// white space in it.
+/// Parses one line as Proxmox VE does. A key has no white space, and ends at the first colon after
+/// its first byte.
 fn scan(bytes: &[u8], span: Range<usize>) -> What {
     let Some(start) = span.clone().find(|at| !is_perl_space(bytes[*at])) else {
         return What::Blank;

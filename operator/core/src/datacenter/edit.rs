@@ -1,7 +1,7 @@
-//! Changes of a datacenter.cfg: each touches only the lines that it must.
+//! Edits of a datacenter.cfg. Each changes only the lines that it must.
 //!
-//! Every function takes a document and returns a new one. A value that Proxmox VE would drop is never
-//! written, keys inside a value that are not known here stay as they are.
+//! Every function returns a new document. An edit never writes a value that Proxmox VE would drop,
+//! and it keeps unknown properties within a value.
 
 use std::ops::Range;
 
@@ -12,31 +12,31 @@ use super::migration::{Traffic, Transfer, TransferType};
 use super::value::{Piece, ValueError, in_bounds, parts};
 use crate::text::{Splices, line_end};
 
-/// Why an edit was refused. The document is as it was.
+/// The reason why an edit failed. The document is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EditError {
     /// The file has no such key.
     #[error("there is no key `{0}`")]
     NoKey(String),
-    /// Proxmox VE would drop the value that came out.
+    /// Proxmox VE would drop the resulting value.
     #[error("`{key}: {value}` cannot be written")]
     Value {
         /// The key.
         key: &'static str,
         /// The value that was not written.
         value: String,
-        /// What is wrong with it.
+        /// The reason why the value is invalid.
         source: ValueError,
     },
-    /// The value is not UTF-8: what is not understood is not edited.
+    /// The current value is not UTF-8, so it cannot be edited safely.
     #[error("the value of `{0}` is not UTF-8")]
     NotUtf8(&'static str),
-    /// Proxmox VE takes networks of 8 to 32 bits, of 8 to 128 bits for IPv6.
-    #[error("`{0}` is larger than any network that Proxmox VE takes: a mask has 8 bits at least")]
+    /// Proxmox VE accepts prefix lengths of 8 to 32, or 8 to 128 for IPv6.
+    #[error("network `{0}` is too large: Proxmox VE requires a prefix length of at least 8")]
     NetworkTooLarge(IpNet),
 }
 
-/// Sets the type; everything else in the value stays. A line that is not there yet is added.
+/// Sets the type and keeps the rest of the value. Adds the line if it is missing.
 pub fn set_type(
     document: &Document,
     traffic: Traffic,
@@ -52,8 +52,8 @@ pub fn set_type(
     write(document, traffic, &pieces)
 }
 
-/// Sets the network, or takes it away; everything else in the value stays. Refused where no type is given:
-/// Proxmox VE drops a line without one (pve.md 6.2).
+/// Sets or removes the network and keeps the rest of the value. Fails if the value has no type,
+/// because Proxmox VE drops such a line (pve.md 6.2).
 pub fn set_network(
     document: &Document,
     traffic: Traffic,
@@ -74,7 +74,7 @@ pub fn set_network(
     write(document, traffic, &pieces)
 }
 
-/// Takes a key out, with every line that has it.
+/// Removes every occurrence of a key.
 pub fn remove(document: &Document, key: &str) -> Result<Document, EditError> {
     let mut splices = Splices::default();
     let mut found = false;
@@ -88,35 +88,35 @@ pub fn remove(document: &Document, key: &str) -> Result<Document, EditError> {
     Ok(Document::parse(&splices.apply(document.as_bytes()).bytes))
 }
 
-/// The pieces of a value that say something.
+/// Returns the non-blank, comma-separated parts of a value.
 fn pieces(document: &Document, traffic: Traffic) -> Result<Vec<String>, EditError> {
     let value = document.entry(traffic.key()).map_or(&b""[..], |entry| entry.value);
     let value = str::from_utf8(value).map_err(|_| EditError::NotUtf8(traffic.key()))?;
-    let told = value.split(',').filter(|piece| one(piece) != Piece::Blank);
-    Ok(told.map(str::to_owned).collect())
+    let non_blank = value.split(',').filter(|piece| one(piece) != Piece::Blank);
+    Ok(non_blank.map(str::to_owned).collect())
 }
 
-/// A text without commas.
+/// Parses a single part, which must not contain a comma.
 fn one(piece: &str) -> Piece<'_> {
     parts(piece).next().unwrap_or(Piece::Blank)
 }
 
-/// Writes the value if Proxmox VE would keep it; keys that only a later version may know do not count
-/// against it.
+/// Writes the value if Proxmox VE would keep it. Unknown properties are not validated, because a
+/// later version may support them.
 fn write(document: &Document, traffic: Traffic, pieces: &[String]) -> Result<Document, EditError> {
     let value = pieces.join(",");
     let known = |piece: &&String| match one(piece) {
         Piece::Pair(key, _) => matches!(key.trim_ascii(), "type" | "network"),
         Piece::Blank | Piece::Bare(_) | Piece::Malformed(_) => true,
     };
-    let judged: Vec<&str> = pieces.iter().filter(known).map(String::as_str).collect();
-    if let Err(source) = Transfer::read(&judged.join(",")) {
+    let checked: Vec<&str> = pieces.iter().filter(known).map(String::as_str).collect();
+    if let Err(source) = Transfer::read(&checked.join(",")) {
         return Err(EditError::Value { key: traffic.key(), value, source });
     }
     Ok(put(document, traffic.key(), &value))
 }
 
-/// Sets the value of the last line that has the key, else adds a line behind the last key.
+/// Replaces the key's last value, or adds a line after the last key.
 fn put(document: &Document, key: &str, value: &str) -> Document {
     let bytes = document.as_bytes();
     let mut splices = Splices::default();
@@ -126,9 +126,9 @@ fn put(document: &Document, key: &str, value: &str) -> Document {
         let space = if bytes[place.start - 1] == b':' && place.is_empty() { " " } else { "" };
         splices.replace(place, &[space.as_bytes(), value.as_bytes()]);
     } else {
-        let (at, neighbour) = behind_the_keys(document);
+        let (at, neighbour) = insertion_point(document);
         let ended = neighbour.ends_with(b"\n");
-        // The last line of a file may lack its end.
+        // The last line of a file may lack a newline.
         let (before, after): (&[u8], &[u8]) =
             if ended { (b"", line_end(neighbour)) } else { (b"\n", b"") };
         splices.insert(at, &[before, key.as_bytes(), b": ", value.as_bytes(), after]);
@@ -136,14 +136,15 @@ fn put(document: &Document, key: &str, value: &str) -> Document {
     Document::parse(&splices.apply(bytes).bytes)
 }
 
-/// Where a new line goes, and the line before it: behind the last key, else at the end.
-fn behind_the_keys(document: &Document) -> (usize, &[u8]) {
+/// Returns the offset for a new line, after the last key or else at the end, and the preceding
+/// line.
+fn insertion_point(document: &Document) -> (usize, &[u8]) {
     let is_key = |line: &&Line| matches!(line.what, What::Key { .. });
     let neighbour = document.lines().iter().rfind(is_key).or(document.lines().last());
     neighbour.map_or((0, b"\n"), |line| (line.span.end, &document.as_bytes()[line.span.clone()]))
 }
 
-/// Where the value stands in a line that has the key.
+/// Returns the range of the value, if the line sets this key.
 fn value_of(document: &Document, line: &Line, key: &str) -> Option<Range<usize>> {
     match &line.what {
         What::Key { name, value } if &document.as_bytes()[name.clone()] == key.as_bytes() => {

@@ -1,7 +1,7 @@
-//! The two lines that a spec manages: what is wanted of them, what a host tells of them, and how a file with
-//! other ones is made.
+//! The two managed lines, `migration` and `replication`: their desired values, the values that a
+//! host reports, and the edit between them.
 //!
-//! A file that is missing is an empty one here, as it is to Proxmox VE.
+//! A missing file is treated as empty, as in Proxmox VE.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,19 +13,19 @@ use super::edit::{EditError, remove, set_network, set_type};
 use super::migration::{Traffic, Transfer, TransferType};
 use crate::ids::Digest;
 
-/// What a spec wants of a line.
+/// The desired state of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TransferWish {
-    /// No line: what Proxmox VE does by itself.
+    /// No line, so Proxmox VE's default applies.
     NoLine,
-    /// This type, and the network that is there.
+    /// This type, keeping the current network.
     Type(TransferType),
-    /// Exactly this.
+    /// Exactly this value.
     Line(Transfer),
 }
 
 impl TransferWish {
-    /// The line that comes of the one that is there.
+    /// Returns the desired line, given the current one.
     #[must_use]
     pub fn line(self, now: Option<Transfer>) -> Option<Transfer> {
         match self {
@@ -35,27 +35,27 @@ impl TransferWish {
         }
     }
 
-    /// Whether a line is as it is wanted.
+    /// Whether a line matches the desired state.
     #[must_use]
     pub fn is_met_by(self, line: Option<Transfer>) -> bool {
         self.line(line) == line
     }
 }
 
-/// Lines, by what they are about; `None`: there is none.
+/// Lines by traffic type. `None` means that the line is absent.
 pub type Lines = BTreeMap<Traffic, Option<Transfer>>;
 
-/// What a host tells of its datacenter.cfg: nothing but the two lines and what tells the file from others.
+/// A host's report of its datacenter.cfg, limited to a digest and the two managed lines.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DatacenterView {
-    /// Of the bytes.
+    /// The digest of the whole file.
     pub digest: Digest,
-    /// The lines that are there; an error says why Proxmox VE takes one for none.
+    /// The lines that are present. An error explains why Proxmox VE ignores the line.
     pub lines: BTreeMap<Traffic, Result<Transfer, String>>,
 }
 
 impl DatacenterView {
-    /// What these bytes tell.
+    /// Builds the view of a file.
     #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         let document = Document::parse(bytes);
@@ -69,7 +69,7 @@ impl DatacenterView {
         }
     }
 
-    /// A line, if it is understood; one that counts for nothing is not.
+    /// Returns a line if it is present, or the reason why Proxmox VE ignores it.
     pub fn line(&self, traffic: Traffic) -> Result<Option<Transfer>, &str> {
         self.lines
             .get(&traffic)
@@ -80,29 +80,30 @@ impl DatacenterView {
     }
 }
 
-/// A change of a datacenter.cfg: no text, since the rest of the file is nobody's to know.
+/// A change to datacenter.cfg. It omits the file's contents, so the other settings are not exposed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DatacenterWrite {
-    /// Of the file that it starts from.
+    /// The digest of the file that the change applies to.
     pub parent: Digest,
-    /// The lines that it sets, or takes out.
+    /// The lines to set or remove.
     pub lines: Lines,
 }
 
-/// Why no file comes of a [`DatacenterWrite`].
+/// The reason why a [`DatacenterWrite`] cannot be applied.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WriteError {
-    /// It was made for another file.
-    #[error("datacenter.cfg is another file than the one that the plan starts from")]
+    /// The file does not have the expected digest.
+    #[error("datacenter.cfg has changed since the plan was made")]
     OtherParent,
     /// A line cannot be changed.
-    #[error("datacenter.cfg cannot be changed as wanted: {0}")]
+    #[error("datacenter.cfg cannot be changed: {0}")]
     Edit(#[from] EditError),
 }
 
 impl DatacenterWrite {
-    /// The file that comes of its parent: the same on every host, every other line byte for byte as it was.
+    /// Applies the change. The result is the same on every host, and other lines are
+    /// byte-identical.
     pub fn apply(&self, parent: &[u8]) -> Result<Vec<u8>, WriteError> {
         if Digest::of(parent) != self.parent {
             return Err(WriteError::OtherParent);
@@ -121,12 +122,12 @@ impl DatacenterWrite {
 }
 
 impl fmt::Display for DatacenterWrite {
-    /// What it does, in words.
+    /// Describes the change.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let word = |(traffic, line): (&Traffic, &Option<Transfer>)| match line {
+        let describe = |(traffic, line): (&Traffic, &Option<Transfer>)| match line {
             Some(line) => format!("set `{}: {line}`", traffic.key()),
-            None => format!("take `{}` out", traffic.key()),
+            None => format!("remove `{}`", traffic.key()),
         };
-        f.write_str(&self.lines.iter().map(word).collect::<Vec<_>>().join(", "))
+        f.write_str(&self.lines.iter().map(describe).collect::<Vec<_>>().join(", "))
     }
 }

@@ -1,7 +1,7 @@
-//! What Proxmox VE ignores in a datacenter.cfg, and what its next write would drop.
+//! Reports what Proxmox VE ignores in a datacenter.cfg, and what its next write would drop.
 //!
-//! Owns the findings. Proxmox VE reads the file, forgets what its schema does not take, and writes what is
-//! left: one click on any datacenter option deletes every line told here as dropped (pve.md 6.1).
+//! Proxmox VE discards anything that its schema rejects and writes back the rest. Changing any
+//! datacenter option therefore deletes every line reported here as dropped (pve.md 6.1).
 
 use std::collections::BTreeMap;
 
@@ -11,8 +11,9 @@ use super::schema::{self, NEXT_ID};
 use super::value::whole;
 use crate::conf::lint::{Code, Effect, Finding, Reader};
 
-/// Where the behaviour is known from.
-const SOURCE: &str = "src/PVE/DataCenterConfig.pm of pve-cluster 9.1.6 and src/PVE/JSONSchema.pm of pve-common 9.2.1";
+/// The source of the described behaviour.
+const SOURCE: &str = "src/PVE/DataCenterConfig.pm of pve-cluster 9.1.6 and src/PVE/JSONSchema.pm \
+                      of pve-common 9.2.1";
 
 macro_rules! codes {
     ($($name:ident = $code:literal, $title:literal, $explanation:literal;)+) => {
@@ -23,52 +24,54 @@ macro_rules! codes {
 }
 
 codes! {
-    IGNORED_LINE = "datacenter-ignored-line", "a line that is no `key: value`",
-        "Proxmox VE warns `ignore config line` and drops the line with its next write. A key has no white \
-         space in it and ends in a colon.";
-    UNKNOWN_KEY = "datacenter-unknown-key", "a key that Proxmox VE does not know",
-        "The schema allows no other keys. Proxmox VE warns `parse error` whenever it reads the file, goes on \
-         without the key, and drops the line with its next write. The keys are those of pve-cluster 9.1.6; a \
-         key of a later version is dropped by every node that is older.";
-    BAD_VALUE = "datacenter-bad-value", "a value that Proxmox VE does not take",
-        "Proxmox VE warns `parse error` whenever it reads the file, goes on as if the key were not there, and \
-         drops the line with its next write. For `migration` that means: the default, secure over the \
-         cluster network. The type must be given (`migration: secure,network=10.1.2.0/24`), no white space \
-         may follow a comma, no key may be given twice, and the word is `insecure`, not `unsafe`.";
-    REPEATED_KEY = "datacenter-repeated-key", "a key is there twice",
-        "Proxmox VE takes the last value of a repeated key and drops the other lines with its next write. \
-         Keep the one that you mean.";
-    DESCRIPTION_KEY = "datacenter-description-key", "the description is a key",
-        "The datacenter's description are the lines that begin with `#`. They take the place of a key \
-         `description`, even when there are none, and the next write drops the key. Write the text as \
-         comments.";
-    INDENTED_COMMENT = "datacenter-indented-comment", "a comment behind white space",
-        "Only a `#` at the very beginning of a line makes it part of the description, which Proxmox VE keeps. \
-         A comment behind white space is gone with the next write.";
-    COMMENT_MOVES = "datacenter-comment-moves", "a comment that does not stand at the top",
-        "Proxmox VE takes all comments for the datacenter's description, shows them in its notes, and writes \
-         them at the top of the file, with special characters as `%XX`. A comment that belongs to a key loses \
-         its place with the next write.";
-    UNSECURE = "datacenter-migration-unsecure", "migration_unsecure is out of use",
-        "`migration_unsecure` was replaced by the type in `migration` with Proxmox VE 4.3. It counts only \
-         where `migration` gives no type; where both are there Proxmox VE warns and ignores it.";
-    INSECURE = "datacenter-insecure", "guests travel in the clear",
-        "`insecure` sends the memory of guests over the network as it is, with passwords and keys in it, and \
-         replicated data as well where replication says so or says nothing. Use it only on a network where \
-         nobody can listen. Storage content of a migration goes through SSH in any case.";
-    NEXT_ID_ORDER = "datacenter-next-id-order", "the lower bound is above the upper one",
-        "Proxmox VE reads `next-id` without comparing its bounds (100 and 1000000 where one is not given), \
-         but refuses to write the file (`boundary rule broken`): no datacenter option can be changed until \
-         the line is put right.";
+    IGNORED_LINE = "datacenter-ignored-line", "a line is not `key: value`",
+        "Proxmox VE warns `ignore config line` and drops the line with its next write. A key \
+         must contain no white space and must be followed by a colon.";
+    UNKNOWN_KEY = "datacenter-unknown-key", "a key is unknown to Proxmox VE",
+        "Proxmox VE warns `parse error` whenever it reads the file, ignores the key, and drops \
+         the line with its next write. This check uses the keys of pve-cluster 9.1.6. A key from \
+         a later version is dropped by any node that runs an older one.";
+    BAD_VALUE = "datacenter-bad-value", "a value is invalid",
+        "Proxmox VE warns `parse error` whenever it reads the file, ignores the key, and drops \
+         the line with its next write. For `migration`, the default then applies: secure, over \
+         the cluster network. The type is required (`migration: secure,network=10.1.2.0/24`) and \
+         is spelled `insecure`, not `unsafe`. Do not put white space after a comma or repeat a \
+         property.";
+    REPEATED_KEY = "datacenter-repeated-key", "a key is repeated",
+        "Proxmox VE uses the last value of a repeated key and drops the other lines with its \
+         next write. Keep only the intended line.";
+    DESCRIPTION_KEY = "datacenter-description-key", "the description is set as a key",
+        "The datacenter description consists of the lines that begin with `#`. They override a \
+         `description` key, even if there are none, and the next write drops the key. Write the \
+         description as comments.";
+    INDENTED_COMMENT = "datacenter-indented-comment", "a comment is indented",
+        "Proxmox VE only keeps comments that start in the first column, as part of the \
+         description. Its next write drops an indented comment.";
+    COMMENT_MOVES = "datacenter-comment-moves", "a comment is not at the top of the file",
+        "Proxmox VE treats all comments as the datacenter description and shows them under \
+         Notes. Its next write moves them to the top of the file and encodes special characters \
+         as `%XX`, which separates a comment from the key that it describes.";
+    UNSECURE = "datacenter-migration-unsecure", "migration_unsecure is deprecated",
+        "Proxmox VE 4.3 replaced `migration_unsecure` with the type in `migration`. The old key \
+         only applies if `migration` has no type. If both are set, Proxmox VE warns and ignores \
+         the old key.";
+    INSECURE = "datacenter-insecure", "migration or replication traffic is unencrypted",
+        "`insecure` sends guest memory unencrypted, including any passwords and keys in it. \
+         Replicated data is also unencrypted if `replication` is `insecure` or inherits that \
+         type. Use it only on a trusted network. Storage migration always uses SSH.";
+    NEXT_ID_ORDER = "datacenter-next-id-order", "the lower bound is above the upper bound",
+        "Proxmox VE reads `next-id` without comparing its bounds (by default 100 and 1000000), \
+         but refuses to write the file (`boundary rule broken`). No datacenter option can be \
+         changed until the line is corrected.";
 }
 
-/// Every code, in the order of its name.
+/// Returns all lint codes, sorted by name.
 pub fn codes() -> impl Iterator<Item = &'static Code> {
     let all = CODES.iter().map(|code| (code.name, *code));
     all.collect::<BTreeMap<_, _>>().into_values()
 }
 
-/// What Proxmox VE makes of a file, by line.
+/// Lints a file, and returns the findings ordered by line.
 #[must_use]
 pub fn lint(document: &Document) -> Vec<Finding> {
     let mut found: Vec<Finding> = document.entries().filter_map(|entry| dropped(&entry)).collect();
@@ -93,13 +96,11 @@ fn dropped(entry: &Entry<'_>) -> Option<Finding> {
         return Some(finding(&UNKNOWN_KEY, Effect::Misreads, entry.line, message));
     };
     if key == "description" {
-        let message = "the comments take the place of this key, and the next write drops it";
+        let message = "comments override this key, and Proxmox VE drops it with its next write";
         return Some(finding(&DESCRIPTION_KEY, Effect::Misreads, entry.line, message.to_owned()));
     }
     let wrong = kind.check(&value).err()?;
-    let message = format!(
-        "`{key}` counts for nothing and is dropped with the next write of Proxmox VE: {wrong}"
-    );
+    let message = format!("Proxmox VE ignores `{key}` and drops it with its next write: {wrong}");
     Some(finding(&BAD_VALUE, Effect::Misreads, entry.line, message))
 }
 
@@ -111,54 +112,56 @@ fn repeated(document: &Document) -> Vec<Finding> {
             last.insert(entry.key, entry.line);
             continue;
         };
-        let message = format!("`{}` is set again in line {by}, which counts", text(entry.key));
+        let message = format!("`{}` is overridden on line {by}", text(entry.key));
         found.push(finding(&REPEATED_KEY, Effect::Advice, entry.line, message));
     }
     found
 }
 
 fn other_lines(document: &Document) -> Vec<Finding> {
-    let mut behind_key = false;
+    let mut after_key = false;
     let mut found = Vec::new();
     for (at, line) in document.lines().iter().enumerate() {
-        let told = match line.what {
+        let issue = match line.what {
             What::Blank => None,
             What::Key { .. } => {
-                behind_key = true;
+                after_key = true;
                 None
             }
             What::Ignored => Some((
                 &IGNORED_LINE,
                 Effect::Misreads,
-                "Proxmox VE ignores this line, which is no `key: value`, and drops it with its next write",
+                "Proxmox VE ignores this line, which is not `key: value`, and drops it with its \
+                 next write",
             )),
             What::Indented => Some((
                 &INDENTED_COMMENT,
                 Effect::Advice,
-                "the next write of Proxmox VE drops this comment: `#` must be the first character",
+                "Proxmox VE drops this comment with its next write; put `#` in the first column",
             )),
-            What::Description => behind_key.then_some((
+            What::Description => after_key.then_some((
                 &COMMENT_MOVES,
                 Effect::Advice,
-                "the next write of Proxmox VE moves this comment to the top of the file",
+                "Proxmox VE moves this comment to the top of the file with its next write",
             )),
         };
         found.extend(
-            told.map(|(code, effect, message)| finding(code, effect, at + 1, message.to_owned())),
+            issue.map(|(code, effect, message)| finding(code, effect, at + 1, message.to_owned())),
         );
     }
     found
 }
 
 fn insecure(document: &Document) -> Vec<Finding> {
-    let told = [Traffic::Migration, Traffic::Replication].into_iter().filter_map(|traffic| {
+    let issue = [Traffic::Migration, Traffic::Replication].into_iter().filter_map(|traffic| {
         let transfer = document.transfer(traffic).ok()??;
         let line = document.entry(traffic.key())?.line;
-        let message = format!("`{}` sends guests and their secrets in the clear", traffic.key());
+        let message =
+            format!("`{}` sends guest data, including secrets, unencrypted", traffic.key());
         let insecure = transfer.kind == TransferType::Insecure;
         insecure.then(|| finding(&INSECURE, Effect::Advice, line, message))
     });
-    told.collect()
+    issue.collect()
 }
 
 fn unsecure(document: &Document) -> Option<Finding> {
@@ -169,13 +172,15 @@ fn unsecure(document: &Document) -> Option<Finding> {
         Ok(Some(transfer)) if transfer.kind != kind => (
             Effect::Misreads,
             format!(
-                "`migration_unsecure` is ignored, since `migration` says {}",
+                "`migration_unsecure` is ignored, because `migration` is set to {}",
                 transfer.kind.word()
             ),
         ),
-        Ok(Some(_)) => (Effect::Advice, "`migration` says the same; take this line out".to_owned()),
+        Ok(Some(_)) => {
+            (Effect::Advice, "`migration` already sets the same type; remove this line".to_owned())
+        }
         Ok(None) | Err(_) => {
-            (Effect::Advice, format!("write `migration: {}` in its place", kind.word()))
+            (Effect::Advice, format!("replace this line with `migration: {}`", kind.word()))
         }
     };
     Some(finding(&UNSECURE, effect, line, message))
@@ -187,7 +192,8 @@ fn next_id(entry: &Entry<'_>) -> Option<Finding> {
     let bound = |key, default| bounds.get(key).map_or(Some(default), |value| whole(value));
     let (lower, upper) = (bound("lower", 100)?, bound("upper", 1_000_000)?);
     let message = format!(
-        "the lower bound {lower} is above the upper bound {upper}: Proxmox VE cannot write this file"
+        "the lower bound {lower} is above the upper bound {upper}, so Proxmox VE cannot write \
+         this file"
     );
     (lower > upper).then(|| finding(&NEXT_ID_ORDER, Effect::Breaks, entry.line, message))
 }

@@ -1,4 +1,4 @@
-//! How guests travel between nodes: `migration` and `replication` (pve.md 6.2).
+//! The `migration` and `replication` settings (pve.md 6.2).
 
 use std::fmt;
 
@@ -9,17 +9,17 @@ use super::document::Document;
 use super::schema::TRANSFER;
 use super::value::{ValueError, boolean, network};
 
-/// Which traffic is meant.
+/// The kind of traffic that a setting applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Traffic {
-    /// Guests on their way to another node.
+    /// Guest migration.
     Migration,
-    /// Volumes that are copied from time to time.
+    /// Storage replication.
     Replication,
 }
 
 impl Traffic {
-    /// Both.
+    /// Both kinds.
     pub const ALL: [Self; 2] = [Self::Migration, Self::Replication];
 
     /// The key in datacenter.cfg.
@@ -32,8 +32,8 @@ impl Traffic {
     }
 }
 
-/// Whether traffic goes through SSH. The guides call the second one "unsafe"; Proxmox VE takes only
-/// `insecure` (pve.md 9.18).
+/// Whether traffic is tunnelled through SSH. The Proxmox guides say "unsafe", but Proxmox VE only
+/// accepts `insecure` (pve.md 9.18).
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -41,13 +41,13 @@ pub enum TransferType {
     /// `secure`: through SSH. Proxmox VE's default.
     #[default]
     Secure,
-    /// `insecure`: in the clear, the guest's memory with all its secrets included. Storage content is
-    /// encrypted all the same.
+    /// `insecure`: unencrypted, including any secrets in guest memory. Storage content is still
+    /// encrypted.
     Insecure,
 }
 
 impl TransferType {
-    /// The word in datacenter.cfg.
+    /// The value as spelled in datacenter.cfg.
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
@@ -57,13 +57,13 @@ impl TransferType {
     }
 }
 
-/// A value of `migration` or `replication`. The default is what Proxmox VE does without either.
+/// A value of `migration` or `replication`. The default matches Proxmox VE without either key.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transfer {
-    /// Always given: Proxmox VE drops a line without it.
+    /// The type. Proxmox VE drops a line without it.
     pub kind: TransferType,
-    /// The network in which every node has one address; `None`: the cluster network. Host bits stay as
-    /// written. 8 to 32 bits of mask for IPv4, 8 to 128 for IPv6.
+    /// The network in which every node has one address, or `None` for the cluster network. Host
+    /// bits are kept. The prefix length is 8 to 32 for IPv4, and 8 to 128 for IPv6.
     pub network: Option<IpNet>,
 }
 
@@ -80,8 +80,8 @@ impl Transfer {
 }
 
 impl fmt::Display for Transfer {
-    /// In Proxmox VE's order: the type without its key, then the network. Proxmox VE repeats a network as it
-    /// was written, here it has its usual spelling.
+    /// Writes the type without its key, then the network, as Proxmox VE does. Unlike Proxmox VE, it
+    /// normalises the network's spelling.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.kind.word())?;
         self.network.map_or(Ok(()), |network| write!(f, ",network={network}"))
@@ -89,21 +89,22 @@ impl fmt::Display for Transfer {
 }
 
 impl Document {
-    /// What the file says about this traffic; `None`: nothing. An error: Proxmox VE takes the line for none.
+    /// Returns the setting for this traffic, if present. An error means that Proxmox VE ignores the
+    /// line.
     pub fn transfer(&self, traffic: Traffic) -> Result<Option<Transfer>, ValueError> {
         let value = self.entry(traffic.key()).map(|entry| String::from_utf8_lossy(entry.value));
         value.map(|value| Transfer::read(&value)).transpose()
     }
 
-    /// `migration_unsecure`, which Proxmox VE 4.3 replaced by `migration`; `None`: not there, or no
-    /// boolean.
+    /// Returns `migration_unsecure`, which Proxmox VE 4.3 replaced with `migration`. Returns `None`
+    /// if it is missing or not a boolean.
     #[must_use]
     pub fn migration_unsecure(&self) -> Option<bool> {
         boolean(&String::from_utf8_lossy(self.entry("migration_unsecure")?.value))
     }
 
-    /// What Proxmox VE does with this traffic. A line that it drops counts for nothing: then
-    /// `migration_unsecure` decides about migration, and migration about replication.
+    /// Returns the effective setting for this traffic. If its line is missing or invalid,
+    /// replication falls back to `migration`, and migration to `migration_unsecure`.
     #[must_use]
     pub fn in_force(&self, traffic: Traffic) -> Transfer {
         if let Ok(Some(transfer)) = self.transfer(traffic) {

@@ -1,14 +1,15 @@
-//! datacenter.cfg: read without loss, edited line by line, and judged as Proxmox VE reads it.
+//! Lossless parsing, editing and linting of datacenter.cfg, as Proxmox VE reads it
+//! (pve.md 6.1, 6.2).
 //!
-//! Owns the text of the file and what Proxmox VE makes of it (pve.md 6.1, 6.2):
-//! - [`Document`]: any bytes, kept as they are, with the keys that Proxmox VE sees in them;
-//! - [`Transfer`]: the typed view of `migration` and `replication`;
-//! - [`TransferWish`] and [`DatacenterWrite`]: what is wanted of those two, and how it is brought about;
-//! - [`edit`]: document in, document out, every untouched line byte-identical;
-//! - [`lint`]: what Proxmox VE ignores, and what its next write would drop.
+//! - [`Document`]: the unchanged bytes, with the keys that Proxmox VE finds in them.
+//! - [`Transfer`]: the typed view of `migration` and `replication`.
+//! - [`TransferWish`] and [`DatacenterWrite`]: the desired values of those two keys, and the edit
+//!   that applies them.
+//! - [`edit`]: edits that return a new document and keep every other line byte-identical.
+//! - [`lint`]: reports what Proxmox VE ignores, and what its next write would drop.
 //!
-//! Never reads or writes a file, never asks a host whether it has an address in a network. Of keys that
-//! have nothing to do with the cluster it knows the name and, where that is simple, the values.
+//! This module does no I/O, and does not check whether a host has an address in a network. For keys
+//! unrelated to clustering, it only knows the names and any simple value formats.
 
 mod document;
 pub mod edit;

@@ -1,4 +1,4 @@
-//! The keys of datacenter.cfg in pve-cluster 9.1.6, and what their values may be (pve.md 6.2).
+//! The keys of datacenter.cfg in pve-cluster 9.1.6, and their valid values (pve.md 6.2).
 
 use super::value::{Format, Kind, Part};
 
@@ -11,7 +11,7 @@ pub(super) static TRANSFER: Format = Format {
     ],
 };
 
-/// `next-id`: Proxmox VE's schema gives bounds under names that it does not look at.
+/// `next-id`. Proxmox VE's schema declares limits under names that its validator ignores.
 pub(super) static NEXT_ID: Format = Format {
     default_key: None,
     keys: &[optional("lower", Kind::Whole(None)), optional("upper", Kind::Whole(None))],
@@ -66,7 +66,7 @@ const fn rebalancing(name: &'static str, kind: Kind) -> Part {
     Part { name, required: false, needs: Some("ha-auto-rebalance"), kind }
 }
 
-/// What the values of a key may be; `None`: Proxmox VE does not know the key and drops it.
+/// Returns a key's value format, or `None` if Proxmox VE does not know the key and drops it.
 pub(super) fn kind(key: &str) -> Option<Kind> {
     Some(match key {
         "migration" | "replication" => Kind::Parts(&TRANSFER),

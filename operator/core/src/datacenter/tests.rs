@@ -1,4 +1,4 @@
-//! Tests of datacenter.cfg. The messages that Proxmox VE prints itself stand beside the cases.
+//! Tests of datacenter.cfg. Comments beside the cases quote Proxmox VE's own messages.
 
 mod edits;
 mod lines;
@@ -11,14 +11,7 @@ pub(super) fn document(text: &str) -> Document {
     Document::parse(text.as_bytes())
 }
 
-/// A file as people keep it.
+/// A manually edited file.
 pub(super) const BY_HAND: &str = "\
-# our datacenter\n\
-#\n\
-keyboard: de\r\n\
-migration: secure,network=10.1.2.0/24\r\n\
-# the fast one\n\
-\n\
-future-key:  kept \n\
-not a line\n\
-mac_prefix:BC:24:11";
+# our datacenter\n#\nkeyboard: de\r\nmigration: secure,network=10.1.2.0/24\r\n# the fast \
+                                  one\n\nfuture-key:  kept \nnot a line\nmac_prefix:BC:24:11";

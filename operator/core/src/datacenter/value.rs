@@ -1,7 +1,7 @@
-//! Single values and property strings, read exactly as Proxmox VE reads them (pve.md 6.1).
+//! Parses values and property strings exactly as Proxmox VE does (pve.md 6.1).
 //!
-//! Owns the grammar `a,key=b`: parts between commas, no escape, one part without a key where the format has
-//! a key for it. White space belongs to keys and values.
+//! A property string such as `a,key=b` has comma-separated parts and no escaping. One part may omit
+//! its key if the format has a default key. White space is significant in keys and values.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -10,65 +10,66 @@ use ipnet::IpNet;
 
 use crate::text::is_perl_space;
 
-/// Why Proxmox VE takes a value for none, and its next write drops the key. The words in quotes are its own.
+/// The reason why Proxmox VE ignores a value and drops it with its next write. The variants quote
+/// Proxmox VE's own messages.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ValueError {
     /// `duplicate key in comma-separated list property`.
     #[error("`{0}` is given twice")]
     Twice(String),
     /// `invalid key in comma-separated list property`.
-    #[error("there is no `{key}`, only {known}")]
+    #[error("unknown property `{key}` (valid: {known})")]
     UnknownKey {
         /// The key as written; white space counts.
         key: String,
-        /// The keys that there are.
+        /// The valid keys.
         known: String,
     },
     /// `value without key, but schema does not define a default key`.
     #[error("`{0}` has no key")]
     NoKey(String),
     /// `missing key in comma-separated list property`.
-    #[error("`{0}` is no `key=value`")]
+    #[error("`{0}` is not `key=value`")]
     Malformed(String),
     /// `property is missing and it is not optional`, or `missing property required by` another.
-    #[error("`{0}` must be given")]
+    #[error("`{0}` is required")]
     Missing(&'static str),
-    /// The value of a key inside a property string.
-    #[error("`{key}` is `{value}`, but takes {expected}")]
+    /// A property has an invalid value.
+    #[error("`{key}` is `{value}`, but must be {expected}")]
     BadPart {
         /// The key.
         key: &'static str,
         /// Its value.
         value: String,
-        /// What it takes, in words.
+        /// A description of the valid values.
         expected: String,
     },
-    /// The whole value.
+    /// The whole value is invalid.
     #[error("`{value}` is not {expected}")]
     Bad {
         /// The value.
         value: String,
-        /// What it should be, in words.
+        /// A description of the valid values.
         expected: String,
     },
 }
 
-/// What a value may be.
+/// The format of a value.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Kind {
-    /// Anything: Proxmox VE checks more than is known here.
+    /// Not validated here, although Proxmox VE may validate it.
     Any,
     /// One of these.
     Word(&'static [&'static str]),
     /// `1`, `on`, `yes`, `true`, or their opposites, in any case.
     Boolean,
-    /// A whole number, at least this where there is a least one.
+    /// An integer, with an optional minimum.
     Whole(Option<i128>),
-    /// A number from the first to the second.
+    /// A number in this inclusive range.
     Number(f64, f64),
-    /// `http://` and anything behind it.
+    /// Any string that starts with `http://`.
     HttpUrl,
-    /// A network; host bits are not looked at.
+    /// A network in CIDR notation. Host bits may be set.
     Network,
     /// A property string.
     Parts(&'static Format),
@@ -77,7 +78,7 @@ pub(super) enum Kind {
 /// The keys inside a property string.
 #[derive(Debug)]
 pub(super) struct Format {
-    /// The key of a part without one.
+    /// The key that applies to a bare value.
     pub(super) default_key: Option<&'static str>,
     pub(super) keys: &'static [Part],
 }
@@ -87,24 +88,24 @@ pub(super) struct Format {
 pub(super) struct Part {
     pub(super) name: &'static str,
     pub(super) required: bool,
-    /// Another key that must be there with this one.
+    /// Another key that this one requires.
     pub(super) needs: Option<&'static str>,
     pub(super) kind: Kind,
 }
 
 impl Kind {
-    /// Whether Proxmox VE takes this value.
+    /// Validates a value as Proxmox VE does.
     pub(super) fn check(self, value: &str) -> Result<(), ValueError> {
         if let Self::Parts(format) = self {
             return format.read(value).map(|_| ());
         }
-        if self.takes(value) {
+        if self.accepts(value) {
             return Ok(());
         }
         Err(ValueError::Bad { value: value.to_owned(), expected: self.expected() })
     }
 
-    fn takes(self, value: &str) -> bool {
+    fn accepts(self, value: &str) -> bool {
         match self {
             Self::Any => true,
             Self::Word(words) => words.contains(&value),
@@ -124,20 +125,20 @@ impl Kind {
             Self::Any | Self::Parts(_) => "anything".to_owned(),
             Self::Word(words) => format!("one of {}", words.join(", ")),
             Self::Boolean => "1 or 0".to_owned(),
-            Self::Whole(None) => "a whole number".to_owned(),
-            Self::Whole(Some(least)) => format!("a whole number from {least} up"),
-            Self::Number(least, f64::INFINITY) => format!("a number from {least} up"),
+            Self::Whole(None) => "an integer".to_owned(),
+            Self::Whole(Some(least)) => format!("an integer of at least {least}"),
+            Self::Number(least, f64::INFINITY) => format!("a number of at least {least}"),
             Self::Number(least, most) => format!("a number from {least} to {most}"),
-            Self::HttpUrl => "an address that begins with http://".to_owned(),
-            Self::Network => "a network such as 10.1.2.0/24, with a mask of 8 to 32 bits, or 8 \
-                              to 128 for IPv6"
+            Self::HttpUrl => "a URL that begins with http://".to_owned(),
+            Self::Network => "a network such as 10.1.2.0/24, with a prefix length of 8 to 32, or \
+                              8 to 128 for IPv6"
                 .to_owned(),
         }
     }
 }
 
 impl Format {
-    /// The values by their keys.
+    /// Parses and validates a property string, and returns its values by key.
     pub(super) fn read<'a>(
         &self,
         text: &'a str,
@@ -151,7 +152,7 @@ impl Format {
                 Piece::Pair(key, value) => (self.key(key)?, value),
                 Piece::Bare(text) => {
                     let key = self.default_key.ok_or_else(|| ValueError::NoKey(text.to_owned()))?;
-                    // Perl takes a value `0` that was given with its key for none.
+                    // Perl treats an earlier `key=0` as false, so it does not count as a duplicate.
                     if bare || values.get(key).is_some_and(|value| *value != "0") {
                         return Err(ValueError::Twice(key.to_owned()));
                     }
@@ -182,7 +183,7 @@ impl Part {
         match (values.get(self.name), needed) {
             (None, _) if self.required => Err(ValueError::Missing(self.name)),
             (Some(_), Some(needed)) => Err(ValueError::Missing(needed)),
-            (Some(value), None) if !self.kind.takes(value) => Err(ValueError::BadPart {
+            (Some(value), None) if !self.kind.accepts(value) => Err(ValueError::BadPart {
                 key: self.name,
                 value: (*value).to_owned(),
                 expected: self.kind.expected(),
@@ -192,20 +193,20 @@ impl Part {
     }
 }
 
-/// What stands between two commas.
+/// One comma-separated part of a property string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Piece<'a> {
-    /// Nothing, which is skipped.
+    /// Empty or white space, which is skipped.
     Blank,
     /// A value without a key.
     Bare(&'a str),
     /// A key and its value; neither is empty.
     Pair(&'a str, &'a str),
-    /// A `=` with nothing before or behind it.
+    /// A `=` with an empty key or value.
     Malformed(&'a str),
 }
 
-/// Takes a property string apart. Joined with commas, the pieces are the text again.
+/// Splits a property string. Joining the parts with commas gives the original string.
 pub(super) fn parts(text: &str) -> impl Iterator<Item = Piece<'_>> {
     text.split(',').map(|piece| match piece.split_once('=') {
         _ if piece.bytes().all(is_perl_space) => Piece::Blank,
@@ -215,7 +216,7 @@ pub(super) fn parts(text: &str) -> impl Iterator<Item = Piece<'_>> {
     })
 }
 
-/// A boolean as Proxmox VE takes it.
+/// Parses a boolean as Proxmox VE does.
 pub(super) fn boolean(value: &str) -> Option<bool> {
     match value.to_ascii_lowercase().as_str() {
         "1" | "on" | "yes" | "true" => Some(true),
@@ -224,7 +225,7 @@ pub(super) fn boolean(value: &str) -> Option<bool> {
     }
 }
 
-/// A network with the bounds of Proxmox VE's format CIDR (pve.md 1.1). Host bits stay.
+/// Parses a network within the limits of Proxmox VE's CIDR format (pve.md 1.1). Keeps host bits.
 pub(super) fn network(value: &str) -> Option<IpNet> {
     let (address, mask) = value.split_once('/')?;
     let address: IpAddr = address.parse().ok()?;
@@ -233,12 +234,12 @@ pub(super) fn network(value: &str) -> Option<IpNet> {
     IpNet::new(address, mask).ok().filter(|network| in_bounds(*network))
 }
 
-/// Whether Proxmox VE takes a network of this size.
+/// Whether Proxmox VE accepts a network of this size.
 pub(super) fn in_bounds(network: IpNet) -> bool {
     network.prefix_len() >= 8
 }
 
-/// Digits with a sign before them at most. No number that matters needs more than 64 bits.
+/// Parses digits with an optional sign. No relevant value needs more than 64 bits.
 pub(super) fn whole(value: &str) -> Option<i128> {
     value.parse().ok()
 }

@@ -1,4 +1,5 @@
-//! The lines of datacenter.cfg that a person changed. The file is in /etc/pve alone: no disk, no daemon.
+//! Detects manual edits to datacenter.cfg. The file only exists in /etc/pve, so there is no local
+//! or running copy to compare.
 
 use std::collections::BTreeSet;
 
@@ -7,50 +8,52 @@ use crate::datacenter::{Traffic, TransferWish};
 use crate::desired::DesiredCluster;
 use crate::observed::{HostView, ObservedCluster};
 
-/// What the keys of these rows begin with.
+/// The prefix of datacenter.cfg keys in drift reports.
 pub(super) const PREFIX: &str = "datacenter.";
 
-/// Whether the last change that wrote these lines left each as it is wanted, so that a plan would only put back.
+/// Returns whether the last change left each of these lines matching the spec, so that a plan would
+/// only revert manual edits.
 #[must_use]
 pub fn is_only_edited(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
     lines: &BTreeSet<Traffic>,
 ) -> bool {
-    let wish = |traffic| desired.datacenter.get(traffic);
+    let target = |traffic| desired.datacenter.get(traffic);
     lines.iter().all(|traffic| {
-        wish(traffic).is_some_and(|wish| was_so(desired, observed, (*traffic, *wish)))
+        target(traffic).is_some_and(|target| matched_before(desired, observed, (*traffic, *target)))
     })
 }
 
-/// A spec that has moved on since is an ordinary change.
-fn was_so(
+/// Returns whether the line once matched the current spec. If not, the difference is an ordinary
+/// change rather than drift.
+fn matched_before(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    (traffic, wish): (Traffic, TransferWish),
+    (traffic, target): (Traffic, TransferWish),
 ) -> bool {
     match observed.left_datacenter.get(&traffic) {
-        Some(left) => wish.is_met_by(*left),
+        Some(left) => target.is_met_by(*left),
         None => super::met(desired, observed).is_some(),
     }
 }
 
-/// What a host has in place of what the spec wants and had, each with that.
+/// Returns the lines on a host that no longer match the spec, each with its desired value.
 pub(super) fn of_view<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,
     view: &'a HostView,
 ) -> impl Iterator<Item = (HostDrift, String)> + 'a {
     let file = view.datacenter.as_ref();
-    desired.datacenter.iter().filter_map(move |(traffic, wish)| {
+    desired.datacenter.iter().filter_map(move |(traffic, target)| {
         let found = file?.line(*traffic);
-        let edited = was_so(desired, observed, (*traffic, *wish))
-            && !found.is_ok_and(|line| wish.is_met_by(line));
+        let edited = matched_before(desired, observed, (*traffic, *target))
+            && !found.is_ok_and(|line| target.is_met_by(line));
         let pmxcfs = match found {
             Ok(line) => line.map(|line| line.to_string()),
-            Err(why) => Some(format!("a line that counts for nothing ({why})")),
+            Err(why) => Some(format!("an invalid line ({why})")),
         };
-        let wanted = wish.line(found.unwrap_or_default());
+        let wanted = target.line(found.unwrap_or_default());
         let wanted = wanted.map_or_else(|| "nothing".to_owned(), |line| line.to_string());
         let key = format!("{PREFIX}{}", traffic.key());
         edited.then_some((HostDrift { key, pmxcfs, disk: None, running: None }, wanted))

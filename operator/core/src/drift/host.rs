@@ -1,8 +1,8 @@
-//! Where the three places of one host differ: /etc/pve, its own disk, the running daemon.
+//! Compares a host's three copies of the configuration: /etc/pve, the local disk and the running
+//! daemon.
 //!
-//! Owns which keys are compared. A key that a reload does not apply is not looked for in the daemon:
-//! cmap repeats some of those without applying them and keeps the old value of others (corosync.md
-//! 5.3, 5.6, 5.7), so neither an equal nor another value says anything.
+//! Keys that a reload does not apply are not compared with the daemon. cmap shows the new value for
+//! some of them and the old value for others (corosync.md 5.3, 5.6, 5.7), so it proves nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,15 +11,15 @@ use crate::conf::keys::{TakesEffect, find};
 use crate::conf::{Document, Flat, flat, flat_cmap, section_and_name};
 use crate::ids::Digest;
 
-/// The most keys that a host names: they stand in its status.
-const MOST: usize = 16;
-/// The most characters of a value that it names.
-const LONGEST: usize = 128;
+/// The maximum number of keys that a host reports in its status.
+const MAX_KEYS: usize = 16;
+/// The maximum length of a reported value, in characters.
+const MAX_VALUE_CHARS: usize = 128;
 
-/// The key that stands for a file as a whole.
+/// The pseudo-key for a difference in the file as a whole.
 pub const WHOLE_FILE: &str = "corosync.conf";
 
-/// A key in which the places of one host differ. `None`: the key is not there.
+/// A key that differs between a host's copies. `None` means that the key is absent.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HostDrift {
     /// The key, such as `totem.interface[1].knet_link_priority`, or [`WHOLE_FILE`].
@@ -37,30 +37,34 @@ impl fmt::Display for HostDrift {
         let value = |value: &Option<String>| value.clone().unwrap_or_else(|| "nothing".to_owned());
         let Self { key, pmxcfs, disk, running } = self;
         let (pmxcfs, disk, running) = (value(pmxcfs), value(disk), value(running));
-        write!(f, "{key}: /etc/pve has {pmxcfs}, the disk {disk}, the daemon {running}")
+        write!(
+            f,
+            "{key}: /etc/pve has {pmxcfs}, the local file has {disk}, the running daemon has \
+             {running}"
+        )
     }
 }
 
 impl HostDrift {
-    /// Whether the daemon has to read its file again for this key to be right.
+    /// Whether the running value differs from /etc/pve for a key that a reload applies.
     #[must_use]
     pub fn is_running(&self) -> bool {
         is_applied(&self.key) && !same(self.pmxcfs.as_ref(), self.running.as_ref())
     }
 }
 
-/// The places of one host.
+/// A host's three copies of the configuration.
 #[derive(Debug, Clone, Copy)]
 pub struct Places<'a> {
     /// /etc/pve/corosync.conf.
     pub pmxcfs: &'a [u8],
     /// /etc/corosync/corosync.conf.
     pub disk: Option<&'a [u8]>,
-    /// The daemon's cmap; `None`: it does not run.
+    /// The daemon's cmap, or `None` if corosync is not running.
     pub cmap: Option<&'a BTreeMap<String, String>>,
 }
 
-/// The keys in which the places differ, as far as they are worth naming; empty when nothing does.
+/// Returns the keys that differ between the copies, limited in number and value length.
 #[must_use]
 pub fn of_host(places: &Places<'_>) -> Vec<HostDrift> {
     let Places { pmxcfs, disk, cmap } = *places;
@@ -76,7 +80,7 @@ pub fn of_host(places: &Places<'_>) -> Vec<HostDrift> {
     let differs = |key: &&&String| {
         let (pmxcfs, disk) = (one.get(**key), other.get(**key));
         let runs = running.as_ref().map(|running| running.get(**key));
-        // The question that costs comes last: almost all keys are the same everywhere.
+        // Call the expensive `is_applied` last, since almost all keys are equal.
         pmxcfs != disk || runs.is_some_and(|runs| !same(disk, runs) && is_applied(key))
     };
     let drift = |key: &String| HostDrift {
@@ -85,15 +89,16 @@ pub fn of_host(places: &Places<'_>) -> Vec<HostDrift> {
         disk: clipped(other.get(key)),
         running: clipped(running.as_ref().and_then(|running| running.get(key))),
     };
-    let found: Vec<_> = keys.iter().filter(differs).take(MOST).map(|key| drift(key)).collect();
-    // Comments, order or spacing: the next reader may take them for more than that.
+    let found: Vec<_> = keys.iter().filter(differs).take(MAX_KEYS).map(|key| drift(key)).collect();
+    // Report differences in comments, order or spacing too, since a parser may treat them as
+    // significant.
     if found.is_empty() && disk != pmxcfs {
         return vec![whole(Some(pmxcfs), Some(disk))];
     }
     found
 }
 
-/// Whether cmap shows what is in force for this key.
+/// Returns whether cmap shows the active value of this key.
 fn is_applied(key: &str) -> bool {
     let Some((section, name)) = section_and_name(key) else { return false };
     let compared = ["totem", "totem.interface", "nodelist.node", "quorum", "logging"];
@@ -115,7 +120,7 @@ fn is_applied(key: &str) -> bool {
     }
 }
 
-/// corosync stores a number, a file may spell it in another way.
+/// Compares two values, treating different spellings of a number as equal.
 fn same(written: Option<&String>, running: Option<&String>) -> bool {
     let number = |text: Option<&String>| text.and_then(|text| text.parse::<i128>().ok());
     written == running || number(written).is_some_and(|n| number(running) == Some(n))
@@ -132,5 +137,5 @@ fn whole(pmxcfs: Option<&[u8]>, disk: Option<&[u8]>) -> HostDrift {
 }
 
 fn clipped(value: Option<&String>) -> Option<String> {
-    value.map(|value| value.chars().take(LONGEST).collect())
+    value.map(|value| value.chars().take(MAX_VALUE_CHARS).collect())
 }

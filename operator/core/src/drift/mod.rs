@@ -1,13 +1,13 @@
-//! Drift: what somebody changed outside the operator. Each host is compared in four views: the spec,
-//! /etc/pve, the host's disk, the running daemon.
+//! Detects drift: changes made outside the operator. Each host is compared across four views: the
+//! spec, /etc/pve, the host's disk and the running daemon.
 //!
-//! Owns the comparison, never what is done about it: that is up to [`plan`](mod@crate::plan). A difference
-//! from the spec is drift only if the text that the last change left was as the spec wants it; otherwise the
-//! spec has changed since, and an ordinary change is due. Keys that the spec does not name are not compared
-//! with it, but the three places of a host are always compared with each other.
+//! A difference from the spec is drift only if the configuration left by the last change matched
+//! the spec. Otherwise the spec has changed since, and an ordinary change is pending.
+//! Keys that the spec does not set are not compared with it, but a host's three copies are always
+//! compared with each other. [`plan`](mod@crate::plan) decides what to do about drift.
 //!
-//! Where to read next: `host` (the agent's part), `datacenter` (the file that exists in /etc/pve only),
-//! [`Difference`] (what a status shows).
+//! `host` is the agent's part, `datacenter` covers datacenter.cfg, and [`Difference`] is what the
+//! status shows.
 
 mod datacenter;
 mod host;
@@ -29,20 +29,20 @@ use crate::ids::{Digest, HostName};
 use crate::observed::{HostView, ObservedCluster};
 use crate::plan::{is_managed, wishes};
 
-/// One key that is not as it should be, with the hosts on which it looks the same.
+/// A drifted key, with the hosts that have the same values for it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Difference {
     /// The hosts.
     pub hosts: Vec<HostName>,
     /// The key, such as `totem.interface[1].knet_link_priority`.
     pub key: String,
-    /// What the spec wants; `None`: it does not speak of this key.
+    /// The value in the spec, or `None` if the spec does not manage the key.
     pub spec: Option<String>,
-    /// In /etc/pve/corosync.conf; `None`: the key is not there.
+    /// The value in /etc/pve/corosync.conf, or `None` if the key is absent.
     pub pmxcfs: Option<String>,
-    /// In /etc/corosync/corosync.conf.
+    /// The value in /etc/corosync/corosync.conf.
     pub disk: Option<String>,
-    /// In the running daemon's cmap.
+    /// The value in the running daemon's cmap.
     pub running: Option<String>,
 }
 
@@ -53,21 +53,21 @@ impl fmt::Display for Difference {
         let value = |value: &Option<String>| value.clone().unwrap_or_else(|| "nothing".to_owned());
         write!(f, "{key} on {}: ", hosts.join(", "))?;
         if let Some(spec) = spec {
-            write!(f, "the spec wants {spec}, ")?;
+            write!(f, "the spec has {spec}, ")?;
         }
         write!(f, "/etc/pve has {}", value(pmxcfs))?;
         if key.starts_with(datacenter::PREFIX) {
             return Ok(());
         }
-        write!(f, ", the disk {}, the daemon {}", value(disk), value(running))
+        write!(f, ", the local file has {}, the running daemon has {}", value(disk), value(running))
     }
 }
 
 /// All drift, ordered by key. Hosts that show the same difference share one entry.
 #[must_use]
 pub fn differences(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<Difference> {
-    let in_force = observed.file_in_force();
-    let text = in_force.and_then(|file| Some(ConfText::new(file.version?, file.text.clone()?)));
+    let current = observed.file_in_force();
+    let text = current.and_then(|file| Some(ConfText::new(file.version?, file.text.clone()?)));
     let edited = text.map(|text| edited(desired, observed, &text)).unwrap_or_default();
     let mut rows: BTreeMap<Row, Vec<HostName>> = BTreeMap::new();
     for node in &desired.nodes {
@@ -86,19 +86,20 @@ pub fn differences(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<
     rows.into_iter().map(difference).collect()
 }
 
-/// Whether a person made every difference between this text and the spec since the last change, so that a
-/// plan would only put things back. False if the spec wants no change of the text.
+/// Returns whether every difference between this configuration and the spec is a manual edit since
+/// the last change, so that a plan would only revert edits. Returns false if there is no
+/// difference.
 #[must_use]
 pub fn only_edited(desired: &DesiredCluster, observed: &ObservedCluster, text: &ConfText) -> bool {
     let wanted = wishes(desired, observed, text);
     !wanted.is_empty() && edited(desired, observed, text).wanted.len() == wanted.len()
 }
 
-/// A text in which a person changed something that the spec manages.
+/// A configuration with manual edits to keys that the spec manages.
 #[derive(Debug, Default)]
 struct Edited {
     text: Flat,
-    /// What the spec wants of the keys that were changed.
+    /// The desired values of the edited keys.
     wanted: BTreeMap<String, Option<String>>,
 }
 
@@ -108,17 +109,17 @@ struct Row {
     spec: Option<String>,
 }
 
-/// The file with which this very spec was met once.
+/// Returns the digest of the file that last satisfied the current generation of the spec.
 fn met(desired: &DesiredCluster, observed: &ObservedCluster) -> Option<Digest> {
     observed.met.filter(|met| met.generation == desired.generation).map(|met| met.digest)
 }
 
 fn edited(desired: &DesiredCluster, observed: &ObservedCluster, text: &ConfText) -> Edited {
     let before = match (&observed.left, met(desired, observed)) {
-        // Nobody edited what is as it was left; most of the time it is.
+        // The common case: the file is unchanged since the last change.
         (Some(left), _) if left.digest == text.digest => return Edited::default(),
         (Some(left), _) => wishes(desired, observed, left),
-        // Adopted, and never changed from here.
+        // The cluster was adopted, and the operator has not changed it since.
         (None, Some(met)) if met != text.digest => BTreeMap::new(),
         (None, _) => return Edited::default(),
     };
@@ -127,7 +128,7 @@ fn edited(desired: &DesiredCluster, observed: &ObservedCluster, text: &ConfText)
     Edited { text: flat(&Document::parse(text.text.as_bytes())), wanted }
 }
 
-/// The rows of one host: what its own places differ in, and what differs from the spec everywhere.
+/// Returns a host's rows: differences between its own copies, and cluster-wide edits.
 fn of_view(desired: &DesiredCluster, view: &HostView, edited: &Edited) -> Vec<Row> {
     let own = view.drift.iter().map(|drift| {
         let spec = match edited.wanted.get(&drift.key) {

@@ -1,4 +1,4 @@
-//! What is named as drift, and what is left in peace. The cmap keys were read off corosync 3.1.7.
+//! Tests of what is and is not reported as drift. The cmap keys were taken from corosync 3.1.7.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ logging {
 }
 ";
 
-/// What cmap shows where that text runs, with the keys that corosync puts there by itself.
+/// Returns the cmap of a daemon that runs `TEXT`, including keys that corosync adds itself.
 fn cmap() -> BTreeMap<String, String> {
     let pairs = [
         ("totem.version", "2"),
@@ -72,7 +72,7 @@ fn drift(key: &str, values: [Option<&str>; 3]) -> HostDrift {
 fn nothing(_: &mut BTreeMap<String, String>) {}
 
 #[test]
-fn equal_places_differ_in_nothing() {
+fn equal_copies_have_no_drift() {
     assert_eq!(found(TEXT, nothing), []);
     assert_eq!(
         of_host(&Places { pmxcfs: TEXT.as_bytes(), disk: Some(TEXT.as_bytes()), cmap: None }),
@@ -81,7 +81,7 @@ fn equal_places_differ_in_nothing() {
 }
 
 #[test]
-fn an_edit_of_one_disk_is_named_with_every_place_also_where_nobody_manages_the_key() {
+fn reports_a_local_edit_even_for_unmanaged_keys() {
     let token = TEXT.replace("token: 5000", "token: 4000");
     let expected = drift("totem.token", [Some("5000"), Some("4000"), Some("5000")]);
     assert_eq!(found(&token, nothing), [expected]);
@@ -97,7 +97,7 @@ fn an_edit_of_one_disk_is_named_with_every_place_also_where_nobody_manages_the_k
 }
 
 #[test]
-fn a_value_set_in_the_daemon_alone_is_named_also_where_the_file_does_not_write_it() {
+fn reports_a_runtime_change_even_for_unset_keys() {
     let set = |key: &'static str, value: &'static str| {
         move |cmap: &mut BTreeMap<String, String>| _ = cmap.insert(key.to_owned(), value.to_owned())
     };
@@ -117,10 +117,10 @@ fn a_value_set_in_the_daemon_alone_is_named_also_where_the_file_does_not_write_i
     assert_eq!(vote[0].key, "nodelist.node[n1].quorum_votes");
 }
 
-/// corosync repeats a link mode that it did not apply and keeps a cluster name that it refused: neither
-/// is put right by a reload, and neither proves anything.
+/// cmap shows a link mode that corosync did not apply, and keeps the old cluster name. A reload
+/// fixes neither, and neither value proves anything.
 #[test]
-fn a_key_that_waits_for_a_restart_is_no_drift_of_the_daemon() {
+fn ignores_cmap_for_keys_that_need_a_restart() {
     let old = |cmap: &mut BTreeMap<String, String>| {
         cmap.insert("totem.link_mode".to_owned(), "active".to_owned());
         cmap.insert("totem.ip_version".to_owned(), "ipv6".to_owned());
@@ -130,9 +130,9 @@ fn a_key_that_waits_for_a_restart_is_no_drift_of_the_daemon() {
     assert_eq!(found(TEXT, old), []);
 }
 
-/// As corosync 3.1.7 shows a file that corosync 2 could read, on udpu: it makes keys of its own of the interface.
+/// With a corosync 2 style udpu file, corosync 3.1.7 adds its own interface keys to cmap.
 #[test]
-fn what_a_daemon_makes_of_an_interface_on_udpu_is_no_drift() {
+fn ignores_interface_keys_generated_for_udpu() {
     let old = "    ringnumber: 0\n    bindnetaddr: 10.0.0.0\n";
     let text = TEXT
         .replace("    linknumber: 0\n    knet_link_priority: 10\n", old)
@@ -153,21 +153,21 @@ fn what_a_daemon_makes_of_an_interface_on_udpu_is_no_drift() {
 }
 
 #[test]
-fn a_number_that_is_spelled_differently_is_the_same_number() {
+fn ignores_the_spelling_of_numbers() {
     let spelled = TEXT.replace("token: 5000", "token: 05000");
     let (text, cmap) = (spelled.as_bytes(), cmap());
     assert_eq!(of_host(&Places { pmxcfs: text, disk: Some(text), cmap: Some(&cmap) }), []);
 }
 
 #[test]
-fn a_status_names_a_few_keys_with_short_values_whatever_a_file_holds() {
+fn limits_the_number_of_keys_and_the_value_length() {
     let lines: Vec<String> = (0..100).map(|n| format!("  x{n}: {}", "y".repeat(300))).collect();
     let drift = found(&TEXT.replace("  token: 5000", &lines.join("\n")), nothing);
     assert_eq!(drift.len(), 16);
     assert!(drift.iter().all(|d| d.disk.as_ref().is_none_or(|value| value.len() <= 128)));
 }
 
-/// Three nodes whose last change left them as the spec wants them.
+/// Three nodes that match the spec after their last change.
 fn settled() -> World {
     let mut world = World::running(3, &[0, 1]);
     world.desired.totem.token_coefficient_millis = Some(125);
@@ -196,7 +196,7 @@ fn values(of: &Difference) -> [Option<&str>; 4] {
 }
 
 #[test]
-fn an_edit_through_etc_pve_of_what_the_spec_manages_is_one_row_with_all_hosts_and_four_views() {
+fn pmxcfs_edit_of_a_managed_key_is_one_row_for_all_hosts() {
     let rows = edited("token_coefficient: 125", "token_coefficient: 300");
     let [row] = rows.as_slice() else { panic!("{rows:?}") };
     assert_eq!(row.key, "totem.token_coefficient");
@@ -204,13 +204,13 @@ fn an_edit_through_etc_pve_of_what_the_spec_manages_is_one_row_with_all_hosts_an
     assert_eq!(values(row), [Some("125"), Some("300"), Some("300"), Some("300")]);
     assert_eq!(
         row.to_string(),
-        "totem.token_coefficient on n1, n2, n3: the spec wants 125, /etc/pve has 300, the disk 300, \
-         the daemon 300"
+        "totem.token_coefficient on n1, n2, n3: the spec has 125, /etc/pve has 300, the local \
+         file has 300, the running daemon has 300"
     );
 }
 
 #[test]
-fn each_kind_of_managed_key_is_named() {
+fn reports_each_kind_of_managed_key() {
     let keys = |from, to| edited(from, to).into_iter().map(|row| row.key).collect::<Vec<_>>();
     let key = "totem.interface[0].knet_link_priority";
     assert_eq!(keys("knet_link_priority: 5", "knet_link_priority: 9"), [key]);
@@ -231,13 +231,13 @@ fn each_kind_of_managed_key_is_named() {
 }
 
 #[test]
-fn what_the_spec_does_not_name_is_nobodys_drift_in_etc_pve() {
+fn pmxcfs_edit_of_an_unmanaged_key_is_not_drift() {
     assert_eq!(edited("debug: off", "debug: on"), []);
     assert_eq!(edited("secauth: on", "secauth: off"), []);
 }
 
 #[test]
-fn a_key_of_logging_that_the_spec_names_has_drifted_with_all_four_views() {
+fn reports_a_managed_logging_key_with_all_four_views() {
     let mut world = settled();
     world.desired.logging.debug = Some(Debugging::Off);
     assert_eq!(differences(&world.desired, &world.observed), []);
@@ -249,7 +249,7 @@ fn a_key_of_logging_that_the_spec_names_has_drifted_with_all_four_views() {
 }
 
 #[test]
-fn a_spec_that_has_moved_on_is_no_drift_and_neither_is_a_cluster_without_a_past() {
+fn changed_spec_or_missing_history_is_not_drift() {
     let mut world = settled();
     world.desired.totem.token_coefficient_millis = Some(500);
     assert_eq!(differences(&world.desired, &world.observed), []);
@@ -262,7 +262,7 @@ fn a_spec_that_has_moved_on_is_no_drift_and_neither_is_a_cluster_without_a_past(
 }
 
 #[test]
-fn a_host_that_differs_by_itself_has_a_row_of_its_own_with_what_the_spec_wants() {
+fn single_drifted_host_has_its_own_row_with_the_desired_value() {
     let mut world = settled();
     let key = "totem.token_coefficient";
     world.host(3).drift = vec![drift(key, [Some("125"), Some("125"), Some("300")])];

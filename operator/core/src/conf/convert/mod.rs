@@ -1,8 +1,8 @@
-//! A file for corosync 2, or for udp and udpu, as a file for knet.
+//! Converts a corosync 2, udp or udpu configuration to knet.
 //!
-//! Owns what carries over and how. Touches only lines that mean something else to knet: comments,
-//! order, spacing and unknown keys stay. Never guesses an id or an address, and never raises
-//! `config_version`: that is [`super::edit::set_version`], once per text.
+//! Only lines that knet interprets differently are changed. Comments, order, spacing and unknown
+//! keys are kept. The conversion never guesses a node ID or an address.
+//! It does not increment `config_version`: call [`super::edit::set_version`] once per new file.
 
 mod steps;
 
@@ -21,50 +21,47 @@ use super::scan::Problem;
 use super::settings::{NodeSettings, Settings};
 use steps::Steps;
 
-/// A file that was made fit for knet.
+/// The result of a conversion to knet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Converted {
-    /// The new text. Without steps it is the old one.
+    /// The converted file. It equals the original if `steps` is empty.
     pub document: Document,
-    /// What was changed, in file order.
+    /// The changes, in file order.
     pub steps: Vec<Step>,
-    /// What a person has to know before the file is used.
+    /// Notes that the administrator should read before using the file.
     pub remarks: Vec<String>,
 }
 
-/// One change of a line.
+/// One change made by the conversion.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Step {
-    /// The line of the old file, counted from 1; `None`: something new that belongs to none.
+    /// The line in the original file, counted from 1. `None` for an addition unrelated to any line.
     pub line: Option<usize>,
-    /// What was done and why, in one sentence.
+    /// A one-sentence description of the change and its reason.
     pub what: String,
 }
 
-/// Why a file cannot become a knet file. Lines are counted from 1.
+/// The reason why a file cannot be converted to knet. Lines are counted from 1.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConvertError {
-    /// corosync itself refuses the text.
-    #[error("corosync refuses this file: {0}")]
+    /// corosync's parser rejects the file.
+    #[error("corosync rejects this file: {0}")]
     Refused(#[from] Problem),
-    /// corosync 2 finds its members by multicast; knet has to be told (corosync.md 11).
-    #[error(
-        "the file lists no nodes: knet needs every node with its id and addresses in a nodelist, \
-         and nothing in this file names them"
-    )]
+    /// corosync 2 can discover members by multicast, but knet needs a nodelist (corosync.md 11).
+    #[error("the file lists no nodes; knet needs a nodelist with every node's ID and addresses")]
     NoNodelist,
-    /// Neither knet nor anything that becomes it.
-    #[error("line {line}: transport {transport} has no counterpart in knet")]
+    /// The transport is not knet, udp or udpu.
+    #[error("line {line}: transport {transport} cannot be converted to knet")]
     Transport {
         /// The key's line.
         line: usize,
         /// Its value.
         transport: String,
     },
-    /// corosync 2 makes ids of addresses, which are too long for knet.
+    /// A node has no ID. corosync 2 derives IDs from addresses, but those are too large for knet.
     #[error(
-        "line {line}: node {node} has no nodeid: knet needs one from 1 to 65535, and it must be the \
-         one that the node has kept in its own files"
+        "line {line}: node {node} has no nodeid; knet needs one from 1 to 65535, which must match \
+         the ID stored in the node's own files"
     )]
     NoNodeId {
         /// The line that opens the node's section.
@@ -73,27 +70,27 @@ pub enum ConvertError {
         node: String,
     },
     /// `Knet requires nodeid to be less than 65536`.
-    #[error("line {line}: node {node} has nodeid {id}: knet takes 1 to 65535")]
+    #[error("line {line}: node {node} has nodeid {id}, but knet only accepts 1 to 65535")]
     NodeIdTooLarge {
         /// The line that opens the node's section.
         line: usize,
         /// The node, by name or address.
         node: String,
-        /// Its id.
+        /// The node ID.
         id: u32,
     },
     /// `Nodeid N appears twice in corosync.conf`.
-    #[error("line {line}: nodeid {id} is there a second time")]
+    #[error("line {line}: duplicate nodeid {id}")]
     NodeIdTwice {
         /// The line that opens the second node's section.
         line: usize,
-        /// The id.
+        /// The node ID.
         id: u32,
     },
     /// `for a multi-link configuration, all nodes must have a 'name' attribute`.
     #[error(
-        "line {line}: node {node} has no name: with more than one link knet needs it, and an address \
-         does not tell it"
+        "line {line}: node {node} has no name, which knet requires with multiple links; set \
+         `name` to its host name"
     )]
     NoName {
         /// The line that opens the node's section.
@@ -111,10 +108,10 @@ pub enum ConvertError {
         /// The link.
         link: u32,
     },
-    /// corosync 2 knows its own address by bindnetaddr alone; knet needs everybody's.
+    /// corosync 2 finds its own address from `bindnetaddr`, but knet needs every node's address.
     #[error(
-        "line {line}: there is an interface section for ring {ring}, but no node has a \
-         ring{ring}_addr: knet cannot know the addresses"
+        "line {line}: ring {ring} has an interface section, but no node has a ring{ring}_addr; \
+         add one to every node"
     )]
     RingWithoutAddresses {
         /// The line that opens the section.
@@ -122,7 +119,7 @@ pub enum ConvertError {
         /// The ring.
         ring: u32,
     },
-    /// corosync 2 takes the last of them, knet merges them.
+    /// corosync 2 uses the last section for a ring, whereas knet merges them.
     #[error("line {line}: ring {ring} has a second interface section")]
     RingTwice {
         /// The line that opens the second section.
@@ -132,14 +129,13 @@ pub enum ConvertError {
     },
 }
 
-/// Makes a knet file of any file that can become one. A knet file comes back as it is, but for
-/// leftovers of corosync 2 in it.
+/// Converts a file to knet. A knet file is returned unchanged, except for corosync 2 leftovers.
 pub fn convert(document: &Document) -> Result<Converted, ConvertError> {
     convert_as(document, Dialect::of(document))
 }
 
-/// The same of a file that corosync 3 runs, whatever it was written for: what that one does not encrypt is not
-/// encrypted by a conversion.
+/// Converts a file as corosync 3 interprets it, even if it was written for corosync 2. Traffic that
+/// corosync 3 does not encrypt therefore stays unencrypted.
 pub fn convert_running(document: &Document) -> Result<Converted, ConvertError> {
     convert_as(document, Dialect::of_corosync3(document))
 }
@@ -175,7 +171,7 @@ fn convert_as(document: &Document, dialect: Dialect) -> Result<Converted, Conver
     Ok(Converted { document, steps, remarks })
 }
 
-/// What knet needs of every node and nothing can make up.
+/// Checks that every node has the ID and addresses that knet needs, since they cannot be derived.
 fn check_nodes(settings: &Settings) -> Result<(), ConvertError> {
     let links = settings.links();
     if links.is_empty() {
@@ -202,7 +198,7 @@ fn check_nodes(settings: &Settings) -> Result<(), ConvertError> {
     Ok(())
 }
 
-/// The interface sections with their rings, each of which must be a link of the nodes.
+/// Returns the interface sections with their ring numbers. Each ring must have node addresses.
 fn numbered_interfaces<'a>(
     document: &'a Document,
     settings: &Settings,
@@ -223,7 +219,7 @@ fn numbered_interfaces<'a>(
     Ok(found)
 }
 
-/// A node's name as its ring address gives it away: Proxmox VE 4 wrote the host name there.
+/// Derives a missing node name from the first ring address, where Proxmox VE 4 wrote the host name.
 fn derived_name<'a>(node: &NodeSettings, addresses: &'a [&'a str]) -> Option<&'a str> {
     let first = addresses.first().filter(|_| node.name().is_none())?;
     first.parse::<crate::ids::NodeName>().is_ok().then_some(*first)
@@ -250,12 +246,13 @@ fn name_nodes<'a>(
     Ok(())
 }
 
-/// How the nodes come to run the new file.
-fn way_in(old: Dialect, is_on_knet: bool) -> Vec<String> {
-    let stop = "corosync must be stopped on all nodes before the first one starts with this file: knet does not talk to \
-                udp or udpu";
-    let upgrade = "every node needs corosync 3: corosync 2 does not read this file";
-    let reload = "where corosync 3 runs with the old file already, it is on knet and takes this one at a reload";
+/// Returns instructions for switching the nodes to the new file.
+fn rollout_notes(old: Dialect, is_on_knet: bool) -> Vec<String> {
+    let stop = "corosync must be stopped on all nodes before any node starts with this file, \
+                because knet cannot communicate with udp or udpu";
+    let upgrade = "every node needs corosync 3; corosync 2 cannot read this file";
+    let reload =
+        "if corosync 3 already runs with the old file, it uses knet and a reload applies this file";
     let all = match old {
         Dialect::Knet => &[][..],
         Dialect::Udp | Dialect::Udpu => &[stop],
@@ -265,43 +262,48 @@ fn way_in(old: Dialect, is_on_knet: bool) -> Vec<String> {
     all.iter().map(ToString::to_string).collect()
 }
 
-/// What the new file does not show.
+/// Returns notes on consequences that are not obvious from the new file.
 fn remarks(old: &Settings, is_on_knet: bool, converted: &Document) -> Vec<String> {
     let new = Settings::of(converted);
-    let mut remarks = way_in(old.dialect, is_on_knet);
-    let mut say = |text: String| remarks.push(text);
+    let mut remarks = rollout_notes(old.dialect, is_on_knet);
+    let mut note = |text: String| remarks.push(text);
     let (before, after) = (Timers::of(old), Timers::of(&new));
     if before.token_millis.is_default && before.token_millis != after.token_millis {
         let (old, new) = (before.token_millis.value, after.token_millis.value);
-        say(format!("token is not written: its default goes from {old} to {new} ms"));
+        note(format!("token is not set, and its default changes from {old} to {new} ms"));
     }
     let (token, consensus) = (after.token_effective_millis, after.consensus_millis.value);
     if consensus < token {
-        say(format!("consensus, {consensus} ms, is shorter than the token, {token} ms"));
+        note(format!("consensus ({consensus} ms) is shorter than the token timeout ({token} ms)"));
     }
     let (before, after) = (Encryption::of(old), Encryption::of(&new));
     if after.is_plain() {
-        say("the traffic stays unencrypted: `secauth: on` and the same /etc/corosync/authkey on all \
-             nodes would change that"
-            .to_owned());
+        note(
+            "traffic stays unencrypted; to encrypt it, set `secauth: on` and install the same \
+             /etc/corosync/authkey on all nodes"
+                .to_owned(),
+        );
     } else if before != after {
-        say(format!("encryption goes from {before} to {after}"));
+        note(format!("encryption changes from {before} to {after}"));
     }
     if let Some(mtu) = new.totem("netmtu") {
-        say(format!("netmtu {mtu} now limits what is handed to knet, which finds the MTU itself"));
+        note(format!(
+            "netmtu {mtu} now limits the size of messages passed to knet, which discovers the \
+             path MTU itself"
+        ));
     }
     let unnamed = new.nodes.iter().find(|node| node.name().is_none());
     if let Some(node) = unnamed {
         let label = node.label();
-        say(format!("node {label} has no name: Proxmox VE and further links need one"));
+        note(format!("node {label} has no name; Proxmox VE and additional links require one"));
     }
     for section in ["qb", "service", "amf", "aisexec"] {
         if new.others.keys().any(|place| place.section == section) {
-            say(format!("section {section} stays, but corosync 3 takes no notice of it"));
+            note(format!("section {section} is kept, but corosync 3 ignores it"));
         }
     }
     if let (None, Err(error)) = (unnamed, Config::read(converted)) {
-        say(format!("the file is not yet one that can be managed: {error}"));
+        note(format!("the operator cannot manage this file yet: {error}"));
     }
     remarks
 }

@@ -1,4 +1,4 @@
-//! The single changes of a conversion, line by line.
+//! The individual line edits of a conversion.
 
 use std::collections::BTreeSet;
 
@@ -11,18 +11,17 @@ use super::super::settings::Settings;
 use super::super::values::text;
 use super::{ConvertError, Step};
 
-/// The ring or link that an interface section speaks of: what corosync 3 reads, else what
-/// corosync 2 does, else 0.
+/// Returns the link of an interface section: `linknumber`, else `ringnumber`, else 0.
 pub(super) fn ring_of(section: &SectionView<'_>) -> u32 {
     let number = |key: &str| Width::U8.read(section.value(key)?.bytes);
     let ring = number("linknumber").or_else(|| number("ringnumber"));
     ring.and_then(|ring| u32::try_from(ring).ok()).unwrap_or(0)
 }
 
-const WHY_SECAUTH: &str = "corosync 3 encrypts nothing unless told to; it means aes256 and sha256 \
-                           where the file names no others";
+const WHY_SECAUTH: &str = "corosync 3 only encrypts when asked to; `on` selects aes256 and sha256 \
+                           unless the file overrides them";
 
-/// A key of a section as it stands there, with name, value and line.
+/// A key's position, name, value and line number.
 type Entry<'a> = (&'a Mark, String, String, usize);
 
 /// Changes collected so far.
@@ -42,11 +41,11 @@ impl<'a> Steps<'a> {
         (self.patch.apply(), self.done)
     }
 
-    fn say(&mut self, line: Option<usize>, what: String) {
+    fn record(&mut self, line: Option<usize>, what: String) {
         self.done.push(Step { line, what });
     }
 
-    /// The keys of `totem` itself.
+    /// Converts the keys directly inside `totem`.
     pub(super) fn totem(&mut self, section: &SectionView<'a>) -> Result<(), ConvertError> {
         for (place, name, value, line) in keys(section) {
             if name == "transport" {
@@ -54,26 +53,26 @@ impl<'a> Steps<'a> {
                     "knet" => {}
                     "udp" | "udpu" => {
                         self.patch.replace_value(place, "knet");
-                        self.say(Some(line), format!("transport {value} becomes knet"));
+                        self.record(Some(line), format!("transport {value} becomes knet"));
                     }
                     _ => return Err(ConvertError::Transport { line, transport: value }),
                 }
-            } else if self.dialect == Dialect::Corosync2 && is_word_for_on(&name, &value) {
+            } else if self.dialect == Dialect::Corosync2 && is_ambiguous_secauth(&name, &value) {
                 self.patch.replace_value(place, "on");
-                self.say(Some(line), format!("secauth {value} becomes on: {WHY_SECAUTH}"));
+                self.record(Some(line), format!("secauth {value} becomes on: {WHY_SECAUTH}"));
             } else if name == "crypto_cipher" && value == "3des" {
                 self.patch.replace_value(place, "aes256");
-                let why = "corosync 3 does not have 3des any more";
-                self.say(Some(line), format!("crypto_cipher 3des becomes aes256: {why}"));
+                let why = "corosync 3 no longer supports 3des";
+                self.record(Some(line), format!("crypto_cipher 3des becomes aes256: {why}"));
             } else if is_obsolete("totem", &name) {
                 self.patch.remove(place);
-                self.say(Some(line), format!("{name} is taken out: {}", why_obsolete(&name)));
+                self.record(Some(line), format!("{name} is removed: {}", why_obsolete(&name)));
             }
         }
         Ok(())
     }
 
-    /// One interface section.
+    /// Converts one interface section.
     pub(super) fn interface(&mut self, ring: u32, section: &SectionView<'a>) {
         let numbered = section.value("linknumber").is_some();
         let mut renamed = false;
@@ -81,31 +80,34 @@ impl<'a> Steps<'a> {
             if name == "ringnumber" {
                 self.patch.remove(place);
                 if numbered || renamed {
-                    self.say(Some(line), format!("ringnumber {value} is taken out"));
+                    self.record(Some(line), format!("ringnumber {value} is removed"));
                 } else {
                     let pair = ("linknumber", ring.to_string());
                     self.patch.insert_behind(place, &[pair]);
-                    self.say(Some(line), format!("ringnumber {value} becomes linknumber {ring}"));
+                    self.record(
+                        Some(line),
+                        format!("ringnumber {value} becomes linknumber {ring}"),
+                    );
                     renamed = true;
                 }
             } else if is_obsolete("totem.interface", &name) || self.is_default_port(&name, &value) {
                 self.patch.remove(place);
-                self.say(Some(line), format!("{name} is taken out: {}", why_obsolete(&name)));
+                self.record(Some(line), format!("{name} is removed: {}", why_obsolete(&name)));
             }
         }
         if !numbered && !renamed {
             let pair = ("linknumber", ring.to_string());
             self.patch.insert_keys(section, &[pair]);
-            self.say(Some(section.line()), format!("linknumber {ring} is written out"));
+            self.record(Some(section.line()), format!("linknumber {ring} is added"));
         }
         for member in section.sections("member") {
             self.patch.remove_section(&member);
-            let what = "member is taken out: the nodelist names the nodes";
-            self.say(Some(member.line()), what.to_owned());
+            let what = "member is removed: the nodelist defines the nodes";
+            self.record(Some(member.line()), what.to_owned());
         }
     }
 
-    /// Both rings of corosync 2 use 5405; left there it would keep link 1 from its own port.
+    /// corosync 2 uses port 5405 on both rings. Keeping the key would deny link 1 its own port.
     fn is_default_port(&self, name: &str, value: &str) -> bool {
         self.dialect != Dialect::Knet && name == "mcastport" && value == "5405"
     }
@@ -123,36 +125,38 @@ impl<'a> Steps<'a> {
         for link in links.difference(rings) {
             let pair = ("linknumber", link.to_string());
             self.patch.append_sections(totem, "interface", &[vec![pair]]);
-            self.say(None, format!("an interface section for link {link} is added"));
+            self.record(None, format!("an interface section for link {link} is added"));
         }
     }
 
     pub(super) fn name(&mut self, node: &SectionView<'a>, name: &str) {
         self.patch.insert_keys(node, &[("name", name)]);
-        let what =
-            format!("name {name} is added, taken from its address; it must be the host name");
-        self.say(Some(node.line()), what);
+        let what = format!(
+            "name {name} is added, derived from the node's address; it must be the host name"
+        );
+        self.record(Some(node.line()), what);
     }
 
-    /// corosync 2 encrypts unless told not to, corosync 3 only when told to (pve.md 2.4).
+    /// Keeps encryption on. It is the default in corosync 2, but not in corosync 3 (pve.md 2.4).
     pub(super) fn crypto(&mut self, totem: &SectionView<'a>, settings: &Settings) {
         if settings.totem("secauth").is_none() {
             self.patch.insert_keys(totem, &[("secauth", "on")]);
-            let what = format!("secauth on is written: {WHY_SECAUTH}");
-            self.say(None, what);
+            let what = format!("secauth on is added: {WHY_SECAUTH}");
+            self.record(None, what);
         }
     }
 
-    /// corosync 2 resolves names to IPv4 alone, and so does udp; knet resolves to IPv6 first (pve.md 2.4).
+    /// Keeps host names resolving to IPv4, as with corosync 2 and udp. knet prefers IPv6
+    /// (pve.md 2.4).
     pub(super) fn ip_version(&mut self, totem: &SectionView<'a>, settings: &Settings) {
         let is_name = |address: &str| address.parse::<std::net::IpAddr>().is_err();
         let mut nodes = settings.nodes.iter();
         let has_names = nodes.any(|node| node.addresses().into_values().any(is_name));
         if has_names && settings.totem("ip_version").is_none() {
             self.patch.insert_keys(totem, &[("ip_version", "ipv4")]);
-            let what = "ip_version ipv4 is written, as names were resolved; the default is now IPv6 \
-                        first";
-            self.say(None, what.to_owned());
+            let what =
+                "ip_version ipv4 is added so that host names resolve as before; knet prefers IPv6";
+            self.record(None, what.to_owned());
         }
     }
 }
@@ -165,12 +169,13 @@ fn keys<'a>(section: &SectionView<'a>) -> impl Iterator<Item = Entry<'a>> + use<
     places.zip(section.keys()).map(entry)
 }
 
-/// Only `off` is that for corosync 2, only `on` for corosync 3.
-fn is_word_for_on(name: &str, value: &str) -> bool {
+/// Detects a `secauth` value that corosync 2 reads as on and corosync 3 as off: anything other than
+/// `on` and `off`.
+fn is_ambiguous_secauth(name: &str, value: &str) -> bool {
     name == "secauth" && value != "on" && value != "off"
 }
 
-/// Whether knet has no use for the key.
+/// Returns whether knet ignores the key.
 fn is_obsolete(section: &str, name: &str) -> bool {
     let standing = find(section, name).map(|key| key.standing);
     matches!(standing, Some(Standing::Corosync2Only | Standing::Deprecated | Standing::UdpOnly))
@@ -178,10 +183,10 @@ fn is_obsolete(section: &str, name: &str) -> bool {
 
 fn why_obsolete(name: &str) -> &'static str {
     match name {
-        "bindnetaddr" => "knet takes the addresses from the nodelist",
-        "mcastaddr" | "broadcast" | "ttl" => "knet sends to each node by itself",
-        "mcastport" => "knet uses 5405 + the link's number",
-        "nodeid" => "the nodelist gives the ids",
-        _ => "links that fail are knet's own business",
+        "bindnetaddr" => "knet reads the addresses from the nodelist",
+        "mcastaddr" | "broadcast" | "ttl" => "knet only uses unicast",
+        "mcastport" => "knet uses port 5405 + the link number",
+        "nodeid" => "the nodelist defines the node IDs",
+        _ => "knet handles link failures itself",
     }
 }

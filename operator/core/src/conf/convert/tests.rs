@@ -1,4 +1,4 @@
-//! Conversions of the corpus, line by line, and what is refused.
+//! Tests of converting the corpus files, and of files that cannot be converted.
 
 use super::super::tests::{as_text, changed_lines};
 use super::super::{Config, Dialect, Document};
@@ -14,7 +14,7 @@ fn converted(document: &Document) -> Converted {
     convert(document).unwrap()
 }
 
-/// The document with one text in the place of another, which must be there.
+/// Replaces `old`, which must be present, with `new`.
 fn with(document: &Document, old: &str, new: &str) -> Document {
     let text = as_text(document);
     assert!(text.contains(old), "{old}");
@@ -22,19 +22,15 @@ fn with(document: &Document, old: &str, new: &str) -> Document {
 }
 
 #[test]
-fn two_rings_of_corosync_2_become_two_links_and_every_other_line_stays() {
+fn converts_two_rings_to_two_links_and_keeps_other_lines() {
     let old = corpus!("pve5-two-rings");
     assert_eq!(Dialect::of(&old), Dialect::Corosync2);
     let Converted { document, steps, .. } = converted(&old);
     assert_eq!(
         changed_lines(&old, &document),
-        "-40:\"  rrp_mode: passive\\n\"\n\
-         -44:\"    bindnetaddr: 10.10.10.1\\n\"\n\
-         -45:\"    ringnumber: 0\\n\"\n\
-         -49:\"    bindnetaddr: 10.10.20.1\\n\"\n\
-         -50:\"    ringnumber: 1\\n\"\n\
-         +43:\"    linknumber: 0\\n\"\n\
-         +47:\"    linknumber: 1\\n\"\n"
+        "-40:\"  rrp_mode: passive\\n\"\n-44:\"    bindnetaddr: 10.10.10.1\\n\"\n-45:\"    \
+         ringnumber: 0\\n\"\n-49:\"    bindnetaddr: 10.10.20.1\\n\"\n-50:\"    ringnumber: \
+         1\\n\"\n+43:\"    linknumber: 0\\n\"\n+47:\"    linknumber: 1\\n\"\n"
     );
     let lines: Vec<usize> = steps.iter().filter_map(|step| step.line).collect();
     assert_eq!(lines, [41, 45, 46, 50, 51]);
@@ -43,7 +39,7 @@ fn two_rings_of_corosync_2_become_two_links_and_every_other_line_stays() {
 }
 
 #[test]
-fn what_corosync_2_did_by_default_is_written_out() {
+fn makes_corosync_2_defaults_explicit() {
     let old = corpus!("pve5-four-nodes-two-rings");
     let Converted { document, remarks, .. } = converted(&old);
     let text = as_text(&document);
@@ -51,17 +47,17 @@ fn what_corosync_2_did_by_default_is_written_out() {
     assert!(text.contains("\tsecauth: on\n"), "{text}");
     assert!(text.contains("\t\track: a\n"), "unknown keys stay: {text}");
     assert!(text.contains("# the storage switch"), "{text}");
-    for gone in ["rrp_", "bindnetaddr", "mcastport", "ttl", "ringnumber"] {
-        assert!(!text.contains(gone), "{gone}: {text}");
+    for removed in ["rrp_", "bindnetaddr", "mcastport", "ttl", "ringnumber"] {
+        assert!(!text.contains(removed), "{removed}: {text}");
     }
     assert!(Config::read(&document).is_ok());
     let remarks = remarks.join("\n");
-    assert!(remarks.contains("encryption goes from aes256/sha1 to aes256/sha256"), "{remarks}");
+    assert!(remarks.contains("encryption changes from aes256/sha1 to aes256/sha256"), "{remarks}");
     assert!(remarks.contains("must be stopped on all nodes"), "{remarks}");
 }
 
 #[test]
-fn encryption_is_never_lost_and_never_forced_on_a_file_that_went_without() {
+fn preserves_whether_encryption_is_enabled() {
     let own = corpus!("pve5-own-network");
     let cases = [
         ("  secauth: on\n", "secauth: on\n"),
@@ -80,20 +76,20 @@ fn encryption_is_never_lost_and_never_forced_on_a_file_that_went_without() {
 }
 
 #[test]
-fn host_names_give_the_nodes_their_names_and_keep_being_resolved_to_ipv4() {
+fn derives_node_names_from_host_names_and_keeps_ipv4_resolution() {
     let old = corpus!("pve5-host-names");
     let Converted { document, .. } = converted(&old);
     let config = Config::read(&document).unwrap();
     let names: Vec<&str> = config.nodes.iter().map(|node| node.name.as_str()).collect();
     assert_eq!(names, ["due", "tre", "uno"]);
-    let silent = with(&old, "  ip_version: ipv4\n", "");
-    assert!(as_text(&converted(&silent).document).contains("ip_version: ipv4\n"));
+    let unset = with(&old, "  ip_version: ipv4\n", "");
+    assert!(as_text(&converted(&unset).document).contains("ip_version: ipv4\n"));
     let addresses = with(&corpus!("pve5-own-network"), "  ip_version: ipv4\n", "");
     assert!(!as_text(&converted(&addresses).document).contains("ip_version"));
 }
 
 #[test]
-fn a_knet_file_comes_back_byte_for_byte_but_for_leftovers() {
+fn changes_only_corosync_2_leftovers_in_a_knet_file() {
     for old in [corpus!("pve6-one-link"), corpus!("pve6-two-links"), corpus!("pve9-created")] {
         let Converted { document, steps, .. } = converted(&old);
         assert_eq!(document, old);
@@ -106,7 +102,7 @@ fn a_knet_file_comes_back_byte_for_byte_but_for_leftovers() {
 }
 
 #[test]
-fn converting_twice_changes_nothing_more() {
+fn conversion_is_idempotent() {
     for old in [
         corpus!("pve5-host-names"),
         corpus!("pve5-own-network"),
@@ -124,7 +120,7 @@ fn converting_twice_changes_nothing_more() {
 }
 
 #[test]
-fn udp_of_corosync_3_keeps_its_own_port_and_is_said_to_stay_unencrypted() {
+fn udp_file_keeps_its_custom_port_and_gets_an_unencrypted_remark() {
     let Converted { document, remarks, .. } = converted(&corpus!("corosync3-udp"));
     let text = as_text(&document);
     assert!(text.contains("mcastport: 5407"), "{text}");
@@ -134,7 +130,7 @@ fn udp_of_corosync_3_keeps_its_own_port_and_is_said_to_stay_unencrypted() {
 }
 
 #[test]
-fn a_link_without_interface_section_gets_one_where_others_have_one() {
+fn adds_missing_interface_sections() {
     let section = "  interface {\n    bindnetaddr: 10.10.20.1\n    ringnumber: 1\n  }\n";
     let old = with(&corpus!("pve5-two-rings"), section, "");
     let document = converted(&old).document;
@@ -142,7 +138,7 @@ fn a_link_without_interface_section_gets_one_where_others_have_one() {
 }
 
 #[test]
-fn what_knet_cannot_know_is_refused_with_its_line() {
+fn reports_unconvertible_input_with_its_line() {
     let rings = corpus!("pve5-two-rings");
     let refused = |document: &Document| convert(document).unwrap_err();
     assert_eq!(refused(&corpus!("corosync2-multicast")), ConvertError::NoNodelist);
@@ -176,8 +172,8 @@ fn what_knet_cannot_know_is_refused_with_its_line() {
             ConvertError::Transport { line: 7, transport: "iba".to_owned() },
         ),
     ];
-    for (document, wanted) in cases {
-        assert_eq!(refused(&document), wanted);
+    for (document, expected) in cases {
+        assert_eq!(refused(&document), expected);
     }
     let broken = Document::parse(b"totem {\n");
     assert!(matches!(refused(&broken), ConvertError::Refused(_)));

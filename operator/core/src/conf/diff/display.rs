@@ -1,12 +1,12 @@
-//! Changes in the words of people who run clusters.
+//! Formats changes for administrators.
 
 use std::fmt;
 
 use super::super::keys::find;
 use super::What;
 
-/// The section as the inventory knows it, and the name: `totem.interface[1].ttl` is `ttl` in
-/// `totem.interface`. What stands in brackets is a name or number.
+/// Splits a key into section path, name and the label in brackets. For example,
+/// `totem.interface[1].ttl` gives `totem.interface`, `ttl` and `1`.
 pub(super) fn parts(key: &str) -> (String, &str, Option<&str>) {
     let (path, name) = match (key.rfind(']'), key.rfind('.')) {
         (Some(bracket), _) if key[bracket..].starts_with("].") => {
@@ -21,7 +21,7 @@ pub(super) fn parts(key: &str) -> (String, &str, Option<&str>) {
     }
 }
 
-/// How people call a key.
+/// Returns a readable name for a key.
 fn subject(key: &str) -> String {
     let (section, name, label) = parts(key);
     let label = label.unwrap_or_default();
@@ -61,8 +61,8 @@ impl fmt::Display for What {
             Self::EncryptionChanged { from, to } => write!(f, "encryption: {from} -> {to}"),
             Self::Key { key, from, to } => {
                 let show = |value: &Option<String>| match value.as_deref() {
-                    None => unwritten(key),
-                    Some("") => "nothing".to_owned(),
+                    None => describe_unset(key),
+                    Some("") => "empty".to_owned(),
                     Some(value) => value.to_owned(),
                 };
                 write!(f, "{}: {} -> {}", subject(key), show(from), show(to))
@@ -76,10 +76,10 @@ fn id(id: Option<u32>) -> String {
     id.map_or_else(|| "none".to_owned(), |id| id.to_string())
 }
 
-fn unwritten(key: &str) -> String {
+fn describe_unset(key: &str) -> String {
     let (section, name, _) = parts(key);
     match find(&section, name) {
-        Some(known) => format!("not written ({})", known.default),
-        None => "not written".to_owned(),
+        Some(known) => format!("unset (default: {})", known.default),
+        None => "unset".to_owned(),
     }
 }

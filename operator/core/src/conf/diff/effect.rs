@@ -1,4 +1,4 @@
-//! How each change takes effect, and whom it interrupts.
+//! Determines how each change takes effect, and whether it interrupts the cluster.
 
 use super::super::dialect::Dialect;
 use super::super::effective::{Encryption, Timers, Votes};
@@ -6,9 +6,9 @@ use super::super::keys::{Kind, TakesEffect, Width, find};
 use super::display::parts;
 use super::{Change, Sides, What};
 
-/// What a single change has to know of both files.
+/// Facts about both files that are needed to assess a single change.
 pub(super) struct Context {
-    /// Whether corosync 2 runs: it knows no links that come and go (pve.md 2.6).
+    /// Whether the cluster runs corosync 2, which cannot add or remove links live (pve.md 2.6).
     is_corosync2: bool,
     /// Whether nodes of the new file differ in their links.
     is_uneven: bool,
@@ -18,7 +18,7 @@ pub(super) struct Context {
     staying_links: usize,
     old_votes: Votes,
     new_votes: Votes,
-    /// How long a failure stops everybody: token and consensus of the old file.
+    /// The old file's token plus consensus timeouts, for which a node failure stalls the cluster.
     stall_millis: u64,
 }
 
@@ -42,7 +42,7 @@ impl Context {
     fn votes(&self) -> String {
         let (old, new) = (&self.old_votes, &self.new_votes);
         format!(
-            "expected votes go from {} to {} at the reload, {} are then needed",
+            "expected votes change from {} to {} (quorum: {}) at the reload",
             old.expected.value, new.expected.value, new.needed
         )
     }
@@ -54,8 +54,7 @@ pub(super) fn change(what: What, context: &Context) -> Change {
 }
 
 pub(super) fn text_only() -> Change {
-    let consequence =
-        "corosync takes no notice; Proxmox VE drops comments when it rewrites the file";
+    let consequence = "corosync ignores this; Proxmox VE drops comments when it rewrites the file";
     let (what, takes_effect) = (What::TextOnly, TakesEffect::Never);
     Change { summary: what.to_string(), what, takes_effect, consequence: consequence.to_owned() }
 }
@@ -63,23 +62,23 @@ pub(super) fn text_only() -> Change {
 type Judgement = (TakesEffect, String);
 
 fn judge(what: &What, context: &Context) -> Judgement {
-    let live = |text: String| (TakesEffect::Live, text);
+    let live = |message: String| (TakesEffect::Live, message);
     match what {
         What::NodeAdded { .. } if context.is_uneven => uneven(),
         What::NodeAdded { .. } => live(format!(
-            "{}, before the node itself runs; nobody is interrupted while quorum holds",
+            "{}, even before the new node runs; there is no interruption if quorum is kept",
             context.votes()
         )),
         What::NodeRemoved { .. } => live(format!(
-            "{}; if the node still runs, all others stop for about {} s until it is thrown out, so \
-             stop its corosync first",
+            "{}; stop corosync on the node first, or the others stall for about {} s until they \
+             drop it",
             context.votes(),
             seconds(context.stall_millis)
         )),
         What::NodeIdChanged { .. } => (
             TakesEffect::RestartSilent,
-            "the others drop the node at the reload; it keeps its old id and stays alone until its \
-             corosync is restarted"
+            "the other nodes drop this node at the reload; it keeps its old ID and stays isolated \
+             until its corosync is restarted"
                 .to_owned(),
         ),
         What::LinkAdded { .. } | What::LinkRemoved { .. } | What::AddressChanged { .. } => {
@@ -87,8 +86,8 @@ fn judge(what: &What, context: &Context) -> Judgement {
         }
         What::TransportChanged { .. } => (
             TakesEffect::FullStop,
-            "a reload keeps the old transport and logs that; a node that is restarted alone with \
-             the new one is alone, so all nodes have to be stopped before the first starts"
+            "a reload keeps the old transport and logs a message; a node restarted with the new \
+             transport is isolated, so stop all nodes before starting any"
                 .to_owned(),
         ),
         What::EncryptionChanged { to, .. } => encryption(to, context),
@@ -97,48 +96,47 @@ fn judge(what: &What, context: &Context) -> Judgement {
     }
 }
 
-/// One decimal is enough for people.
+/// Formats milliseconds as seconds with one decimal.
 fn seconds(millis: u64) -> String {
     format!("{}.{}", millis / 1000, millis % 1000 / 100)
 }
 
 /// corosync.md 5.2: `Not all nodes have the same number of links`.
 fn uneven() -> Judgement {
-    let text = "every node refuses the file, because the nodes do not all have the same links";
-    (TakesEffect::RefusesFile, text.to_owned())
+    let message = "every node rejects the file, because the nodes do not all have the same links";
+    (TakesEffect::RefusesFile, message.to_owned())
 }
 
 fn link(what: &What, context: &Context) -> Judgement {
     if context.is_corosync2 {
-        let text =
-            "corosync 2 takes rings and addresses only when it starts: restart it on all nodes";
-        return (TakesEffect::RestartSilent, text.to_owned());
+        let message =
+            "corosync 2 only reads rings and addresses at startup; restart it on all nodes";
+        return (TakesEffect::RestartSilent, message.to_owned());
     }
     match what {
         What::AddressChanged { from: Some(_), to: Some(_), .. } => (
             TakesEffect::RefusesFile,
-            "every node refuses the whole file, unless both resolve to the same address; add a new \
-             link, see it carry, then remove the old one. Restarts one by one split the cluster by \
-             old and new addresses"
+            "every node rejects the whole file, unless both values resolve to the same address, \
+             and a rolling restart would split the cluster; add a new link, check that it is \
+             connected, then remove the old one"
                 .to_owned(),
         ),
         _ if context.is_uneven => uneven(),
         What::LinkRemoved { .. } if context.staying_links == 0 => (
             TakesEffect::Live,
-            "no link that carries today is left: every node is alone if the new ones do not carry \
-             within the token's time"
+            "none of the current links remains; every node is isolated unless the new links \
+             connect within the token timeout"
                 .to_owned(),
         ),
         What::LinkRemoved { .. } => (
             TakesEffect::Live,
-            "nobody is interrupted while another link is connected between all nodes; look at every \
-             node first"
+            "no interruption if another link connects all nodes; check this on every node first"
                 .to_owned(),
         ),
         _ => (
             TakesEffect::Live,
-            "nobody is interrupted; it carries after a few seconds, which has to be seen on every \
-             node before it is relied on"
+            "no interruption; the link connects within a few seconds, but check it on every node \
+             before relying on it"
                 .to_owned(),
         ),
     }
@@ -146,28 +144,28 @@ fn link(what: &What, context: &Context) -> Judgement {
 
 fn encryption(to: &Encryption, context: &Context) -> Judgement {
     if context.is_unsigned {
-        let text = "every node refuses the file: a cipher needs a hash other than none";
-        return (TakesEffect::RefusesFile, text.to_owned());
+        let message = "every node rejects the file: a cipher requires a hash other than none";
+        return (TakesEffect::RefusesFile, message.to_owned());
     }
     if context.is_corosync2 {
-        let text = "corosync 2 takes it only when it starts, and nodes that differ do not hear each \
-                    other: stop all nodes";
-        return (TakesEffect::FullStop, text.to_owned());
+        let message = "corosync 2 only reads this at startup, and nodes with different settings \
+                       cannot communicate; stop all nodes first";
+        return (TakesEffect::FullStop, message.to_owned());
     }
-    let text = if to.is_plain() {
-        "takes effect at the reload without interruption, and from then on anybody on the network \
-         reads and writes the traffic"
+    let message = if to.is_plain() {
+        "takes effect at the reload without interruption; anyone on the network can then read and \
+         forge cluster traffic"
     } else {
-        "takes effect at the reload without interruption, if every node has the file: one that has \
-         not is alone within seconds"
+        "takes effect at the reload without interruption; a node that lacks the new file is \
+         isolated within seconds"
     };
-    (TakesEffect::Live, text.to_owned())
+    (TakesEffect::Live, message.to_owned())
 }
 
 fn key_change(key: &str, to: Option<&str>, context: &Context) -> Judgement {
     let (section, name, _) = parts(key);
     let Some(known) = find(&section, name) else {
-        return (TakesEffect::Never, "corosync stores it and does not read it".to_owned());
+        return (TakesEffect::Never, "corosync stores this key but does not use it".to_owned());
     };
     let takes_effect = match known.change.takes_effect {
         TakesEffect::Never if context.is_corosync2 => TakesEffect::RestartLogged,
@@ -177,87 +175,86 @@ fn key_change(key: &str, to: Option<&str>, context: &Context) -> Judgement {
     if let Some(refused) = to.and_then(|value| unreadable(&known.kind, value)) {
         return refused;
     }
-    let mut text =
+    let mut message =
         consequence(&section, name, context).unwrap_or_else(|| takes_effect.sentence().to_owned());
-    if to.is_some_and(|value| !is_taken(&known.kind, value)) {
-        text.push_str(". A start refuses the file with this value");
+    if to.is_some_and(|value| !is_accepted(&known.kind, value)) {
+        message.push_str(". corosync does not start with this value");
     }
-    (takes_effect, text)
+    (takes_effect, message)
 }
 
-/// What people have to know beyond how it takes effect.
+/// Returns a key-specific explanation, where the generic one for its effect is not enough.
 fn consequence(section: &str, name: &str, context: &Context) -> Option<String> {
-    let text = match (section, name) {
+    let message = match (section, name) {
         ("totem", "config_version") => {
-            "every node shows it after the reload; that alone does not \
-                                        prove that the rest of the file is in force"
+            "every node reports the new version after the reload, which does not prove that the \
+             rest of the file was applied"
         }
         ("totem", "token" | "token_coefficient") => {
             return Some(format!(
-                "{}. A failure is noticed after the token and its consensus, until now {} s",
+                "{}. A node failure is handled after the token and consensus timeouts, currently \
+                 {} s",
                 TakesEffect::LiveAfterSecondReload.sentence(),
                 seconds(context.stall_millis)
             ));
         }
         ("totem", "cluster_name") => {
-            "a reload logs that it cannot be changed; corosync-qdevice and \
-                                      udp know the cluster by it, so leave it"
+            "a reload logs that it cannot be changed; corosync-qdevice and udp identify the \
+             cluster by this name, so keep it"
         }
         ("totem", "link_mode") => {
-            "nothing happens until each node's corosync is restarted, though \
-                                   cmap shows the new value; nodes may differ meanwhile"
+            "takes effect on each node when corosync is restarted, although cmap shows the new \
+             value at once; nodes may differ in the meantime"
         }
         ("totem.interface", "mcastport") => {
-            "the old port stays in use until a restart, and a node \
-                                             that is restarted alone is alone; remove the link and \
-                                             add it again with the new port"
+            "the old port stays in use until a restart, which isolates the restarted node; remove \
+             the link and add it again with the new port"
         }
         ("totem.interface", "knet_transport") => {
-            "every node refuses the whole file; remove the link \
-                                                  and add it again"
+            "every node rejects the whole file; remove the link and add it again"
         }
         ("nodelist.node", "name") => {
-            "takes effect at the reload; it has to be the machine's host \
-                                      name, or the node does not find itself"
+            "takes effect at the reload; it must be the host name, or the node cannot find its own \
+             entry"
         }
         ("nodelist.node", "quorum_votes")
         | ("quorum", "expected_votes" | "votes" | "two_node")
         | ("quorum.device", "votes") => return Some(context.votes()),
         ("quorum.device", "model") => {
-            "the device's votes count at the reload; corosync-qdevice has to \
-                                       be started or stopped on every node"
+            "the QDevice votes change at the reload; start or stop corosync-qdevice on every node"
         }
         ("quorum.device.net", "algorithm") => {
-            "running corosync-qdevice daemons exit at the reload and \
-                                               the device's votes are gone; remove the device and add \
-                                               it again"
+            "running corosync-qdevice daemons exit at the reload, and the QDevice votes are lost; \
+             remove the QDevice and add it again"
         }
         _ => return None,
     };
-    Some(text.to_owned())
+    Some(message.to_owned())
 }
 
-/// A value that the parser stops at: nothing else of the file is read.
+/// Assesses a number that corosync cannot parse, which invalidates the whole file.
 fn unreadable(kind: &Kind, value: &str) -> Option<Judgement> {
     let Kind::Number(number) = kind else { return None };
     if number.width.read(value.as_bytes()).is_some() {
         return None;
     }
-    let text = match number.width {
+    let message = match number.width {
         Width::Text => return None,
         // corosync.md 1.10.
         Width::U64 => {
-            "every running corosync that reloads the file aborts: it takes a number alone"
+            "every running corosync aborts when it reloads the file: the value is not a valid \
+             number"
         }
         Width::U8 | Width::U16 | Width::U32 | Width::I32 => {
-            "every node refuses the file: it takes a number alone"
+            "every node rejects the file: the value is not a valid number"
         }
     };
-    Some((TakesEffect::RefusesFile, text.to_owned()))
+    Some((TakesEffect::RefusesFile, message.to_owned()))
 }
 
-/// Whether a start of corosync takes the value; a reload checks less (corosync.md 4, 5.3).
-fn is_taken(kind: &Kind, value: &str) -> bool {
+/// Returns whether corosync accepts the value at startup. A reload checks less (corosync.md
+/// 4, 5.3).
+fn is_accepted(kind: &Kind, value: &str) -> bool {
     match kind {
         Kind::Number(number) => {
             number.width.read(value.as_bytes()).is_none_or(|value| number.accepts_value(value))

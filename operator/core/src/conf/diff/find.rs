@@ -1,4 +1,4 @@
-//! The changes, found by matching the two files.
+//! Finds the changes between two files.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -8,11 +8,11 @@ use super::super::settings::{Keys, NodeSettings, Place, Settings};
 use super::effect::{self, Context};
 use super::{Change, Sides, What};
 
-/// What has its own kind of change.
+/// These keys and those in `CRYPTO` are reported as dedicated changes, not as `What::Key`.
 const NUMBERS: [&str; 2] = ["linknumber", "ringnumber"];
 const CRYPTO: [&str; 3] = ["secauth", "crypto_cipher", "crypto_hash"];
 
-/// All changes but those of the text alone.
+/// Returns all changes except those to comments, order and spacing.
 pub(super) fn changes(sides: &Sides<'_>) -> Vec<Change> {
     let context = Context::of(sides);
     let pairs = matched(sides);
@@ -26,14 +26,14 @@ pub(super) fn changes(sides: &Sides<'_>) -> Vec<Change> {
     found.changes
 }
 
-/// A node of the old file with its counterpart: by id, else by name. Of nodes that share one, which
-/// corosync refuses only at a start, the first belongs to the first.
+/// Pairs old and new nodes by ID, else by name. Duplicates, which corosync only rejects at startup,
+/// are paired in file order.
 fn matched<'a>(sides: &Sides<'a>) -> Vec<(&'a NodeSettings, &'a NodeSettings)> {
     let ids = |nodes: &'a [NodeSettings]| -> BTreeSet<u32> {
         nodes.iter().filter_map(NodeSettings::id).collect()
     };
     let (old_ids, new_ids) = (ids(&sides.old.nodes), ids(&sides.new.nodes));
-    // An id that is also on the other side belongs to another node there.
+    // A node whose ID exists in both files is matched by ID only, never by name.
     let (mut by_id, mut by_label) = (BTreeMap::new(), BTreeMap::new());
     for node in &sides.new.nodes {
         match node.id().filter(|id| old_ids.contains(id)) {
@@ -107,7 +107,7 @@ impl Found<'_> {
         }
     }
 
-    /// Options of links that stay, and of sections that no link belongs to.
+    /// Compares the options of remaining links, and of interface sections without a link.
     fn interfaces(&mut self, sides: &Sides<'_>) {
         let (old, new) = (&sides.old.interfaces, &sides.new.interfaces);
         let (old_links, new_links) = (sides.old.links(), sides.new.links());
@@ -130,8 +130,8 @@ impl Found<'_> {
         }
     }
 
-    /// With what the running transport would make of the new keys: a transport does not change
-    /// at a reload, they do.
+    /// Compares encryption under the running transport, because a reload applies the encryption
+    /// keys but not a new transport.
     fn encryption(&mut self, sides: &Sides<'_>) {
         let from = Encryption::of(sides.old);
         let to = match (sides.old.dialect, sides.new.dialect) {
@@ -159,7 +159,7 @@ impl Found<'_> {
         }
     }
 
-    /// The keys of one section, but for those that have their own kind of change.
+    /// Compares the keys of one section, except those that have a dedicated kind of change.
     fn keys(&mut self, path: &str, (old, new): (&Keys, &Keys), is_own: impl Fn(&str) -> bool) {
         let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
         for name in names.into_iter().filter(|name| !is_own(name)) {

@@ -1,9 +1,9 @@
-//! What a new corosync.conf changes, in the field's terms, and what a reload would do with it.
+//! Compares two corosync.conf files and predicts the effect of a reload.
 //!
-//! Owns the comparison of two files of any dialect: nodes are matched by id, links by number, all
-//! else key by key. Judges the new file as a whole as well, because a reload does: one refused
-//! change stops all others, and one that is put off does not (corosync.md 5.6). Never looks at
-//! running nodes; what it says holds when the old file is in force everywhere.
+//! The files may be of any dialect. Nodes are matched by ID, links by number, and everything else
+//! by key. The new file is also evaluated as a whole: one rejected change blocks all others, but a
+//! change that waits for a restart does not (corosync.md 5.6).
+//! The result assumes that every node runs the old file.
 
 mod display;
 mod effect;
@@ -24,11 +24,11 @@ use super::settings::{NodeSettings, Settings};
 /// The difference between two files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Diff {
-    /// Nodes first, then links, then what holds for all of them, then the rest.
+    /// The changes: nodes first, then links, cluster-wide settings and other keys.
     pub changes: Vec<Change>,
-    /// What a reload makes of the new file.
+    /// The outcome of reloading the new file.
     pub reload: Reload,
-    /// What follows from the changes together, in sentences.
+    /// Warnings about the combined effect of the changes.
     pub warnings: Vec<String>,
 }
 
@@ -36,42 +36,42 @@ pub struct Diff {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Change {
-    /// What is changed.
+    /// The subject of the change, with its old and new values.
     pub what: What,
-    /// The same in words: `priority of link 1: 10 -> 20`.
+    /// A readable summary, such as `priority of link 1: 10 -> 20`.
     pub summary: String,
-    /// How it takes effect, if nothing else in the file keeps it from that.
+    /// How the change takes effect, unless another change blocks the reload.
     pub takes_effect: TakesEffect,
-    /// Who is interrupted and what has to be done, in one sentence.
+    /// A short description of any interruption and required action.
     pub consequence: String,
 }
 
-/// What is changed. Nodes are called by their names, or by an address where they have none.
+/// The subject of a change. Nodes are identified by name, or by address if they have no name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum What {
-    /// A node is new in the list.
+    /// A node is added to the nodelist.
     NodeAdded {
         /// The node.
         node: String,
         /// Its addresses by link.
         addresses: BTreeMap<u32, String>,
     },
-    /// A node is in the list no more.
+    /// A node is removed from the nodelist.
     NodeRemoved {
         /// The node.
         node: String,
     },
-    /// A node of the same name has another id.
+    /// A node keeps its name but has a different ID.
     NodeIdChanged {
         /// The node.
         node: String,
-        /// Its old id, if it had one.
+        /// The old ID, if any.
         from: Option<u32>,
-        /// Its new id, if it has one.
+        /// The new ID, if any.
         to: Option<u32>,
     },
-    /// Nodes have addresses on a link that was not there.
+    /// A link is added.
     LinkAdded {
         /// The link.
         link: u32,
@@ -85,7 +85,7 @@ pub enum What {
         /// The link.
         link: u32,
     },
-    /// A node that stays has another address on a link that stays, or one more or less.
+    /// A remaining node's address on a remaining link is changed, added or removed.
     AddressChanged {
         /// The node.
         node: String,
@@ -96,14 +96,14 @@ pub enum What {
         /// The new one.
         to: Option<String>,
     },
-    /// The transport is another: knet, udp, udpu, or that of corosync 2.
+    /// The transport changes between knet, udp, udpu or a corosync 2 transport.
     TransportChanged {
         /// The old one.
         from: String,
         /// The new one.
         to: String,
     },
-    /// What the traffic is protected with, as cipher and hash; several keys make it up.
+    /// The effective cipher or hash changes. Both depend on several keys.
     EncryptionChanged {
         /// The old one.
         from: Encryption,
@@ -112,32 +112,31 @@ pub enum What {
     },
     /// Any other key.
     Key {
-        /// The names of its sections and its own, with dots: `totem.interface[1].mcastport`.
+        /// The key's dotted path, such as `totem.interface[1].mcastport`.
         key: String,
-        /// The old value; `None`: not written.
+        /// The old value, or `None` if unset.
         from: Option<String>,
-        /// The new value; `None`: not written.
+        /// The new value, or `None` if unset.
         to: Option<String>,
     },
-    /// Comments, order or spacing; nothing that corosync reads.
+    /// Only comments, order or spacing change, which corosync ignores.
     TextOnly,
 }
 
-/// What a reload makes of the new file.
+/// The outcome of reloading the new file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Reload {
-    /// There is nothing in it that a running corosync would do anything about.
+    /// No change affects a running corosync.
     Nothing,
-    /// All of it takes effect.
+    /// All changes take effect.
     Applied,
-    /// What can be changed in a running cluster takes effect, the rest waits for restarts; success
-    /// is reported either way.
+    /// Live changes take effect, and the others wait for a restart. The reload still reports
+    /// success.
     InPart,
-    /// Every node refuses the file as a whole.
+    /// Every node rejects the whole file.
     Refused,
-    /// Every running corosync that reads the file ends at once, by an assertion of its own
-    /// (corosync.md 1.10).
+    /// Every running corosync that reads the file aborts on an assertion (corosync.md 1.10).
     Aborts,
 }
 
@@ -149,22 +148,22 @@ pub fn diff(old: &Document, new: &Document) -> Diff {
     if has_other_comments(old, new) || (changes.is_empty() && old != new) {
         changes.push(effect::text_only());
     }
-    let refused_text = new.problems().first();
-    let reload = match refused_text {
+    let syntax_error = new.problems().first();
+    let reload = match syntax_error {
         Some(_) => Reload::Refused,
         None if sides.new.aborts() => Reload::Aborts,
         None => reload(&changes),
     };
     let mut warnings = Vec::new();
-    if let Some(problem) = refused_text {
-        warnings.push(format!("corosync refuses the new file: {problem}"));
+    if let Some(problem) = syntax_error {
+        warnings.push(format!("corosync rejects the new file: {problem}"));
     }
     warnings.extend(sides.warnings(&changes, reload));
     Diff { changes, reload, warnings }
 }
 
 fn reload(changes: &[Change]) -> Reload {
-    let is = |wanted: &[TakesEffect]| changes.iter().any(|c| wanted.contains(&c.takes_effect));
+    let is = |effects: &[TakesEffect]| changes.iter().any(|c| effects.contains(&c.takes_effect));
     let later = [
         TakesEffect::QdeviceRestart,
         TakesEffect::RestartLogged,
@@ -198,20 +197,20 @@ struct Sides<'a> {
 }
 
 impl Sides<'_> {
-    /// What follows from all changes together.
+    /// Returns warnings about the combined effect of the changes.
     fn warnings(&self, changes: &[Change], reload: Reload) -> Vec<String> {
         let mut warnings = Vec::new();
         if reload == Reload::Aborts {
             warnings.push(
-                "every running corosync that reloads the file ends at once: a number in it that \
-                 takes 64 bits is none"
+                "every running corosync aborts when it reloads this file, because a 64-bit key \
+                 has a value that is not a valid number"
                     .to_owned(),
             );
         }
         if reload == Reload::Refused && changes.len() > 1 {
             warnings.push(
-                "one change makes every node refuse the file, so none of the others takes effect \
-                 either; config_version stays what it was"
+                "one change makes every node reject the file, so none of the others takes effect \
+                 and the running config_version is unchanged"
                     .to_owned(),
             );
         }
@@ -221,35 +220,35 @@ impl Sides<'_> {
             self.lost_quorum(),
             self.lost_provider(),
             lost_encryption(changes),
-            self.other_token(),
+            self.token_change(),
             self.version(changes),
         ];
         warnings.extend(rest.into_iter().flatten());
         warnings
     }
 
-    /// corosync.md 5.1: such a file is taken and cannot be repaired by a reload.
+    /// Warns of an empty nodelist. A reload accepts it, and no reload repairs it (corosync.md 5.1).
     fn lost_nodes(&self) -> Option<String> {
         let lost = !self.old.nodes.is_empty() && self.new.nodes.is_empty();
         lost.then(|| {
-            "the new file lists no node: a reload takes it, every node is alone within seconds, and \
-             no reload brings them back"
+            "the new file lists no nodes: a reload accepts it and isolates every node within \
+             seconds, and another reload cannot repair that"
                 .to_owned()
         })
     }
 
-    /// corosync.md 6.3, 13.8: a link that was not yet seen to carry must not be alone.
+    /// Warns if only new, unverified links would remain (corosync.md 6.3, 13.8).
     fn lost_links(&self) -> Option<String> {
         let (old, new) = (self.old.links(), self.new.links());
         let none_stays = !old.is_empty() && !new.is_empty() && old.is_disjoint(&new);
         none_stays.then(|| {
-            "no link stays: the new ones have not carried anything yet when the old ones go; add \
-             first, look at every node, then remove"
+            "all links are replaced at once, before the new ones are known to work; add the new \
+             links, check them on every node, then remove the old ones"
                 .to_owned()
         })
     }
 
-    /// corosync.md 5.1: votes of nodes that do not run yet count at once.
+    /// Warns of quorum loss. The votes of new nodes are expected before they run (corosync.md 5.1).
     fn lost_quorum(&self) -> Option<String> {
         let before: BTreeSet<u32> = self.old.nodes.iter().filter_map(NodeSettings::id).collect();
         let votes = Votes::of(self.new);
@@ -260,35 +259,38 @@ impl Sides<'_> {
         let lost = !before.is_empty() && !self.new.nodes.is_empty() && present < votes.needed;
         lost.then(|| {
             format!(
-                "quorum is lost at the reload: {} of {} votes are needed, and what runs now has \
-                 {present} of them",
+                "quorum is lost at the reload: {} of {} votes are needed, but the current members \
+                 have {present}",
                 votes.needed, votes.expected.value
             )
         })
     }
 
-    /// corosync.md 1.11.
+    /// Warns if the quorum provider is removed (corosync.md 1.11).
     fn lost_provider(&self) -> Option<String> {
         let provider = |settings: &Settings| settings.value("quorum", "provider").is_some();
         (provider(self.old) && !provider(self.new)).then(|| {
-            "the new file names no quorum provider: a reload takes it, nodes stay without quorum \
-             service, and only a restart of corosync brings it back"
+            "the new file has no quorum provider: a reload accepts it and leaves the nodes without \
+             a quorum service until corosync is restarted"
                 .to_owned()
         })
     }
 
-    /// corosync.md 6.2: without a `ring0_addr` the coefficient counts nobody, and nothing says so.
-    fn other_token(&self) -> Option<String> {
+    /// Warns if the effective token timeout changes. This also happens unnoticed when link 0 is
+    /// added or removed, because the coefficient only counts nodes with a `ring0_addr`
+    /// (corosync.md 6.2).
+    fn token_change(&self) -> Option<String> {
         let effective = |settings| Timers::of(settings).token_effective_millis;
         let (old, new) = (effective(self.old), effective(self.new));
         (old != new).then(|| {
             format!(
-                "the token's timeout goes from {old} to {new} ms: a failure is noticed after that"
+                "the token timeout, after which a node failure is detected, changes from {old} to \
+                 {new} ms"
             )
         })
     }
 
-    /// pve.md 9.19, corosync.md 9.2.
+    /// Warns if the file changes without a higher `config_version` (pve.md 9.19, corosync.md 9.2).
     fn version(&self, changes: &[Change]) -> Option<String> {
         let version = |settings: &Settings| settings.number("totem", "config_version");
         let (old, new) = (version(self.old)?, version(self.new)?);
@@ -296,15 +298,16 @@ impl Sides<'_> {
             return None;
         }
         let why = if new == old {
-            "stays: a node that missed this file cannot be told from one that has it"
+            "is unchanged, so a node that missed this file cannot be detected; increment it"
         } else {
-            "goes down: pmxcfs does not hand the file out, and a node that starts with it exits"
+            "decreases: pmxcfs does not distribute the file, and a node that starts with it exits"
         };
         Some(format!("config_version {why}"))
     }
 }
 
-/// corosync.md 5.6: the transport is kept, the dropped keys are not.
+/// Warns if encryption is turned off. A reload does that at once, even though it ignores a change
+/// of transport in the same file (corosync.md 5.6).
 fn lost_encryption(changes: &[Change]) -> Option<String> {
     let is_plain = |change: &&Change| {
         matches!(&change.what, What::EncryptionChanged { from, to }
@@ -313,11 +316,11 @@ fn lost_encryption(changes: &[Change]) -> Option<String> {
     let lost = changes.iter().find(is_plain)?;
     let is_transport = |change: &Change| matches!(change.what, What::TransportChanged { .. });
     let why = if changes.iter().any(is_transport) {
-        "the transport stays knet until all nodes are stopped, but the keys for encryption go at \
-         the reload: until then"
+        "the reload turns encryption off, but knet stays active until all nodes are stopped; until \
+         then"
     } else {
-        "from the reload on"
+        "after the reload"
     };
     (lost.takes_effect == TakesEffect::Live)
-        .then(|| format!("{why} the cluster runs unencrypted on its network"))
+        .then(|| format!("{why} cluster traffic is unencrypted"))
 }

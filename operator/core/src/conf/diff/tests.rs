@@ -1,4 +1,4 @@
-//! Changes in the field's terms, and what is said of them.
+//! Tests of the reported changes, their effects and the warnings.
 
 use super::super::keys::TakesEffect;
 use super::super::tests::{as_text, entry, formed, link, node_id, three_nodes};
@@ -14,7 +14,7 @@ fn cluster() -> Document {
     formed(&formation)
 }
 
-/// The difference that replacing these texts makes, with the version raised.
+/// Returns the diff for these string replacements, with the version incremented.
 fn edited(edits: &[(&str, &str)]) -> Diff {
     let old = cluster();
     let mut text = as_text(&old).replace("config_version: 1", "config_version: 2");
@@ -25,7 +25,7 @@ fn edited(edits: &[(&str, &str)]) -> Diff {
     without_version(&diff(&old, &Document::parse(text.as_bytes())))
 }
 
-/// The change of the version is in every good file; most tests are about others.
+/// Drops the version change, which every valid edit has and most tests do not care about.
 fn without_version(diff: &Diff) -> Diff {
     let mut diff = diff.clone();
     diff.changes.retain(|change| !change.summary.starts_with("config_version"));
@@ -37,12 +37,12 @@ fn summaries(diff: &Diff) -> Vec<(&str, TakesEffect)> {
 }
 
 #[track_caller]
-fn assert_warns(diff: &Diff, words: &str) {
-    assert!(diff.warnings.iter().any(|warning| warning.contains(words)), "{:#?}", diff.warnings);
+fn assert_warns(diff: &Diff, expected: &str) {
+    assert!(diff.warnings.iter().any(|warning| warning.contains(expected)), "{:#?}", diff.warnings);
 }
 
 #[test]
-fn equal_files_do_not_differ_and_comments_are_only_text() {
+fn equal_files_have_no_changes_and_comments_have_no_effect() {
     let old = cluster();
     let same = diff(&old, &old);
     assert_eq!((same.changes.len(), same.reload), (0, Reload::Nothing));
@@ -55,7 +55,7 @@ fn equal_files_do_not_differ_and_comments_are_only_text() {
 }
 
 #[test]
-fn timers_and_priorities_are_told_with_their_values_and_defaults() {
+fn reports_timers_and_priorities_with_values_and_defaults() {
     let diff = edited(&[
         ("knet_link_priority: 10", "knet_link_priority: 20"),
         ("token_coefficient: 125", "token: 5000\n  token_coefficient: 125"),
@@ -65,7 +65,7 @@ fn timers_and_priorities_are_told_with_their_values_and_defaults() {
         [
             ("priority of link 1: 10 -> 20", TakesEffect::Live),
             (
-                "token: not written (3000 ms; 1000 ms before 3.1.0) -> 5000",
+                "token: unset (default: 3000 ms; 1000 ms before 3.1.0) -> 5000",
                 TakesEffect::LiveAfterSecondReload
             ),
         ]
@@ -75,7 +75,7 @@ fn timers_and_priorities_are_told_with_their_values_and_defaults() {
 }
 
 #[test]
-fn an_address_of_a_link_that_stays_refuses_the_whole_file() {
+fn changing_an_address_rejects_the_whole_file() {
     let diff = edited(&[("10.50.0.2", "10.60.0.2"), ("link_mode: passive", "link_mode: active")]);
     assert_eq!(
         summaries(&diff),
@@ -89,36 +89,36 @@ fn an_address_of_a_link_that_stays_refuses_the_whole_file() {
 }
 
 #[test]
-fn links_come_and_go_live_while_another_one_stays() {
+fn links_are_added_and_removed_live_while_another_remains() {
     let two = cluster();
     let one = edit::remove_link(&two, link(1)).unwrap();
     let removed = diff(&two, &one);
     assert_eq!(summaries(&removed), [("link 1 removed", TakesEffect::Live)]);
     let added = diff(&one, &two);
-    let words = "link 1 added: n1 at 10.51.0.1, n2 at 10.51.0.2, n3 at 10.51.0.3";
-    assert_eq!(summaries(&added), [(words, TakesEffect::Live)]);
+    let expected = "link 1 added: n1 at 10.51.0.1, n2 at 10.51.0.2, n3 at 10.51.0.3";
+    assert_eq!(summaries(&added), [(expected, TakesEffect::Live)]);
     assert_eq!(added.reload, Reload::Applied);
-    assert_warns(&added, "config_version stays");
+    assert_warns(&added, "config_version is unchanged");
 }
 
 #[test]
-fn replacing_the_only_link_in_one_step_is_warned_of() {
+fn warns_when_the_only_link_is_replaced_in_one_step() {
     let one = edit::remove_link(&cluster(), link(1)).unwrap();
     let other = as_text(&one).replace("ring0_addr", "ring1_addr").replace("10.50.", "10.51.");
     let diff = diff(&one, &Document::parse(other.as_bytes()));
-    assert_warns(&diff, "no link stays");
+    assert_warns(&diff, "all links are replaced at once");
     assert_warns(&diff, "from 3125 to 3000 ms");
 }
 
 #[test]
-fn nodes_that_differ_in_their_links_refuse_the_file() {
+fn uneven_links_reject_the_file() {
     let diff = edited(&[("    ring1_addr: 10.51.0.3\n", "")]);
-    let words = "address of n3 on link 1: 10.51.0.3 -> none";
-    assert_eq!(summaries(&diff), [(words, TakesEffect::RefusesFile)]);
+    let expected = "address of n3 on link 1: 10.51.0.3 -> none";
+    assert_eq!(summaries(&diff), [(expected, TakesEffect::RefusesFile)]);
 }
 
 #[test]
-fn a_node_that_comes_counts_at_once_and_many_take_the_quorum_away() {
+fn added_nodes_count_at_once_and_can_break_quorum() {
     let mut formation = three_nodes();
     let old = formed(&formation);
     formation.nodes.push(entry("n4", 4, &[0]));
@@ -131,7 +131,7 @@ fn a_node_that_comes_counts_at_once_and_many_take_the_quorum_away() {
 }
 
 #[test]
-fn a_node_is_itself_by_its_id_and_else_by_its_name() {
+fn matches_nodes_by_id_then_by_name() {
     let renamed = edited(&[("name: n2", "name: box2")]);
     assert_eq!(summaries(&renamed), [("name of n2: n2 -> box2", TakesEffect::Live)]);
     let other_id = edited(&[("nodeid: 2", "nodeid: 22")]);
@@ -148,7 +148,7 @@ fn a_node_is_itself_by_its_id_and_else_by_its_name() {
 }
 
 #[test]
-fn a_file_with_an_id_twice_does_not_differ_from_itself() {
+fn file_with_duplicate_ids_equals_itself() {
     let twice =
         as_text(&cluster()).replace("nodeid: 2", "nodeid: 1").replace("name: n2", "name: n1");
     let twice = Document::parse(twice.as_bytes());
@@ -159,14 +159,14 @@ fn a_file_with_an_id_twice_does_not_differ_from_itself() {
 }
 
 #[test]
-fn votes_are_told_with_what_is_expected_then() {
+fn vote_change_reports_the_new_expected_votes() {
     let diff = diff(&cluster(), &edit::set_votes(&cluster(), node_id(1), 3).unwrap());
     assert_eq!(summaries(&diff), [("votes of n1: 1 -> 3", TakesEffect::Live)]);
     assert!(diff.changes[0].consequence.contains("from 3 to 5"), "{:?}", diff.changes[0]);
 }
 
 #[test]
-fn dropped_encryption_takes_effect_though_the_transport_in_the_same_file_does_not() {
+fn reload_disables_encryption_but_keeps_the_transport() {
     let diff = edited(&[
         ("  secauth: on\n", "  secauth: off\n  transport: udpu\n"),
         ("  link_mode: passive\n", ""),
@@ -178,15 +178,15 @@ fn dropped_encryption_takes_effect_though_the_transport_in_the_same_file_does_no
     assert!(found.contains(&("transport: knet -> udpu", TakesEffect::FullStop)), "{found:?}");
     assert!(found.contains(&("encryption: aes256/sha256 -> none", TakesEffect::Live)), "{found:?}");
     assert_eq!(diff.reload, Reload::InPart);
-    assert_warns(&diff, "until then the cluster runs unencrypted");
+    assert_warns(&diff, "until then cluster traffic is unencrypted");
 }
 
 #[test]
 fn encryption_is_compared_as_a_whole_and_not_key_by_key() {
     let same = edited(&[("secauth: on", "secauth: on\n  crypto_cipher: aes256")]);
-    let words =
-        "crypto_cipher: not written (none, aes256 with secauth on; aes256 in corosync 2) -> aes256";
-    assert_eq!(summaries(&same), [(words, TakesEffect::Live)]);
+    let expected = "crypto_cipher: unset (default: none, aes256 with secauth on; aes256 in \
+                    corosync 2) -> aes256";
+    assert_eq!(summaries(&same), [(expected, TakesEffect::Live)]);
     assert!(!same.warnings.iter().any(|w| w.contains("unencrypted")), "{:?}", same.warnings);
     let trap = edited(&[("secauth: on", "secauth: on # really")]);
     assert_eq!(summaries(&trap), [("encryption: aes256/sha256 -> none", TakesEffect::Live)]);
@@ -196,12 +196,16 @@ fn encryption_is_compared_as_a_whole_and_not_key_by_key() {
 }
 
 #[test]
-fn a_number_that_does_not_parse_refuses_the_file_and_a_bad_version_aborts() {
-    let words = edited(&[("token_coefficient: 125", "token_coefficient: 125ms")]);
-    assert_eq!(words.reload, Reload::Refused);
+fn invalid_number_rejects_the_file_and_invalid_version_aborts() {
+    let expected = edited(&[("token_coefficient: 125", "token_coefficient: 125ms")]);
+    assert_eq!(expected.reload, Reload::Refused);
     let short = edited(&[("token_coefficient: 125", "token: 20\n  token_coefficient: 125")]);
     assert_eq!(short.reload, Reload::Applied, "a reload does not check it");
-    assert!(short.changes[0].consequence.contains("A start refuses"), "{:?}", short.changes);
+    assert!(
+        short.changes[0].consequence.contains("corosync does not start with this value"),
+        "{:?}",
+        short.changes
+    );
     let text = as_text(&cluster()).replace("config_version: 1", "config_version: 4a");
     let abort = diff(&cluster(), &Document::parse(text.as_bytes()));
     assert_eq!(abort.reload, Reload::Aborts);
@@ -211,7 +215,7 @@ fn a_number_that_does_not_parse_refuses_the_file_and_a_bad_version_aborts() {
 }
 
 #[test]
-fn what_is_put_off_is_told_from_what_nobody_reads() {
+fn distinguishes_keys_that_need_a_restart_from_unknown_keys() {
     let diff = edited(&[
         ("provider: corosync_votequorum", "provider: corosync_votequorum\n  wait_for_all: 1"),
         ("debug: off", "debug: on"),
@@ -222,24 +226,24 @@ fn what_is_put_off_is_told_from_what_nobody_reads() {
         summaries(&diff),
         [
             (
-                "port of link 1: not written (5405 + the link's number; 5405 on both rings of \
+                "port of link 1: unset (default: 5405 + the link number; 5405 on both rings in \
                  corosync 2) -> 5500",
                 TakesEffect::RestartSilent
             ),
             ("logging.debug: off -> on", TakesEffect::Live),
             (
-                "quorum.wait_for_all: not written (0; 1 with two_node) -> 1",
+                "quorum.wait_for_all: unset (default: 0; 1 with two_node) -> 1",
                 TakesEffect::RestartSilent
             ),
             ("cluster_name: prod -> test", TakesEffect::RestartLogged),
-            ("colour: not written -> red", TakesEffect::Never),
+            ("colour: unset -> red", TakesEffect::Never),
         ]
     );
     assert_eq!(diff.reload, Reload::InPart);
 }
 
 #[test]
-fn files_that_lose_the_cluster_are_said_to() {
+fn warns_about_files_that_break_the_cluster() {
     let start = as_text(&cluster());
     let (before, rest) = start.split_once("nodelist {").unwrap();
     let (_, after) = rest.split_once("\nquorum").unwrap();
@@ -247,15 +251,15 @@ fn files_that_lose_the_cluster_are_said_to() {
     assert_warns(&diff(&cluster(), &Document::parse(empty.as_bytes())), "lists no node");
     assert_warns(&edited(&[("  provider: corosync_votequorum\n", "")]), "no quorum provider");
     let lower = edit::set_version(&cluster(), ConfigVersion(0)).unwrap();
-    assert_warns(&diff(&cluster(), &lower), "goes down");
+    assert_warns(&diff(&cluster(), &lower), "config_version decreases");
     let broken = as_text(&cluster()).replacen("}\n", "", 1);
     let broken = diff(&cluster(), &Document::parse(broken.as_bytes()));
     assert_eq!(broken.reload, Reload::Refused);
-    assert_warns(&broken, "corosync refuses the new file");
+    assert_warns(&broken, "corosync rejects the new file");
 }
 
 #[test]
-fn a_ring_of_corosync_2_waits_for_restarts_and_its_conversion_for_a_full_stop() {
+fn corosync_2_needs_restarts_for_a_ring_and_a_full_stop_for_knet() {
     let rings = include_str!("../../../tests/corpus/pve5-two-rings.conf");
     let own = include_str!("../../../tests/corpus/pve5-own-network.conf");
     // corosync 3 refuses udp with encryption, so only corosync 2 can run these files.
@@ -264,16 +268,16 @@ fn a_ring_of_corosync_2_waits_for_restarts_and_its_conversion_for_a_full_stop() 
     });
     let ring = diff(&one, &two);
     let first = summaries(&ring)[0];
-    let words = "link 1 added: due at 10.10.20.2, tre at 10.10.20.3, uno at 10.10.20.1";
-    assert_eq!(first, (words, TakesEffect::RestartSilent));
+    let expected = "link 1 added: due at 10.10.20.2, tre at 10.10.20.3, uno at 10.10.20.1";
+    assert_eq!(first, (expected, TakesEffect::RestartSilent));
     let knet = diff(&two, &convert(&two).unwrap().document);
     let found = summaries(&knet);
-    let words = ("transport: udp of corosync 2 -> knet", TakesEffect::FullStop);
-    assert!(found.contains(&words), "{found:?}");
+    let expected = ("transport: udp of corosync 2 -> knet", TakesEffect::FullStop);
+    assert!(found.contains(&expected), "{found:?}");
 }
 
 #[test]
-fn a_file_of_an_upgraded_cluster_is_compared_as_corosync_3_reads_it() {
+fn compares_an_upgraded_cluster_as_corosync_3_reads_it() {
     let old = Document::parse(include_bytes!("../../../tests/corpus/pve5-own-network.conf"));
     let converted = diff(&old, &convert(&old).unwrap().document);
     let found = summaries(&converted);

@@ -12,10 +12,11 @@ use crate::conf::reader::Mark;
 use crate::conf::values::{check_writable, plain_number};
 use crate::ids::{LinkNumber, NodeId};
 
-/// Adds a link: an address for every node, behind its last one, and an interface section where
-/// options are given or the file has such sections. When these are the first ones, the other
-/// links get theirs as well: Proxmox VE refuses `addnode` when only some links have one
-/// (pve.md 2.3).
+/// Adds a link, with a new address after each node's last one.
+///
+/// The link gets an interface section if it has options or the file already has such sections. If
+/// it is the first section, the other links get one too, because Proxmox VE refuses `addnode` when
+/// only some links have one (pve.md 2.3).
 pub fn add_link(
     document: &Document,
     link: LinkNumber,
@@ -27,16 +28,16 @@ pub fn add_link(
         return Err(EditError::LinkExists(link));
     }
     if let Some(leftover) = interface_view(document, link)? {
-        // Somebody took the addresses out by hand and not this, and what it says was meant for that link.
+        // The section is left over from a manually removed link, so its options do not apply.
         let mut splices = Patch::of(document);
         splices.remove_section(&leftover);
         return add_link(&applied(splices)?, link, addresses, options);
     }
     check_addresses(&config, link, addresses)?;
-    // Every node has one: the others are nobody's.
-    let stranger = || addresses.keys().find(|id| config.node(**id).is_none());
+    // Every node has an address at this point, so any extra entry is for an unknown node.
+    let unknown_node = || addresses.keys().find(|id| config.node(**id).is_none());
     if addresses.len() > config.nodes.len()
-        && let Some(id) = stranger()
+        && let Some(id) = unknown_node()
     {
         return Err(EditError::NoNode(*id));
     }
@@ -55,7 +56,7 @@ pub fn add_link(
     applied(splices)
 }
 
-/// Takes a link out: its address of every node and its interface section. The last one stays.
+/// Removes a link's addresses and its interface section. Fails for the last link.
 pub fn remove_link(document: &Document, link: LinkNumber) -> Result<Document, EditError> {
     let config = Config::borrow(document)?;
     if !config.has_link(link) {
@@ -74,7 +75,7 @@ pub fn remove_link(document: &Document, link: LinkNumber) -> Result<Document, Ed
     applied(splices)
 }
 
-/// Sets the options of a link that are given; the others stay.
+/// Sets the given options of a link and keeps the others.
 pub fn set_link_options(
     document: &Document,
     link: LinkNumber,
@@ -102,8 +103,8 @@ pub fn set_link_options(
     applied(splices)
 }
 
-/// Sets or takes away a link's `knet_link_priority`; higher is preferred. Taking away needs the
-/// key to be there.
+/// Sets or removes a link's `knet_link_priority`. The highest priority is preferred. Removing an
+/// unset priority is an error.
 pub fn set_priority(
     document: &Document,
     link: LinkNumber,
@@ -121,7 +122,7 @@ pub fn set_priority(
     }
 }
 
-/// Takes away a link's `knet_ping_interval`, if it has one: the interval then follows from the token timeout.
+/// Removes a link's `knet_ping_interval`, if set. corosync then derives it from the token timeout.
 pub fn unset_ping_interval(document: &Document, link: LinkNumber) -> Result<Document, EditError> {
     let mut splices = Patch::of(document);
     if let Some(view) = interface_view(document, link)? {
@@ -130,10 +131,10 @@ pub fn unset_ping_interval(document: &Document, link: LinkNumber) -> Result<Docu
     applied(splices)
 }
 
-/// Gives every node another address on a link that is there.
+/// Replaces every node's address on an existing link.
 ///
-/// No running corosync takes such a text over one with the old addresses: it refuses the whole reload
-/// (corosync.md 5.2). It is for a text that follows one without the link.
+/// A corosync that runs with the old addresses rejects the whole reload (corosync.md 5.2), so apply
+/// the result only after a configuration without this link.
 pub fn set_addresses(
     document: &Document,
     link: LinkNumber,
@@ -154,7 +155,7 @@ pub fn set_addresses(
     applied(splices)
 }
 
-/// Every node is given one address that nobody else has.
+/// Checks that every node gets a valid address that no other node uses.
 fn check_addresses(
     config: &Config<&str>,
     link: LinkNumber,
@@ -169,21 +170,21 @@ fn check_addresses(
     check_free(config, addresses.iter().map(|(id, address)| (address.as_str(), *id)))
 }
 
-/// Adds the interface section of a link and, where these are the first ones, of all other links.
+/// Adds a link's interface section. If the file has none yet, adds one for every link.
 fn append_interfaces<'d>(
     splices: &mut Patch<'d>,
     document: &'d Document,
     config: &Config<&str>,
     (link, options): (LinkNumber, &LinkOptions),
 ) -> Result<(), EditError> {
-    let mut wanted = BTreeMap::from([(link, interface_pairs(link, options))]);
+    let mut by_link = BTreeMap::from([(link, interface_pairs(link, options))]);
     if config.interfaces.is_empty() {
         for other in config.links() {
-            wanted.entry(other).or_insert_with(|| interface_pairs(other, &LinkOptions::default()));
+            by_link.entry(other).or_insert_with(|| interface_pairs(other, &LinkOptions::default()));
         }
     }
     let totem = top(document, "totem")?;
-    let sections: Vec<_> = wanted.into_values().collect();
+    let sections: Vec<_> = by_link.into_values().collect();
     splices.append_sections(&totem, "interface", &sections);
     Ok(())
 }

@@ -1,9 +1,9 @@
-//! Changes of a document: each touches only the lines that it must and refuses what is not there
-//! or is there already.
+//! Edits of a corosync.conf. Each changes only the lines that it must, and fails if its target is
+//! missing or already exists.
 //!
-//! Every function takes a document and returns a new one. Edits of nodes and links first read the
-//! document as a [`Config`]: what is not understood is not edited. None of them raises the
-//! version; that is [`bump`] or [`set_version`], once per text.
+//! Every function returns a new document. Edits of nodes and links first read the document as a
+//! [`Config`], and fail if that fails.
+//! No edit increments the version: call [`bump`] or [`set_version`] once per new file.
 
 mod links;
 mod qdevice;
@@ -26,10 +26,10 @@ use super::patch::Patch;
 use super::values::{ConfError, bad_value, check_writable, plain_number};
 use crate::ids::{ConfigVersion, LinkNumber, NodeId};
 
-/// Why an edit was refused. The document is as it was.
+/// The reason why an edit failed. The document is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EditError {
-    /// The document is not understood, or would not be after the edit.
+    /// The document is invalid or unsupported, or would be after the edit.
     #[error(transparent)]
     Conf(#[from] ConfError),
     /// There is no section at this path.
@@ -38,40 +38,40 @@ pub enum EditError {
     /// The section has no such key.
     #[error("section `{0}` has no key `{1}`")]
     NoKey(SectionPath, String),
-    /// Not a name that corosync can store.
-    #[error("`{0}` is no key: letters, digits, `.`, `_`, `/` and `-` make one")]
+    /// corosync cannot store a key with this name.
+    #[error("invalid key `{0}`: use only letters, digits, `.`, `_`, `/` and `-`")]
     BadKey(String),
-    /// No node has this id.
+    /// No node has this ID.
     #[error("there is no node {0}")]
     NoNode(NodeId),
-    /// A node has this id or name already.
+    /// A node already has this ID or name.
     #[error("there is already a node {id} named {name}")]
     NodeExists {
-        /// The id of the node in the file.
+        /// The ID of the existing node.
         id: NodeId,
         /// Its name.
         name: String,
     },
-    /// A nodelist without nodes is taken by a reload and loses the cluster (corosync.md 5.1).
-    #[error("node {0} is the only one")]
+    /// A reload accepts an empty nodelist, which breaks the cluster (corosync.md 5.1).
+    #[error("cannot remove node {0}: it is the only node")]
     LastNode(NodeId),
-    /// Not a text that knet could take.
+    /// The file cannot be converted to knet.
     #[error(transparent)]
     Convert(#[from] ConvertError),
     /// No node has an address on this link.
     #[error("there is no link {0}")]
     NoLink(LinkNumber),
-    /// The nodes have addresses on this link already, or an interface section speaks of it.
+    /// The link already exists.
     #[error("there is already a link {0}")]
     LinkExists(LinkNumber),
-    /// Without any link every node is alone (corosync.md 5.1).
-    #[error("link {0} is the only one")]
+    /// Without a link, every node is isolated (corosync.md 5.1).
+    #[error("cannot remove link {0}: it is the only link")]
     LastLink(LinkNumber),
-    /// The link has no `knet_link_priority` that could be taken away.
+    /// The link has no `knet_link_priority` to remove.
     #[error("link {0} has no priority set")]
     NoPriority(LinkNumber),
-    /// corosync refuses a file where nodes differ in their links (corosync.md 5.2).
-    #[error("node {node} is given no address on link {link}")]
+    /// corosync rejects a file in which the nodes have different links (corosync.md 5.2).
+    #[error("node {node} needs an address on link {link}")]
     AddressMissing {
         /// The node.
         node: NodeId,
@@ -83,13 +83,13 @@ pub enum EditError {
     AddressInUse {
         /// The address.
         address: String,
-        /// Who has it.
+        /// The node that uses it.
         node: NodeId,
     },
 }
 
-/// Sets `totem.config_version`. Refused when the key is missing, or when pmxcfs would take
-/// another number for it (a comment that names `config_version` comes first, pve.md 3.3).
+/// Sets `totem.config_version`. Fails if the key is missing, or if pmxcfs would read a different
+/// version, for example from an earlier comment (pve.md 3.3).
 pub fn set_version(document: &Document, version: ConfigVersion) -> Result<Document, EditError> {
     let totem = top(document, "totem")?;
     let place = totem.place(VERSION).ok_or_else(no_version)?;
@@ -100,27 +100,26 @@ pub fn set_version(document: &Document, version: ConfigVersion) -> Result<Docume
     Ok(edited)
 }
 
-/// Raises `totem.config_version` by one. Refused as [`set_version`] is, where pmxcfs compares another
-/// number before, and where what stands there is not a plain number or has no successor.
+/// Increments `totem.config_version`. Fails as [`set_version`] does, and also if pmxcfs already
+/// reads a different version, or if the value is not a plain number or would overflow.
 pub fn bump(document: &Document) -> Result<Document, EditError> {
     let value = top(document, "totem")?.value(VERSION).ok_or_else(no_version)?;
-    let bad = || bad_value(VERSION, value, "a plain number of 64 bits, to be raised");
+    let bad = || bad_value(VERSION, value, "a decimal number below 2^64 - 1");
     let version = plain_number(value.bytes).ok_or_else(bad)?;
     let next = version.checked_add(1).ok_or_else(bad)?;
-    // Else the next number may be the one that pmxcfs has compared all along: the file would look
-    // right afterwards, and pmxcfs would not spread it.
+    // Otherwise the new version could equal the one that pmxcfs already sees. The file would look
+    // correct, but pmxcfs would not distribute it.
     check_agreed(document, ConfigVersion(version))?;
     set_version(document, ConfigVersion(next))
 }
 
-/// The key of the version.
 const VERSION: &str = "config_version";
 
 fn no_version() -> EditError {
     EditError::NoKey(SectionPath::top("totem"), VERSION.to_owned())
 }
 
-/// Refuses a text of this `totem.config_version` where pmxcfs compares another number.
+/// Checks that both corosync and pmxcfs read `version` from the document.
 fn check_agreed(document: &Document, version: ConfigVersion) -> Result<(), EditError> {
     if document.version() == Some(version) {
         return Ok(());
@@ -130,8 +129,8 @@ fn check_agreed(document: &Document, version: ConfigVersion) -> Result<(), EditE
     Err(ConfError::VersionsDisagree { corosync: version, pmxcfs }.into())
 }
 
-/// Sets a key in the section at a path: the value of the last line that has it, else a new line
-/// behind the section's last key.
+/// Sets a key in the section at `path`. Replaces the key's last value, or adds a line after the
+/// section's last key.
 pub fn set(
     document: &Document,
     path: &SectionPath,
@@ -149,7 +148,7 @@ pub fn set(
     applied(splices)
 }
 
-/// Takes a key out of the section at a path, with every line that has it.
+/// Removes every occurrence of a key from the section at `path`.
 pub fn unset(document: &Document, path: &SectionPath, key: &str) -> Result<Document, EditError> {
     let view = section(document, path)?;
     let mut splices = Patch::of(document);
@@ -159,7 +158,7 @@ pub fn unset(document: &Document, path: &SectionPath, key: &str) -> Result<Docum
     Err(EditError::NoKey(path.clone(), key.to_owned()))
 }
 
-/// Adds a section with these keys inside the section at a path, behind its namesakes.
+/// Adds a child section to the section at `path`, after any children with the same name.
 pub fn append_section(
     document: &Document,
     path: &SectionPath,
@@ -176,7 +175,7 @@ pub fn append_section(
     applied(splices)
 }
 
-/// Takes the section at a path out, with everything inside.
+/// Removes the section at `path` and its contents.
 pub fn remove_section(document: &Document, path: &SectionPath) -> Result<Document, EditError> {
     let view = section(document, path)?;
     let mut splices = Patch::of(document);
@@ -199,18 +198,18 @@ pub fn set_votes(document: &Document, id: NodeId, votes: u32) -> Result<Document
     applied(splices)
 }
 
-/// Sets the keys of `totem` that the options name.
+/// Sets the given `totem` options and keeps the others.
 pub fn set_totem(document: &Document, options: &TotemOptions) -> Result<Document, EditError> {
     let totem = SectionPath::top("totem");
-    options.pairs().into_iter().try_fold(document.clone(), |text, (key, value)| match value {
-        Some(value) => set(&text, &totem, key, &value),
-        None if text.value(&totem, key).is_some() => unset(&text, &totem, key),
-        None => Ok(text),
+    options.pairs().into_iter().try_fold(document.clone(), |edited, (key, value)| match value {
+        Some(value) => set(&edited, &totem, key, &value),
+        None if edited.value(&totem, key).is_some() => unset(&edited, &totem, key),
+        None => Ok(edited),
     })
 }
 
-/// Sets the keys of `logging` that the options name, in a section of its own where there is none. Of two
-/// sections corosync makes one and Proxmox VE refuses the file: there is nothing to edit then.
+/// Sets the given `logging` options, and creates the section if needed. Fails if there are two
+/// sections, which corosync merges but Proxmox VE rejects.
 pub fn set_logging(document: &Document, options: &LoggingOptions) -> Result<Document, EditError> {
     let pairs = options.pairs();
     let mut sections = document.root().sections(logging::SECTION);
@@ -224,10 +223,12 @@ pub fn set_logging(document: &Document, options: &LoggingOptions) -> Result<Docu
         return append_section(document, &SectionPath::root(), logging::SECTION, &pairs);
     }
     let section = SectionPath::top(logging::SECTION);
-    pairs.iter().try_fold(document.clone(), |text, (key, value)| set(&text, &section, key, value))
+    pairs
+        .iter()
+        .try_fold(document.clone(), |edited, (key, value)| set(&edited, &section, key, value))
 }
 
-/// A text with the votes of another one of the same nodes.
+/// Copies the nodes' votes from `like`, a configuration with the same nodes.
 pub fn with_votes(document: &Document, like: &Config) -> Result<Document, EditError> {
     let now = Config::borrow(document)?;
     let moved = like
@@ -236,14 +237,16 @@ pub fn with_votes(document: &Document, like: &Config) -> Result<Document, EditEr
         .filter(|node| now.node(node.id).is_some_and(|before| before.votes() != node.votes()));
     moved
         .into_iter()
-        .try_fold(document.clone(), |text, node| set_votes(&text, node.id, node.votes()))
+        .try_fold(document.clone(), |edited, node| set_votes(&edited, node.id, node.votes()))
 }
 
-/// Sets `totem.token` so that this timeout is in force, in milliseconds, whatever the number of
-/// nodes adds to it: with link 0 that addition comes and goes (corosync.md 6.2). Where the addition
-/// alone exceeds it, there is no such token and the document stays as it is.
+/// Sets `totem.token` so that the effective token timeout is `millis`.
+///
+/// This compensates for the per-node addition, which only applies while link 0 exists
+/// (corosync.md 6.2). If the addition leaves no valid base value, the document is returned
+/// unchanged.
 pub fn hold_token(document: &Document, millis: u32) -> Result<Document, EditError> {
-    /// The shortest that corosync takes (pve.md 2.5).
+    /// The smallest `token` that corosync accepts (pve.md 2.5).
     const SHORTEST_MILLIS: u32 = 30;
     let config = Config::borrow(document)?;
     let base = millis.saturating_sub(config.token_growth_millis());
@@ -253,7 +256,7 @@ pub fn hold_token(document: &Document, millis: u32) -> Result<Document, EditErro
     set_totem(document, &TotemOptions { token_millis: Some(base), ..TotemOptions::default() })
 }
 
-/// Adds a node behind the last one. It needs an address on every link, and on no other.
+/// Appends a node, which must have addresses on exactly the existing links.
 pub fn add_node(document: &Document, entry: &NodeEntry) -> Result<Document, EditError> {
     let config = Config::borrow(document)?;
     let same = |node: &&Node<_>| node.id == entry.id || node.name == entry.name;
@@ -279,7 +282,7 @@ pub fn add_node(document: &Document, entry: &NodeEntry) -> Result<Document, Edit
     applied(splices)
 }
 
-/// Takes a node out. The last one stays.
+/// Removes a node. Fails for the last node.
 pub fn remove_node(document: &Document, id: NodeId) -> Result<Document, EditError> {
     let config = Config::borrow(document)?;
     let (_, view) = node_view(document, &config, id)?;
@@ -291,40 +294,42 @@ pub fn remove_node(document: &Document, id: NodeId) -> Result<Document, EditErro
     applied(splices)
 }
 
-/// Takes nodes out of a cluster that runs. The token timeout shrinks with the list, and with it the time that a ping may
-/// take: where a link would then be pinged too rarely, the timeout is held.
+/// Removes nodes from a running cluster's nodelist.
+///
+/// Fewer nodes shorten the token timeout and the ping timeout derived from it. If a link's ping
+/// interval would then reach its timeout, the current token timeout is kept.
 pub fn shorten_list(
     document: &Document,
     ids: impl IntoIterator<Item = NodeId>,
 ) -> Result<Document, EditError> {
     let token = Config::borrow(document)?.token_in_force_millis();
-    let text = ids.into_iter().try_fold(document.clone(), |text, id| remove_node(&text, id))?;
-    let config = Config::borrow(&text)?;
-    let is_late = config.links().into_iter().any(|link| config.is_pinged_too_rarely(link));
-    if is_late { hold_token(&text, token) } else { Ok(text) }
+    let edited =
+        ids.into_iter().try_fold(document.clone(), |edited, id| remove_node(&edited, id))?;
+    let config = Config::borrow(&edited)?;
+    let would_flap = config.links().into_iter().any(|link| config.is_pinged_too_rarely(link));
+    if would_flap { hold_token(&edited, token) } else { Ok(edited) }
 }
 
-/// Makes the splices. A line that corosync would refuse (too long) never leaves this module.
+/// Applies the patch. Fails if corosync could not parse the result, for example an overlong line.
 fn applied(splices: Patch<'_>) -> Result<Document, EditError> {
     let edited = splices.apply();
     check_readable(&edited)?;
     Ok(edited)
 }
 
-/// The section at a path, in a document that corosync can read.
+/// Returns the section at `path`, after checking the document's syntax.
 fn section<'a>(document: &'a Document, path: &SectionPath) -> Result<SectionView<'a>, EditError> {
     check_readable(document)?;
     document.section(path).ok_or_else(|| EditError::NoSection(path.clone()))
 }
 
-/// The same for the first top-level section of this name.
+/// Returns the first top-level section with this name, after checking the document's syntax.
 fn top<'a>(document: &'a Document, name: &str) -> Result<SectionView<'a>, EditError> {
     check_readable(document)?;
     document.top(name).ok_or_else(|| EditError::NoSection(SectionPath::top(name)))
 }
 
-/// Refuses a document that corosync cannot read: where braces do not balance, nobody knows what
-/// belongs to what.
+/// Rejects a document with syntax errors. With unbalanced braces, its structure is ambiguous.
 fn check_readable(document: &Document) -> Result<(), EditError> {
     match document.problems().first() {
         Some(problem) => Err(ConfError::from(problem.clone()).into()),
@@ -350,7 +355,7 @@ fn node_view<'c, 'd>(
     views.find(|(node, _)| node.id == id).ok_or(EditError::NoNode(id))
 }
 
-/// Takes every line of a key out; whether there was one.
+/// Removes every occurrence of a key, and returns whether there was one.
 fn remove_key(splices: &mut Patch<'_>, view: &SectionView<'_>, key: &str) -> bool {
     let bytes = view.document().as_bytes();
     let mut found = false;
@@ -371,7 +376,7 @@ fn check_key(key: &str) -> Result<(), EditError> {
     Err(EditError::BadKey(key.to_owned()))
 }
 
-/// Refuses new addresses that a node has already, or that two of them share.
+/// Checks that no new address is used by another node, in the file or in `new`.
 fn check_free<'a>(
     config: &Config<&'a str>,
     new: impl Iterator<Item = (&'a str, NodeId)>,

@@ -1,4 +1,4 @@
-//! The text in force for another transport.
+//! Switches a configuration to another transport.
 
 use super::{EditError, applied, remove_key, set, top};
 use crate::conf::convert::convert_running;
@@ -6,12 +6,13 @@ use crate::conf::document::{Document, SectionPath};
 use crate::conf::options::Transport;
 use crate::conf::patch::Patch;
 
-/// Sets `totem.transport`, with the keys that belong to the old transport alone taken out: what knet makes
-/// nothing of or would refuse, and what corosync refuses on udp and udpu (corosync.md 11). Whatever the new
-/// one takes stays, so that knet has its own again after a time without it.
+/// Sets `totem.transport`, and removes the keys that the new transport cannot use.
 ///
-/// No running corosync takes such a text, but for what vanishes of its encryption, which it does at once
-/// (corosync.md 5.6): it is for daemons that are started with it, all of them stopped before.
+/// For knet, these are the keys that it ignores or rejects. For udp and udpu, they are only the
+/// keys that corosync rejects (corosync.md 11), so the other knet settings survive a switch back.
+///
+/// Apply the result only while corosync is stopped on all nodes. A reload keeps the old transport,
+/// but turns encryption off at once if its keys are removed (corosync.md 5.6).
 pub fn set_transport(document: &Document, to: Transport) -> Result<Document, EditError> {
     if to.is_knet() {
         return Ok(convert_running(document)?.document);

@@ -1,4 +1,4 @@
-//! What concerns the daemon itself: `logging`, `system`, `resources`, `uidgid` and `nozzle`.
+//! Keys of the daemon itself: `logging`, `system`, `resources`, `uidgid` and `nozzle`.
 
 use super::number::{Number, Unit, Width};
 use super::{Key, Kind, Section, Standing, live, logged, silent};
@@ -17,12 +17,12 @@ pub(super) const SECTIONS: &[Section] = &[
 ];
 
 const ON_OFF: Kind = Kind::OneOf(&["on", "off"]);
-/// corosync takes `on` and `off` as well, Proxmox VE writes these.
+/// Proxmox VE writes `yes` or `no`. corosync also accepts `on` and `off`.
 const YES_NO: Kind = Kind::OneOf(&["yes", "no", "on", "off"]);
 const PRIORITY: Kind =
     Kind::OneOf(&["emerg", "alert", "crit", "err", "error", "warning", "notice", "info", "debug"]);
 
-/// For all of corosync.
+/// Logging keys that are only valid globally.
 const LOGGING: &[Key] = &[
     Key::new("timestamp", Kind::OneOf(&["on", "off", "hires"]), "hires", live("corosync.md 5.6")),
     Key::new("fileline", ON_OFF, "off", live("corosync.md 5.6")),
@@ -30,17 +30,17 @@ const LOGGING: &[Key] = &[
     Key::new("blackbox", ON_OFF, "on", live("corosync.md 5.6")),
 ];
 
-/// For all of corosync, or for one subsystem.
+/// Logging keys that are valid globally or per subsystem.
 const TARGETS: &[Key] = &[
     Key::new("to_syslog", YES_NO, "yes", live("corosync.md 5.6")),
     Key::new("to_stderr", YES_NO, "yes", live("corosync.md 5.6")),
     Key::new("to_logfile", YES_NO, "no", live("corosync.md 5.6")),
-    // 3.1.7 checks and obeys both, and logs that they are obsolete (measured).
-    Key::new("to_file", YES_NO, "what to_logfile says", live("corosync.md 5.6"))
+    // corosync 3.1.7 validates and applies these two, and logs that they are obsolete (measured).
+    Key::new("to_file", YES_NO, "the value of to_logfile", live("corosync.md 5.6"))
         .standing(Standing::OldName),
-    Key::new("syslog_level", PRIORITY, "what syslog_priority says", live("corosync.md 5.6"))
+    Key::new("syslog_level", PRIORITY, "the value of syslog_priority", live("corosync.md 5.6"))
         .standing(Standing::OldName),
-    // A file that cannot be opened stops a start, to_logfile or not.
+    // corosync does not start if it cannot open the file, regardless of `to_logfile`.
     Key::new("logfile", Kind::Text("a path"), "none", live("corosync.md 5.6")),
     Key::new("logfile_priority", PRIORITY, "info", live("corosync.md 5.6")),
     Key::new("syslog_priority", PRIORITY, "info", live("corosync.md 5.6")),
@@ -48,7 +48,7 @@ const TARGETS: &[Key] = &[
     Key::new("debug", Kind::OneOf(&["on", "off", "trace"]), "off", live("corosync.md 5.6")),
 ];
 
-/// What libqb knows; the manual page names daemon and local0 to local7.
+/// The facilities that libqb accepts. The man page only lists daemon and local0 to local7.
 const FACILITIES: &[&str] = &[
     "daemon", "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7",
     "auth", "authpriv", "cron", "ftp", "kern", "lpr", "mail", "news", "syslog", "user", "uucp",
@@ -56,8 +56,8 @@ const FACILITIES: &[&str] = &[
 
 const SUBSYS: &[Key] = &[Key::new(
     "subsys",
-    Kind::Text("a subsystem's name, such as QUORUM; without the key the file is refused"),
-    "none: it must be written",
+    Kind::Text("a subsystem name, such as QUORUM; corosync rejects the file without it"),
+    "none (required)",
     live("corosync.md 5.6"),
 )];
 
@@ -73,7 +73,7 @@ const SYSTEM: &[Key] = &[
         .since("3.0"),
     Key::new(
         "priority",
-        Kind::Text("max, min, or a number as nice takes it; used when sched_rr is no"),
+        Kind::Text("max, min or a nice value; used when sched_rr is no"),
         "max",
         logged("pve.md 2.5"),
     )
@@ -99,23 +99,18 @@ const SYSTEM: &[Key] = &[
 const RESOURCES: &[Key] = &[
     Key::new("watchdog_device", Kind::Text("a device, or off"), "off", silent("pve.md 2.5"))
         .since("2.4"),
-    Key::new(
-        "watchdog_timeout",
-        Number::of(Width::U32).any(),
-        "corosync's own",
-        silent("pve.md 2.5"),
-    ),
+    Key::new("watchdog_timeout", Number::of(Width::U32).any(), "built-in", silent("pve.md 2.5")),
 ];
 
-/// What the watchdog looks at. corosync stores all but the period as text.
+/// Keys of a resource that the watchdog monitors. corosync stores all but the period as strings.
 const WATCHED: &[Key] = &[
-    Key::new("recovery", Kind::Text("what to do"), "none", silent("pve.md 2.5")),
-    Key::new("max", Kind::Text("the most that is allowed"), "none", silent("pve.md 2.5")),
-    // 64 bits, so text aborts the daemon as it does in config_version (measured).
+    Key::new("recovery", Kind::Text("a recovery action"), "none", silent("pve.md 2.5")),
+    Key::new("max", Kind::Text("an upper limit"), "none", silent("pve.md 2.5")),
+    // A 64-bit key, so a non-numeric value aborts the daemon, as for `config_version` (measured).
     Key::new(
         "poll_period",
         Number::of(Width::U64).unit(Unit::Millis).any(),
-        "corosync's own",
+        "built-in",
         silent("pve.md 2.5"),
     ),
 ];
@@ -131,6 +126,6 @@ const NOZZLE: &[Key] = &[
         .since("3.0.2"),
     Key::new("ipprefix", Kind::Text("the network's prefix"), "none", live("pve.md 2.5"))
         .since("3.0.2"),
-    Key::new("macaddr", Kind::Text("the interface's address"), "made up", live("pve.md 2.5"))
+    Key::new("macaddr", Kind::Text("the interface's address"), "generated", live("pve.md 2.5"))
         .since("3.0.2"),
 ];

@@ -1,12 +1,11 @@
-//! Every key of corosync.conf that somebody reads: what it takes, what holds without it, and how a
-//! change of it takes effect. One place per key.
+//! A catalogue of the known corosync.conf keys: valid values, defaults, and how a change takes
+//! effect.
 //!
-//! Owns facts alone, as static tables: [`sections`] to walk over, [`find`] to look up. Never reads
-//! a file and never judges one. What corosync enforces (the width it reads a number with, the
-//! bounds it checks after that, the words it takes) was measured with `corosync -t` of 3.1.7 and
-//! stands apart from what makes sense.
+//! The data is static. Iterate it with [`sections`], or look up a [`Key`] with [`find`]. The limits
+//! that corosync enforces (integer widths, bounds and enum values) were measured with
+//! `corosync -t` 3.1.7, and are kept separate from the recommended ranges.
 //!
-//! Where to read next: [`Key`]; the tables in `totem`, `nodes`, `quorum` and `daemon`.
+//! The tables are in `totem`, `nodes`, `quorum` and `daemon`.
 
 mod daemon;
 mod nodes;
@@ -23,10 +22,10 @@ use std::fmt;
 
 use serde::Serialize;
 
-/// The keys that can stand in one section.
+/// The known keys of one section.
 #[derive(Debug)]
 pub struct Section {
-    /// The names from the top, with dots, such as `totem.interface`. A `*` stands for any name.
+    /// The dotted path, such as `totem.interface`. A `*` matches any name.
     pub path: &'static str,
     /// Its keys.
     pub keys: &'static [Key],
@@ -35,42 +34,42 @@ pub struct Section {
 /// One key.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Key {
-    /// The name. `X` in `ringX_addr` stands for a link's number, `*` at the end for any rest.
+    /// The name. `X` in `ringX_addr` matches a link number, and a trailing `*` matches any suffix.
     pub name: &'static str,
-    /// What it takes.
+    /// The valid values.
     pub kind: Kind,
-    /// What holds when it is not written, in words.
+    /// A readable description of the default.
     pub default: &'static str,
-    /// How a change of it takes effect in a running cluster.
+    /// How a change takes effect in a running cluster.
     pub change: Change,
-    /// The first corosync that knows it, where that matters: `3.1.10`.
+    /// The corosync version that introduced the key, if relevant, such as `3.1.10`.
     pub since: Option<&'static str>,
-    /// Whether it still means anything.
+    /// Whether the key is current or obsolete.
     pub standing: Standing,
 }
 
-/// What a key takes, as corosync 3.1.7 enforces it.
+/// The values that corosync 3.1.7 accepts for a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     /// A number.
     Number(Number),
-    /// One of these words. On any other corosync refuses the whole file.
+    /// One of these values. Any other makes corosync reject the whole file.
     OneOf(&'static [&'static str]),
-    /// One of these words; corosync takes the file with any other as well.
+    /// One of these values, although corosync also accepts a file with any other.
     Words {
-        /// The words that mean something.
+        /// The recognised values.
         known: &'static [&'static str],
-        /// What becomes of any other.
+        /// A description of how other values are treated.
         otherwise: &'static str,
     },
     /// An address, or a host name that corosync resolves.
     Address,
-    /// Any text; in words, what it means.
+    /// Any string, with a description of its meaning.
     Text(&'static str),
 }
 
 impl Kind {
-    /// The words, where it takes words.
+    /// Returns the recognised values, if the key is an enumeration.
     #[must_use]
     pub const fn words(&self) -> Option<&'static [&'static str]> {
         match self {
@@ -91,40 +90,40 @@ impl fmt::Display for Kind {
     }
 }
 
-/// How a change of a key takes effect, with the fact that it is known from.
+/// How a change of a key takes effect, and the source for that.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Change {
-    /// How.
+    /// The effect.
     pub takes_effect: TakesEffect,
-    /// Where the book has it, in `operator/docs/facts`: `corosync.md 5.3`.
+    /// The section in `operator/docs/facts` that documents it, such as `corosync.md 5.3`.
     pub source: &'static str,
 }
 
-/// How a change takes effect in a running cluster. The order is that of the trouble it makes.
+/// How a change takes effect in a running cluster, ordered from least to most disruptive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TakesEffect {
-    /// Never: the key means nothing to corosync 3.
+    /// corosync 3 ignores the key.
     Never,
     /// At the next reload.
     Live,
-    /// At the next reload, but what is derived from it (the pings of knet) only at the one after.
+    /// At the next reload, but the derived knet ping timers only change at the reload after that.
     LiveAfterSecondReload,
-    /// corosync-qdevice reads it when it starts, on every node.
+    /// When corosync-qdevice restarts on each node.
     QdeviceRestart,
-    /// At the start of each node's corosync. A reload logs that the key cannot be changed, keeps
-    /// the old value, takes the rest of the file and reports success.
+    /// When corosync restarts on each node. A reload logs that the key cannot be changed, keeps the
+    /// old value, applies the rest of the file and reports success.
     RestartLogged,
-    /// At the start of each node's corosync. A reload says nothing, and cmap shows the new value.
+    /// When corosync restarts on each node. A reload logs nothing, and cmap shows the new value.
     RestartSilent,
-    /// A reload refuses the whole file on every node; nothing of it takes effect.
+    /// Every node rejects the whole file at a reload.
     RefusesFile,
-    /// Nodes with the old and the new value cannot talk to each other: all must be stopped first.
+    /// Nodes with different values cannot communicate, so all must be stopped first.
     FullStop,
 }
 
 impl TakesEffect {
-    /// All of them, the harmless ones first.
+    /// All variants, from least to most disruptive.
     pub const ALL: [Self; 8] = [
         Self::Never,
         Self::Live,
@@ -151,15 +150,15 @@ impl TakesEffect {
         }
     }
 
-    /// What that means, in one sentence.
+    /// Returns a one-sentence explanation.
     #[must_use]
     pub const fn sentence(self) -> &'static str {
         match self {
-            Self::Never => "corosync 3 takes no notice of it",
+            Self::Never => "corosync 3 ignores it",
             Self::Live => "takes effect on every node at the reload",
             Self::LiveAfterSecondReload => {
-                "takes effect at the reload, except for the ping times that knet derives from it: \
-                 those follow at a second reload"
+                "takes effect at the reload, but the ping timers that knet derives from it need a \
+                 second reload"
             }
             Self::QdeviceRestart => "takes effect when corosync-qdevice is restarted on every node",
             Self::RestartLogged => {
@@ -167,15 +166,15 @@ impl TakesEffect {
                  cannot be changed and still reports success"
             }
             Self::RestartSilent => {
-                "takes effect on a node when its corosync is restarted; a reload says nothing, and \
-                 cmap shows the new value as if it were in force"
+                "takes effect on a node when its corosync is restarted; a reload logs nothing, and \
+                 cmap shows the new value although it is not active"
             }
             Self::RefusesFile => {
-                "the reload is refused on every node and nothing of the file takes effect"
+                "every node rejects the reload, so nothing in the file takes effect"
             }
             Self::FullStop => {
-                "takes effect only after corosync was stopped on all nodes: old and new cannot talk \
-                 to each other"
+                "takes effect only after corosync is stopped on all nodes, because nodes with \
+                 different values cannot communicate"
             }
         }
     }
@@ -187,17 +186,17 @@ impl fmt::Display for TakesEffect {
     }
 }
 
-/// Whether a key still means anything.
+/// Whether a key is current or obsolete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Standing {
     /// In use.
     InUse,
-    /// In no manual page, and obeyed: what another key was called before.
+    /// The former name of another key. It is undocumented but still works.
     OldName,
-    /// Still read, but no file should have it any more.
+    /// Still parsed, but should be removed.
     Deprecated,
-    /// Means something with the udp transport, where corosync 3 still has it; knet ignores it.
+    /// Used by the udp transport, which corosync 3 still has. knet ignores it.
     UdpOnly,
     /// Only corosync 2 knows it.
     Corosync2Only,
@@ -208,8 +207,8 @@ pub fn sections() -> impl Iterator<Item = &'static Section> {
     [totem::SECTIONS, nodes::SECTIONS, quorum::SECTIONS, daemon::SECTIONS].into_iter().flatten()
 }
 
-/// A key by its section (names from the top with dots, without places: `totem.interface`) and
-/// name as written in a file. `None`: corosync stores such a key and nobody reads it.
+/// Looks up a key by section path (dotted, without labels, such as `totem.interface`) and by its
+/// name in the file. Returns `None` for an unknown key, which corosync stores but does not use.
 #[must_use]
 pub fn find(section: &str, name: &str) -> Option<&'static Key> {
     let keys = sections().filter(|known| is_path(known.path, section)).flat_map(|s| s.keys);
@@ -241,7 +240,7 @@ fn is_path(known: &str, path: &str) -> bool {
     }
 }
 
-/// The link of a `ringX_addr` key, as corosync scans it: any digits, leading zeros included.
+/// Parses the link number of a `ringX_addr` key. Like corosync, it accepts leading zeros.
 #[must_use]
 pub fn address_link(name: &str) -> Option<u32> {
     let digits = name.strip_prefix("ring")?.strip_suffix("_addr")?;
@@ -250,7 +249,7 @@ pub fn address_link(name: &str) -> Option<u32> {
 }
 
 impl Key {
-    /// A key in use since always.
+    /// Creates a current key without a minimum corosync version.
     const fn new(name: &'static str, kind: Kind, default: &'static str, change: Change) -> Self {
         Self { name, kind, default, change, since: None, standing: Standing::InUse }
     }
@@ -265,7 +264,7 @@ impl Key {
         self
     }
 
-    /// Whether a file's key of this name is this one.
+    /// Whether `name`, as written in a file, matches this key.
     #[must_use]
     pub fn is_named(&self, name: &str) -> bool {
         if self.name == "ringX_addr" {

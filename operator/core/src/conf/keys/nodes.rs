@@ -6,26 +6,26 @@ use super::{Key, Kind, Section, live, refused, silent};
 pub(super) const SECTIONS: &[Section] = &[Section { path: "nodelist.node", keys: NODE }];
 
 const NODE: &[Key] = &[
-    // Adding or removing a link on all nodes is live; only another address for the same node and
-    // link is refused, and with it the whole file.
+    // A link can be added to or removed from all nodes live. Changing a node's address on an
+    // existing link makes corosync reject the whole file.
     Key::new(
         "ringX_addr",
         Kind::Address,
         "none: the node is not on this link",
         refused("corosync.md 5.2"),
     ),
-    // With udp and udpu corosync takes all 32 bits; knet needs one, up to 65535. The node itself
-    // keeps its old number until it starts again, the others drop it (corosync.md 5.1).
+    // udp and udpu accept all 32 bits. knet requires an ID of at most 65535. After a change, the
+    // node keeps its old ID until it restarts, and the other nodes drop it (corosync.md 5.1).
     Key::new(
         "nodeid",
         Kind::Number(Number::of(Width::U32).accepts(1, 65_535)),
-        "none: knet needs it; made of the address with udp and udpu",
+        "none (required by knet); derived from the address with udp and udpu",
         silent("corosync.md 5.1"),
     ),
     Key::new(
         "name",
         Kind::Text("the machine's host name"),
-        "none: needed with more than one link, and by Proxmox VE",
+        "none (required by Proxmox VE, and with multiple links)",
         live("corosync.md 5.1"),
     ),
     Key::new(

@@ -1,20 +1,20 @@
-//! Numbers as corosync reads them: the width of the C type, then the bounds that it checks.
+//! Numbers as corosync reads them: parsed into a C integer type, then checked against bounds.
 
 use std::fmt;
 
 use super::Kind;
 
-/// Least and most, both allowed.
+/// An inclusive range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
-    /// The least value.
+    /// The minimum.
     pub least: i128,
-    /// The greatest value.
+    /// The maximum.
     pub most: i128,
 }
 
 impl Bounds {
-    /// Whether the value lies within.
+    /// Whether the value is in the range.
     #[must_use]
     pub const fn contain(&self, value: i128) -> bool {
         self.least <= value && value <= self.most
@@ -30,17 +30,17 @@ pub enum Width {
     U16,
     /// 32 bits, unsigned.
     U32,
-    /// 64 bits, unsigned. corosync has no bounds for it: what does not parse aborts the daemon,
-    /// running ones included (corosync.md 1.10).
+    /// 64 bits, unsigned. corosync checks no bounds, and an unparsable value aborts even a running
+    /// daemon (corosync.md 1.10).
     U64,
     /// 32 bits, signed.
     I32,
-    /// None: corosync stores the text as it is, the daemon that uses it reads a decimal number.
+    /// corosync stores the value as a string, and the daemon that uses it parses a decimal number.
     Text,
 }
 
 impl Width {
-    /// What the type can hold.
+    /// Returns the range of the type.
     #[must_use]
     pub const fn bounds(self) -> Bounds {
         let (least, most) = match self {
@@ -54,12 +54,12 @@ impl Width {
         Bounds { least, most }
     }
 
-    /// The number that corosync takes the bytes for; `None`: it refuses the file, or aborts where
+    /// Parses a number as corosync does. `None` means that corosync rejects the file, or aborts if
     /// the width is 64 bits.
     ///
-    /// As C's `strtoll` takes it: white space before it (vertical tab and form feed are what is
-    /// left of that in a value), a sign, leading zeros. A negative number of 64 bits wraps around:
-    /// `-1` is the largest there is (all measured with 3.1.7).
+    /// Like C's `strtoll`, it accepts a sign, leading zeros and leading white space (a trimmed
+    /// value can still start with a vertical tab or form feed). A negative 64-bit number wraps
+    /// around, so `-1` is the maximum. All of this was measured with 3.1.7.
     #[must_use]
     pub fn read(self, value: &[u8]) -> Option<i128> {
         let start = value.iter().take_while(|byte| matches!(byte, 0x09..=0x0d | b' ')).count();
@@ -79,10 +79,10 @@ impl Width {
     }
 }
 
-/// What a number counts.
+/// The unit of a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unit {
-    /// Nothing but itself.
+    /// No unit.
     Plain,
     /// Milliseconds.
     Millis,
@@ -97,7 +97,7 @@ pub enum Unit {
 }
 
 impl Unit {
-    /// How it is written behind a number, with the space before it.
+    /// Returns the suffix to print after a number, including the leading space.
     #[must_use]
     pub const fn suffix(self) -> &'static str {
         match self {
@@ -114,15 +114,15 @@ impl Unit {
 /// A number's width and bounds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Number {
-    /// How corosync's parser reads it.
+    /// The type that corosync's parser reads.
     pub width: Width,
-    /// What it counts.
+    /// The unit.
     pub unit: Unit,
-    /// What corosync's check takes after that, by itself; some keys have to fit others as well.
+    /// The range that corosync accepts for this key alone. Some keys also depend on others.
     pub accepted: Bounds,
-    /// Whether 0, though out of `accepted`, is taken for the default.
+    /// Whether 0 selects the default, even though it is outside `accepted`.
     pub zero_is_default: bool,
-    /// What makes sense. Never wider than `accepted`.
+    /// The recommended range. Never wider than `accepted`.
     pub sensible: Bounds,
 }
 
@@ -132,13 +132,13 @@ impl Number {
         Self { width, unit: Unit::Plain, accepted, zero_is_default: false, sensible: accepted }
     }
 
-    /// A time that corosync refuses below 30 ms, and takes 0 for the default.
+    /// A timer that must be at least 30 ms, or 0 for the default.
     pub(super) const fn timer() -> Self {
         let millis = Self::of(Width::U32).unit(Unit::Millis).accepts(30, u32::MAX as i128);
         Self { zero_is_default: true, ..millis }
     }
 
-    /// 0 or 1 in 8 bits; corosync takes every other number for 1.
+    /// An 8-bit flag. corosync treats any non-zero value as 1.
     pub(super) const fn flag() -> Kind {
         Self::of(Width::U8).sensible(0, 1)
     }
@@ -163,7 +163,7 @@ impl Number {
         Kind::Number(self)
     }
 
-    /// Whether corosync's check takes the value.
+    /// Whether corosync accepts the value.
     #[must_use]
     pub const fn accepts_value(&self, value: i128) -> bool {
         self.accepted.contain(value) || (self.zero_is_default && value == 0)

@@ -1,5 +1,5 @@
-//! `quorum` with its device. What is below `device.net` and `device.heuristics` corosync stores as
-//! text; corosync-qdevice reads it.
+//! Keys of `quorum` and the QDevice. corosync stores the keys in `device.net` and
+//! `device.heuristics` as strings for corosync-qdevice to read.
 
 use super::number::{Number, Unit, Width};
 use super::{Key, Kind, Section, live, logged, qdevice, silent};
@@ -16,27 +16,27 @@ const MILLIS: Number = Number::of(Width::U32).unit(Unit::Millis);
 /// Milliseconds that corosync-qdevice reads.
 const DAEMON_MILLIS: Number =
     Number::of(Width::Text).unit(Unit::Millis).accepts(1, i32::MAX as i128);
-/// What corosync-qdevice does with a word that it does not know.
-const DAEMON_EXITS: &str = "taken by corosync; corosync-qdevice does not start with it";
+/// The effect of a value that corosync-qdevice does not recognise.
+const DAEMON_EXITS: &str = "corosync accepts it, but corosync-qdevice does not start";
 
 const QUORUM: &[Key] = &[
     Key::new(
         "provider",
-        // corosync itself checks it only when it starts for real, not with -t.
+        // corosync only checks the provider at a real start, not with `-t`.
         Kind::Words {
             known: &["corosync_votequorum"],
-            otherwise: "taken by corosync -t; corosync does not start with it",
+            otherwise: "corosync -t accepts it, but corosync does not start",
         },
-        "none: no quorum is counted, and Proxmox VE does not work",
+        "none: there is no quorum service, and Proxmox VE does not work",
         logged("corosync.md 5.6"),
     ),
     Key::new(
         "expected_votes",
         VOTES.sensible(1, u32::MAX as i128),
-        "the sum over the nodelist, and the device's votes",
+        "the sum of the node and QDevice votes",
         live("corosync.md 5.7"),
     ),
-    Key::new("votes", VOTES.any(), "1, where the nodelist says nothing", live("pve.md 2.5")),
+    Key::new("votes", VOTES.any(), "1, unless set in the nodelist", live("pve.md 2.5")),
     Key::new("two_node", Number::flag(), "0", live("corosync.md 5.7")),
     Key::new("wait_for_all", Number::flag(), "0; 1 with two_node", silent("corosync.md 5.7")),
     Key::new("last_man_standing", Number::flag(), "0", silent("corosync.md 5.7")),
@@ -44,27 +44,27 @@ const QUORUM: &[Key] = &[
     Key::new("auto_tie_breaker", Number::flag(), "0", silent("corosync.md 5.7")),
     Key::new(
         "auto_tie_breaker_node",
-        Kind::Text("lowest, highest, or node ids with spaces between"),
+        Kind::Text("lowest, highest, or space-separated node IDs"),
         "lowest",
         silent("pve.md 2.5"),
     ),
     Key::new("allow_downscale", Number::flag(), "0", silent("pve.md 2.5")),
     Key::new("expected_votes_tracking", Number::flag(), "0", silent("pve.md 2.5")),
-    // In no manual page, but read as a number (measured).
-    Key::new("leaving_timeout", MILLIS.any(), "corosync's own", silent("pve.md 2.5")),
+    // Undocumented, but parsed as a number (measured).
+    Key::new("leaving_timeout", MILLIS.any(), "built-in", silent("pve.md 2.5")),
 ];
 
 const DEVICE: &[Key] = &[
     Key::new(
         "model",
         Kind::Words { known: &["net"], otherwise: DAEMON_EXITS },
-        "none: there is no device",
+        "none: there is no QDevice",
         qdevice("pve.md 2.5"),
     ),
     Key::new(
         "votes",
         VOTES.any(),
-        "the sum over the nodelist, less 1; ffsplit works only with 1 written out",
+        "the sum of the node votes minus 1; ffsplit requires an explicit 1",
         live("pve.md 2.5"),
     ),
     Key::new("timeout", MILLIS.any(), "10000 ms", qdevice("pve.md 2.5")),
@@ -73,7 +73,7 @@ const DEVICE: &[Key] = &[
 ];
 
 const NET: &[Key] = &[
-    Key::new("host", Kind::Address, "none: it must be written", qdevice("pve.md 2.5")),
+    Key::new("host", Kind::Address, "none (required)", qdevice("pve.md 2.5")),
     Key::new(
         "port",
         Kind::Number(Number::of(Width::Text).accepts(1, 65_535)),
@@ -95,7 +95,7 @@ const NET: &[Key] = &[
     ),
     Key::new(
         "tie_breaker",
-        Kind::Text("lowest, highest, or a node id"),
+        Kind::Text("lowest, highest, or a node ID"),
         "lowest",
         qdevice("pve.md 2.5"),
     ),

@@ -1,4 +1,4 @@
-//! The inventory, looked up as the files and the manual pages name things.
+//! Tests of the key catalogue.
 
 use super::{Kind, Standing, TakesEffect, Width, address_link, find, is_section, sections};
 
@@ -7,7 +7,7 @@ fn change(section: &str, name: &str) -> TakesEffect {
 }
 
 #[test]
-fn a_key_is_found_by_its_section_and_its_name_and_nowhere_else() {
+fn finds_a_key_only_in_its_own_section() {
     assert!(find("totem", "token").is_some());
     assert!(find("totem.interface", "token").is_none());
     assert!(find("", "token").is_none());
@@ -20,7 +20,7 @@ fn a_key_is_found_by_its_section_and_its_name_and_nowhere_else() {
 }
 
 #[test]
-fn every_ring_address_is_one_key_whatever_its_number() {
+fn ring_addresses_match_one_key_for_any_link() {
     for name in ["ring0_addr", "ring7_addr", "ring01_addr", "ring12_addr"] {
         assert_eq!(find("nodelist.node", name).map(|key| key.name), Some("ringX_addr"), "{name}");
     }
@@ -31,7 +31,7 @@ fn every_ring_address_is_one_key_whatever_its_number() {
 }
 
 #[test]
-fn sections_are_known_with_all_that_is_around_them() {
+fn known_sections_include_their_parents() {
     for path in ["totem", "nodelist", "nodelist.node", "quorum.device.net", "resources.system.x"] {
         assert!(is_section(path), "{path}");
     }
@@ -41,7 +41,7 @@ fn sections_are_known_with_all_that_is_around_them() {
 }
 
 #[test]
-fn no_key_is_there_twice_and_each_has_its_facts() {
+fn keys_are_unique_and_consistent() {
     let mut seen = std::collections::BTreeSet::new();
     for section in sections() {
         for key in section.keys {
@@ -62,7 +62,7 @@ fn no_key_is_there_twice_and_each_has_its_facts() {
 }
 
 #[test]
-fn the_ways_in_which_changes_take_effect_are_those_that_were_measured() {
+fn change_effects_match_the_measurements() {
     let cases = [
         ("totem", "token", TakesEffect::LiveAfterSecondReload),
         ("totem", "consensus", TakesEffect::Live),
@@ -83,8 +83,8 @@ fn the_ways_in_which_changes_take_effect_are_those_that_were_measured() {
         ("system", "sched_rr", TakesEffect::RestartLogged),
         ("logging", "debug", TakesEffect::Live),
     ];
-    for (section, name, wanted) in cases {
-        assert_eq!(change(section, name), wanted, "{section}.{name}");
+    for (section, name, expected) in cases {
+        assert_eq!(change(section, name), expected, "{section}.{name}");
     }
 }
 
@@ -94,8 +94,8 @@ fn read(width: Width, text: &str) -> Option<i128> {
 
 #[test]
 fn numbers_are_read_as_corosync_reads_them() {
-    let taken = [("5000", 5000), ("+5", 5), ("007", 7), ("-0", 0), ("\u{b}5", 5)];
-    for (text, value) in taken {
+    let valid = [("5000", 5000), ("+5", 5), ("007", 7), ("-0", 0), ("\u{b}5", 5)];
+    for (text, value) in valid {
         assert_eq!(read(Width::U32, text), Some(value), "{text:?}");
     }
     let malformed = ["", "+", "-", "--1", "+-1", "- 1", "0x5", "1.5", "4a", "5_000", "5\u{c}", "١"];
@@ -106,7 +106,7 @@ fn numbers_are_read_as_corosync_reads_them() {
 }
 
 #[test]
-fn a_number_out_of_its_width_is_none_but_64_bits_wrap_below_zero() {
+fn rejects_overflow_but_wraps_negative_64_bit_numbers() {
     let cases = [
         (Width::U8, "255", Some(255)),
         (Width::U8, "256", None),
@@ -125,13 +125,13 @@ fn a_number_out_of_its_width_is_none_but_64_bits_wrap_below_zero() {
 }
 
 #[test]
-fn zero_is_the_default_where_corosync_refuses_small_numbers() {
+fn zero_selects_the_default_for_timers() {
     let Some(Kind::Number(token)) = find("totem", "token").map(|key| key.kind) else {
         panic!("token is a number")
     };
     for (value, accepted) in [(0, true), (1, false), (29, false), (30, true)] {
         assert_eq!(token.accepts_value(value), accepted, "{value}");
     }
-    let words = "a number from 30 to 4294967295 ms, 0 for the default";
-    assert_eq!(token.to_string(), words);
+    let description = "a number from 30 to 4294967295 ms, 0 for the default";
+    assert_eq!(token.to_string(), description);
 }

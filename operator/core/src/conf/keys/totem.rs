@@ -17,19 +17,19 @@ const COUNT: Number = Number::of(Width::U32);
 /// A time in milliseconds, 0 included.
 const MILLIS: Number = COUNT.unit(Unit::Millis);
 
-/// Words that corosync compares with `yes` alone.
+/// A boolean for which corosync treats anything but `yes` as no.
 const YES_OR_NO: &[&str] = &["yes", "no"];
 
 const TOTEM: &[Key] = &[
     Key::new(
         "version",
         Kind::Number(COUNT.accepts(2, 2)),
-        "none: it must be written",
+        "none (required)",
         logged("corosync.md 5.6"),
     ),
     Key::new(
         "cluster_name",
-        Kind::Text("a name; Proxmox VE takes 1 to 15 letters, digits and dashes"),
+        Kind::Text("a name; Proxmox VE accepts 1 to 15 letters, digits and hyphens"),
         "none; Proxmox VE and corosync-qdevice need it",
         logged("corosync.md 5.6"),
     ),
@@ -74,11 +74,11 @@ const TOTEM: &[Key] = &[
     .since("3.1.10"),
     Key::new(
         "clear_node_high_bit",
-        Kind::Words { known: YES_OR_NO, otherwise: "taken for no" },
+        Kind::Words { known: YES_OR_NO, otherwise: "treated as no" },
         "no",
         silent("pve.md 2.5"),
     ),
-    Key::new("nodeid", COUNT.any(), "the nodelist's", never("corosync.md 11"))
+    Key::new("nodeid", COUNT.any(), "from the nodelist", never("corosync.md 11"))
         .standing(Standing::Deprecated),
     Key::new(
         "vsftype",
@@ -99,10 +99,10 @@ const TOTEM: &[Key] = &[
     rrp("rrp_problem_count_mcast_threshold", COUNT.any()),
     rrp("rrp_token_expired_timeout", MILLIS.any()),
     rrp("rrp_autorecovery_check_timeout", MILLIS.any()),
-    // Who may take part, and what is encrypted.
+    // Authentication and encryption.
     Key::new(
         "secauth",
-        Kind::Words { known: &["on", "off"], otherwise: "taken for off" },
+        Kind::Words { known: &["on", "off"], otherwise: "treated as off" },
         "off; on in corosync 2",
         live("pve.md 2.5"),
     ),
@@ -118,14 +118,14 @@ const TOTEM: &[Key] = &[
         "none, sha256 with secauth on; sha1 in corosync 2",
         live("corosync.md 5.5"),
     ),
-    // Which there are depends on how libknet was built; these are Debian's.
+    // The available models depend on the libknet build. These are Debian's.
     Key::new("crypto_model", Kind::OneOf(&["nss", "openssl"]), "nss", live("pve.md 2.5"))
         .since("3.0"),
     Key::new("keyfile", Kind::Text("a path"), "/etc/corosync/authkey", live("pve.md 2.5")),
     Key::new("key", Kind::Text("the key itself"), "none: keyfile is read", live("pve.md 2.5")),
     Key::new(
         "block_unlisted_ips",
-        Kind::Words { known: YES_OR_NO, otherwise: "taken for no" },
+        Kind::Words { known: YES_OR_NO, otherwise: "treated as no" },
         "yes",
         live("pve.md 2.5"),
     )
@@ -173,23 +173,23 @@ const TOTEM: &[Key] = &[
     Key::new("miss_count_const", COUNT.any(), "5", live("pve.md 2.5")),
     Key::new(
         "cancel_token_hold_on_retransmit",
-        Kind::Words { known: YES_OR_NO, otherwise: "taken for no" },
+        Kind::Words { known: YES_OR_NO, otherwise: "treated as no" },
         "no",
         live("pve.md 2.5"),
     )
     .since("3.1.6"),
-    // What knet does with all links.
+    // knet settings for all links.
     Key::new("knet_pmtud_interval", COUNT.unit(Unit::Secs).any(), "30 s", live("pve.md 2.5"))
         .since("3.0"),
     Key::new(
         "knet_mtu",
         COUNT.unit(Unit::Bytes).sensible(0, 65_535),
-        "0: found out for each link",
+        "0: discovered per link",
         live("corosync.md 5.4"),
     )
     .since("3.1.7"),
-    // `none` is what holds without it, but written out corosync 3.1.7 refuses it (measured). Which
-    // there are depends on how libknet was built; these are Debian's.
+    // The default is `none`, but corosync 3.1.7 rejects that as an explicit value (measured). The
+    // available models depend on the libknet build. These are Debian's.
     Key::new(
         "knet_compression_model",
         Kind::OneOf(&["zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd"]),
@@ -207,32 +207,29 @@ const TOTEM: &[Key] = &[
     Key::new(
         "knet_compression_level",
         Number::of(Width::I32).any(),
-        "0: the library's own",
+        "0: the library default",
         live("pve.md 2.5"),
     )
     .since("3.0"),
 ];
 
 const fn rrp(name: &'static str, kind: Kind) -> Key {
-    Key::new(name, kind, "corosync 2's", never("pve.md 2.5")).standing(Standing::Corosync2Only)
+    Key::new(name, kind, "built into corosync 2", never("pve.md 2.5"))
+        .standing(Standing::Corosync2Only)
 }
 
 const INTERFACE: &[Key] = &[
-    // corosync stores any 8 bits here; a link beyond 7 is a section that nothing belongs to.
-    Key::new(
-        "linknumber",
-        Number::of(Width::U8).sensible(0, 7),
-        "0: a section without it speaks of link 0",
-        live("pve.md 2.5"),
-    )
-    .since("3.0"),
-    // Not read as linknumber: such sections all speak of link 0 (corosync.md 11).
+    // corosync accepts any 8-bit value here. A section for a link above 7 has no effect.
+    Key::new("linknumber", Number::of(Width::U8).sensible(0, 7), "0", live("pve.md 2.5"))
+        .since("3.0"),
+    // corosync 3 does not read this as `linknumber`, so such sections apply to link 0 (corosync.md
+    // 11).
     Key::new("ringnumber", Kind::Text("0 or 1, for corosync 2"), "0", never("corosync.md 11"))
         .standing(Standing::Corosync2Only),
     Key::new(
         "knet_link_priority",
         Number::of(Width::U8).any(),
-        "1, to which 0 is equal; the higher number is preferred",
+        "1; 0 equals 1, and the highest priority is preferred",
         live("corosync.md 5.3"),
     )
     .since("3.0"),
@@ -247,13 +244,13 @@ const INTERFACE: &[Key] = &[
         .since("3.0"),
     Key::new("knet_ping_precision", COUNT.any(), "2048", live("pve.md 2.5")).since("3.0"),
     Key::new("knet_pong_count", COUNT.any(), "2", live("pve.md 2.5")).since("3.0"),
-    // sctp is taken by the parser, but deprecated.
+    // The parser accepts sctp, but it is deprecated.
     Key::new("knet_transport", Kind::OneOf(&["udp", "sctp"]), "udp", refused("corosync.md 5.3"))
         .since("3.0"),
     Key::new(
         "mcastport",
         Number::of(Width::U16).sensible(1, 65_535),
-        "5405 + the link's number; 5405 on both rings of corosync 2",
+        "5405 + the link number; 5405 on both rings in corosync 2",
         silent("corosync.md 5.3"),
     ),
     Key::new(
@@ -266,18 +263,18 @@ const INTERFACE: &[Key] = &[
     Key::new(
         "mcastaddr",
         Kind::Address,
-        "made of cluster_name and the ring's number",
+        "derived from cluster_name and the ring number",
         silent("pve.md 2.5"),
     )
     .standing(Standing::UdpOnly),
     Key::new(
         "broadcast",
-        Kind::Words { known: YES_OR_NO, otherwise: "taken for no" },
+        Kind::Words { known: YES_OR_NO, otherwise: "treated as no" },
         "no",
         silent("pve.md 2.5"),
     )
     .standing(Standing::UdpOnly),
-    // With knet and udpu everything but 1 is refused (measured).
+    // With knet and udpu, corosync rejects any value but 1 (measured).
     Key::new("ttl", Number::of(Width::U8).any(), "1", silent("pve.md 2.5"))
         .standing(Standing::UdpOnly),
 ];

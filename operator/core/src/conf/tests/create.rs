@@ -1,4 +1,4 @@
-//! The text of new clusters, and what it must read back as.
+//! Tests of generating a new cluster's corosync.conf.
 
 use super::{as_text, entry, formed, link, three_nodes};
 use crate::conf::{
@@ -7,7 +7,7 @@ use crate::conf::{
 };
 
 #[test]
-fn a_new_cluster_looks_as_proxmox_ve_writes_it() {
+fn new_cluster_matches_proxmox_ve_output() {
     let text = String::from_utf8(form(&three_nodes()).unwrap()).unwrap();
     insta::assert_snapshot!(text, @r"
     logging {
@@ -56,7 +56,7 @@ fn a_new_cluster_looks_as_proxmox_ve_writes_it() {
 }
 
 #[test]
-fn a_new_cluster_ends_with_a_blank_line_as_proxmox_ve_leaves_it() {
+fn new_cluster_ends_with_one_blank_line() {
     let text = form(&three_nodes()).unwrap();
     assert!(text.ends_with(b"}\n\n") && !text.ends_with(b"\n\n\n"));
 }
@@ -76,7 +76,7 @@ fn priorities_and_second_links_are_written_only_where_given() {
 }
 
 #[test]
-fn what_is_formed_reads_back_as_what_was_asked_for() {
+fn generated_file_reads_back_as_requested() {
     let formation = three_nodes();
     let config = Config::read(&formed(&formation)).unwrap();
     assert_eq!(config.cluster_name, formation.cluster_name);
@@ -89,7 +89,7 @@ fn what_is_formed_reads_back_as_what_was_asked_for() {
 }
 
 #[test]
-fn keys_of_totem_stand_where_proxmox_ve_sorts_them() {
+fn totem_keys_are_sorted_as_in_proxmox_ve() {
     let totem = TotemOptions {
         token_millis: Some(2000),
         token_coefficient_millis: Some(300),
@@ -112,7 +112,7 @@ fn keys_of_totem_stand_where_proxmox_ve_sorts_them() {
 }
 
 #[test]
-fn parts_that_make_no_cluster_are_refused() {
+fn rejects_invalid_cluster_settings() {
     let refused = |change: &dyn Fn(&mut Formation)| {
         let mut formation = three_nodes();
         change(&mut formation);
@@ -120,7 +120,7 @@ fn parts_that_make_no_cluster_are_refused() {
     };
     assert_eq!(refused(&|f| f.nodes.clear()), ConfError::NoNodes);
     let twice = refused(&|f| f.nodes[2].id = f.nodes[1].id);
-    assert_eq!(twice.to_string(), "line 19: nodeid 2 is there a second time");
+    assert_eq!(twice.to_string(), "line 19: duplicate nodeid 2");
     let uneven = refused(&|f| f.nodes[2] = entry("n3", 3, &[0, 1]));
     assert!(matches!(uneven, ConfError::UnevenLinks { link: l, .. } if l == link(1)));
     let no_address = refused(&|f| _ = f.links.insert(link(4), LinkOptions::default()));
@@ -129,5 +129,8 @@ fn parts_that_make_no_cluster_are_refused() {
     let injected = refused(&|f| _ = f.nodes[0].addresses.insert(link(0), injected.clone()));
     assert!(matches!(injected, ConfError::Unwritable { .. }));
     let knet = refused(&|f| f.nodes[0].id = crate::conf::tests::node_id(70_000));
-    assert_eq!(knet.to_string(), "line 9: `nodeid` is `70000`, but takes a number from 1 to 65535");
+    assert_eq!(
+        knet.to_string(),
+        "line 9: `nodeid` is `70000`, but must be a number from 1 to 65535"
+    );
 }

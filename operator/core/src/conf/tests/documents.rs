@@ -1,4 +1,4 @@
-//! The document itself: what corosync's parser sees in it and stops at.
+//! Tests that the parser accepts and rejects the same input as corosync's.
 
 use super::{BY_HAND, by_hand};
 use crate::conf::{Document, ProblemKind, SectionPath};
@@ -12,7 +12,7 @@ fn assert_problems(text: &[u8], expected: &[(usize, ProblemKind)]) {
 }
 
 #[test]
-fn every_line_that_corosync_stops_at_is_reported_with_its_number() {
+fn reports_each_syntax_error_with_its_line() {
     use ProblemKind as P;
     assert_problems(b"a {x\n}\n", &[(1, P::TextAfterOpening)]);
     assert_problems(b"\n{\n}\n", &[(2, P::NoSectionName)]);
@@ -36,7 +36,7 @@ fn every_line_that_corosync_stops_at_is_reported_with_its_number() {
 }
 
 #[test]
-fn every_line_that_corosync_takes_is_taken() {
+fn accepts_every_line_that_corosync_accepts() {
     for text in [
         &b""[..],
         b"a{\n}\n",
@@ -59,7 +59,7 @@ fn every_line_that_corosync_takes_is_taken() {
 }
 
 #[test]
-fn a_file_written_by_hand_is_found_by_path_with_spacing_removed() {
+fn looks_up_trimmed_values_by_path() {
     let document = by_hand();
     assert_eq!(document.to_bytes(), BY_HAND.as_bytes());
     assert_eq!(document.problems(), &[]);
@@ -67,26 +67,26 @@ fn a_file_written_by_hand_is_found_by_path_with_spacing_removed() {
     let second = document.value(&nodelist.clone().child("node", 1), "quorum_votes").unwrap();
     assert_eq!((second.bytes, second.line), (&b"2"[..], 17));
     let name = document.value(&nodelist.clone().child("node", 0), "name").unwrap();
-    assert_eq!(name.bytes, b"n1", "the carriage return is no part of the value");
+    assert_eq!(name.bytes, b"n1", "the carriage return is not part of the value");
     assert!(document.section(&nodelist.child("node", 2)).is_none());
     assert_eq!(document.root().all_sections().count(), 5 - 1);
 }
 
 #[test]
-fn of_a_repeated_key_the_last_one_counts() {
+fn last_value_of_a_repeated_key_wins() {
     let document = Document::parse(b"totem {\ntoken: 1\ntoken: 2 # x\n}\n");
     let value = document.value(&SectionPath::top("totem"), "token").unwrap();
     assert_eq!((value.bytes, value.line), (&b"2 # x"[..], 3));
 }
 
 #[test]
-fn a_path_says_which_of_several_sections_is_meant() {
+fn path_shows_the_section_index() {
     let path = SectionPath::top("nodelist").child("node", 2);
     assert_eq!(path.to_string(), "nodelist.node[2]");
 }
 
 #[test]
-fn a_million_open_braces_are_only_problems() {
+fn deep_nesting_does_not_overflow_the_stack() {
     let document = Document::parse(&b"a {\n".repeat(1_000_000));
     assert_eq!(document.root().all_sections().count(), 1);
     drop(document);

@@ -1,4 +1,4 @@
-//! Each edit with the lines that it touches, and each refusal.
+//! Tests of the lines that each edit changes, and of its errors.
 
 use std::collections::BTreeMap;
 
@@ -23,19 +23,19 @@ fn assert_edit(old: &Document, new: Result<Document, EditError>, expected: &[&st
 }
 
 #[track_caller]
-fn assert_refused(edited: Result<Document, EditError>, words: &str) {
-    assert_eq!(edited.unwrap_err().to_string(), words);
+fn assert_refused(edited: Result<Document, EditError>, message: &str) {
+    assert_eq!(edited.unwrap_err().to_string(), message);
 }
 
 #[test]
-fn a_new_version_touches_its_line_and_keeps_the_spacing() {
+fn set_version_changes_one_line_and_keeps_spacing() {
     let old = by_hand();
     let lines = ["-4:\"\\tconfig_version :  41 \\n\"", "+4:\"\\tconfig_version :  42 \\n\""];
     assert_edit(&old, set_version(&old, ConfigVersion(42)), &lines);
 }
 
 #[test]
-fn a_version_that_is_missing_or_hidden_from_pmxcfs_is_not_set() {
+fn set_version_fails_if_the_key_is_missing_or_shadowed() {
     let none = Document::parse(b"totem {\n}\n");
     assert_refused(
         set_version(&none, ConfigVersion(2)),
@@ -44,21 +44,23 @@ fn a_version_that_is_missing_or_hidden_from_pmxcfs_is_not_set() {
     let shadowed = Document::parse(b"# config_version: 9\ntotem {\nconfig_version: 1\n}\n");
     assert_refused(
         set_version(&shadowed, ConfigVersion(2)),
-        "corosync takes config_version 2, but pmxcfs compares 9, the first in the text",
+        "corosync reads config_version 2, but pmxcfs reads 9; it uses the first match in the \
+         file, even in a comment",
     );
 }
 
 #[test]
-fn a_version_that_only_the_raised_one_would_agree_with_pmxcfs_on_is_not_raised() {
+fn bump_fails_if_pmxcfs_already_reads_the_next_version() {
     let ahead = Document::parse(b"node {\nconfig_version: 1\n}\ntotem {\nconfig_version: 0\n}\n");
     assert_refused(
         bump(&ahead),
-        "corosync takes config_version 0, but pmxcfs compares 1, the first in the text",
+        "corosync reads config_version 0, but pmxcfs reads 1; it uses the first match in the \
+         file, even in a comment",
     );
 }
 
 #[test]
-fn votes_are_replaced_where_written_and_added_below_the_nodeid_where_not() {
+fn set_votes_replaces_the_key_or_adds_it_after_nodeid() {
     let old = by_hand();
     let lines = ["-16:\"     quorum_votes:   2\\t\\n\"", "+16:\"     quorum_votes:   0\\t\\n\""];
     assert_edit(&old, set_votes(&old, node_id(2), 0), &lines);
@@ -68,7 +70,7 @@ fn votes_are_replaced_where_written_and_added_below_the_nodeid_where_not() {
 }
 
 #[test]
-fn a_node_is_added_behind_the_last_one_in_its_style() {
+fn add_node_appends_in_the_style_of_the_last_node() {
     let old = by_hand();
     let lines = [
         "+19:\"   node {\\n\"",
@@ -82,12 +84,12 @@ fn a_node_is_added_behind_the_last_one_in_its_style() {
 }
 
 #[test]
-fn a_node_that_clashes_with_the_file_is_not_added() {
+fn add_node_rejects_conflicts() {
     let old = by_hand();
     let add = |node| add_node(&old, &node);
     assert_refused(add(entry("n9", 2, &[0])), "there is already a node 2 named n2");
     assert_refused(add(entry("n2", 9, &[0])), "there is already a node 2 named n2");
-    assert_refused(add(entry("n3", 3, &[])), "node 3 is given no address on link 0");
+    assert_refused(add(entry("n3", 3, &[])), "node 3 needs an address on link 0");
     assert_refused(add(entry("n3", 3, &[0, 1])), "there is no link 1");
     let mut taken = entry("n3", 3, &[0]);
     taken.addresses.insert(link(0), "10.50.0.1".to_owned());
@@ -95,23 +97,23 @@ fn a_node_that_clashes_with_the_file_is_not_added() {
     taken.addresses.insert(link(0), "a{".to_owned());
     assert_refused(
         add(taken),
-        "`a{` cannot be written as `ring0_addr`: 1 to 255 printable characters without `#` and \
-         braces can",
+        "cannot set `ring0_addr` to `a{`: use 1 to 255 printable ASCII characters without spaces, \
+         `#` or braces",
     );
 }
 
 #[test]
-fn a_node_is_removed_with_its_lines_and_the_last_one_stays() {
+fn remove_node_removes_its_lines_but_not_the_last_node() {
     let old = by_hand();
     let new = remove_node(&old, node_id(1)).unwrap();
     assert_eq!(changed_lines(&old, &new).lines().filter(|line| line.starts_with('+')).count(), 0);
     assert_eq!(changed_lines(&old, &new).lines().count(), 6);
     assert_refused(remove_node(&old, node_id(3)), "there is no node 3");
-    assert_refused(remove_node(&new, node_id(2)), "node 2 is the only one");
+    assert_refused(remove_node(&new, node_id(2)), "cannot remove node 2: it is the only node");
 }
 
 #[test]
-fn a_link_without_options_adds_only_addresses_where_no_interface_is_written() {
+fn add_link_without_options_creates_no_first_interface_section() {
     let old = by_hand();
     let lines = ["+10:\"\\t\\tring1_addr: 10.51.0.1\\n\"", "+19:\"     ring1_addr: 10.51.0.2\\n\""];
     let new = add_link(&old, link(1), &addresses(&[1, 2]), &LinkOptions::default());
@@ -119,7 +121,7 @@ fn a_link_without_options_adds_only_addresses_where_no_interface_is_written() {
 }
 
 #[test]
-fn the_first_interface_section_brings_those_of_the_other_links() {
+fn first_interface_section_adds_sections_for_all_links() {
     let old = by_hand();
     let options = LinkOptions { priority: Some(9), port: Some(5500), ..LinkOptions::default() };
     let lines = [
@@ -140,7 +142,7 @@ fn the_first_interface_section_brings_those_of_the_other_links() {
 }
 
 #[test]
-fn a_link_of_a_proxmox_ve_file_gets_its_interface_section_behind_the_last_one() {
+fn add_link_appends_an_interface_section_to_a_proxmox_ve_file() {
     let old = formed(&three_nodes());
     let new = add_link(&old, link(1), &addresses(&[1, 2, 3]), &LinkOptions::default()).unwrap();
     assert!(
@@ -152,11 +154,11 @@ fn a_link_of_a_proxmox_ve_file_gets_its_interface_section_behind_the_last_one() 
 }
 
 #[test]
-fn a_link_that_does_not_fit_is_not_added() {
+fn add_link_rejects_conflicts() {
     let old = by_hand();
     let add = |number, addresses| add_link(&old, link(number), &addresses, &LinkOptions::default());
     assert_refused(add(0, addresses(&[1, 2])), "there is already a link 0");
-    assert_refused(add(1, addresses(&[1])), "node 2 is given no address on link 1");
+    assert_refused(add(1, addresses(&[1])), "node 2 needs an address on link 1");
     assert_refused(add(1, addresses(&[1, 2, 3])), "there is no node 3");
     let same = |one: &str, two: &str| {
         BTreeMap::from([(node_id(1), one.to_owned()), (node_id(2), two.to_owned())])
@@ -169,14 +171,14 @@ fn a_link_that_does_not_fit_is_not_added() {
 }
 
 #[test]
-fn the_last_link_stays() {
+fn cannot_remove_the_last_link() {
     let old = by_hand();
-    assert_refused(remove_link(&old, link(0)), "link 0 is the only one");
+    assert_refused(remove_link(&old, link(0)), "cannot remove link 0: it is the only link");
     assert_refused(remove_link(&old, link(1)), "there is no link 1");
 }
 
 #[test]
-fn a_priority_is_set_changed_and_taken_away() {
+fn sets_changes_and_removes_a_priority() {
     let old = formed(&three_nodes());
     let lines = ["+35:\"    knet_link_priority: 7\\n\""];
     let set_once = assert_edit(&old, set_priority(&old, link(0), Some(7)), &lines);
@@ -191,7 +193,7 @@ fn a_priority_is_set_changed_and_taken_away() {
 }
 
 #[test]
-fn any_key_can_be_set_and_taken_away() {
+fn sets_and_removes_any_key() {
     let old = by_hand();
     let totem = SectionPath::top("totem");
     let set_once = set(&old, &totem, "token", "5000");
@@ -210,7 +212,7 @@ fn any_key_can_be_set_and_taken_away() {
 }
 
 #[test]
-fn sections_come_and_go_with_their_lines() {
+fn adds_and_removes_sections() {
     let old = by_hand();
     let quorum = SectionPath::top("quorum");
     let keys = [("model", "net")];
@@ -221,7 +223,7 @@ fn sections_come_and_go_with_their_lines() {
 }
 
 #[test]
-fn what_comes_behind_a_last_line_without_end_begins_a_line() {
+fn appending_terminates_an_unterminated_last_line() {
     let edited = |old: &str, root: fn(&Document) -> Result<Document, EditError>| {
         as_text(&root(&Document::parse(old.as_bytes())).unwrap())
     };
@@ -235,17 +237,16 @@ fn what_comes_behind_a_last_line_without_end_begins_a_line() {
 }
 
 #[test]
-fn a_file_that_corosync_refuses_is_not_edited() {
+fn does_not_edit_a_file_with_syntax_errors() {
     let broken = Document::parse(b"totem {\nconfig_version: 1\n");
     assert_refused(
         set_version(&broken, ConfigVersion(2)),
-        "corosync refuses this file: line 2: the file ends, but the section opened in line 1 is \
-         not closed",
+        "corosync rejects this file: line 2: the section opened on line 1 is never closed",
     );
 }
 
 #[test]
-fn new_lines_end_as_their_neighbours_do() {
+fn new_lines_copy_the_line_ending() {
     let old = as_text(&formed(&three_nodes())).replace('\n', "\r\n");
     let old = Document::parse(old.as_bytes());
     let new = add_link(&old, link(1), &addresses(&[1, 2, 3]), &LinkOptions::default()).unwrap();
@@ -254,14 +255,14 @@ fn new_lines_end_as_their_neighbours_do() {
 }
 
 #[test]
-fn another_place_for_a_link_changes_the_addresses_and_nothing_else() {
+fn set_addresses_changes_only_the_addresses() {
     let old = by_hand();
     let place = |addresses: BTreeMap<_, _>| set_addresses(&old, link(0), &addresses);
     let new = place(addresses(&[1, 2])).unwrap();
     let changed =
         |text: &str| text.replace("10.50.0.1", "10.51.0.1").replace("10.50.0.2", "10.51.0.2");
     assert_eq!(as_text(&new), changed(&as_text(&old)));
-    assert_refused(place(addresses(&[1])), "node 2 is given no address on link 0");
+    assert_refused(place(addresses(&[1])), "node 2 needs an address on link 0");
     let swapped = [(node_id(1), "10.50.0.2".to_owned()), (node_id(2), "10.50.0.9".to_owned())];
     assert_refused(place(swapped.into()), "address 10.50.0.2 is already used by node 2");
     let own = add_link(&old, link(1), &own_addresses(), &LinkOptions::default()).unwrap();
@@ -269,13 +270,13 @@ fn another_place_for_a_link_changes_the_addresses_and_nothing_else() {
     assert_refused(set_addresses(&old, link(1), &addresses(&[1, 2])), "there is no link 1");
 }
 
-/// What the nodes of [`by_hand`] have on link 0.
+/// Returns the link 0 addresses of the nodes in [`by_hand`].
 fn own_addresses() -> BTreeMap<NodeId, String> {
     (1..=2).map(|id| (node_id(id), format!("10.50.0.{id}"))).collect()
 }
 
 #[test]
-fn a_token_that_no_number_could_hold_is_left_alone() {
+fn hold_token_ignores_an_unreachable_timeout() {
     let five = Formation {
         nodes: (1..=5).map(|id| entry(&format!("n{id}"), id, &[0])).collect(),
         ..three_nodes()
@@ -300,15 +301,15 @@ fn the_version_is_raised_by_exactly_one() {
     let last = totem("config_version: 18446744073709551615");
     assert_refused(
         bump(&last),
-        "line 2: `config_version` is `18446744073709551615`, but takes a plain number of 64 bits, to \
-         be raised",
+        "line 2: `config_version` is `18446744073709551615`, but must be a decimal number below \
+         2^64 - 1",
     );
     assert!(bump(&totem("config_version: 4a")).is_err(), "it would abort every corosync");
-    assert!(bump(&totem("# config_version: 9\nconfig_version: 4")).is_err(), "pmxcfs takes 9");
+    assert!(bump(&totem("# config_version: 9\nconfig_version: 4")).is_err(), "pmxcfs reads 9");
 }
 
 #[test]
-fn a_node_has_an_address_once() {
+fn add_node_rejects_the_same_address_on_two_links() {
     let old = add_link(&by_hand(), link(1), &addresses(&[1, 2]), &LinkOptions::default()).unwrap();
     let mut twice = entry("n4", 4, &[0]);
     twice.addresses.insert(link(1), twice.addresses[&link(0)].clone());

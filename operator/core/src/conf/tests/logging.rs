@@ -1,4 +1,4 @@
-//! The managed keys of `logging`: read without judging, compared by meaning, written where they are wanted.
+//! Tests of reading, comparing and editing the managed `logging` keys.
 
 use super::{as_text, by_hand, changed_lines, formed, three_nodes};
 use crate::conf::edit::set_logging;
@@ -24,7 +24,7 @@ fn read(document: &Document) -> LoggingOptions {
 }
 
 #[test]
-fn what_is_written_is_read_and_nothing_else_is_made_up() {
+fn reads_only_the_keys_that_are_set() {
     assert_eq!(read(&by_hand()), LoggingOptions::default());
     let formed_options = read(&formed(&three_nodes()));
     assert_eq!(formed_options.to_string(), "debug off, to_syslog yes");
@@ -38,28 +38,28 @@ fn what_is_written_is_read_and_nothing_else_is_made_up() {
 }
 
 #[test]
-fn a_word_that_corosync_does_not_know_is_kept_named_by_lint_and_no_reason_to_refuse_the_file() {
+fn invalid_value_is_kept_and_linted_but_not_rejected() {
     let text = logging("  debug: loud\n  to_syslog: yes\n");
     let found = read(&text);
     assert_eq!(found.to_string(), "to_syslog yes");
     let findings = lint(&text, &[Reader::Corosync3]);
     let codes: Vec<_> = findings.iter().map(|finding| finding.code.name).collect();
     assert!(codes.contains(&"word-refused"), "{codes:?}");
-    let wish = LoggingOptions { to_syslog: Some(Switch::No), ..LoggingOptions::default() };
-    let edited = set_logging(&text, &wish).unwrap();
+    let desired = LoggingOptions { to_syslog: Some(Switch::No), ..LoggingOptions::default() };
+    let edited = set_logging(&text, &desired).unwrap();
     assert!(as_text(&edited).contains("  debug: loud\n  to_syslog: no\n"));
     let off = LoggingOptions { debug: Some(Debugging::Off), ..LoggingOptions::default() };
-    assert_eq!(off.beyond(found), off, "what is wanted takes the wrong word's place");
+    assert_eq!(off.beyond(found), off, "the desired value replaces the invalid one");
 }
 
 #[test]
-fn two_words_for_one_thing_are_equal() {
-    let wish = LoggingOptions { to_syslog: Some(Switch::Yes), ..ALL };
+fn synonyms_are_equal() {
+    let desired = LoggingOptions { to_syslog: Some(Switch::Yes), ..ALL };
     for body in [
         "  to_syslog: on\n  syslog_priority: error\n",
         "  to_syslog: yes\n  syslog_priority: err\n",
     ] {
-        let beyond = wish.beyond(read(&logging(body)));
+        let beyond = desired.beyond(read(&logging(body)));
         assert_eq!(beyond.to_string(), "debug on");
     }
     for (body, missing) in [
@@ -71,20 +71,20 @@ fn two_words_for_one_thing_are_equal() {
         ("  to_syslog: on\n", "debug on, syslog_priority err"),
         ("", "debug on, syslog_priority err, to_syslog yes"),
     ] {
-        assert_eq!(wish.beyond(read(&logging(body))).to_string(), missing, "{body}");
+        assert_eq!(desired.beyond(read(&logging(body))).to_string(), missing, "{body}");
     }
     assert_eq!(LoggingOptions::default().beyond(ALL), LoggingOptions::default());
 }
 
 #[test]
-fn an_edit_touches_the_wanted_keys_alone() {
+fn edit_changes_only_the_desired_keys() {
     let old = logging("  # loud enough\n  to_syslog:yes\n  timestamp: hires\n");
     let edited = set_logging(&old, &ALL).unwrap();
     let lines = changed_lines(&old, &edited);
     assert_eq!(
         lines,
-        "-2:\"  to_syslog:yes\\n\"\n+2:\"  to_syslog:no\\n\"\n+4:\"  debug: on\\n\"\n\
-         +5:\"  syslog_priority: err\\n\"\n"
+        "-2:\"  to_syslog:yes\\n\"\n+2:\"  to_syslog:no\\n\"\n+4:\"  debug: on\\n\"\n+5:\"  \
+         syslog_priority: err\\n\"\n"
     );
     assert_eq!(read(&edited), ALL);
     let same = set_logging(&old, &LoggingOptions::default()).unwrap();
@@ -92,7 +92,7 @@ fn an_edit_touches_the_wanted_keys_alone() {
 }
 
 #[test]
-fn a_file_without_the_section_gets_one_and_one_with_two_is_not_edited() {
+fn creates_a_missing_section_and_rejects_a_duplicate() {
     let edited = set_logging(&by_hand(), &ALL).unwrap();
     let added = "oddity {\n}\nlogging {\n\tdebug: on\n\tsyslog_priority: err\n\tto_syslog: no\n}\n";
     assert!(as_text(&edited).ends_with(added), "{}", as_text(&edited));
@@ -101,12 +101,12 @@ fn a_file_without_the_section_gets_one_and_one_with_two_is_not_edited() {
     assert_eq!(nothing.to_bytes(), by_hand().to_bytes());
     let twice = Document::parse(format!("{}logging {{\n}}\n", as_text(&edited)).as_bytes());
     let refused = set_logging(&twice, &ALL).unwrap_err().to_string();
-    assert!(refused.contains("section `logging` is there a second time"), "{refused}");
+    assert!(refused.contains("duplicate section `logging`"), "{refused}");
 }
 
-/// cmap shows the word as it is written: `error` is not `err` there (measured with 3.1.7).
+/// cmap keeps the spelling from the file, so `error` differs from `err` (measured with 3.1.7).
 #[test]
-fn keys_of_logging_are_proven_by_their_words() {
+fn expected_cmap_values_keep_the_spelling() {
     let old = logging("  syslog_priority: error\n");
     let new = set_logging(&old, &LoggingOptions { syslog_priority: None, ..ALL }).unwrap();
     let [old, new] = [old, new].map(|document| Config::read(&document).unwrap());
@@ -119,7 +119,7 @@ fn keys_of_logging_are_proven_by_their_words() {
 }
 
 #[test]
-fn a_new_cluster_has_the_keys_of_the_spec_in_place_of_proxmox_ves() {
+fn spec_overrides_the_logging_defaults_of_a_new_cluster() {
     let text = as_text(&formed(&Formation { logging: ALL, ..three_nodes() }));
     let section =
         "logging {\n  debug: on\n  syslog_priority: err\n  to_syslog: no\n}\n\nnodelist {\n";

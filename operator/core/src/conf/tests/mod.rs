@@ -56,56 +56,35 @@ pub(super) fn as_text(document: &Document) -> String {
     String::from_utf8(document.to_bytes()).unwrap()
 }
 
-/// A file as a person keeps it: comments, tabs, odd spacing, CRLF in places, no interface section.
+/// A manually edited file: comments, tabs, odd spacing, some CRLF, and no interface section.
 pub(super) const BY_HAND: &str = "\
-# our cluster, ask Ann\n\
-totem {\n\
-\tversion: 2\n\
-\tcluster_name:prod\n\
-\tconfig_version :  41 \n\
-}\n\
-nodelist {\r\n\
-\tnode {\n\
-\t\t# the old box\n\
-\t\tring0_addr: 10.50.0.1\n\
-\t\tname: n1\r\n\
-\t\tnodeid: 1\n\
-\t}\n\
-\x20  node{\n\
-\x20    name: n2\n\
-\x20    nodeid: 2\n\
-\x20    quorum_votes:   2\t\n\
-\x20    ring0_addr: 10.50.0.2\n\
-\x20  }   \n\
-\t# the end\n\
-}\n\
-quorum {\n\
-\tprovider: corosync_votequorum\n\
-}\n\
-oddity {\n\
-}";
+# our cluster, ask Ann\ntotem {\n\tversion: 2\n\tcluster_name:prod\n\tconfig_version :  41 \
+     \n}\nnodelist {\r\n\tnode {\n\t\t# the old box\n\t\tring0_addr: 10.50.0.1\n\t\tname: \
+     n1\r\n\t\tnodeid: 1\n\t}\n\x20  node{\n\x20    name: n2\n\x20    nodeid: 2\n\x20    \
+     quorum_votes:   2\t\n\x20    ring0_addr: 10.50.0.2\n\x20  }   \n\t# the end\n}\nquorum \
+     {\n\tprovider: corosync_votequorum\n}\noddity {\n}";
 
 pub(super) fn by_hand() -> Document {
     Document::parse(BY_HAND.as_bytes())
 }
 
-/// What an edit did, line by line with numbers from 0: `-` what went, `+` what came.
+/// Lists the removed (`-`) and added (`+`) lines, numbered from 0.
 pub(super) fn changed_lines(old: &Document, new: &Document) -> String {
-    let (gone, come) = difference(old.as_bytes(), new.as_bytes());
+    let (removed, added) = difference(old.as_bytes(), new.as_bytes());
     let show = |sign: char, changed: Vec<(usize, &[u8])>| {
         let line = move |(at, line): (usize, &[u8])| {
             (at, format!("{sign}{at}:{:?}\n", std::str::from_utf8(line).unwrap()))
         };
         changed.into_iter().map(line).collect::<Vec<_>>()
     };
-    let all = show('-', gone).into_iter().chain(show('+', come));
+    let all = show('-', removed).into_iter().chain(show('+', added));
     all.map(|(_, line)| line).collect()
 }
 
-/// How many lines went and came.
+/// Counts the removed and added lines.
 pub(super) fn changed_lines_of_bytes(old: &[u8], new: &[u8]) -> (usize, usize) {
-    let (gone, come) = difference(old, new);
-    (gone.len(), come.len())
+    let (removed, added) = difference(old, new);
+    (removed.len(), added.len())
 }
 
 type Lines<'a> = Vec<(usize, &'a [u8])>;
@@ -124,17 +103,17 @@ fn difference<'a>(old: &'a [u8], new: &'a [u8]) -> (Lines<'a>, Lines<'a>) {
             };
         }
     }
-    let (mut i, mut j, mut gone, mut come) = (0, 0, Vec::new(), Vec::new());
+    let (mut i, mut j, mut removed, mut added) = (0, 0, Vec::new(), Vec::new());
     while i < old.len() || j < new.len() {
         if i < old.len() && j < new.len() && old[i] == new[j] {
             (i, j) = (i + 1, j + 1);
         } else if j == new.len() || (i < old.len() && common[i + 1][j] >= common[i][j + 1]) {
-            gone.push((i, old[i]));
+            removed.push((i, old[i]));
             i += 1;
         } else {
-            come.push((j, new[j]));
+            added.push((j, new[j]));
             j += 1;
         }
     }
-    (gone, come)
+    (removed, added)
 }

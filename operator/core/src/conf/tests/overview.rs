@@ -1,4 +1,4 @@
-//! What the overview shows of files of every dialect.
+//! Tests of the overview for files of every dialect.
 
 use super::super::{Dialect, Document, Overview};
 use super::{by_hand, formed, three_nodes};
@@ -14,7 +14,7 @@ macro_rules! overview {
 }
 
 #[test]
-fn a_file_is_shown_as_corosync_3_reads_it_unless_corosync_3_refuses_it() {
+fn uses_the_corosync_3_dialect_unless_it_rejects_the_file() {
     let dialects = [
         (overview!("pve5-host-names"), Dialect::Knet),
         (overview!("pve5-two-rings"), Dialect::Knet),
@@ -37,7 +37,7 @@ fn a_file_is_shown_as_corosync_3_reads_it_unless_corosync_3_refuses_it() {
 }
 
 #[test]
-fn timers_are_those_that_corosync_works_out() {
+fn computes_timers_as_corosync_does() {
     let timers = overview!("pve6-two-links").totem.timers;
     assert_eq!((timers.token_millis.value, timers.token_millis.is_default), (3000, true));
     assert_eq!(timers.token_effective_millis, 3650);
@@ -59,7 +59,7 @@ fn the_token_counts_only_nodes_with_an_address_on_link_0() {
 }
 
 #[test]
-fn encryption_is_shown_as_each_corosync_takes_the_same_word() {
+fn interprets_secauth_per_corosync_version() {
     let crypto = |overview: Overview| overview.totem.crypto.to_string();
     assert_eq!(crypto(overview!("pve5-four-nodes-two-rings")), "aes256/sha1");
     assert_eq!(crypto(overview!("pve6-one-link")), "aes256/sha256");
@@ -70,7 +70,7 @@ fn encryption_is_shown_as_each_corosync_takes_the_same_word() {
 }
 
 #[test]
-fn links_show_what_is_written_and_what_knet_makes_of_the_rest() {
+fn links_show_set_values_and_knet_defaults() {
     let links = overview!("pve9-created").links;
     let shown: Vec<_> =
         links.iter().map(|l| (l.number, l.port.value, l.knet.unwrap().priority.value)).collect();
@@ -84,7 +84,7 @@ fn links_show_what_is_written_and_what_knet_makes_of_the_rest() {
     assert!(rings.iter().all(|ring| ring.knet.is_none() && ring.port.value == 5405));
 }
 
-/// A quorum section and votes of the nodes -> expected, needed, failures survived.
+/// Returns the expected votes, quorum and tolerated failures for a quorum section and node votes.
 fn votes(quorum: &str, nodes: &[u32]) -> (u64, u64, usize) {
     let node = |(at, votes): (usize, &u32)| {
         format!(" node {{\n nodeid: {}\n quorum_votes: {votes}\n ring0_addr: a{at}\n }}\n", at + 1)
@@ -114,13 +114,13 @@ fn votes_are_counted_as_votequorum_counts_them() {
         (device, &[1, 1, 1, 1], (5, 3, 2)),
         (unset, &[1, 1, 1], (5, 3, 2)),
     ];
-    for (quorum, nodes, wanted) in cases {
-        assert_eq!(votes(quorum, nodes), wanted, "{quorum:?} {nodes:?}");
+    for (quorum, nodes, expected) in cases {
+        assert_eq!(votes(quorum, nodes), expected, "{quorum:?} {nodes:?}");
     }
 }
 
 #[test]
-fn whatever_has_no_place_of_its_own_is_in_the_rest_and_known_or_not() {
+fn lists_other_keys_and_whether_they_are_known() {
     let overview = overview!("pve5-four-nodes-two-rings");
     let rest: Vec<(&str, bool)> =
         overview.rest.iter().map(|row| (row.key.as_str(), row.is_known)).collect();
@@ -142,7 +142,7 @@ fn whatever_has_no_place_of_its_own_is_in_the_rest_and_known_or_not() {
 }
 
 #[test]
-fn a_value_that_is_no_number_is_listed_and_the_default_is_shown() {
+fn lists_an_invalid_number_and_shows_the_default() {
     let overview = Overview::of(&Document::parse(b"totem {\n token: 5s\n}\n"));
     assert_eq!(overview.totem.timers.token_millis.value, 3000);
     let unreadable: Vec<_> = overview.unreadable.iter().map(|r| (&*r.key, r.line)).collect();
@@ -156,11 +156,11 @@ fn the_overview_of_a_new_cluster_in_json() {
 }
 
 #[test]
-fn an_old_name_of_a_key_is_shown_only_where_it_is_written() {
-    let told = |text: &str| {
+fn shows_a_former_key_name_only_if_set() {
+    let shown = |text: &str| {
         let rows = Overview::of(&Document::parse(text.as_bytes())).logging.into_iter();
         rows.filter(|row| row.key == "logging.to_file").map(|row| row.value).collect::<Vec<_>>()
     };
-    assert!(told("logging {\n debug: off\n}\n").is_empty());
-    assert_eq!(told("logging {\n to_file: yes\n}\n"), ["yes"]);
+    assert!(shown("logging {\n debug: off\n}\n").is_empty());
+    assert_eq!(shown("logging {\n to_file: yes\n}\n"), ["yes"]);
 }

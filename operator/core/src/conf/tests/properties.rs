@@ -1,4 +1,4 @@
-//! What holds for every file: bytes come back, and an edit leaves all other lines alone.
+//! Property tests: parsing is lossless, and an edit leaves all other lines unchanged.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::conf::edit::{
 use crate::conf::{Config, Document, LinkOptions, Overview, SectionPath, convert, diff};
 use crate::ids::ConfigVersion;
 
-/// Bytes that look like a configuration more often than chance would have it.
+/// Random bytes, biased towards configuration syntax.
 fn any_bytes() -> impl Strategy<Value = Vec<u8>> {
     let piece = prop_oneof![
         prop::sample::select(vec!["{", "}", ":", "\n", "\r\n", " ", "\t", "#", "totem", "node"])
@@ -21,7 +21,7 @@ fn any_bytes() -> impl Strategy<Value = Vec<u8>> {
     prop::collection::vec(piece, 0..60).prop_map(|pieces| pieces.concat())
 }
 
-/// Spaces, tabs, a stray comment or a blank line before a line.
+/// Indentation, optionally preceded by a comment or a blank line.
 fn noise() -> impl Strategy<Value = String> {
     let before = prop_oneof![
         6 => Just(String::new()),
@@ -57,8 +57,8 @@ fn any_file() -> impl Strategy<Value = Document> {
     })
 }
 
-/// Asserts that `new` is what its bytes give, and `old` with at most `removed` lines gone and `added` lines new, all others
-/// byte-identical and in order.
+/// Asserts that `new` equals a fresh parse of its bytes, and differs from `old` by exactly
+/// `removed` and `added` lines.
 fn only_these_changed(
     old: &Document,
     new: &Document,
@@ -73,7 +73,7 @@ fn only_these_changed(
 
 proptest! {
     #[test]
-    fn any_bytes_come_back_as_they_were(bytes in any_bytes()) {
+    fn parsing_is_lossless(bytes in any_bytes()) {
         prop_assert_eq!(Document::parse(&bytes).to_bytes(), bytes);
     }
 
@@ -85,7 +85,7 @@ proptest! {
     }
 
     #[test]
-    fn a_value_set_in_place_gives_the_document_that_its_bytes_give(
+    fn patched_document_equals_a_fresh_parse(
         file in any_file(),
         value in "x[!-~&&[^#{}]]{0,40}",
         key in prop::sample::select(vec!["cluster_name", "config_version", "version", "new"]),
@@ -127,7 +127,7 @@ proptest! {
 
 proptest! {
     #[test]
-    fn any_two_files_can_be_compared_looked_at_and_converted(old in any_bytes(), new in any_bytes()) {
+    fn diff_overview_and_convert_handle_any_bytes(old in any_bytes(), new in any_bytes()) {
         let (old, new) = (Document::parse(&old), Document::parse(&new));
         prop_assert!(diff(&old, &old).changes.is_empty());
         prop_assert_eq!(diff(&old, &new).changes.is_empty(), old == new);
@@ -148,7 +148,7 @@ proptest! {
 }
 
 #[test]
-fn a_file_that_nests_without_end_is_looked_at_in_no_time() {
+fn handles_deeply_nested_and_very_large_files() {
     let deep = Document::parse("ab {\n".repeat(200_000).as_bytes());
     let nodes =
         Document::parse(format!("nodelist {{\n{}}}\n", "node {\n}\n".repeat(50_000)).as_bytes());

@@ -1,4 +1,4 @@
-//! The device of the `quorum` section, put in, changed and taken out.
+//! Tests of adding, changing and removing the QDevice section.
 
 use crate::conf::Document;
 use crate::conf::edit::{remove_device, set_device};
@@ -39,7 +39,7 @@ fn text(document: &Document) -> String {
 }
 
 #[test]
-fn a_device_comes_and_goes_without_a_trace() {
+fn adding_and_removing_a_qdevice_restores_the_file() {
     let before = Document::parse(TEXT.as_bytes());
     let with = set_device(&before, &device("ffsplit", Some(1))).unwrap();
     let read = Config::read(&with).unwrap().quorum.device.unwrap();
@@ -48,19 +48,20 @@ fn a_device_comes_and_goes_without_a_trace() {
 }
 
 #[test]
-fn another_algorithm_leaves_what_it_does_not_speak_of() {
+fn changing_the_algorithm_keeps_other_keys() {
     let with = TEXT.replace(
         "  # counts\n",
-        "  # counts\n  device {\n    model: net\n    votes: 1\n    timeout: 9000\n    net {\n      # w1\n      \
-         host: 10.9.0.9\n      algorithm: ffsplit\n      tls: on\n      port: 5403\n    }\n  }\n",
+        "  # counts\n  device {\n    model: net\n    votes: 1\n    timeout: 9000\n    \
+         net {\n      # w1\n      host: 10.9.0.9\n      algorithm: ffsplit\n      \
+         tls: on\n      port: 5403\n    }\n  }\n",
     );
     let changed = set_device(&Document::parse(with.as_bytes()), &device("lms", None)).unwrap();
-    let wanted = with.replace("    votes: 1\n", "").replace("ffsplit", "lms");
-    assert_eq!(text(&changed), wanted);
+    let expected = with.replace("    votes: 1\n", "").replace("ffsplit", "lms");
+    assert_eq!(text(&changed), expected);
 }
 
 #[test]
-fn what_is_no_number_of_votes_or_stands_there_twice_is_not_edited() {
+fn rejects_invalid_votes_and_duplicate_or_missing_sections() {
     let bad = TEXT
         .replace("  # counts\n", "  # counts\n  device {\n    model: net\n    votes: one\n  }\n");
     let bad = Document::parse(bad.as_bytes());

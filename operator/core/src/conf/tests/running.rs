@@ -1,4 +1,4 @@
-//! The cmap keys that prove a text. The names were read off corosync 3.1.7.
+//! Tests of the predicted cmap values. The key names were taken from corosync 3.1.7.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ fn set(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
 }
 
 #[test]
-fn only_what_the_file_writes_is_expected_in_cmap() {
+fn expects_only_keys_that_the_file_sets() {
     let values = running_values(&Config::read(&by_hand()).unwrap());
     let expected = set(&[
         ("nodelist.node.0.name", "n1"),
@@ -36,7 +36,7 @@ fn only_what_the_file_writes_is_expected_in_cmap() {
 }
 
 #[test]
-fn a_stage_is_proven_by_the_keys_that_it_changed_and_those_that_went() {
+fn lists_changed_and_removed_keys() {
     let old = formed(&three_nodes());
     let addresses = (1..=3).map(|id| (node_id(id), format!("10.51.0.{id}"))).collect();
     let options = LinkOptions { priority: Some(20), ..LinkOptions::default() };
@@ -74,7 +74,7 @@ fn a_stage_is_proven_by_the_keys_that_it_changed_and_those_that_went() {
 }
 
 #[test]
-fn ping_times_that_are_written_no_more_are_proven_by_those_that_follow_from_the_token() {
+fn removed_ping_timers_revert_to_derived_values() {
     let quick = LinkOptions { ping_interval_millis: Some(200), ..LinkOptions::default() };
     let new = formed(&three_nodes());
     let old = Config::read(&set_link_options(&new, link(0), &quick).unwrap()).unwrap();
@@ -82,14 +82,14 @@ fn ping_times_that_are_written_no_more_are_proven_by_those_that_follow_from_the_
     let interval = "runtime.config.totem.interface.0.knet_ping_interval";
     let derived = old.token_in_force_millis() / 4;
     assert_eq!(set(&new), BTreeMap::from([(interval.to_owned(), derived.to_string())]));
-    // With another token timeout they come one reload later.
+    // If the token timeout also changes, they are only derived at the next reload.
     let totem = TotemOptions { token_millis: Some(5000), ..TotemOptions::default() };
     assert!(!set(&set_totem(&new, &totem).unwrap()).contains_key(interval));
 }
 
-/// The numbers are those that corosync 3.1.7 showed for these texts.
+/// The numbers were measured with corosync 3.1.7.
 #[test]
-fn the_token_timeout_in_force_counts_nodes_by_link_0_and_the_pings_follow() {
+fn token_timeout_counts_link_0_nodes_and_determines_ping_timers() {
     let totem = TotemOptions { token_coefficient_millis: Some(650), ..TotemOptions::default() };
     let with =
         |token| set_totem(&formed(&three_nodes()), &TotemOptions { token_millis: token, ..totem });
@@ -117,11 +117,11 @@ fn the_token_timeout_in_force_counts_nodes_by_link_0_and_the_pings_follow() {
     let held = hold_token(&without, 5650).unwrap();
     assert_eq!(read(&held).totem.token_millis, Some(5650));
     let changed = changed_values(&read(&both), &read(&held));
-    assert_eq!(changed.set["runtime.config.totem.token"], "5650", "proven although it stays");
+    assert_eq!(changed.set["runtime.config.totem.token"], "5650", "checked although unchanged");
 }
 
 #[test]
-fn keys_of_totem_are_proven_by_what_the_daemon_works_with() {
+fn totem_changes_include_the_runtime_values() {
     let old = formed(&three_nodes());
     let options = TotemOptions {
         consensus_millis: Some(9001),
@@ -151,14 +151,14 @@ fn keys_of_totem_are_proven_by_what_the_daemon_works_with() {
         ("totem.knet_mtu", "1000"),
     ]);
     assert_eq!(changed_values(&old, &new).set, expected);
-    // Without the key there is no compression; the word itself would make corosync refuse the file.
+    // Compression is disabled by removing the key, because corosync rejects an explicit `none`.
     let none = TotemOptions { compression: Some(Compression::None), ..TotemOptions::default() };
     let plain = set_totem(&set_totem(&document, &none).unwrap(), &none).unwrap();
     let plain = changed_values(&new, &Config::read(&plain).unwrap());
     let model = "runtime.config.totem.knet_compression_model";
     assert_eq!(plain.set, set(&[(model, "none")]));
     assert_eq!(plain.gone.into_iter().collect::<Vec<_>>(), ["totem.knet_compression_model"]);
-    // A daemon keeps the effective number of a key that is gone, under the default's value.
+    // The runtime key of a removed option stays in cmap, with the default value.
     let gone = changed_values(&new, &old).gone;
     assert!(gone.iter().all(|key| key.starts_with("totem.")) && gone.len() == 7, "{gone:?}");
 }

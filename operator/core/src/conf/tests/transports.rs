@@ -1,10 +1,10 @@
-//! Files of udp and udpu: how they are read, and how they get another transport.
+//! Tests of reading udp and udpu files, and of changing the transport.
 
 use super::{as_text, changed_lines, formed, link, three_nodes};
 use crate::conf::edit::{self, EditError, set_transport};
 use crate::conf::{Cipher, Config, Crypto, Document, Hash, IpVersion, LinkOptions, Transport};
 
-/// As corosync 2 read it as well.
+/// A udpu file that corosync 2 can also read.
 fn udpu() -> Document {
     Document::parse(include_bytes!("../../../tests/corpus/corosync3-udpu.conf"))
 }
@@ -25,7 +25,7 @@ fn with(document: &Document, old: &str, new: &str) -> Document {
 }
 
 #[test]
-fn files_of_udp_and_udpu_are_read_with_what_corosync_2_left_in_them() {
+fn reads_udp_and_udpu_files_with_corosync_2_leftovers() {
     let config = Config::read(&udpu()).unwrap();
     assert_eq!(config.transport(), Transport::Udpu);
     assert_eq!(config.links(), [link(0)].into());
@@ -37,12 +37,12 @@ fn files_of_udp_and_udpu_are_read_with_what_corosync_2_left_in_them() {
 }
 
 #[test]
-fn what_keeps_corosync_from_starting_there_is_refused_with_its_line() {
+fn rejects_knet_only_settings_with_their_line() {
     let refused = |document: &Document| Config::read(document).unwrap_err().to_string();
     let encrypted = with(&udpu(), "secauth: off", "secauth: on");
-    let said = refused(&encrypted);
-    assert!(said.starts_with("line 7: `transport: udpu` is not understood: corosync"), "{said}");
-    assert!(said.contains("secauth"), "{said}");
+    let error = refused(&encrypted);
+    assert!(error.starts_with("line 7: `transport: udpu` is not supported: corosync"), "{error}");
+    assert!(error.contains("secauth"), "{error}");
     let signed = with(&udpu(), "secauth: off", "crypto_hash: sha1");
     assert!(refused(&signed).contains("secauth"));
     let plain = with(&udpu(), "secauth: off", "crypto_hash: none");
@@ -52,7 +52,7 @@ fn what_keeps_corosync_from_starting_there_is_refused_with_its_line() {
 }
 
 #[test]
-fn nodes_and_links_are_edited_on_knet_alone() {
+fn editing_nodes_and_links_requires_knet() {
     let addresses = (1..=3).map(|n| (n.try_into().unwrap(), format!("10.9.9.{n}"))).collect();
     let refused = [
         edit::add_link(&udpu(), link(1), &addresses, &LinkOptions::default()),
@@ -60,26 +60,22 @@ fn nodes_and_links_are_edited_on_knet_alone() {
         edit::remove_node(&udpu(), 1.try_into().unwrap()),
     ];
     for refused in refused {
-        let said = refused.unwrap_err().to_string();
-        assert!(said.ends_with("nodes and links are only edited on knet"), "{said}");
+        let error = refused.unwrap_err().to_string();
+        assert!(error.ends_with("nodes and links can only be edited with knet"), "{error}");
     }
 }
 
 #[test]
-fn on_the_way_to_knet_what_corosync_2_left_goes_and_nothing_is_encrypted_by_that() {
+fn switching_to_knet_removes_leftovers_and_adds_no_encryption() {
     let new = set_transport(&udpu(), Transport::Knet).unwrap();
     assert_eq!(
         changed_lines(&udpu(), &new),
-        "-6:\"  transport: udpu\\n\"\n\
-         -9:\"    ringnumber: 0\\n\"\n\
-         -10:\"    bindnetaddr: 10.10.10.0\\n\"\n\
-         -11:\"    mcastport: 5405\\n\"\n\
-         -12:\"    ttl: 1\\n\"\n\
-         +6:\"  transport: knet\\n\"\n\
-         +9:\"    linknumber: 0\\n\"\n"
+        "-6:\"  transport: udpu\\n\"\n-9:\"    ringnumber: 0\\n\"\n-10:\"    bindnetaddr: \
+         10.10.10.0\\n\"\n-11:\"    mcastport: 5405\\n\"\n-12:\"    ttl: 1\\n\"\n+6:\"  \
+         transport: knet\\n\"\n+9:\"    linknumber: 0\\n\"\n"
     );
-    let silent = with(&udpu(), "  secauth: off\n", "");
-    let new = Config::read(&set_transport(&silent, Transport::Knet).unwrap()).unwrap();
+    let unset = with(&udpu(), "  secauth: off\n", "");
+    let new = Config::read(&set_transport(&unset, Transport::Knet).unwrap()).unwrap();
     assert_eq!(new.crypto(), Crypto { cipher: Cipher::None, hash: Hash::None });
 }
 
@@ -92,13 +88,13 @@ fn names_are_resolved_on_knet_as_they_were_on_udp() {
     };
     assert_eq!(ip_version(&named), IpVersion::Ipv4);
     let numbers = Config::read(&set_transport(&udp(), Transport::Knet).unwrap()).unwrap();
-    assert_eq!(numbers.totem.ip_version, None, "no name, no word");
+    assert_eq!(numbers.totem.ip_version, None, "ip_version is only set for host names");
     let unicast = with(&udpu(), "ring0_addr: 10.10.10.", "ring0_addr: host");
-    assert_eq!(ip_version(&unicast), IpVersion::Ipv6Then4, "as it was");
+    assert_eq!(ip_version(&unicast), IpVersion::Ipv6Then4, "unchanged from udpu");
 }
 
 #[test]
-fn on_the_way_from_knet_only_what_corosync_refuses_goes() {
+fn switching_from_knet_removes_only_rejected_keys() {
     let priority = LinkOptions {
         priority: Some(7),
         ping_interval_millis: Some(300),
@@ -120,13 +116,13 @@ fn on_the_way_from_knet_only_what_corosync_refuses_goes() {
 }
 
 #[test]
-fn between_udp_and_udpu_one_word_changes() {
+fn switching_from_udp_to_udpu_changes_one_line() {
     let new = set_transport(&udp(), Transport::Udpu).unwrap();
     assert_eq!(changed_lines(&udp(), &new).lines().count(), 2);
 }
 
 #[test]
-fn a_text_that_knet_could_not_take_is_refused() {
+fn rejects_a_file_that_cannot_be_converted_to_knet() {
     let unnumbered = with(&udpu(), "    nodeid: 2\n", "");
     let refused = set_transport(&unnumbered, Transport::Knet).unwrap_err();
     assert!(matches!(refused, EditError::Convert(_)), "{refused}");

@@ -1,4 +1,4 @@
-//! Edits touch their own line alone, and nothing is written that Proxmox VE would drop.
+//! Tests that edits change only their own line, and write nothing that Proxmox VE would drop.
 
 use std::error::Error as _;
 
@@ -8,7 +8,7 @@ use super::{BY_HAND, document};
 use crate::datacenter::edit::{remove, set_network, set_type};
 use crate::datacenter::{Document, EditError, Traffic, TransferType};
 
-/// The text after an edit, or why there was none.
+/// Returns the edited file, or the error message.
 fn text(edited: Result<Document, EditError>) -> String {
     match edited {
         Ok(file) => String::from_utf8(file.to_bytes()).unwrap(),
@@ -29,16 +29,16 @@ fn network(before: &str, network: Option<&str>) -> String {
 }
 
 #[test]
-fn the_type_changes_and_the_network_stays() {
+fn set_type_keeps_the_network() {
     assert_eq!(
         insecure(BY_HAND),
         BY_HAND.replace("secure,network", "insecure,network"),
-        "every other line as it was"
+        "all other lines are unchanged"
     );
     assert_eq!(
         insecure("migration:network=10.1.2.3/24 , type=secure,\n"),
-        "refused: `migration: insecure,network=10.1.2.3/24 , type=secure` cannot be written: there is no ` \
-             type`, only type, network"
+        "refused: `migration: insecure,network=10.1.2.3/24 , type=secure` cannot be written: \
+         unknown property ` type` (valid: type, network)"
     );
     assert_eq!(
         insecure("migration:\tnetwork=10.1.2.3/24,type=secure,\n"),
@@ -47,7 +47,7 @@ fn the_type_changes_and_the_network_stays() {
 }
 
 #[test]
-fn the_network_changes_comes_and_goes_and_the_type_stays() {
+fn set_network_keeps_the_type() {
     assert_eq!(
         network(BY_HAND, Some("10.9.0.0/16")),
         BY_HAND.replace("10.1.2.0/24", "10.9.0.0/16")
@@ -62,8 +62,7 @@ fn the_network_changes_comes_and_goes_and_the_type_stays() {
 
 #[test]
 fn a_network_without_a_type_is_never_written() {
-    let refused =
-        "refused: `migration: network=10.1.2.0/24` cannot be written: `type` must be given";
+    let refused = "refused: `migration: network=10.1.2.0/24` cannot be written: `type` is required";
     assert_eq!(network("", Some("10.1.2.0/24")), refused);
     assert_eq!(network("migration: network=10.0.0.0/8\n", Some("10.1.2.0/24")), refused);
     assert_eq!(
@@ -74,15 +73,16 @@ fn a_network_without_a_type_is_never_written() {
 }
 
 #[test]
-fn a_network_that_proxmox_ve_does_not_take_is_refused() {
+fn rejects_a_network_that_is_too_large() {
     assert_eq!(
         network("migration: secure\n", Some("0.0.0.0/0")),
-        "refused: `0.0.0.0/0` is larger than any network that Proxmox VE takes: a mask has 8 bits at least"
+        "refused: network `0.0.0.0/0` is too large: Proxmox VE requires a prefix length of at \
+         least 8"
     );
 }
 
 #[test]
-fn keys_inside_a_value_that_a_later_version_may_know_are_kept() {
+fn keeps_unknown_properties() {
     assert_eq!(
         insecure("migration: secure,later=1,network=10.1.2.0/24\n"),
         "migration: insecure,later=1,network=10.1.2.0/24\n"
@@ -90,16 +90,16 @@ fn keys_inside_a_value_that_a_later_version_may_know_are_kept() {
 }
 
 #[test]
-fn a_value_that_is_not_understood_is_not_edited() {
+fn does_not_edit_an_invalid_value() {
     assert!(insecure("migration: secure,secure\n").ends_with("`type` is given twice"));
-    assert!(insecure("migration: secure,network=\n").ends_with("is no `key=value`"));
+    assert!(insecure("migration: secure,network=\n").ends_with("is not `key=value`"));
     let latin1 = Document::parse(b"migration: secure,later=\xfc\n");
     let edited = text(set_type(&latin1, Traffic::Migration, TransferType::Insecure));
     assert_eq!(edited, "refused: the value of `migration` is not UTF-8");
 }
 
 #[test]
-fn a_new_line_stands_behind_the_last_key_with_the_line_end_of_its_neighbour() {
+fn adds_a_line_after_the_last_key_with_the_same_line_ending() {
     assert_eq!(insecure(""), "migration: insecure\n");
     assert_eq!(insecure("# only\r\n"), "# only\r\nmigration: insecure\r\n");
     assert_eq!(insecure("keyboard: de\n# end\n"), "keyboard: de\nmigration: insecure\n# end\n");
@@ -108,7 +108,7 @@ fn a_new_line_stands_behind_the_last_key_with_the_line_end_of_its_neighbour() {
 }
 
 #[test]
-fn of_a_repeated_key_the_last_line_is_edited_and_all_are_removed() {
+fn edits_the_last_repeated_key_and_removes_all() {
     let twice = "migration: secure\nkeyboard: de\nmigration: secure\n";
     assert_eq!(insecure(twice), "migration: secure\nkeyboard: de\nmigration: insecure\n");
     assert_eq!(text(remove(&document(twice), "migration")), "keyboard: de\n");
@@ -122,7 +122,7 @@ fn of_a_repeated_key_the_last_line_is_edited_and_all_are_removed() {
     );
 }
 
-/// Lines of all kinds, one of them at least with its end.
+/// Generates a file with lines of all kinds, each with a line ending.
 fn any_file() -> impl Strategy<Value = String> {
     let lines = vec![
         "# text: 100%",
@@ -153,7 +153,7 @@ proptest! {
     }
 
     #[test]
-    fn a_line_that_is_added_and_removed_leaves_the_file_as_it_was(before in any_file()) {
+    fn adding_and_removing_a_line_restores_the_file(before in any_file()) {
         let file = document(&before);
         let added = set_type(&file, Traffic::Replication, TransferType::Secure).unwrap();
         let transfer = added.transfer(Traffic::Replication).unwrap().unwrap();

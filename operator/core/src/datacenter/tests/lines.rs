@@ -1,4 +1,4 @@
-//! What a spec wants of the two lines, and the file that comes of it on every host.
+//! Tests of the desired `migration` and `replication` lines, and of the resulting file.
 
 use proptest::prelude::*;
 
@@ -23,7 +23,7 @@ fn write(before: &str, lines: &[(Traffic, Option<Transfer>)]) -> Result<String, 
 }
 
 #[test]
-fn a_type_leaves_the_network_alone_and_a_line_says_all() {
+fn desired_type_keeps_the_network_and_desired_line_replaces_it() {
     let (lan, wan) = (Some("10.1.2.0/24"), Some("10.9.0.0/16"));
     let insecure = TransferWish::Type(TransferType::Insecure);
     assert_eq!(insecure.line(Some(secure(lan))), Some(line(TransferType::Insecure, lan)));
@@ -37,25 +37,25 @@ fn a_type_leaves_the_network_alone_and_a_line_says_all() {
 }
 
 #[test]
-fn set_changed_and_removed_every_other_byte_stays() {
+fn writes_preserve_all_other_bytes() {
     let both = [
         (Traffic::Migration, Some(line(TransferType::Insecure, Some("10.9.0.0/16")))),
         (Traffic::Replication, Some(secure(None))),
     ];
     let changed = write(BY_HAND, &both).unwrap();
-    let wanted = BY_HAND.replace("secure,network=10.1.2.0/24", "insecure,network=10.9.0.0/16");
-    assert_eq!(changed, format!("{wanted}\nreplication: secure"));
+    let expected = BY_HAND.replace("secure,network=10.1.2.0/24", "insecure,network=10.9.0.0/16");
+    assert_eq!(changed, format!("{expected}\nreplication: secure"));
     let gone = [(Traffic::Migration, None), (Traffic::Replication, None)];
     let removed = write(&changed, &gone).unwrap();
-    // The line that was the last one got an end, and keeps it.
+    // The former last line keeps the newline that was added to it.
     let without = BY_HAND.replace("migration: secure,network=10.1.2.0/24\r\n", "");
     assert_eq!(removed, format!("{without}\n"));
     assert_eq!(write("", &both[1..]).unwrap(), "replication: secure\n");
 }
 
-/// Two hosts would write two files otherwise, each over the other's.
+/// Otherwise two hosts could write different files and overwrite each other.
 #[test]
-fn no_file_comes_of_another_parent_or_of_a_line_that_is_not_understood() {
+fn write_fails_for_a_different_parent_or_an_invalid_line() {
     let set = DatacenterWrite {
         parent: Digest::of(b"keyboard: de\n"),
         lines: [(Traffic::Migration, Some(secure(None)))].into(),
@@ -68,7 +68,7 @@ fn no_file_comes_of_another_parent_or_of_a_line_that_is_not_understood() {
 }
 
 #[test]
-fn a_view_tells_the_two_lines_and_nothing_else() {
+fn view_contains_only_the_managed_lines() {
     let text =
         "email_from: root@example\nmigration: secure,network=10.1.2.0/24\nreplication: unsafe\n";
     let view = DatacenterView::of(text.as_bytes());
@@ -80,7 +80,7 @@ fn a_view_tells_the_two_lines_and_nothing_else() {
 
 proptest! {
     #[test]
-    fn what_is_written_is_what_is_read_and_taking_it_out_again_leaves_the_rest(
+    fn written_line_reads_back_and_removing_it_restores_the_file(
         before in "([a-z_#: ]{0,12}(\r)?\n){0,8}",
         insecure: bool,
         network in prop::option::of(8u8..=32),
@@ -88,10 +88,10 @@ proptest! {
         prop_assume!(!before.contains("migration") && !before.contains("replication"));
         let network = network.map(|bits| format!("10.0.0.0/{bits}"));
         let kind = if insecure { TransferType::Insecure } else { TransferType::Secure };
-        let wanted = line(kind, network.as_deref());
-        let set = write(&before, &[(Traffic::Migration, Some(wanted))]).unwrap();
+        let expected = line(kind, network.as_deref());
+        let set = write(&before, &[(Traffic::Migration, Some(expected))]).unwrap();
         let view = DatacenterView::of(set.as_bytes());
-        prop_assert_eq!(view.line(Traffic::Migration), Ok(Some(wanted)));
+        prop_assert_eq!(view.line(Traffic::Migration), Ok(Some(expected)));
         prop_assert_eq!(write(&set, &[(Traffic::Migration, None)]).unwrap(), before);
     }
 }

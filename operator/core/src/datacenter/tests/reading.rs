@@ -1,4 +1,4 @@
-//! What Proxmox VE sees in a file and in a value.
+//! Tests that files and values are parsed as Proxmox VE parses them.
 
 use proptest::prelude::*;
 
@@ -16,8 +16,8 @@ fn assert_printed(value: &str, printed: &str) {
 }
 
 #[track_caller]
-fn assert_refused(value: &str, sentence: &str) {
-    assert_eq!(read(value), Err(sentence.to_owned()), "{value}");
+fn assert_refused(value: &str, message: &str) {
+    assert_eq!(read(value), Err(message.to_owned()), "{value}");
 }
 
 #[test]
@@ -53,28 +53,28 @@ fn a_key_has_no_white_space_and_at_least_one_byte() {
 }
 
 #[test]
-fn of_a_repeated_key_the_last_one_counts() {
+fn last_value_of_a_repeated_key_wins() {
     let file = document("migration: secure\nmigration: insecure\n");
     let transfer = file.transfer(Traffic::Migration).unwrap().unwrap();
     assert_eq!(transfer.kind, TransferType::Insecure);
 }
 
 #[test]
-fn a_value_is_read_in_any_order_and_printed_in_proxmox_ves() {
+fn reads_properties_in_any_order_and_prints_them_canonically() {
     assert_printed("secure", "secure");
     assert_printed("type=insecure", "insecure");
     assert_printed("network=10.1.2.0/24,type=secure", "secure,network=10.1.2.0/24");
     assert_printed("network=10.1.2.0/24,insecure", "insecure,network=10.1.2.0/24");
     assert_printed(", ,secure,\t,", "secure");
-    // Perl takes the value 0 for none, and the bare one takes its place.
+    // Perl treats the value 0 as false, so the bare value replaces it.
     assert_printed("type=0,secure", "secure");
 }
 
 #[test]
-fn every_value_that_proxmox_ve_drops_is_refused_in_words() {
+fn rejects_every_value_that_proxmox_ve_drops() {
     // type: property is missing and it is not optional
-    assert_refused("", "`type` must be given");
-    assert_refused("network=10.1.2.0/24", "`type` must be given");
+    assert_refused("", "`type` is required");
+    assert_refused("network=10.1.2.0/24", "`type` is required");
     // duplicate key in comma-separated list property: type
     assert_refused("secure,type=secure", "`type` is given twice");
     assert_refused("secure,secure", "`type` is given twice");
@@ -82,16 +82,19 @@ fn every_value_that_proxmox_ve_drops_is_refused_in_words() {
     assert_refused("type=secure,secure", "`type` is given twice");
     assert_refused("secure,network=10.0.0.0/8,network=10.0.0.0/8", "`network` is given twice");
     // invalid key in comma-separated list property
-    assert_refused("secure, network=10.0.0.0/8", "there is no ` network`, only type, network");
-    assert_refused("secure,net=10.0.0.0/8", "there is no `net`, only type, network");
+    assert_refused(
+        "secure, network=10.0.0.0/8",
+        "unknown property ` network` (valid: type, network)",
+    );
+    assert_refused("secure,net=10.0.0.0/8", "unknown property `net` (valid: type, network)");
     // missing key in comma-separated list property
-    assert_refused("secure,network=", "`network=` is no `key=value`");
-    assert_refused("=secure", "`=secure` is no `key=value`");
+    assert_refused("secure,network=", "`network=` is not `key=value`");
+    assert_refused("=secure", "`=secure` is not `key=value`");
     // value 'unsafe' does not have a value in the enumeration 'secure, insecure'
-    assert_refused("unsafe", "`type` is `unsafe`, but takes one of secure, insecure");
+    assert_refused("unsafe", "`type` is `unsafe`, but must be one of secure, insecure");
     assert_refused(
         "secure ,network=10.0.0.0/8",
-        "`type` is `secure `, but takes one of secure, insecure",
+        "`type` is `secure `, but must be one of secure, insecure",
     );
 }
 
@@ -125,30 +128,30 @@ fn a_network_has_the_bounds_of_proxmox_ve_and_keeps_its_host_bits() {
         assert_refused(
             &format!("secure,network={network}"),
             &format!(
-                "`network` is `{network}`, but takes a network such as 10.1.2.0/24, with a mask of 8 to 32 \
-                 bits, or 8 to 128 for IPv6"
+                "`network` is `{network}`, but must be a network such as 10.1.2.0/24, with a \
+                 prefix length of 8 to 32, or 8 to 128 for IPv6"
             ),
         );
     }
 }
 
 #[test]
-fn what_proxmox_ve_drops_leaves_the_older_key_the_other_key_or_the_default_in_force() {
+fn missing_or_invalid_lines_use_the_fallbacks() {
     let in_force = |text: &str, traffic| document(text).in_force(traffic).to_string();
     let both =
         |text: &str| (in_force(text, Traffic::Migration), in_force(text, Traffic::Replication));
-    let told = |migration: &str, replication: &str| (migration.to_owned(), replication.to_owned());
-    assert_eq!(both(""), told("secure", "secure"));
-    assert_eq!(both("migration: network=10.1.2.0/24\n"), told("secure", "secure"));
+    let pair = |migration: &str, replication: &str| (migration.to_owned(), replication.to_owned());
+    assert_eq!(both(""), pair("secure", "secure"));
+    assert_eq!(both("migration: network=10.1.2.0/24\n"), pair("secure", "secure"));
     assert_eq!(
         both("migration: insecure,network=10.1.2.0/24\n"),
-        told("insecure,network=10.1.2.0/24", "insecure,network=10.1.2.0/24")
+        pair("insecure,network=10.1.2.0/24", "insecure,network=10.1.2.0/24")
     );
-    assert_eq!(both("migration: insecure\nreplication: secure\n"), told("insecure", "secure"));
-    assert_eq!(both("migration_unsecure: Yes\n"), told("insecure", "insecure"));
-    assert_eq!(both("migration_unsecure: 1\nmigration: secure\n"), told("secure", "secure"));
-    assert_eq!(both("migration_unsecure: 1\nmigration: unsafe\n"), told("insecure", "insecure"));
-    assert_eq!(both("migration_unsecure: maybe\n"), told("secure", "secure"));
+    assert_eq!(both("migration: insecure\nreplication: secure\n"), pair("insecure", "secure"));
+    assert_eq!(both("migration_unsecure: Yes\n"), pair("insecure", "insecure"));
+    assert_eq!(both("migration_unsecure: 1\nmigration: secure\n"), pair("secure", "secure"));
+    assert_eq!(both("migration_unsecure: 1\nmigration: unsafe\n"), pair("insecure", "insecure"));
+    assert_eq!(both("migration_unsecure: maybe\n"), pair("secure", "secure"));
 }
 
 fn any_value() -> impl Strategy<Value = String> {
@@ -169,20 +172,21 @@ fn any_value() -> impl Strategy<Value = String> {
 
 proptest! {
     #[test]
-    fn any_bytes_come_back_as_they_were(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
+    fn parsing_is_lossless(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
         prop_assert_eq!(Document::parse(&bytes).to_bytes(), bytes);
     }
 
     #[test]
-    fn what_is_read_and_printed_is_read_the_same(value in any_value()) {
+    fn printed_value_reads_back_unchanged(value in any_value()) {
         if let Ok(transfer) = Transfer::read(&value) {
             prop_assert_eq!(Transfer::read(&transfer.to_string()), Ok(transfer));
         }
     }
 
     #[test]
-    fn the_pieces_of_a_value_are_the_value(value in any_value()) {
-        let pieces: Vec<String> = parts(&value).zip(value.split(',')).map(|(piece, text)| match piece {
+    fn parts_rejoin_to_the_original_value(value in any_value()) {
+        let pairs = parts(&value).zip(value.split(','));
+        let pieces: Vec<String> = pairs.map(|(piece, text)| match piece {
             Piece::Pair(key, value) => format!("{key}={value}"),
             Piece::Blank | Piece::Bare(_) | Piece::Malformed(_) => text.to_owned(),
         }).collect();
