@@ -1,4 +1,4 @@
-//! What a host's agent starts from: the file that enrolment makes and the agent reads.
+//! The bootstrap file, which enrolment creates and the agent reads at startup.
 
 use std::fmt;
 
@@ -14,35 +14,35 @@ pub fn account_name(host: &HostName) -> String {
     format!("pvecm-host-{host}")
 }
 
-/// The bootstrap file. It holds a token, so only root may read it.
+/// The bootstrap file. It contains a token, so only root may read it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Bootstrap {
     /// The API server's address as the host reaches it, for example `https://192.0.2.1:6443`.
     pub server: String,
-    /// The name that the API server's certificate is made out to, where `server` says another: behind a
+    /// The name in the API server's certificate, if it differs from `server`, as it does behind a
     /// forwarded port or a load balancer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_server_name: Option<String>,
-    /// The certificates that the API server's own is checked against (PEM).
+    /// The CA certificates that verify the API server, in PEM.
     pub certificate_authority: String,
-    /// Where the host's objects live.
+    /// The namespace of the host's objects.
     pub namespace: String,
     /// The name of the host's `PveHost` and of its heartbeat Lease.
     pub host: HostName,
-    /// The first token of the host's account.
+    /// The initial token of the host's ServiceAccount.
     pub token: String,
     /// Seconds between two heartbeats.
     pub heartbeat_seconds: u32,
-    /// Seconds of life that are asked for on every renewal of the token.
+    /// The lifetime in seconds that the agent requests for each renewed token.
     pub expiration_seconds: i64,
-    /// Seconds after the last stage of a change after which the hosts arm high availability that was
-    /// disarmed for it, though the operator has not come back.
+    /// Seconds after a change's last stage until the hosts re-arm HA on their own, if the change
+    /// disarmed it and the operator has not returned.
     #[serde(default = "arm_after_seconds")]
     pub arm_after_seconds: u32,
 }
 
-/// What counts where a bootstrap file does not say.
+/// The default of [`Bootstrap::arm_after_seconds`].
 #[must_use]
 pub const fn arm_after_seconds() -> u32 {
     300

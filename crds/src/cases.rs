@@ -1,5 +1,5 @@
-//! Objects that the rules must accept or refuse, for tests only: here against the rules themselves,
-//! in the end-to-end tests against a real API server.
+//! Test objects that validation must accept or refuse. This crate's tests check them against the
+//! CEL rules, and the end-to-end tests against a real API server.
 
 pub mod extreme;
 
@@ -10,20 +10,20 @@ use serde_json::{Value, json};
 
 use crate::yaml;
 
-/// One object and what must become of it.
+/// One object and the expected validation result.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Case {
-    /// What the case is about, in words.
+    /// A description of the case.
     pub name: String,
-    /// The object that is there before; `None`: `object` is created.
+    /// The existing object for an update, or `None` for a create.
     pub old: Option<Value>,
     /// The object that is sent.
     pub object: Value,
-    /// A part of the message with which it must be refused; `None`: it must be accepted.
+    /// A part of the expected error message, or `None` if the object must be accepted.
     pub refused: Option<String>,
     /// The object is sent to the subresource `status`.
     pub status: bool,
-    /// Only an API server can say so: the schema decides, not a CEL rule.
+    /// The schema decides this case, not a CEL rule, so it needs a real API server.
     pub schema_only: bool,
 }
 
@@ -55,7 +55,7 @@ enum By {
     Schema,
 }
 
-/// Every case, the accepted object of full size among them.
+/// Every case, including a full-size cluster that must be accepted.
 pub fn all() -> Result<Vec<Case>, yaml::YamlError> {
     let files = [
         include_str!("../tests/cases/clusters.yaml"),
@@ -76,7 +76,7 @@ pub fn listed(text: &str) -> Result<Vec<Value>, yaml::YamlError> {
     Ok(list["items"].as_array_mut().map(std::mem::take).unwrap_or_default())
 }
 
-/// What of an object is no more, or something else; what came to it is no loss.
+/// Lists the fields that were removed or changed. Added fields are ignored.
 #[must_use]
 pub fn lost(before: &Value, now: &Value) -> Vec<String> {
     let at = |name: &dyn Display, lost: Vec<String>| {

@@ -1,4 +1,4 @@
-//! `PveChange`: one numbered, immutable, reviewable plan, and how far it got.
+//! `PveChange`: one numbered, immutable, reviewable plan, and its progress.
 
 #![allow(
     clippy::duplicated_attributes,
@@ -20,7 +20,7 @@ pub use status::{CertificateFor, HostProgress, Outcome, PveChangeStatus, SealedF
 
 use crate::reference::ClusterRef;
 
-/// What the operator means to do, in full.
+/// The complete plan of one change. Written by the operator.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
 #[kube(
     group = "pvecm.io",
@@ -34,8 +34,8 @@ use crate::reference::ClusterRef;
     derive = "PartialEq",
     doc = "One change of a Proxmox VE cluster, planned by the operator, carried out by the hosts.",
     cel,
-    // Without the number: an API server takes `string(...)` for text of any length, and the rule
-    // would be far over its cost limit.
+    // The rule omits the number. The API server assumes that `string(...)` can have any length,
+    // which would put the rule far above its cost limit.
     validation = Rule::new("self.metadata.name.startsWith(self.spec.clusterRef.name + '-')")
         .message("`metadata.name` must begin with the cluster's name and a dash"),
     validation = Rule::new(
@@ -63,28 +63,30 @@ pub struct PveChangeSpec {
         validation = Rule::new("self == oldSelf").message("`clusterRef` is immutable")
     )]
     pub cluster_ref: ClusterRef,
-    /// Number of the change, counted per cluster from 1. Hosts refuse one that they have passed.
+    /// Number of the change, counted per cluster from 1. Hosts refuse a change that is older than
+    /// one they have accepted.
     #[schemars(range(min = 1, max = crate::LARGEST))]
     #[x_kube(
         validation = Rule::new("self == oldSelf").message("`number` is immutable")
     )]
     pub number: i64,
-    /// Everything that will be done. It never changes.
+    /// The stages to run. Immutable.
     #[x_kube(
         validation = Rule::new("self == oldSelf").message("`plan` is immutable")
     )]
     pub plan: Plan,
-    /// Whether somebody has approved this change, with `kubectl pvecm approve`. Only a change that waits for approval
-    /// needs it. It can only go from false to true.
+    /// Set by `kubectl pvecm approve`. Only a change that waits for approval needs it. It cannot be
+    /// reset to false.
     #[serde(default)]
     #[x_kube(
-        validation = Rule::new("self || !oldSelf").message("`approved` must only go from false to true")
+        validation = Rule::new("self || !oldSelf")
+            .message("`approved` must only go from false to true")
     )]
     pub approved: bool,
 }
 
 impl PveChange {
-    /// How it ended, if it has.
+    /// The outcome, if the change has ended.
     #[must_use]
     pub fn outcome(&self) -> Option<Outcome> {
         self.status.as_ref()?.outcome

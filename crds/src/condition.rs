@@ -1,26 +1,26 @@
-//! The names of condition types and reasons. The reasons of guards are named by the guards.
+//! Condition types and reasons. `pvecm-core` defines the reasons of guards and blockers.
 
 /// Types of conditions.
 pub mod kind {
-    /// The spec is in force everywhere and everything is healthy.
+    /// The spec is applied on all hosts, and everything is healthy.
     pub const READY: &str = "Ready";
-    /// Work is going on.
+    /// The operator is working towards the spec.
     pub const RECONCILING: &str = "Reconciling";
-    /// A person is needed; the reason says for what.
+    /// An administrator must intervene. The reason says why.
     pub const STALLED: &str = "Stalled";
-    /// The cluster, or this host's part of it, has quorum.
+    /// The cluster, or this host's partition, has quorum.
     pub const QUORATE: &str = "Quorate";
-    /// The agents of all hosts are heard.
+    /// The agents of all hosts are connected.
     pub const HOSTS_CONNECTED: &str = "HostsConnected";
-    /// What is in force is not what the last change left.
+    /// The active configuration differs from the result of the last change.
     pub const DRIFTED: &str = "Drifted";
-    /// Nothing new is started.
+    /// No new change starts.
     pub const PAUSED: &str = "Paused";
-    /// On a host: the last stage is in force.
+    /// On a host: the last stage is applied.
     pub const APPLIED: &str = "Applied";
     /// Every configured link is connected and good, between all members or from this host.
     pub const LINKS_HEALTHY: &str = "LinksHealthy";
-    /// On a host that has become a member, until it is so: the cluster has its keys.
+    /// On a new member, and only while it is false: the cluster has the host's SSH keys.
     pub const KEYS_SHARED: &str = "KeysShared";
     /// On a host, and only while it is false: sshd lets root log in with a key.
     pub const ROOT_LOGIN_ALLOWED: &str = "RootLoginAllowed";
@@ -28,56 +28,70 @@ pub mod kind {
     pub const CONNECTED: &str = "Connected";
 }
 
-/// Makes the constant of each reason, and its page from the same table: no reason without one.
+/// Defines each reason's constant and help text from one table, so that every reason has a text.
 macro_rules! reasons {
     ($($name:ident = $reason:literal { means: $means:literal, act: $act:literal })+) => {
         $(#[doc = $means] pub const $name: &str = $reason;)+
-        /// The page of every reason. None of them is a stop by a guard, so none prevents an outage.
+        /// The help texts of all these reasons. None comes from a guard, so `prevents` is empty.
         pub const PAGES: &[Page] =
             &[$(Page { reason: $reason, means: $means, prevents: "", act: $act }),+];
     };
 }
 
-/// Reasons that are no guard's. Those of guards and blockers are named by `pvecm-core`.
+/// The reasons other than those of guards and blockers, which `pvecm-core` defines.
 pub mod reason {
     use pvecm_core::explain::Page;
 
     reasons! {
         AS_WANTED = "AsWanted" {
-            means: "All is as wanted.",
+            means: "The actual state matches the spec.",
             act: "Nothing."
         }
         CHANGE_IN_PROGRESS = "ChangeInProgress" {
-            means: "A change is being carried out.",
-            act: "Nothing: `kubectl pvecm history CLUSTER` shows how far it got."
+            means: "A change is in progress.",
+            act: "Nothing. `kubectl pvecm history CLUSTER` shows its progress."
         }
         KEYS_NOT_SHARED = "KeysNotShared" {
-            means: "The host has become a member, but the cluster does not have its ssh keys and certificates yet.",
-            act: "Nothing for two minutes. After that, check that the host is not paused, and look at the agent's log on it."
+            means: "The host has joined, but the cluster does not have its SSH keys and \
+                    certificates yet.",
+            act: "Wait two minutes. Then check that the host is not paused, and read its agent's \
+                  log."
         }
         KEY_SHARING_FAILED = "KeySharingFailed" {
-            means: "The host has become a member, but its certificate and SSH keys could not be set up. Its web interface, consoles and migrations may not work. Other changes continue.",
-            act: "The message contains the error of `pvecm updatecerts`. Fix its cause, then run `pvecm updatecerts --force` on the host, or wait for the agent's next attempt. The agent then reloads pvedaemon and pveproxy."
+            means: "The host has become a member, but its certificate and SSH keys could not be \
+                    set up. Its web interface, consoles and migrations may not work. Other changes \
+                    continue.",
+            act: "The message contains the error of `pvecm updatecerts`. Fix its cause, then run \
+                  `pvecm updatecerts --force` on the host, or wait for the agent's next attempt. \
+                  The agent then reloads pvedaemon and pveproxy."
         }
         WAITING_FOR_APPROVAL = "WaitingForApproval" {
-            means: "A change waits for approval. No host has begun with it.",
-            act: "Look at it with `kubectl pvecm plan CLUSTER --diff`, and approve it with `kubectl pvecm approve CHANGE`, by the name that `plan` shows. If it waits only because of `rollout.maxRisk`, you can also raise that in the spec. To drop the change, change the spec back."
+            means: "A change waits for approval. No host has started it.",
+            act: "Review it with `kubectl pvecm plan CLUSTER --diff`, which also shows its name. \
+                  Approve it with `kubectl pvecm approve CHANGE`. If it waits only because of \
+                  `rollout.maxRisk`, you can raise that instead. To drop the change, revert the \
+                  spec."
         }
         WAITING_FOR_HOST = "WaitingForHost" {
-            means: "A stage has begun, and a host has not confirmed it yet.",
-            act: "Nothing until `rollout.confirmTimeoutSeconds` have passed: if the stage does not work, the hosts undo it by themselves. After that, look at the agent's log on the host that is named."
+            means: "A stage has started, and a host has not confirmed it yet.",
+            act: "Wait until `rollout.confirmTimeoutSeconds` have passed. If the stage fails, the \
+                  hosts roll it back automatically. After that time, read the agent's log on the \
+                  host that the message names."
         }
         INVALID_SPEC = "InvalidSpec" {
             means: "The spec breaks a rule that the API server cannot check.",
-            act: "Correct the field that the sentence names."
+            act: "Correct the field that the message names."
         }
         NAME_TAKEN = "NameTaken" {
-            means: "Another PveCluster in this namespace had the same cluster name first. The operator does nothing for this one.",
-            act: "Create this one again with another `spec.clusterName`, or in another namespace. If this is the one that you want, delete the other one."
+            means: "An older PveCluster in this namespace has the same cluster name. The operator \
+                    ignores this one.",
+            act: "Recreate this PveCluster with another `spec.clusterName`, or in another \
+                  namespace. To use this one instead, delete the older one."
         }
         API_ERROR = "ApiError" {
-            means: "The API server failed or refused the operator.",
-            act: "Nothing if it passes: it is tried again with growing pauses. If it stays, compare the operator's ClusterRole with the chart's."
+            means: "A request from the operator to the API server failed or was denied.",
+            act: "The operator retries with backoff. If the error persists, compare the operator's \
+                  ClusterRole with the one in the chart."
         }
         OBJECT_UNREADABLE = "ObjectUnreadable" {
             means: "The PveCluster or one of its changes has a value that the operator cannot \
@@ -89,23 +103,31 @@ pub mod reason {
                 started."
         }
         INTERNAL_ERROR = "InternalError" {
-            means: "The operator met a defect of its own.",
-            act: "Report it with the operator's log. The cluster goes on as it is."
+            means: "The operator hit a bug.",
+            act: "Report it with the operator's log. The cluster keeps running unchanged."
         }
         ROLLED_BACK = "RolledBack" {
-            means: "The hosts undid the last change. What was in force before is in force again.",
-            act: "The condition's message names the host and what did not work there: fix that. The operator tries the change twice more by itself, and after that when the spec changes or you delete the PveChange."
+            means: "The hosts rolled back the last change. The previous configuration is active \
+                    again.",
+            act: "Fix the failure that the condition's message reports for the host. The operator \
+                  retries the change twice. After that, it retries when the spec changes or you \
+                  delete the PveChange."
         }
         FAILED = "Failed" {
-            means: "The last change is neither in force nor undone: the hosts found something else in force than what they wrote, or hosts or links were lost without which it cannot be undone.",
-            act: "Compare corosync.conf on the hosts with `kubectl pvecm plan CLUSTER --diff`, correct what differs, and then delete that PveChange."
+            means: "The last change is neither applied nor rolled back. Either the hosts found a \
+                    different configuration than they wrote, or hosts or links that the rollback \
+                    needs were lost.",
+            act: "Compare corosync.conf on the hosts with `kubectl pvecm plan CLUSTER --diff`, \
+                  correct what differs, and then delete that PveChange."
         }
         PAUSED = "Paused" {
-            means: "No new change begins: `rollout.paused` of the cluster, or `spec.paused` of the host, is true.",
-            act: "Run `kubectl pvecm resume CLUSTER`, or set the field to false where the spec is kept, for example in Git."
+            means: "No new change starts, because the cluster's `rollout.paused` or the host's \
+                    `spec.paused` is true.",
+            act: "Run `kubectl pvecm resume CLUSTER`, or set the field to false where the spec is \
+                  kept, for example in Git."
         }
         NOT_PAUSED = "NotPaused" {
-            means: "Changes are carried out.",
+            means: "Changes are not paused.",
             act: "Nothing."
         }
         HEARTBEAT_FRESH = "HeartbeatFresh" {
@@ -113,36 +135,57 @@ pub mod reason {
             act: "Nothing."
         }
         HEARTBEAT_STALE = "HeartbeatStale" {
-            means: "An agent has sent no heartbeat for a while.",
-            act: "On that host, check that it is up, that `systemctl status pvecm-agent` shows the agent running, and that it reaches the API server."
+            means: "An agent's heartbeat has expired.",
+            act: "Check that the host is up, that `systemctl status pvecm-agent` shows the agent \
+                  running, and that the host can reach the API server."
         }
         NEVER_SEEN = "NeverSeen" {
-            means: "No heartbeat was ever seen.",
+            means: "The agent has never sent a heartbeat.",
             act: "Enrol the hosts with `kubectl pvecm host enrol NAME` and start their agents."
         }
         UNKNOWN = "Unknown" {
-            means: "Nothing is known yet.",
-            act: "Nothing for a minute after the operator's start; then look at the agents."
+            means: "The state is not known yet.",
+            act: "Wait for a minute after the operator starts. Then check the agents."
         }
         NODE_UNHEALTHY = "NodeUnhealthy" {
-            means: "The spec is in force, but a node has a problem: its agent is not heard, corosync does not run there, it is not quorate, or it cannot write /etc/pve. Or the node is declared dead and still in the spec.",
-            act: "Look at `systemctl status pvecm-agent corosync pve-cluster` on the node that is named. Take a dead node out of `spec.nodes`."
+            means: "The spec is applied, but a node has a problem: its agent is disconnected, \
+                    corosync is not running, it has no quorum, or /etc/pve is not writable. A node \
+                    that is declared dead but still in the spec also has this reason.",
+            act: "Check `systemctl status pvecm-agent corosync pve-cluster` on the node that the \
+                  message names. Remove a dead node from `spec.nodes`."
         }
         LINKS_DEGRADED = "LinksDegraded" {
-            means: "A link works, but it is slow or loses packets. corosync has to send lost packets again, and the whole cluster waits for them.",
-            act: "`kubectl pvecm status CLUSTER --links --measure` measures the links between all hosts once and prints the figures. Check cables, ports and switches between the hosts that are named, and other traffic on the same network card. `links[].limits` in the spec says how slow or lossy a link may be."
+            means: "A link is connected, but has high latency or packet loss. corosync retransmits \
+                    lost packets, which delays the whole cluster.",
+            act: "Run `kubectl pvecm status CLUSTER --links --measure` to measure latency and loss \
+                  between all hosts. Check the cables, ports and switches between the affected \
+                  hosts, and other traffic on the same network interface. The limits are set in \
+                  `links[].limits` of the spec."
         }
         DEVICE_NOT_VOTING = "DeviceNotVoting" {
-            means: "The spec is in force, but a member does not count the votes of the QDevice. The cluster survives fewer failures than it should.",
-            act: "Look at `systemctl status corosync-qdevice` on the members that are named, and at `systemctl status corosync-qnetd` on the witness. On each member, `corosync-qdevice-tool -s` must say Connected, and the witness must accept connections on TCP port 5403. The agent restarts a daemon that has ended. A daemon that is disabled stays off until you, or a change, enable it."
+            means: "The spec is applied, but a member does not count the QDevice's votes. The \
+                    cluster survives fewer failures than it should.",
+            act: "Check `systemctl status corosync-qdevice` on the affected members, and \
+                  `systemctl status corosync-qnetd` on the witness. On each member, \
+                  `corosync-qdevice-tool -s` must show Connected. The witness must accept \
+                  connections on TCP port 5403. The agent restarts a daemon that has exited. A \
+                  disabled daemon stays off until you or a change enable it."
         }
         HELD = "Held" {
-            means: "corosync is not started on this host: while the host was off, the cluster moved on to a corosync.conf that does not list it any more.",
-            act: "Nothing if the node was removed: the host puts its cluster files away once it hears from the operator. If the cluster lists the node again, run `pvecm-agent gate` on that host, which asks the others again, and then `systemctl start corosync`."
+            means: "The boot check blocks corosync on this host. While the host was off, the \
+                    cluster switched to a corosync.conf that no longer lists it.",
+            act: "Nothing if the node was removed: the host archives its cluster files once it is \
+                  in contact with the operator. If the cluster lists the node again, run \
+                  `pvecm-agent gate` on the host to repeat the boot check, and then `systemctl \
+                  start corosync`."
         }
         OUTRUN = "Outrun" {
-            means: "corosync ended by itself, because it was started with a lower `config_version` than the other members run. It exits with code 0 and leaves only one line in its journal.",
-            act: "Nothing: the agent asks the other members for their file and starts corosync with it. It tries again each minute. If the problem stays, the agent reached nobody: check the network, and run `pvecm-agent gate` on that host to see what it says."
+            means: "corosync exited because its `config_version` is lower than that of the other \
+                    members. It exits with code 0 and logs only one line about it.",
+            act: "Nothing: the agent fetches corosync.conf from the other members and starts \
+                  corosync with it, retrying every minute. If the problem persists, no member is \
+                  reachable. Check the network, and run `pvecm-agent gate` on the host to see the \
+                  details."
         }
         NOT_READY = "NotReady" {
             means: "On a member, /etc/pve is not mounted or not writable, or corosync has no \
@@ -178,27 +221,40 @@ pub mod reason {
         }
         NOT_FORMED = "NotFormed" {
             means: "There is no cluster yet.",
-            act: "Nothing unless the cluster is stalled as well: then that reason says what is missing."
+            act: "Nothing, unless the cluster is also stalled. Then the reason of `Stalled` says \
+                  what is missing."
         }
         QUORATE = "Quorate" {
             means: "The cluster has quorum.",
             act: "Nothing."
         }
         SPLIT_BRAIN = "SplitBrain" {
-            means: "Two partitions of the cluster have quorum at the same time. Each can write /etc/pve and start the guests of the other.",
-            act: "Power off the nodes of all partitions but one. Repair the network before you start them again. `kubectl pvecm whatif CLUSTER` then shows whether corosync.conf allows a split brain; `pvecm expected` can also cause one."
+            means: "Two partitions of the cluster have quorum at the same time. Each can write \
+                    /etc/pve and start the guests of the other.",
+            act: "Power off the nodes of all partitions but one. Repair the network before you \
+                  start them again. `kubectl pvecm whatif CLUSTER` then shows whether \
+                  corosync.conf allows a split brain; `pvecm expected` can also cause one."
         }
         EDITED_ELSEWHERE = "EditedElsewhere" {
-            means: "Somebody changed a setting that the spec manages, or the file or daemon of a single host, without the operator. `kubectl pvecm status CLUSTER` shows each of these settings with its value in the spec, in /etc/pve, on the disk and in the daemon.",
-            act: "Nothing, unless `rollout.drift` is Report. The operator puts back what the spec manages by an ordinary change, and gives a host's disk and daemon what /etc/pve has. Settings that the spec does not name stay as they are in /etc/pve. To keep an edit, write it into the spec."
+            means: "A managed setting, or one host's corosync.conf or running daemon, was changed \
+                    outside the operator. `kubectl pvecm status CLUSTER` shows each affected \
+                    setting with its value in the spec, in /etc/pve, on the disk and in the \
+                    daemon.",
+            act: "Nothing, unless `rollout.drift` is Report. The operator reverts managed settings \
+                  with a normal change, and syncs a host's disk and daemon with /etc/pve. Settings \
+                  that the spec does not manage keep their values in /etc/pve. To keep an edit, \
+                  add it to the spec."
         }
         DRIFT_REPORTED = "DriftReported" {
-            means: "Somebody changed a setting that the spec manages, or the file or daemon of a single host, without the operator. `rollout.drift` is Report, so the operator shows the difference and does not put it back.",
-            act: "Look at the difference with `kubectl pvecm status CLUSTER`. Then undo the edit by hand, write it into the spec, or set `rollout.drift` to Correct."
+            means: "A managed setting, or one host's corosync.conf or running daemon, was changed \
+                    outside the operator. `rollout.drift` is Report, so the operator shows the \
+                    difference and does not revert it.",
+            act: "Review the difference with `kubectl pvecm status CLUSTER`. Then revert the edit \
+                  manually, add it to the spec, or set `rollout.drift` to Correct."
         }
     }
 
-    /// The page of a reason that is no guard's.
+    /// Finds the help text for one of these reasons.
     #[must_use]
     pub fn page(reason: &str) -> Option<&'static Page> {
         PAGES.iter().find(|page| page.reason == reason)

@@ -1,4 +1,4 @@
-//! The way between the wire form and the checked types of `pvecm-core`. Parsed once, here.
+//! Conversion between API objects and the validated types of `pvecm-core`.
 
 mod adopted;
 mod counters;
@@ -28,20 +28,20 @@ pub use unreadable::{host_view_or_unreadable, witness_view_or_unreadable};
 /// Why an object that the API server accepted could not be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum ConvertError {
-    /// A name, id or digest is not one.
-    #[error("{0} does not hold a valid value")]
+    /// A name, ID or digest is invalid.
+    #[error("{0} has an invalid value")]
     Id(&'static str, #[source] IdError),
-    /// A number does not fit, into the object or out of it.
-    #[error("{0} holds a number that is out of range")]
+    /// A number does not fit into the target type.
+    #[error("{0} has a number that is out of range")]
     Number(&'static str),
-    /// A network address is not one.
-    #[error("{0} does not hold a valid network address")]
+    /// An address in CIDR form is invalid.
+    #[error("{0} has an invalid network address")]
     Address(&'static str, #[source] ipnet::AddrParseError),
-    /// An address is not one.
-    #[error("{0} does not hold a valid address")]
+    /// An IP address is invalid.
+    #[error("{0} has an invalid IP address")]
     Ip(&'static str, #[source] std::net::AddrParseError),
-    /// A digest does not belong to the text beside it.
-    #[error("{0} has a digest that is not the digest of its text")]
+    /// A digest does not match the file next to it.
+    #[error("{0} has a digest that does not match its contents")]
     Digest(&'static str),
     /// A list names the same thing twice.
     #[error("{0} names `{1}` twice")]
@@ -66,12 +66,12 @@ fn complete(host: &crate::PveHost) -> Result<(), ConvertError> {
     crate::decode::check(host).map_err(|error| ConvertError::Undecodable(error.cause))
 }
 
-/// Turns a number of the wire into one of the core, or back.
+/// Converts a number between its API type and its core type.
 fn number<From, To: TryFrom<From>>(field: &'static str, value: From) -> Result<To, ConvertError> {
     To::try_from(value).map_err(|_| ConvertError::Number(field))
 }
 
-/// Turns a counter of the core into one that a schema takes.
+/// Converts a counter to the range that the schemas accept.
 fn counter(field: &'static str, value: u64) -> Result<i64, ConvertError> {
     match i64::try_from(value) {
         Ok(fits) if fits <= crate::LARGEST => Ok(fits),
@@ -87,7 +87,7 @@ fn id<T: std::str::FromStr<Err = IdError>>(
     text.parse().map_err(|why| ConvertError::Id(field, why))
 }
 
-/// Checks a node id or a link number.
+/// Validates a node ID or a link number.
 fn id_number<T: TryFrom<u32, Error = IdError>>(
     field: &'static str,
     value: i64,

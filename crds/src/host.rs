@@ -1,4 +1,4 @@
-//! `PveHost`: one machine. The spec is the user's, the status its agent's, two fields aside.
+//! `PveHost`: one machine. The administrator writes the spec, and the agent most of the status.
 
 #![allow(
     clippy::duplicated_attributes,
@@ -27,7 +27,7 @@ pub use status::{
     StartedWith, StorageServer, StrayName,
 };
 
-/// What you decide about one machine.
+/// The administrator's settings for one machine.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
 #[kube(
     group = "pvecm.io",
@@ -84,33 +84,35 @@ pub use status::{
 )]
 #[serde(rename_all = "camelCase")]
 pub struct PveHostSpec {
-    /// `Member`: the machine is, or is to be, a node of a cluster. `Witness`: it votes from outside, through a QDevice,
-    /// and never becomes a member.
+    /// `Member`: the machine is or will be a cluster node. `Witness`: it runs corosync-qnetd for a
+    /// QDevice, and never becomes a member.
     #[serde(default)]
     pub role: Role,
-    /// If true, the agent starts no work on this host, and a change that needs the host waits. A stage that has begun is
-    /// still finished or rolled back. The pause lasts across restarts, except that an agent that cannot read this object
-    /// for 30 seconds after its start may bring corosync back.
+    /// If true, the agent starts no work on this host, and a change that needs the host waits. A
+    /// running stage is still finished or rolled back. The pause lasts across restarts, but an
+    /// agent that cannot read this object within 30 seconds of its start may restart corosync.
     #[serde(default)]
     pub paused: bool,
-    /// Your declaration that this machine is powered off and stays so. `kubectl pvecm host away` and
-    /// `kubectl pvecm host dead` set it, and `kubectl pvecm host back` withdraws it.
+    /// Declares that this machine is powered off and stays off. Set by `kubectl pvecm host away`
+    /// and `kubectl pvecm host dead`, and withdrawn by `kubectl pvecm host back`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub absence: Option<Absence>,
-    /// What the machine does once it is removed from its cluster. `PutAway`: it moves the cluster's files aside and is
-    /// an empty host. `LiveAlone`: it keeps its own configuration and its guests, and goes on without the cluster. Set
-    /// it before you take the node out of the `PveCluster`.
+    /// What the machine does after its removal from the cluster. `PutAway`: it archives the
+    /// cluster's files and becomes an empty host. `LiveAlone`: it becomes standalone and keeps its
+    /// own configuration and guests. Set this before you remove the node from the `PveCluster`.
     #[serde(default)]
     pub after_removal: AfterRemoval,
-    /// Storages that this machine and the other nodes may all go on using after it was separated from them, by
-    /// `afterRemoval: LiveAlone` or because the cluster is dissolved. Proxmox VE's locks do not reach from one side to
-    /// the other: make sure that the two sides never use the same disk there.
+    /// Storages that this machine may keep sharing with the other nodes after it becomes
+    /// standalone, through `afterRemoval: LiveAlone` or because the cluster is dissolved. Proxmox
+    /// VE's locks do not work between the two sides, so make sure that they never use the same
+    /// disk.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 128)))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub shared_storages: Vec<String>,
-    /// Raise it by one, and the agent measures the network to the other members once; `status.measured` has the result.
-    /// `kubectl pvecm status CLUSTER --links --measure` does this on all members.
+    /// Increment it to make the agent measure the network to the other members once. The result
+    /// appears in `status.measured`. `kubectl pvecm status CLUSTER --links --measure` does this on
+    /// all members.
     #[serde(default)]
     #[schemars(range(min = 0, max = crate::LARGEST))]
     #[x_kube(
@@ -119,38 +121,38 @@ pub struct PveHostSpec {
     pub measure: i64,
 }
 
-/// What a machine is for.
+/// The role of a machine.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Role {
     /// A member of a cluster.
     #[default]
     Member,
-    /// A voter outside the cluster.
+    /// The host that runs corosync-qnetd, outside the cluster.
     Witness,
 }
 
-/// What becomes of a machine that was removed from its cluster.
+/// What a machine does after its removal from the cluster.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum AfterRemoval {
-    /// It puts away all that it has of the cluster, and is an empty host.
+    /// It archives the cluster's files and becomes an empty host.
     #[default]
     PutAway,
-    /// It keeps its own configuration and its guests, without the cluster and the other nodes in it.
+    /// It becomes standalone and keeps its own configuration and guests.
     LiveAlone,
 }
 
-/// A statement that a machine is powered off and stays so.
+/// A declaration that a machine is powered off and stays off.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Absence {
-    /// `Away`: the machine comes back and stays a member. `Dead`: it never comes back as what it was, and is removed
-    /// from the cluster.
+    /// `Away`: the machine will return and stays a member. `Dead`: it will not return as this node,
+    /// and is removed from the cluster.
     pub kind: AbsenceKind,
-    /// How the person knows, in words: "PDU port 7 off".
+    /// How you know that the machine is off, such as "PDU port 7 off".
     #[schemars(length(min = 1, max = 1024))]
     pub because: String,
-    /// When the declaration expires. Left out: it holds until it is withdrawn. A machine that was removed because of it
-    /// stays removed, and is still held at boot: its corosync does not start.
+    /// When the declaration expires. If unset, it is valid until withdrawn. Expiry does not reverse
+    /// a removal: the boot check still blocks corosync on a removed machine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Time>,
 }
@@ -158,8 +160,8 @@ pub struct Absence {
 /// Whether an absent machine comes back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum AbsenceKind {
-    /// It comes back: still a member, its silence is known.
+    /// It will return. It stays a member, and is expected to be unreachable.
     Away,
-    /// It does not come back under its present identity: it is removed.
+    /// It will not return as this node, and is removed.
     Dead,
 }

@@ -1,4 +1,4 @@
-//! The definitions that a Kubernetes API server needs, in the order in which they are installed.
+//! The CRDs, in installation order.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +10,13 @@ use serde_json::json;
 
 use crate::{PveChange, PveCluster, PveHost};
 
-/// All three definitions.
+/// All three CRDs.
 #[must_use]
 pub fn definitions() -> Vec<CustomResourceDefinition> {
     let mut reported = [PveCluster::crd(), PveHost::crd()];
     for status in reported.iter_mut().filter_map(status) {
-        // Flux, and whoever else goes by kstatus, takes an object without a status for ready. No spec has generation 0.
+        // kstatus, which Flux uses, treats an object without a status as ready. No spec has
+        // generation 0, so this default reads as "in progress".
         status.default = Some(JSON(json!({"observedGeneration": 0})));
         status.properties.iter_mut().flat_map(BTreeMap::values_mut).for_each(make_atomic);
     }
@@ -27,8 +28,9 @@ fn status(definition: &mut CustomResourceDefinition) -> Option<&mut JSONSchemaPr
     schema.open_api_v3_schema.as_mut()?.properties.as_mut()?.get_mut("status")
 }
 
-/// Each part of these statuses has one writer, and so has each entry of a list with keys. Else the API server notes an
-/// owner for every field in them, which is half of the object, and sends all of that in every list.
+/// Each part of these statuses has a single writer, and so does each entry of a keyed list. Unless
+/// they are atomic, the API server records an owner for every field. Those `managedFields` are half
+/// of the object, and are sent with every list.
 fn make_atomic(part: &mut JSONSchemaProps) {
     let has_keys = part.x_kubernetes_list_map_keys.is_some();
     match &mut part.items {
@@ -38,7 +40,7 @@ fn make_atomic(part: &mut JSONSchemaProps) {
     }
 }
 
-/// Name of the file below `crds/yaml` that holds this definition.
+/// The name of this CRD's file in `crds/yaml`.
 #[must_use]
 pub fn file_name(definition: &CustomResourceDefinition) -> String {
     format!("{}.yaml", definition.spec.names.plural)

@@ -1,7 +1,7 @@
-//! The custom resources of `pvecm.io/v1alpha1`: their types, their rules, the generated YAML, and
-//! the way between API objects and the checked types of `pvecm-core`.
+//! The custom resources of `pvecm.io/v1alpha1`: their types, validation rules and generated CRDs,
+//! and the conversion between API objects and the validated types of `pvecm-core`.
 //!
-//! Owns the wire form. Never decides what happens to a cluster: that is `pvecm-core`.
+//! This crate defines the API format. All decisions about a cluster are made in `pvecm-core`.
 
 pub mod bootstrap;
 pub mod bounds;
@@ -31,12 +31,12 @@ pub const GROUP: &str = "pvecm.io";
 pub const CLUSTER_LABEL: &str = "pvecm.io/cluster";
 /// The name of the Lease that the leading operator renews, in the operator's own namespace.
 pub const LEADER_LEASE: &str = "pvecm-operator";
-/// The largest counter that a schema takes: JSON numbers are exact up to here, and schemas keep
-/// their bounds as JSON numbers.
+/// The largest counter that the schemas accept. Schemas store their bounds as JSON numbers, which
+/// are exact up to this value.
 pub const LARGEST: i64 = (1 << 53) - 1;
 
-/// A sentence within the 1024 characters that the schemas have for one.
+/// Truncates a message to the 1024 characters that the schemas allow.
 #[must_use]
-pub fn limited(sentence: &str) -> String {
-    sentence.chars().take(1024).collect()
+pub fn limited(message: &str) -> String {
+    message.chars().take(1024).collect()
 }

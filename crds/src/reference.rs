@@ -1,4 +1,4 @@
-//! References between objects. They never leave the namespace.
+//! References between objects in the same namespace.
 
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ pub struct SecretRef {
     pub name: String,
 }
 
-/// Names one particular `PveCluster`: a later one of the same name has another UID.
+/// Identifies one `PveCluster`. A recreated one with the same name has another UID.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterRef {

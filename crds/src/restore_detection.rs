@@ -1,17 +1,18 @@
-//! Whether the API server's store is the one that it was.
+//! Detects that etcd was restored from a backup.
 //!
-//! A store that was restored from a backup counts its versions on from there. Watches go on from the version that
-//! they had reached, and hear nothing until the store has come there again: hours after a backup of last night.
+//! A restored etcd continues from the backup's resource version. Existing watches wait at the
+//! higher version that they had reached, and receive no events until etcd gets there again. After a
+//! restore of last night's backup, that takes hours.
 
 use kube::Resource;
 
-/// The version of an object that is written again and again, as it was seen last.
+/// The last seen resource version of an object that is written regularly.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Revision(Option<u64>);
 
 impl Revision {
-    /// Takes in the object as it is now; true: it is older than it was. What has no version in numbers, or is not
-    /// there, says nothing.
+    /// Records the object's resource version, and returns true if it has decreased. A missing
+    /// object or a non-numeric version is ignored.
     pub fn went_back(&mut self, object: Option<&impl Resource>) -> bool {
         let version =
             object.and_then(|object| object.meta().resource_version.as_ref()?.parse().ok());
@@ -26,7 +27,7 @@ mod tests {
     use crate::{PveHost, PveHostSpec};
 
     #[test]
-    fn a_store_went_back_when_an_object_is_older_than_it_was() {
+    fn detects_a_decreasing_resource_version() {
         let mut revision = Revision::default();
         let mut at = |version: &str| {
             let mut host = PveHost::new("n1", PveHostSpec::default());

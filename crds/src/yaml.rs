@@ -1,19 +1,19 @@
-//! The one place where YAML is read and written, always by way of a JSON value.
+//! Reads and writes YAML, always through a JSON value.
 //!
 //! YAML libraries write enums with data as tags (`!formCluster {}`), which no Kubernetes tool
-//! understands; a JSON value in between gives the form that the API server uses.
+//! understands. Converting through a JSON value gives the form that the API server uses.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// Why a text was refused or a value could not be written.
+/// Why a document could not be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum YamlError {
-    /// Not YAML, or YAML that has no JSON form.
-    #[error("the text is not valid YAML")]
+    /// The input is not YAML, or has no JSON equivalent.
+    #[error("the document is not valid YAML")]
     Syntax(#[source] serde_yaml::Error),
-    /// YAML of another shape than the wanted type.
+    /// The document does not match the expected type.
     #[error("the document does not have the expected shape")]
     Shape(#[source] serde_json::Error),
 }

@@ -1,22 +1,26 @@
-//! The generated definitions: current, and bounded everywhere.
+//! Checks that the generated CRDs are up to date, bounded and documented.
 
 use pvecm_crds::{install, yaml};
 use serde_json::Value;
 
 #[test]
-fn the_checked_in_definitions_are_current() {
+fn the_checked_in_crds_are_current() {
     for definition in install::definitions() {
         let name = install::file_name(&definition);
         let path = format!("{}/yaml/{name}", env!("CARGO_MANIFEST_DIR"));
-        let kept = std::fs::read_to_string(&path).expect("a checked-in definition");
-        let made = yaml::write(&definition).expect("YAML");
-        assert!(kept == made, "{name} is old: cargo run -p pvecm-crds --example generate");
+        let stored = std::fs::read_to_string(&path).expect("a checked-in CRD");
+        let generated = yaml::write(&definition).expect("YAML");
+        assert!(
+            stored == generated,
+            "{name} is outdated: run `cargo run -p pvecm-crds --example generate`"
+        );
     }
 }
 
-/// The cost of a CEL rule is estimated from these limits, and an object without them has no size.
+/// The API server estimates a CEL rule's cost from these limits. Without them, an object's size is
+/// unbounded too.
 #[test]
-fn every_string_list_and_number_of_ours_is_bounded() {
+fn every_string_list_and_number_is_bounded() {
     let mut unbounded = Vec::new();
     for definition in install::definitions() {
         let definition = serde_json::to_value(definition).expect("JSON");
@@ -27,7 +31,7 @@ fn every_string_list_and_number_of_ours_is_bounded() {
 }
 
 fn find_unbounded(path: &str, schema: &Value, unbounded: &mut Vec<String>) {
-    // The metav1.Condition of Kubernetes comes without limits; no rule of ours reads one.
+    // Kubernetes' metav1.Condition has no limits, and no rule reads one.
     if path.ends_with(".conditions") {
         return;
     }
@@ -52,25 +56,25 @@ fn find_unbounded(path: &str, schema: &Value, unbounded: &mut Vec<String>) {
 }
 
 #[test]
-fn every_field_is_explained() {
-    let mut silent = Vec::new();
+fn every_field_has_a_description() {
+    let mut undocumented = Vec::new();
     for definition in install::definitions() {
         let definition = serde_json::to_value(definition).expect("JSON");
         let root = &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
         for part in ["spec", "status"] {
-            find_silent(part, &root["properties"][part], &mut silent);
+            find_undocumented(part, &root["properties"][part], &mut undocumented);
         }
     }
-    assert!(silent.is_empty(), "{}", silent.join("\n"));
+    assert!(undocumented.is_empty(), "{}", undocumented.join("\n"));
 }
 
-fn find_silent(path: &str, schema: &Value, silent: &mut Vec<String>) {
+fn find_undocumented(path: &str, schema: &Value, undocumented: &mut Vec<String>) {
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
         let path = format!("{path}.{name}");
         if field.get("description").is_none() {
-            silent.push(path.clone());
+            undocumented.push(path.clone());
         }
-        find_silent(&path, field, silent);
-        find_silent(&path, &field["items"], silent);
+        find_undocumented(&path, field, undocumented);
+        find_undocumented(&path, &field["items"], undocumented);
     }
 }

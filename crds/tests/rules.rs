@@ -1,4 +1,5 @@
-//! The rules, one accepting and one refusing case each at least, without an API server.
+//! Tests the CEL rules without an API server. Each rule has at least one accepted and one refused
+//! case.
 
 use kube::CustomResourceExt;
 use pvecm_crds::cases::{Case, all};
@@ -7,18 +8,18 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// What the rules say of a case: nothing, or their messages.
+/// The validation errors for a case. Empty if it is accepted.
 fn messages(case: &Case) -> String {
     match case.object["kind"].as_str() {
-        Some("PveCluster") => said::<PveCluster>(case),
-        Some("PveHost") => said::<PveHost>(case),
-        Some("PveChange") => said::<PveChange>(case),
+        Some("PveCluster") => errors::<PveCluster>(case),
+        Some("PveHost") => errors::<PveHost>(case),
+        Some("PveChange") => errors::<PveChange>(case),
         other => format!("there is no kind {other:?}"),
     }
 }
 
-/// The way through the type fills in defaults, as the API server does before it asks the rules.
-fn said<T: CustomResourceExt + Serialize + DeserializeOwned>(case: &Case) -> String {
+/// Deserialising into the type fills in defaults, as the API server does before it runs the rules.
+fn errors<T: CustomResourceExt + Serialize + DeserializeOwned>(case: &Case) -> String {
     let typed =
         |value: &Value| -> T { serde_json::from_value(value.clone()).expect("a typed object") };
     let object = typed(&case.object);
@@ -30,16 +31,16 @@ fn said<T: CustomResourceExt + Serialize + DeserializeOwned>(case: &Case) -> Str
 }
 
 #[test]
-fn every_case_is_accepted_or_refused_as_it_says() {
+fn every_case_is_accepted_or_refused_as_expected() {
     let mut wrong = Vec::new();
     for case in all().expect("readable cases").iter().filter(|case| !case.schema_only) {
-        let said = messages(case);
+        let errors = messages(case);
         let right = match &case.refused {
-            None => said.is_empty(),
-            Some(part) => said.contains(part.as_str()),
+            None => errors.is_empty(),
+            Some(part) => errors.contains(part.as_str()),
         };
         if !right {
-            wrong.push(format!("{}: wanted {:?}, rules said {said:?}", case.name, case.refused));
+            wrong.push(format!("{}: expected {:?}, got {errors:?}", case.name, case.refused));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));

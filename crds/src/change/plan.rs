@@ -1,4 +1,4 @@
-//! The wire form of a plan. Maps of the core become lists of named members here.
+//! The API form of a plan. The maps of `pvecm-core` become lists of keyed entries here.
 
 use kube::KubeSchema;
 use pvecm_core::ids::Digest;
@@ -8,60 +8,61 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::TransferType;
 use crate::host::Reference;
 
-/// Everything that will be done.
+/// The stages of a change, and the configuration that it starts from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Plan {
-    /// The file in force that this starts from; absent: there is no cluster yet.
+    /// The corosync.conf that the plan starts from. Absent if there is no cluster yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<Parent>,
-    /// `metadata.generation` of the spec that asked for it.
+    /// `metadata.generation` of the spec that requested the change.
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub generation: i64,
-    /// What is done, in one sentence.
+    /// A one-sentence description of the change.
     #[schemars(length(max = 1024))]
     pub summary: String,
-    /// The highest risk of all stages. `Live`: nothing stops. `NodeRestart`: corosync stops or restarts on one host at
-    /// a time. `Outage`: the whole cluster is without quorum for a while. `Recovery`: quorum is lost, and nodes that
-    /// were declared dead lose their votes. `Dissolution`: the cluster ends, and its hosts are separated.
+    /// The highest risk of all stages. `Live`: nothing stops. `NodeRestart`: corosync stops or
+    /// restarts on one host at a time. `Outage`: the whole cluster temporarily loses quorum.
+    /// `Recovery`: quorum is lost, and nodes that were declared dead lose their votes.
+    /// `Dissolution`: the cluster is dissolved into standalone hosts.
     pub risk: Risk,
-    /// The steps in their order; each is confirmed on every host before the next.
+    /// The stages in order. Each is confirmed on every host before the next one starts.
     #[schemars(length(min = 1, max = 64))]
     pub stages: Vec<Stage>,
 }
 
 impl Plan {
-    /// What tells this plan from another one under the same number.
+    /// Distinguishes this plan from another one with the same change number.
     #[must_use]
     pub fn digest(&self) -> Digest {
-        Digest::of(&serde_json::to_vec(self).expect("numbers, texts and lists alone"))
+        Digest::of(&serde_json::to_vec(self).expect("a plan has only numbers, strings and lists"))
     }
 }
 
-/// The file in force that a plan starts from.
+/// The corosync.conf that a plan starts from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Parent {
     /// Its `config_version`.
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub config_version: i64,
-    /// SHA-256 of its bytes, 64 lower-case hexadecimal digits.
+    /// SHA-256 of the file, 64 lower-case hexadecimal digits.
     #[schemars(length(min = 64, max = 64))]
     pub digest: String,
 }
 
-/// The worst that a change may do to what runs on the cluster.
+/// The worst impact that a change can have on the cluster's workloads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Risk {
     /// Nothing stops.
     Live,
-    /// corosync restarts host by host.
+    /// corosync restarts on one host at a time.
     NodeRestart,
-    /// The whole cluster is without quorum for a while.
+    /// The whole cluster temporarily loses quorum.
     Outage,
-    /// Quorum is lost, and votes are taken from hosts that a person declared dead.
+    /// Quorum is lost, and nodes that were declared dead lose their votes.
     Recovery,
-    /// The cluster ends: its hosts are separated.
+    /// The cluster is dissolved into standalone hosts.
     Dissolution,
 }
 
@@ -69,12 +70,12 @@ pub enum Risk {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Stage {
-    /// What is done, in one sentence.
+    /// A one-sentence description of the stage.
     #[schemars(length(max = 1024))]
     pub summary: String,
-    /// The worst that this stage may do.
+    /// The risk of this stage.
     pub risk: Risk,
-    /// How the hosts go through it.
+    /// The stage type, which determines how the hosts coordinate.
     pub course: Course,
     /// The members that prepare and confirm together. Empty for a local stage.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -84,68 +85,68 @@ pub struct Stage {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub joining: Vec<Member>,
-    /// corosync.conf as it is when the stage is over.
+    /// corosync.conf at the end of the stage.
     pub config: ConfigText,
-    /// What is written over `config` when the stage is undone: the old content under a higher
-    /// number. Absent where undoing leaves no cluster behind.
+    /// The rollback configuration: the old contents with a higher `config_version`. Absent if a
+    /// rollback leaves no cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub back: Option<ConfigText>,
-    /// What single hosts do.
+    /// The actions of individual hosts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["host".into()]))]
     pub actions: Vec<HostActions>,
-    /// What must hold on every host at the end.
+    /// The checks that must pass on every host at the end.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024))]
     pub probes: Vec<Probe>,
-    /// What the ways of a link may be like before it is used, where the spec says another thing than the usual.
+    /// Latency and loss limits for links on which the spec overrides the defaults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8))]
     pub limits: Vec<StageLimits>,
-    /// Seconds from the start of acting until the hosts undo the stage.
+    /// Seconds from the first action until the hosts roll back an unconfirmed stage.
     #[schemars(range(min = 1, max = 3600))]
     pub confirm_timeout_seconds: i32,
 }
 
-/// What the ways of one link may be like.
+/// The latency and loss limits of one link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StageLimits {
     /// The link's number.
     #[schemars(range(min = 0, max = 7))]
     pub link: i32,
-    /// Milliseconds that half of the round trips may take.
+    /// Maximum median round-trip time in milliseconds.
     #[schemars(range(min = 1, max = 1000))]
     pub round_trip_millis: i32,
-    /// Packets of a hundred that may be lost.
+    /// Maximum packet loss in percent.
     #[schemars(range(min = 0, max = 100))]
     pub loss_percent: i32,
 }
 
-/// How the hosts go through a stage.
+/// The type of a stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Course {
-    /// Each host named in `actions` acts, confirms and undoes for itself.
+    /// Each host in `actions` acts, confirms and rolls back on its own.
     Local,
-    /// The group prepares, one member writes `config` through pmxcfs, everyone confirms.
+    /// The group prepares, one member writes `config` through pmxcfs, and all members confirm.
     Write,
     /// The joining hosts start and the group watches.
     Start,
-    /// The host in `joining` is a member that starts corosync anew while the group watches.
+    /// The member in `joining` restarts corosync while the group watches.
     Restart,
-    /// The group agrees, then every member stops corosync, puts `config` on its own disk and starts again;
-    /// /etc/pve gets it when all are back.
+    /// The group agrees. Then every member stops corosync, writes `config` to its local disk and
+    /// starts corosync again. /etc/pve is updated when all members are back.
     Outage,
-    /// The group prepares, one member changes datacenter.cfg through pmxcfs, everyone confirms.
+    /// The group prepares, one member edits datacenter.cfg through pmxcfs, and all members confirm.
     Datacenter,
 }
 
-/// A host under its number in corosync.
+/// A host and its corosync node ID.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Member {
-    /// The node's number in corosync.
+    /// The corosync node ID.
     #[schemars(range(min = 1, max = 4_294_967_295_i64))]
     pub node_id: i64,
     /// Name of the `PveHost`.
@@ -153,14 +154,14 @@ pub struct Member {
     pub host: String,
 }
 
-/// A text of corosync.conf under its number and digest.
+/// The contents of corosync.conf, with its version and digest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConfigText {
-    /// `config_version` inside the text.
+    /// `config_version` in the file.
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub version: i64,
-    /// SHA-256 of the text's bytes, 64 lower-case hexadecimal digits.
+    /// SHA-256 of the file, 64 lower-case hexadecimal digits.
     #[schemars(length(min = 64, max = 64))]
     pub digest: String,
     /// The whole file.
@@ -169,174 +170,177 @@ pub struct ConfigText {
 }
 
 impl ConfigText {
-    /// The most characters that a text may have: 64 nodes with 8 host names each fit.
+    /// The maximum length of the file. It is enough for 64 nodes with 8 host names each.
     pub const LONGEST: usize = 196_608;
 }
 
-/// What one host does in a stage.
+/// The actions of one host in a stage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostActions {
     /// Name of the `PveHost`.
     #[schemars(length(min = 1, max = 63))]
     pub host: String,
-    /// In this order.
+    /// The actions, in the order in which they run.
     #[schemars(length(min = 1, max = 64))]
     pub actions: Vec<Action>,
 }
 
-/// One action of one host: exactly one of these.
+/// One action of one host. Exactly one field is set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum Action {
-    /// Make the authkey if there is none, put `config` in place, start corosync, then pmxcfs.
+    /// Generate the authkey if there is none, install `config`, and start corosync, then pmxcfs.
     FormCluster {},
-    /// Encrypt the authkey to a joining host's sealing key and publish the result.
+    /// Encrypt the authkey with a joining host's public key and publish the result.
     SealAuthkey {
-        /// Name of the `PveHost` that will be able to read it.
+        /// Name of the `PveHost` that can decrypt it.
         #[schemars(length(min = 1, max = 63))]
         to: String,
-        /// Its sealing key (age recipient) as the plan saw it.
+        /// That host's `sealingKey` (age recipient) at planning time.
         #[schemars(length(min = 1, max = 256))]
         recipient: String,
     },
-    /// Take the authkey that was sealed for this host and put it where corosync reads it.
+    /// Decrypt the authkey that was sent to this host and install it for corosync.
     ReceiveAuthkey {
         /// The generation of that key.
         #[serde(default, skip_serializing_if = "is_zero")]
         #[schemars(range(min = 0, max = 2_147_483_647_i64))]
         generation: i32,
     },
-    /// Make another authkey, lay it beside the one in force, and encrypt it for the other members.
+    /// Generate a new authkey, stage it next to the current one, and encrypt it for the other
+    /// members.
     MakeAuthkey {
         /// The other members.
         #[schemars(length(max = 64))]
         receivers: Vec<Receiver>,
     },
-    /// Take the authkey that was sealed for this host and lay it beside the one in force.
+    /// Decrypt the authkey that was sent to this host and stage it next to the current one.
     LayAuthkey {},
-    /// With the whole group, before the text is written: put the authkey that was laid beside the one in
-    /// force in its place.
+    /// Replace the current authkey with the staged one. The whole group does this before the
+    /// configuration is written.
     ExchangeAuthkey {
         /// The generation of the new key.
         #[schemars(range(min = 1, max = 2_147_483_647_i64))]
         generation: i32,
     },
-    /// Put `config` on the own disk, set the own configuration database aside, start corosync and,
-    /// when this host is quorate, pmxcfs.
+    /// Write `config` to the local disk, back up the host's configuration database, and start
+    /// corosync. Start pmxcfs once the host is quorate.
     Join {
-        /// Who has left the cluster before: this host remembers them as well, once it is a member.
+        /// Nodes that left the cluster earlier. This host records them once it is a member.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 256))]
         tombstones: Vec<Tombstone>,
     },
-    /// Take the cluster's file, which is `config`, over the own disk's.
+    /// Overwrite the local corosync.conf with the cluster's (`config`).
     RefreshStaleConfig {},
-    /// Have every member read its own file again, until this host's daemon runs what it says.
+    /// Reload corosync on all members until this host's daemon matches its file.
     Reload {},
-    /// Have Proxmox VE release its watchdogs in the whole cluster, and remember that they are to be armed
-    /// again.
+    /// Disarm HA, which releases the watchdogs in the whole cluster, and record that it must be
+    /// re-armed.
     DisarmHa {},
-    /// Have Proxmox VE's high availability armed again.
+    /// Re-arm HA.
     ArmHa {},
-    /// Stop corosync and start it again with the text that lies on the disk.
+    /// Restart corosync with the configuration on the local disk.
     RestartCorosync {},
-    /// Stop corosync and pmxcfs, since this host leaves, as long as every other member is there.
+    /// Stop corosync and pmxcfs on a leaving host, provided that all other members are online.
     StopCorosync {},
-    /// Move all that this host has of the cluster aside.
+    /// Move this host's cluster files to a backup directory.
     LeaveCluster {},
-    /// Stop corosync and pmxcfs, since this host goes on alone with its guests, as long as every other member is
-    /// there.
+    /// Stop corosync and pmxcfs on a host that becomes standalone with its guests, provided that
+    /// all other members are online.
     StopToSeparate {
-        /// The storages that both sides may go on using, by a person's word.
+        /// Storages that the administrator allows both sides to keep using.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 64), inner(length(min = 1, max = 128)))]
         shared_storages: Vec<String>,
     },
-    /// Take the cluster out of this host's own database, with all that is of the other nodes, and go on alone
-    /// with it.
+    /// Remove the cluster and the other nodes' data from this host's database, and continue
+    /// standalone with that database.
     Separate {
-        /// The storages that both sides may go on using, by a person's word.
+        /// Storages that the administrator allows both sides to keep using.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 64), inner(length(min = 1, max = 128)))]
         shared_storages: Vec<String>,
     },
-    /// Have corosync expect no more votes than those who are left have, and count none of a device, as long as nobody
-    /// sees one of the dead.
+    /// Lower corosync's expected votes to those of the remaining members, without QDevice votes. No
+    /// member may see a node that is declared dead.
     SetExpectedVotes {
-        /// The votes of those who are left.
+        /// The votes of the remaining members.
         #[schemars(range(min = 1, max = 2_147_483_647_i64))]
         votes: i32,
-        /// The numbers of the listed nodes whose machines a person declared dead.
+        /// IDs of the nodes in the nodelist that were declared dead.
         #[schemars(length(min = 1, max = 64), inner(range(min = 1, max = 4_294_967_295_i64)))]
         dead: Vec<i64>,
     },
-    /// Remember who has left, once the text without that node is in force.
+    /// Record a tombstone for a removed node, once the configuration without it is active.
     Bury(Tombstone),
-    /// Put away what the cluster's own files keep of a node that has left: its folder, and its keys.
+    /// Clean up a removed node's directory and keys in /etc/pve.
     Sweep(Tombstone),
-    /// Take a node that is to leave out of these lists in the cluster's own files.
+    /// Remove a leaving node from these node lists in /etc/pve.
     CleanReferences {
         /// The node's name.
         #[schemars(length(min = 1, max = 63))]
         node: String,
-        /// What names it, and names others as well.
+        /// The entries that name this node together with other nodes.
         #[schemars(length(min = 1, max = 64))]
         references: Vec<Reference>,
     },
-    /// With the whole group: change these lines of datacenter.cfg.
+    /// Change these lines of datacenter.cfg. The whole group takes part.
     WriteDatacenterConfig {
-        /// SHA-256 of the file that it starts from, 64 lower-case hexadecimal digits.
+        /// SHA-256 of the file before the edit, 64 lower-case hexadecimal digits.
         #[schemars(length(min = 64, max = 64))]
         parent: String,
-        /// The line `migration`, if it changes.
+        /// The `migration` line, if it changes.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         migration: Option<DatacenterLine>,
-        /// The line `replication`, if it changes.
+        /// The `replication` line, if it changes.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         replication: Option<DatacenterLine>,
     },
-    /// Make a key and a request for a certificate of this witness, and lay them beside those in use.
+    /// Generate a key and a certificate request for this witness, and stage them next to the
+    /// current ones.
     RequestCertificate {
-        /// What the certificate is to be of: the name in corosync.conf.
+        /// The cluster name for the certificate, as in corosync.conf.
         #[schemars(length(min = 1, max = 15))]
         cluster: String,
-        /// The certificate of the witness, in PEM.
+        /// The CA certificate of the witness, in PEM.
         #[schemars(length(min = 1, max = 8192))]
         authority: String,
-        /// The IP address at which the witness is reached.
+        /// The IP address of the witness.
         #[schemars(length(min = 2, max = 45))]
         witness: String,
-        /// Which certificate it is of this node.
+        /// The generation of the node's certificate.
         #[schemars(range(min = 0, max = 2_147_483_647_i64))]
         generation: i32,
     },
-    /// Take the certificate that the witness issued, and lay it beside the one in use.
+    /// Stage the certificate that the witness issued next to the current one.
     TakeCertificate {},
-    /// Take the key and certificate that were sealed for this host, those of the whole cluster, and lay them beside
-    /// the ones in use.
+    /// Decrypt the cluster-wide key and certificate that were sent to this host, and stage them
+    /// next to the current ones.
     ImportCertificate {
-        /// What the certificate is of: the name in corosync.conf.
+        /// The cluster name in the certificate, as in corosync.conf.
         #[schemars(length(min = 1, max = 15))]
         cluster: String,
-        /// The certificate of the `QNetd`, in PEM.
+        /// The CA certificate of the QNetd, in PEM.
         #[schemars(length(min = 1, max = 8192))]
         authority: String,
-        /// The IP address at which that is reached.
+        /// The IP address of the QNetd.
         #[schemars(length(min = 2, max = 45))]
         witness: String,
-        /// Which certificate it is of this node.
+        /// The generation of the node's certificate.
         #[schemars(range(min = 0, max = 2_147_483_647_i64))]
         generation: i32,
-        /// The sealing key of this host (age recipient).
+        /// This host's `sealingKey` (age recipient).
         #[schemars(length(min = 1, max = 128))]
         recipient: String,
     },
-    /// Have corosync-qdevice run with the newest certificate, until corosync counts its votes.
+    /// Start corosync-qdevice with the newest certificate, and wait until corosync counts its
+    /// votes.
     StartDevice {},
-    /// Have corosync-qdevice run no more, until corosync counts none of its votes.
+    /// Stop corosync-qdevice, and wait until corosync no longer counts its votes.
     StopDevice {},
-    /// Move all certificates of the device aside.
+    /// Move all QDevice certificates to a backup directory.
     PutDeviceAway {},
 }
 
@@ -344,34 +348,35 @@ pub enum Action {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DatacenterLine {
-    /// How guests travel; Default: the line is taken out.
+    /// The transport. `Default` removes the line.
     #[serde(rename = "type")]
     pub kind: TransferType,
-    /// Over which network; absent: the cluster's own.
+    /// The network. Absent means the cluster's own network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 64))]
     pub network: Option<String>,
 }
 
-/// Who has left a cluster.
+/// A node that has left the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Tombstone {
     /// The node's name.
     #[schemars(length(min = 1, max = 63))]
     pub name: String,
-    /// Its number in corosync.
+    /// Its corosync node ID.
     #[schemars(range(min = 1, max = 4_294_967_295_i64))]
     pub node_id: i64,
-    /// /etc/machine-id of its machine, where that is known.
+    /// /etc/machine-id of its machine, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub machine_id: Option<String>,
-    /// The generation of the authkey that its machine still has: the members owe themselves another one.
+    /// The generation of the authkey that the machine still has. The members must rotate that key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 2_147_483_647))]
     pub keeps_key: Option<i32>,
-    /// It went on alone with its guests: what is configured for them in the cluster is theirs no more.
+    /// The node became standalone with its guests, so the cluster's copies of their configuration
+    /// are obsolete.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lives_alone: bool,
 }
@@ -385,19 +390,20 @@ fn is_zero(number: &i32) -> bool {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Receiver {
-    /// Name of the `PveHost` that will be able to read it.
+    /// Name of the `PveHost` that can decrypt it.
     #[schemars(length(min = 1, max = 63))]
     pub to: String,
-    /// Its sealing key (age recipient) as the plan saw it.
+    /// That host's `sealingKey` (age recipient) at planning time.
     #[schemars(length(min = 1, max = 256))]
     pub recipient: String,
 }
 
-/// What must hold on every host at the end of a stage: exactly one of these.
+/// A check that must pass on every host at the end of a stage. Exactly one field is set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum Probe {
-    /// The running daemon has this value under this cmap key; no value: the key must be gone.
+    /// The running daemon has this value for this cmap key. Without a value, the key must be
+    /// absent.
     RunningValue {
         /// The cmap key.
         #[schemars(length(min = 3, max = 255))]
@@ -413,22 +419,22 @@ pub enum Probe {
         #[schemars(range(min = 0, max = 7))]
         link: i32,
     },
-    /// On the hosts that start in this stage: their daemon was started with this value of a key that
-    /// no reload changes.
+    /// The daemons that start in this stage were started with this value of a key that a reload
+    /// cannot change.
     StartedWith {
-        /// The key, as cmap calls it.
+        /// The cmap key.
         #[schemars(length(min = 3, max = 255))]
         key: String,
         /// The value.
         #[schemars(length(max = 512))]
         value: String,
     },
-    /// The authkey of the exchange lies where corosync read it, and every link has outlived since then the
-    /// time in which one end notices that the other does not understand it.
+    /// The new authkey is installed where corosync read it, and every link has since stayed up long
+    /// enough for a key mismatch to be detected.
     AuthkeyTaken {},
-    /// These node ids, and no others, are in the membership.
+    /// The membership consists of exactly these nodes.
     Membership {
-        /// The ids.
+        /// The node IDs.
         #[schemars(length(max = 64), inner(range(min = 1, max = 4_294_967_295_i64)))]
         nodes: Vec<i64>,
     },

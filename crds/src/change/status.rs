@@ -1,54 +1,56 @@
-//! How far a change got.
+//! The status of a `PveChange`.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// How far the change got. Written by the operator.
+/// The progress of the change. Written by the operator.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PveChangeStatus {
-    /// The stage that the hosts may work on, counted from 1; 0: none yet. It never goes down.
+    /// The stage that the hosts may work on, counted from 1, or 0 before the first. It never
+    /// decreases.
     #[serde(default)]
     #[schemars(range(min = 0, max = 64))]
     pub released_stage: i32,
-    /// Released stage and number of stages, for people: `2/4`.
+    /// The released stage and the number of stages, such as `2/4`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16))]
     pub stage: Option<String>,
-    /// Set while the released stage starts a joining host: the time, by that host's own clock, at which the members
-    /// stop waiting for it. The host does not begin the stage after that time.
+    /// Set while the released stage starts a joining host: the time, by that host's own clock, at
+    /// which the members stop waiting for it. The host does not begin the stage after that time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub join_deadline: Option<Time>,
-    /// How far each host got.
+    /// The progress of each host.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 128))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["host".into()]))]
     pub hosts: Vec<HostProgress>,
-    /// Secrets on their way, each readable by its receiver alone; gone once it has them.
+    /// Encrypted secrets in transit. Only the receiving host can decrypt an entry, which is removed
+    /// on receipt.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["host".into()]))]
     pub sealed: Vec<SealedFor>,
-    /// Certificates that a witness issued for hosts of this change, until those have them.
+    /// Certificates that a witness issued for hosts of this change, kept until they are received.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["host".into()]))]
     pub certificates: Vec<CertificateFor>,
-    /// How the change ended; absent while it has not.
+    /// How the change ended. Absent while it is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(
         validation = Rule::new("self == oldSelf").message("`outcome` is final")
     )]
     pub outcome: Option<Outcome>,
-    /// Why it ended so, in one sentence.
+    /// The reason for the outcome.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024))]
     pub message: Option<String>,
 }
 
-/// How far one host got.
+/// The progress of one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostProgress {
@@ -58,30 +60,31 @@ pub struct HostProgress {
     /// The stage, counted from 1.
     #[schemars(range(min = 1, max = 64))]
     pub stage: i32,
-    /// `Prepared`: nothing is changed yet. `Acting`: the host is at work, or waits until the result is proven.
-    /// `Confirmed`: the stage is in force on every host. `RolledBack`: it was undone. `Refused`: it did not begin, and
-    /// nothing was changed. `Failed`: it is neither in force nor undone, and a person is needed.
+    /// `Prepared`: nothing has changed yet. `Acting`: the host runs its actions or waits for the
+    /// probes. `Confirmed`: the stage is applied on every host. `RolledBack`: it was rolled back.
+    /// `Refused`: it did not start, and nothing changed. `Failed`: it is neither applied nor rolled
+    /// back, and an administrator must intervene.
     pub result: StageResult,
-    /// One sentence for people; empty when there is nothing to say.
+    /// Details of the result. May be empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
     pub message: String,
 }
 
-/// What became of a stage on one host.
+/// The result of a stage on one host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum StageResult {
-    /// Admitted and prepared, nothing changed yet.
+    /// The host has accepted and prepared the stage. Nothing has changed yet.
     Prepared,
-    /// Acting, or waiting for the probes to hold.
+    /// The host runs its actions or waits for the probes to pass.
     Acting,
-    /// In force here and everywhere.
+    /// The stage is applied on all hosts.
     Confirmed,
-    /// Undone: the old content is in force under a higher number.
+    /// The old configuration is active again, with a higher `config_version`.
     RolledBack,
-    /// Not begun; nothing was changed.
+    /// The stage did not start, and nothing changed.
     Refused,
-    /// Neither in force nor undone; a person is needed.
+    /// The stage is neither applied nor rolled back. An administrator must intervene.
     Failed,
 }
 
@@ -89,10 +92,10 @@ pub enum StageResult {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SealedFor {
-    /// Name of the `PveHost` that can read it.
+    /// Name of the `PveHost` that can decrypt it.
     #[schemars(length(min = 1, max = 63))]
     pub host: String,
-    /// The encrypted bytes in armoured form.
+    /// The encrypted data, ASCII-armoured.
     #[schemars(length(min = 1, max = 16384))]
     pub data: String,
 }
@@ -101,25 +104,26 @@ pub struct SealedFor {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CertificateFor {
-    /// Name of the `PveHost` that asked for it.
+    /// Name of the `PveHost` that requested it.
     #[schemars(length(min = 1, max = 63))]
     pub host: String,
-    /// In PEM.
+    /// The certificate in PEM.
     #[schemars(length(min = 1, max = 8192))]
     pub certificate: String,
 }
 
-/// How the change ended. `Succeeded`: every stage is in force on every host. `RolledBack`: one stage failed and was
-/// undone; the stages before it are in force. `Superseded`: it never began, because something newer is wanted.
-/// `Failed`: it is neither in force nor undone, and a person is needed.
+/// How the change ended. `Succeeded`: every stage is applied on every host. `RolledBack`: one stage
+/// failed and was rolled back; earlier stages remain applied. `Superseded`: it was dropped in
+/// favour of a newer desired state. `Failed`: it is neither applied nor rolled back, and an
+/// administrator must intervene.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Outcome {
-    /// Every stage is in force on every host.
+    /// Every stage is applied on every host.
     Succeeded,
-    /// The stage in which it failed was undone; those before it are in force.
+    /// One stage failed and was rolled back. Earlier stages remain applied.
     RolledBack,
-    /// It was not begun, because something newer is wanted.
+    /// The change was dropped in favour of a newer desired state.
     Superseded,
-    /// Neither in force nor undone; a person is needed.
+    /// The change is neither applied nor rolled back. An administrator must intervene.
     Failed,
 }

@@ -1,46 +1,47 @@
-//! The `logging` section: how much corosync tells.
+//! The `logging` section of the spec.
 //!
-//! No word here is On, Off, Yes or No: YAML as kubectl reads it makes a boolean of those.
+//! No enum value is On, Off, Yes or No, because kubectl's YAML parser turns those into booleans.
 
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What corosync writes to its log. What is left out is not managed. A change takes effect by a reload, while corosync
-/// runs.
+/// corosync's logging. Unset fields are not managed. Changes take effect with a reload.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Logging {
-    /// Debug messages. The CRD shows the text of [`DebugMessages`] here.
+    /// Debug messages. The CRD takes this field's description from [`DebugMessages`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub debug: Option<DebugMessages>,
-    /// Whether messages go to syslog, and with it to the journal. Left out: it stays as it is; a new cluster gets true.
+    /// Whether to log to syslog, and so to the journal. Not managed if unset; a new cluster gets
+    /// true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_syslog: Option<bool>,
-    /// The lowest severity for syslog. The CRD shows the text of [`SyslogPriority`] here.
+    /// The lowest severity for syslog. The CRD takes this field's description from
+    /// [`SyslogPriority`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub syslog_priority: Option<SyslogPriority>,
 }
 
-/// Debug messages in corosync's log. `Disabled`: none. `Enabled`: what corosync does step by step. `Trace`: every call
-/// as well, which is a lot. Left out: it stays as it is; a new cluster gets `Disabled`.
+/// Debug messages in corosync's log. `Disabled`: none. `Enabled`: debug messages. `Trace`: also
+/// every function call, which is very verbose. Not managed if unset; a new cluster gets `Disabled`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DebugMessages {
-    /// None of them.
+    /// No debug messages.
     Disabled,
     /// Debug messages.
     Enabled,
-    /// Those of every call as well: a lot.
+    /// Debug messages and a trace of every function call.
     Trace,
 }
 
-/// The lowest severity of the messages that go to syslog. Left out: it stays as it is; corosync's default is `Info`,
-/// and all messages while `debug` is on.
+/// The lowest severity that is logged to syslog. Not managed if unset; corosync's default is
+/// `Info`, or all messages while `debug` is enabled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum SyslogPriority {
     /// The system is unusable.
     Emerg,
-    /// Somebody must act at once.
+    /// Immediate action is needed.
     Alert,
     /// A critical condition.
     Crit,
@@ -50,8 +51,8 @@ pub enum SyslogPriority {
     Warning,
     /// Normal but significant.
     Notice,
-    /// What is good to know.
+    /// Informational messages.
     Info,
-    /// Everything.
+    /// All messages.
     Debug,
 }

@@ -1,4 +1,4 @@
-//! `migration` and `replication` of datacenter.cfg: over which network, and how, guests travel.
+//! The `migration` and `replication` lines of datacenter.cfg.
 
 use kube::KubeSchema;
 use schemars::JsonSchema;
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::rules;
 
-/// How guests travel between nodes: a line of /etc/pve/datacenter.cfg.
+/// Network and encryption for migration or replication: one line of /etc/pve/datacenter.cfg.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -14,44 +14,44 @@ use super::rules;
     validation = rules::in_the_clear_is_accepted()
 )]
 pub struct Transfer {
-    /// `Secure`: the data goes through an SSH tunnel. `Insecure`: it is not encrypted, so use it only on a network
-    /// where nobody can listen. `Default`: no line in datacenter.cfg, so that Proxmox VE's own default holds, which is
-    /// `Secure`, and for replication what holds for migration.
+    /// `Secure`: use an SSH tunnel. `Insecure`: no encryption; use it only on a fully private
+    /// network. `Default`: remove the line from datacenter.cfg. Proxmox VE then uses `Secure` for
+    /// migration, and the migration settings for replication.
     #[serde(rename = "type")]
     pub kind: TransferType,
-    /// The network to use, in CIDR form; every node must have exactly one address in it. `None`: the cluster's own
-    /// network. Left out: it stays as it is.
+    /// The network in CIDR form. Every node must have exactly one address in it. `None`: use the
+    /// cluster's own network. Not managed if unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 43))]
     #[x_kube(validation = rules::is_transfer_network())]
     pub network: Option<String>,
-    /// That a person knows what `type` Insecure means. It does nothing else.
+    /// Acknowledges the risk of `type: Insecure`. It has no other effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unencrypted_traffic: Option<UnencryptedTraffic>,
 }
 
-/// Kind of transport for guests.
+/// The transport for migration or replication traffic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum TransferType {
     /// Through an SSH tunnel.
     Secure,
-    /// In the clear: the memory of guests, with the passwords and keys in it. For networks where nobody can
-    /// listen.
+    /// Unencrypted, which exposes the guests' memory with its passwords and keys. Only for fully
+    /// private networks.
     Insecure,
-    /// No line in datacenter.cfg: Proxmox VE's own default, which is Secure; for replication, what holds for
-    /// migration.
+    /// No line in datacenter.cfg. Proxmox VE then uses `Secure` for migration, and the migration
+    /// settings for replication.
     Default,
 }
 
-/// Required with `type: Insecure`, and without any other effect. `Accepted` confirms that you know: whoever listens on
-/// that network can read the memory of guests, with the passwords and keys in it.
+/// Required with `type: Insecure`, and has no other effect. `Accepted` acknowledges that an
+/// eavesdropper on that network can read the guests' memory, including passwords and keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum UnencryptedTraffic {
-    /// Whoever listens on that network reads the memory of guests.
+    /// An eavesdropper on that network can read the guests' memory.
     Accepted,
 }
 
 impl Transfer {
-    /// The word for no network.
+    /// The value of `network` that means no dedicated network.
     pub const NO_NETWORK: &str = "None";
 }

@@ -1,4 +1,4 @@
-//! How changes are rolled out. Nothing here reaches a host, so everything may have a default.
+//! Rollout settings. None of them is written to corosync.conf, so each can have a default.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -7,32 +7,34 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Rollout {
-    /// Whether changes begin by themselves. `Automatic`: all up to the risk in `maxRisk` do. `Manual`: every change
-    /// waits for `kubectl pvecm approve`.
+    /// Whether changes start automatically. `Automatic`: changes up to `maxRisk` start without
+    /// approval. `Manual`: every change waits for `kubectl pvecm approve`.
     pub approval: Approval,
-    /// The highest risk with which a change begins by itself; a change above it waits for `kubectl pvecm approve`.
-    /// `Live`: nothing stops. `NodeRestart`: corosync stops or restarts on one host at a time. `Outage`: the whole
-    /// cluster is without quorum for a while.
+    /// The highest risk that starts automatically. A riskier change waits for
+    /// `kubectl pvecm approve`. `Live`: nothing stops. `NodeRestart`: corosync stops or restarts on
+    /// one host at a time. `Outage`: the whole cluster temporarily loses quorum.
     pub max_risk: MaxRisk,
-    /// What to do before a change during which a host may lose quorum, if the watchdog of Proxmox VE's high
-    /// availability would reset that host. `RequireIdle`: the change waits until you have stopped the HA daemons or
-    /// removed all HA resources. `Disarm`: high availability is disarmed before the change and armed again after it, which needs
-    /// pve-ha-manager 5.1.3 on all hosts.
+    /// What to do if a host may lose quorum during a change, and the HA watchdog would then reset
+    /// it. `RequireIdle`: the change waits until you stop the HA daemons or remove all HA
+    /// resources. `Disarm`: HA is disarmed before the change and re-armed afterwards. This needs
+    /// pve-ha-manager 5.1.3 or later on all hosts.
     pub high_availability: HighAvailability,
-    /// Seconds that the hosts have for each stage of a change, 5 to 600. If a stage is not confirmed on every host by
-    /// then, the hosts undo it. Some stages, such as a restart of all hosts' corosync, get more time by themselves.
-    /// While high availability is active, a reload with more than 40 is refused.
+    /// Timeout in seconds for each stage of a change, 5 to 600. The hosts roll back a stage that is
+    /// not confirmed on every host in time. Some stages, such as restarting corosync on all hosts,
+    /// automatically get longer. While HA is active, a reload is refused if this is above 40.
     #[schemars(range(min = 5, max = 600))]
     pub confirm_timeout_seconds: i32,
-    /// What to do if somebody edits a managed setting by hand, or if a host's own file or its daemon differs from
-    /// /etc/pve. `Correct`: it is put back. `Report`: it is only shown in the status, until the spec asks for a change.
+    /// What to do if a managed setting is edited manually, or if a host's local corosync.conf or
+    /// running daemon differs from /etc/pve. `Correct`: revert the difference. `Report`: only show
+    /// it in the status, until the spec requests a change.
     pub drift: Drift,
-    /// What to do if storages, rules or groups of high availability still name a node that is to leave.
-    /// `RefuseIfReferenced`: the removal waits until you have taken the node out of them. `CleanReferences`: the node
-    /// is taken out of those that name other nodes as well; one that names only this node still blocks the removal.
+    /// What to do if storages, HA rules or HA groups still name a leaving node.
+    /// `RefuseIfReferenced`: the removal waits until you remove the node from them.
+    /// `CleanReferences`: the operator removes the node from those that also name other nodes. An
+    /// entry that names only this node still blocks the removal.
     pub removal: Removal,
-    /// If true, no new change begins, and a change that has begun stops as soon as a stage has ended and no vote is
-    /// missing. `kubectl pvecm pause` and `kubectl pvecm resume` set it.
+    /// If true, no new change starts. A running change stops after the first stage that ends with
+    /// no vote missing. Set by `kubectl pvecm pause` and `kubectl pvecm resume`.
     pub paused: bool,
 }
 
@@ -50,64 +52,64 @@ impl Default for Rollout {
     }
 }
 
-/// Whether changes begin by themselves.
+/// Whether changes start automatically.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Approval {
-    /// Changes up to `maxRisk` begin by themselves.
+    /// Changes up to `maxRisk` start automatically.
     #[default]
     Automatic,
     /// Every change waits for `kubectl pvecm approve`.
     Manual,
 }
 
-/// The riskiest change that begins by itself.
+/// The highest risk that starts without approval.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum MaxRisk {
     /// Nothing stops.
     #[default]
     Live,
-    /// corosync restarts host by host.
+    /// corosync restarts on one host at a time.
     NodeRestart,
-    /// The whole cluster is without quorum for a while.
+    /// The whole cluster temporarily loses quorum.
     Outage,
 }
 
-/// What is done about high availability before a change that can stall the cluster.
+/// How to handle HA before a change that can stall the cluster.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum HighAvailability {
-    /// The change waits until no guest is under high availability.
+    /// The change waits until no host has an open watchdog.
     #[default]
     RequireIdle,
-    /// `disarm-ha` before, `arm-ha` after.
+    /// Run `disarm-ha` before the change and `arm-ha` afterwards.
     Disarm,
 }
 
-/// What is done about edits by hand.
+/// How to handle manual edits.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Drift {
-    /// Managed fields, and what differs between a host's own files and its daemon, are put back.
+    /// Revert edits of managed settings, and differences between a host's files and its daemon.
     #[default]
     Correct,
-    /// The difference is shown. Nothing is put back until the spec asks for a change.
+    /// Report the difference, and revert nothing until the spec requests a change.
     Report,
 }
 
-/// What is done about leftovers that still name a node on its way out.
+/// How to handle references to a leaving node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Removal {
-    /// They block the removal.
+    /// The references block the removal.
     #[default]
     RefuseIfReferenced,
-    /// They are cleaned.
+    /// The operator removes the node from lists that also name other nodes.
     CleanReferences,
 }
 
-/// What becomes of the cluster when its object is deleted.
+/// What happens to the cluster when its object is deleted.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DeletionPolicy {
-    /// It keeps running as it is.
+    /// It keeps running unchanged.
     #[default]
     Orphan,
-    /// Its hosts are separated, after approval.
+    /// Its hosts become standalone, after approval.
     Dissolve,
 }

@@ -1,7 +1,7 @@
-//! What the API server refuses by itself, without looking at a host.
+//! CEL validation rules, which the API server checks without knowing the hosts.
 //!
-//! An address that two nodes share is missing here: comparing them pairwise is over the cost that
-//! the API server allows for an object of full size, so [`crate::convert::desired`] refuses it.
+//! No rule detects two nodes with the same address, because a pairwise comparison exceeds the API
+//! server's cost limit for a full-size object. [`crate::convert::desired`] checks that instead.
 
 use kube::core::cel::Rule;
 
@@ -12,8 +12,8 @@ macro_rules! host_of {
     };
 }
 
-/// Renaming a running cluster is impossible: corosync keeps the name and certificates carry it.
-/// The rule is about the effective name, so setting a name that was left out is seen as well.
+/// A running cluster cannot be renamed: corosync keeps its name, and certificates contain it. The
+/// rule compares the effective names, so it also applies when `clusterName` is first set.
 pub(super) fn name_stays() -> Rule {
     Rule::new(
         "(has(self.spec.clusterName) ? self.spec.clusterName : self.metadata.name) == \
@@ -22,24 +22,24 @@ pub(super) fn name_stays() -> Rule {
     .message("the cluster's name (`spec.clusterName`, else `metadata.name`) is immutable")
 }
 
-/// Without `clusterName` the object's own name is used, and that may be longer or have dots. It is the value of a label
-/// on every change, too.
+/// Without `clusterName` the object's name is used, which may be too long or contain dots. The
+/// object's name is also a label value on every change, which limits it to 63 characters.
 pub(super) fn own_name_fits() -> Rule {
     Rule::new(
         "self.metadata.name.size() <= 63 && (has(self.spec.clusterName) || \
          (self.metadata.name.size() <= 15 && !self.metadata.name.contains('.')))",
     )
     .message(
-        "`spec.clusterName` is needed where `metadata.name` has dots or more than 15 characters, and more than 63 it \
-         must not have",
+        "`spec.clusterName` is needed where `metadata.name` has dots or more than 15 characters; \
+         `metadata.name` must not have more than 63 characters",
     )
 }
 
-/// Two nodes with one id would push each other out of the membership.
+/// Two nodes with the same ID would push each other out of the membership.
 pub(super) fn node_ids_differ() -> Rule {
     Rule::new(
-        "self.nodes.all(n, !has(n.nodeId) || \
-         self.nodes.exists_one(m, has(m.nodeId) && m.nodeId == n.nodeId))",
+        "self.nodes.all(n, !has(n.nodeId) || self.nodes.exists_one(m, has(m.nodeId) && m.nodeId \
+         == n.nodeId))",
     )
     .message("every `nodeId` must be given to one node only")
 }
@@ -56,13 +56,13 @@ pub(super) fn hosts_differ() -> Rule {
     .message("every node needs a `PveHost` of its own: `hostRef`, else its name in lower case")
 }
 
-/// A node's address on a link that nobody else has would never connect.
+/// An address on a link that no other node has would never connect.
 pub(super) fn addresses_have_links() -> Rule {
     Rule::new(
         "!has(self.links) || self.links.size() == 0 || self.nodes.all(n, !has(n.addresses) || \
          n.addresses.all(a, self.links.exists(l, l.number == a.link)))",
     )
-    .message("`addresses` must name links that stand in `links`")
+    .message("`addresses` must name links that are listed in `links`")
 }
 
 /// corosync refuses a file in which the nodes have different numbers of links.
@@ -78,8 +78,8 @@ pub(super) fn links_have_addresses() -> Rule {
 pub(super) fn old_transports_have_one_link() -> Rule {
     Rule::new(
         "!has(self.totem) || !has(self.totem.transport) || self.totem.transport == 'Knet' || \
-         ((!has(self.links) || self.links.size() <= 1) && \
-         self.nodes.all(n, !has(n.addresses) || n.addresses.size() <= 1))",
+         ((!has(self.links) || self.links.size() <= 1) && self.nodes.all(n, !has(n.addresses) || \
+         n.addresses.size() <= 1))",
     )
     .message("the transports Udp and Udpu have one link only")
 }
@@ -104,17 +104,18 @@ pub(super) fn witness_is_no_member() -> Rule {
     .message("`quorum.device.hostRef` must not be one of the `nodes`")
 }
 
-/// The way of a link's network: corosync compares nothing here, a typing error stays unseen.
+/// corosync never sees a link's network, so nothing else would catch a typo in it.
 pub(super) fn is_network() -> Rule {
     Rule::new("isCIDR(self) && cidr(self) == cidr(self).masked()")
         .message("must be a network in CIDR form without host bits, such as 10.0.0.0/24")
 }
 
-/// Proxmox VE takes host bits in a migration network, so an adopted one may have them; no mask of less than 8
-/// bits.
+/// Proxmox VE accepts host bits in a migration network, so an adopted one may have them. It
+/// requires a prefix of at least 8 bits.
 pub(super) fn is_transfer_network() -> Rule {
     Rule::new("self == 'None' || (isCIDR(self) && cidr(self).prefixLength() >= 8)").message(
-        "must be None, or a network in CIDR form with a mask of 8 bits at least, such as 10.0.0.0/24",
+        "must be None, or a network in CIDR form with a mask of at least 8 bits, such as \
+         10.0.0.0/24",
     )
 }
 
@@ -124,15 +125,15 @@ pub(super) fn transfer_network_has_type() -> Rule {
         .message("`network` needs `type` Secure or Insecure")
 }
 
-/// Who listens reads what is in the memory of guests, so nobody says this by the way.
+/// An eavesdropper could read the guests' memory, so this must not be enabled by accident.
 pub(super) fn in_the_clear_is_accepted() -> Rule {
     Rule::new("self.type != 'Insecure' || has(self.unencryptedTraffic)").message(
-        "`type` Insecure sends the memory of guests through the network as it is, with the passwords and keys in \
-         it: it needs `unencryptedTraffic: Accepted`",
+        "`type` Insecure sends guest memory, including passwords and keys, over the network \
+         unencrypted: it needs `unencryptedTraffic: Accepted`",
     )
 }
 
-/// corosync refuses a cipher without a hash, and a hash alone is asked for by mistake.
+/// corosync refuses a cipher without a hash, and a hash without a cipher is usually a mistake.
 pub(super) fn cipher_and_hash() -> Rule {
     Rule::new("(self.cipher == 'None') == (self.hash == 'None')")
         .message("`cipher` and `hash` must both be None or both be given")
@@ -147,45 +148,47 @@ pub(super) fn crypto_needs_knet() -> Rule {
     .message("`crypto` needs the transport Knet")
 }
 
-/// A key that was replaced is gone on every host: there is no way back to it.
+/// A replaced key is deleted on every host, so it cannot be restored.
 pub(super) fn key_generation_ascends() -> Rule {
     Rule::new(
         "(has(self.totem) && has(self.totem.keyGeneration) ? self.totem.keyGeneration : 0) >= \
-         (has(oldSelf.totem) && has(oldSelf.totem.keyGeneration) ? oldSelf.totem.keyGeneration : 0)",
+         (has(oldSelf.totem) && has(oldSelf.totem.keyGeneration) ? oldSelf.totem.keyGeneration : \
+         0)",
     )
     .message("`totem.keyGeneration` must not go down, nor be left out once it was more than 0")
 }
 
-/// The union of `type` Managed.
+/// The fields that belong to `type: Managed`.
 pub(super) fn managed_device() -> Rule {
     Rule::new("(self.type == 'Managed') == has(self.hostRef)")
         .message("`hostRef` must be given with `type` Managed and with no other")
 }
 
-/// The union of `type` External.
+/// The fields that belong to `type: External`.
 pub(super) fn external_device() -> Rule {
     Rule::new(
-        "(self.type == 'External') == has(self.certificatesSecretRef) && \
-         (self.type != 'External' || has(self.address))",
+        "(self.type == 'External') == has(self.certificatesSecretRef) && (self.type != 'External' \
+         || has(self.address))",
     )
     .message(
-        "`address` and `certificatesSecretRef` must be given with `type` External, the latter with no other",
+        "`address` and `certificatesSecretRef` must be given with `type` External, the latter \
+         with no other",
     )
 }
 
-/// No device is nowhere.
+/// `type: None` has no address.
 pub(super) fn address_has_device() -> Rule {
     Rule::new("self.type != 'None' || !has(self.address)")
         .message("`address` needs `type` Managed or External")
 }
 
-/// No device has no certificates.
+/// `type: None` has no certificates.
 pub(super) fn certificates_have_device() -> Rule {
     Rule::new("self.type != 'None' || !has(self.certificateGeneration)")
         .message("`certificateGeneration` needs `type` Managed or External")
 }
 
-/// No device has no algorithm.
+/// `type: None` has no algorithm.
 pub(super) fn algorithm_has_device() -> Rule {
     Rule::new("self.type != 'None' || !has(self.algorithm)")
         .message("`algorithm` needs `type` Managed or External")

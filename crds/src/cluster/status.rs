@@ -1,4 +1,4 @@
-//! What the operator says of a cluster. No figure here moves by itself.
+//! The status of a `PveCluster`. It has no values that change while the cluster is idle.
 
 use std::fmt;
 
@@ -9,15 +9,16 @@ use serde::{Deserialize, Serialize};
 use super::LinkAddress;
 use crate::host::{Absence, LinkClass};
 
-/// What is so, as far as the operator knows.
+/// The observed state of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PveClusterStatus {
-    /// `metadata.generation` that everything here speaks of; 0: the operator has said nothing yet.
+    /// The `metadata.generation` that this status describes. 0 until the operator first reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub observed_generation: Option<i64>,
-    /// `Ready`, `Reconciling`, `Stalled`, `Quorate`, `HostsConnected`, `LinksHealthy`, `Drifted`, `Paused`.
+    /// `Ready`, `Reconciling`, `Stalled`, `Quorate`, `HostsConnected`, `LinksHealthy`, `Drifted`,
+    /// `Paused`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
@@ -26,14 +27,14 @@ pub struct PveClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 15))]
     pub cluster_name: Option<String>,
-    /// `config_version` in force on all hosts.
+    /// The `config_version` that is active on all hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub config_version: Option<i64>,
-    /// The authkey, the key that all members share: which one it is, never the key itself.
+    /// Identifies the authkey that all members share. Never contains the key itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authkey: Option<Authkey>,
-    /// Healthy and wanted nodes, for people: `3/3`.
+    /// Healthy nodes and desired nodes, such as `3/3`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16))]
     pub nodes_ready: Option<String>,
@@ -42,30 +43,30 @@ pub struct PveClusterStatus {
     #[schemars(length(max = 128))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub nodes: Vec<NodeStatus>,
-    /// Votes and margin.
+    /// Votes, and how many node failures the cluster survives.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum: Option<QuorumStatus>,
-    /// Links between two nodes that are configured and not connected, or not good.
+    /// Configured links between two nodes that are disconnected, slow or lossy.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub links: Vec<LinkFault>,
-    /// What somebody changed beside the operator, key by key.
+    /// Settings that were changed outside the operator, one entry per key.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub drift: Vec<Drifted>,
-    /// The last spec and corosync.conf that matched each other. What differs since then, without a change by the
-    /// operator, was edited by somebody.
+    /// The last spec and corosync.conf that matched. Any later difference that the operator did not
+    /// cause is a manual edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub met: Option<SpecMet>,
-    /// The change that is being carried out.
+    /// The change in progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<ChangeProgress>,
-    /// What would be done next, and what that waits for.
+    /// The next planned change, and what it waits for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan: Option<PlanReport>,
 }
 
-/// A spec and a corosync.conf that go together.
+/// A spec and a corosync.conf that matched.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SpecMet {
@@ -77,27 +78,27 @@ pub struct SpecMet {
     pub config_digest: String,
 }
 
-/// What is known of the authkey. Nothing here says anything of the key itself.
+/// Identifies the authkey without revealing it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Authkey {
-    /// Which one it is, by `spec.totem.keyGeneration`; 0: it was never exchanged.
+    /// The key's generation, as in `spec.totem.keyGeneration`. 0 if it was never rotated.
     #[schemars(range(min = 0, max = 2_147_483_647_i64))]
     pub generation: i32,
-    /// What tells it from others, 16 hexadecimal digits; absent while it is not the same on all members.
+    /// Fingerprint of the key, 16 hexadecimal digits. Absent while the members have different keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 16, max = 16))]
     pub fingerprint: Option<String>,
 }
 
-/// One node as it is.
+/// The state of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStatus {
     /// The node's name.
     #[schemars(length(min = 1, max = 63))]
     pub name: String,
-    /// The node's number in corosync.
+    /// The corosync node ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 4_294_967_295_i64))]
     pub node_id: Option<i64>,
@@ -112,40 +113,40 @@ pub struct NodeStatus {
     #[schemars(length(max = 8))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["link".into()]))]
     pub addresses: Vec<LinkAddress>,
-    /// What is wrong with the host, in one sentence; absent when nothing is.
+    /// The host's current problem. Absent if it is healthy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024))]
     pub message: Option<String>,
-    /// A person's statement that the machine is powered off, while it may be acted upon.
+    /// An administrator's declaration that the machine is powered off, unless it has expired.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub absence: Option<Absence>,
 }
 
-/// Votes and margin.
+/// Votes, and how many node failures the cluster survives.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct QuorumStatus {
     /// Votes that are present.
     #[schemars(range(min = 0, max = 4_294_967_295_i64))]
     pub present: i64,
-    /// Votes that there would be with everybody present.
+    /// Expected votes: the total with all nodes online.
     #[schemars(range(min = 0, max = 4_294_967_295_i64))]
     pub expected: i64,
     /// Votes that are needed for quorum.
     #[schemars(range(min = 0, max = 4_294_967_295_i64))]
     pub needed: i64,
-    /// Votes of the device that are present; absent without a device.
+    /// QDevice votes that are present. Absent without a QDevice.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 4_294_967_295_i64))]
     pub device: Option<i64>,
-    /// The members that run with a device and do not count its votes.
+    /// Members that are configured with a QDevice but do not count its votes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 63)))]
     pub device_missing_on: Vec<String>,
     /// How many more nodes can fail before quorum is lost, if those with the most votes fail first.
     #[schemars(range(min = 0, max = 64))]
     pub failures_survived: i32,
-    /// The same when the device's votes are gone as well; absent without a device.
+    /// Like `failuresSurvived`, but without the QDevice's votes. Absent without a QDevice.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 64))]
     pub failures_survived_without_device: Option<i32>,
@@ -158,17 +159,17 @@ pub struct LinkFault {
     /// The link's number, 0 to 7.
     #[schemars(range(min = 0, max = 7))]
     pub number: i32,
-    /// The node that sees it so.
+    /// The node that reports the fault.
     #[schemars(length(min = 1, max = 63))]
     pub from: String,
     /// The node at the other end.
     #[schemars(length(min = 1, max = 63))]
     pub to: String,
-    /// `Broken`: the link is not connected. `Slow`: round trips take longer than half of what the link's `limits`
-    /// allow. `Lossy`: more packets are lost than they allow.
+    /// `Broken`: the link is not connected. `Slow`: the round-trip time is above half of the limit
+    /// in the link's `limits`. `Lossy`: packet loss is above the limit.
     #[serde(default)]
     pub class: LinkClass,
-    /// Why, as far as it was found out, and what to do.
+    /// The cause, if known, and what to do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024))]
     pub message: Option<String>,
@@ -186,49 +187,49 @@ impl fmt::Display for LinkFault {
     }
 }
 
-/// A setting that was changed without the operator, with its value in the spec, in /etc/pve, on the disk and in the
-/// running daemon. Where a value is absent, the setting is not there.
+/// A setting that was changed outside the operator, with its value in the spec, in /etc/pve, on the
+/// local disk and in the running daemon. An absent value means that it is not set there.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Drifted {
-    /// The hosts on which it looks like this.
+    /// The hosts that have these values.
     #[schemars(length(min = 1, max = 64), inner(length(min = 1, max = 63)))]
     pub hosts: Vec<String>,
     /// The key, such as `totem.interface[1].knet_link_priority`; `corosync.conf` is the whole file.
     #[schemars(length(min = 1, max = 512))]
     pub key: String,
-    /// What the spec wants; absent where it does not speak of this key.
+    /// The value in the spec. Absent if the spec does not manage this key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     pub spec: Option<String>,
-    /// In /etc/pve/corosync.conf.
+    /// The value in /etc/pve/corosync.conf.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     pub pmxcfs: Option<String>,
-    /// In /etc/corosync/corosync.conf.
+    /// The value in /etc/corosync/corosync.conf.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     pub disk: Option<String>,
-    /// In the running daemon.
+    /// The value in the running daemon.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     pub running: Option<String>,
 }
 
-/// How far a change got.
+/// The progress of a change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ChangeProgress {
     /// Name of the `PveChange`.
     #[schemars(length(min = 1, max = 253))]
     pub name: String,
-    /// The stage that is released, counted from 1; 0 before the first.
+    /// The current stage, counted from 1. 0 before the first stage.
     #[schemars(range(min = 0, max = 64))]
     pub stage: i32,
     /// Number of stages.
     #[schemars(range(min = 1, max = 64))]
     pub stages: i32,
-    /// What happens, in one sentence.
+    /// A message that describes the progress.
     #[schemars(length(max = 1024))]
     pub sentence: String,
 }
@@ -237,10 +238,10 @@ pub struct ChangeProgress {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlanReport {
-    /// What would be done next, in one sentence.
+    /// A summary of the next change.
     #[schemars(length(max = 1024))]
     pub sentence: String,
-    /// What that waits for, one sentence each.
+    /// The reasons why it has not started, one message each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(max = 1024)))]
     pub waiting: Vec<String>,

@@ -1,7 +1,7 @@
-//! A cluster that runs, as the object that describes it: the way back from `desired`.
+//! Builds the `PveCluster` for an adopted cluster. This is the inverse of `desired`.
 //!
-//! Owns which of the file's values a spec takes. The schema says so, and is asked here: the file of an
-//! adopted cluster may have numbers that the API server would refuse.
+//! An existing corosync.conf may have numbers that the API server would refuse. They are checked
+//! against the CRD schema and omitted from the spec.
 
 use std::fmt;
 
@@ -19,10 +19,10 @@ use crate::cluster::{
 };
 use crate::reference::HostRef;
 
-/// A number of the file that a spec does not take.
+/// A number from corosync.conf that is outside the spec's bounds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeftOut {
-    /// The field that it would have been in.
+    /// The spec field for that setting.
     pub field: String,
     /// The number.
     pub value: String,
@@ -31,23 +31,23 @@ pub struct LeftOut {
 impl fmt::Display for LeftOut {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { field, value } = self;
-        write!(f, "`{field}` takes no {value}, so the spec leaves it out")
+        write!(f, "`{field}` does not accept {value}, so the spec omits it")
     }
 }
 
-/// The object under this name that wants what is adopted, with the numbers that it has no room for.
+/// Builds a `PveCluster` with this name and desired state. Also returns the numbers that it omits.
 pub fn adopted(
     name: &str,
-    wanted: &DesiredCluster,
+    desired: &DesiredCluster,
 ) -> Result<(PveCluster, Vec<LeftOut>), ConvertError> {
     let transfer =
-        |traffic| wanted.datacenter.get(&traffic).copied().map(super::migration::adopted);
+        |traffic| desired.datacenter.get(&traffic).copied().map(super::migration::adopted);
     let spec = PveClusterSpec {
-        cluster_name: Some(wanted.name.to_string()).filter(|real| real != name),
-        nodes: wanted.nodes.iter().map(node).collect(),
-        links: wanted.links.iter().map(link).collect(),
-        totem: Some(totem(&wanted.totem)).filter(|totem| *totem != Totem::default()),
-        logging: Some(logging(wanted.logging)).filter(|logging| *logging != Logging::default()),
+        cluster_name: Some(desired.name.to_string()).filter(|real| real != name),
+        nodes: desired.nodes.iter().map(node).collect(),
+        links: desired.links.iter().map(link).collect(),
+        totem: Some(totem(&desired.totem)).filter(|totem| *totem != Totem::default()),
+        logging: Some(logging(desired.logging)).filter(|logging| *logging != Logging::default()),
         quorum: None,
         migration: transfer(Traffic::Migration),
         replication: transfer(Traffic::Replication),
@@ -64,7 +64,7 @@ pub fn adopted(
     Ok((PveCluster::new(name, spec), left))
 }
 
-/// Takes out the numbers that are beyond the schema's bounds.
+/// Removes the numbers that are outside the schema's bounds.
 fn fit(value: &mut Value, schema: &Value, field: &str, left: &mut Vec<LeftOut>) {
     match value {
         Value::Object(fields) => fields.retain(|key, inner| {
@@ -93,7 +93,7 @@ fn is_within(value: &Value, schema: &Value) -> bool {
         && schema["maximum"].as_f64().is_none_or(|most| number <= most)
 }
 
-/// What is larger than the wire's numbers is larger than every bound as well.
+/// Saturates, because a value above `i32::MAX` is above every bound too.
 fn number<T: TryInto<i32>>(value: T) -> i32 {
     value.try_into().unwrap_or(i32::MAX)
 }

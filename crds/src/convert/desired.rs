@@ -1,4 +1,4 @@
-//! A `PveCluster`'s spec as the planner sees it. Checks what the API server cannot.
+//! Converts a `PveCluster`'s spec for the planner, and checks what the API server cannot.
 
 mod logging;
 mod migration;
@@ -24,9 +24,9 @@ use crate::cluster::{self, DeletionPolicy, Link, LinkAddress, LinkLimits, Node, 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {sentence}")]
 pub struct InvalidSpec {
-    /// The field, as `kubectl explain` would be asked for it, with keys in brackets.
+    /// The path of the field, with list keys in brackets.
     pub field: String,
-    /// What is wrong with it, in one sentence.
+    /// The error message.
     pub sentence: String,
 }
 
@@ -36,7 +36,7 @@ impl InvalidSpec {
     }
 }
 
-/// The checked form of what the user wants.
+/// Validates and converts the spec.
 pub fn desired(cluster: &PveCluster) -> Result<DesiredCluster, InvalidSpec> {
     let spec = &cluster.spec;
     let name = spec.cluster_name.clone().unwrap_or_else(|| cluster.name_any());
@@ -45,8 +45,8 @@ pub fn desired(cluster: &PveCluster) -> Result<DesiredCluster, InvalidSpec> {
     if nodes.is_empty() {
         return Err(InvalidSpec::new("spec.nodes", "at least one node is needed"));
     }
-    networks_apart(&links)?;
-    addresses_once(&nodes)?;
+    check_no_overlap(&links)?;
+    check_unique_addresses(&nodes)?;
     addresses_fit_links(&nodes, &links)?;
     let totem = spec.totem.as_ref().map(totem::options).transpose()?.unwrap_or_default();
     let key_generation = spec.totem.as_ref().and_then(|totem| totem.key_generation);
@@ -58,12 +58,12 @@ pub fn desired(cluster: &PveCluster) -> Result<DesiredCluster, InvalidSpec> {
         links,
         totem,
         logging: spec.logging.map(logging::options).unwrap_or_default(),
-        datacenter: migration::wishes(spec)?,
+        datacenter: migration::desired_lines(spec)?,
         device: spec
             .quorum
             .as_ref()
             .and_then(|quorum| quorum.device.as_ref())
-            .map(qdevice::wish)
+            .map(qdevice::desired_device)
             .transpose()?,
         key_generation: optional("spec.totem.keyGeneration", key_generation)?.unwrap_or(0),
         rollout: rollout(&spec.rollout)?,
@@ -72,7 +72,7 @@ pub fn desired(cluster: &PveCluster) -> Result<DesiredCluster, InvalidSpec> {
     })
 }
 
-/// Whether the cluster is to end: its object is being deleted, and its policy says so.
+/// Whether the object is being deleted with the deletion policy `Dissolve`.
 #[must_use]
 pub fn dissolves(cluster: &PveCluster) -> bool {
     let is_deleted = cluster.metadata.deletion_timestamp.is_some();
@@ -149,10 +149,10 @@ fn limits(field: &str, wanted: LinkLimits) -> Result<Limits, InvalidSpec> {
     let LinkLimits { round_trip_millis, loss_percent } = wanted;
     let round_trip = optional(&format!("{field}.roundTripMillis"), round_trip_millis)?;
     let loss = optional(&format!("{field}.lossPercent"), loss_percent)?;
-    let usual = Limits::default();
+    let defaults = Limits::default();
     Ok(Limits {
-        round_trip_millis: round_trip.unwrap_or(usual.round_trip_millis),
-        loss_percent: loss.unwrap_or(usual.loss_percent),
+        round_trip_millis: round_trip.unwrap_or(defaults.round_trip_millis),
+        loss_percent: loss.unwrap_or(defaults.loss_percent),
     })
 }
 
@@ -194,8 +194,8 @@ fn address(field: &str, given: &LinkAddress) -> Result<(LinkNumber, String), Inv
     Ok((id(field, *link)?, address.clone()))
 }
 
-/// Labels of letters, digits and inner dashes. The last one is not all digits: `10.0.0.300` is a
-/// typing error and no host name.
+/// Accepts labels of letters, digits and inner dashes. The last label must not be all digits,
+/// because `10.0.0.300` is a typo and not a host name.
 fn is_host_name(text: &str) -> bool {
     let label = |label: &str| {
         (1..=63).contains(&label.len())
@@ -208,8 +208,8 @@ fn is_host_name(text: &str) -> bool {
     text.len() <= 253 && text.split('.').all(label) && !last_is_number
 }
 
-/// A host's one address inside a network could belong to two links otherwise.
-fn networks_apart(links: &[DesiredLink]) -> Result<(), InvalidSpec> {
+/// If two networks overlapped, one address of a host could belong to both links.
+fn check_no_overlap(links: &[DesiredLink]) -> Result<(), InvalidSpec> {
     for (at, later) in links.iter().enumerate() {
         for earlier in &links[..at] {
             let (Some(one), Some(other)) = (&earlier.network, &later.network) else { continue };
@@ -223,8 +223,8 @@ fn networks_apart(links: &[DesiredLink]) -> Result<(), InvalidSpec> {
     Ok(())
 }
 
-/// Two ways to write one address are one address.
-fn addresses_once(nodes: &[DesiredNode]) -> Result<(), InvalidSpec> {
+/// Compares addresses in canonical form, so that two spellings of one address conflict.
+fn check_unique_addresses(nodes: &[DesiredNode]) -> Result<(), InvalidSpec> {
     let mut seen = BTreeMap::new();
     for node in nodes {
         for (link, address) in &node.addresses {
@@ -233,7 +233,7 @@ fn addresses_once(nodes: &[DesiredNode]) -> Result<(), InvalidSpec> {
                 Err(_) => address.to_ascii_lowercase(),
             };
             if let Some(other) = seen.insert(plain, &node.name) {
-                let sentence = format!("`{address}` is given to node {other} already");
+                let sentence = format!("`{address}` is already assigned to node {other}");
                 let field = format!("spec.nodes[{}].addresses[{link}]", node.name);
                 return Err(InvalidSpec::new(field, sentence));
             }
@@ -254,7 +254,7 @@ fn addresses_fit_links(nodes: &[DesiredNode], links: &[DesiredLink]) -> Result<(
             let field = format!("spec.nodes[{}].addresses[{link}]", node.name);
             if *families.entry(*link).or_insert(ip.is_ipv6()) != ip.is_ipv6() {
                 let sentence =
-                    format!("{ip} is of another address family than the rest of link {link}");
+                    format!("{ip} has a different address family than the rest of link {link}");
                 return Err(InvalidSpec::new(field, sentence));
             }
             if let Some(network) = networks.get(link).filter(|network| !network.contains(&ip)) {

@@ -25,12 +25,13 @@ use crate::host::{
     PveHostStatus, Role, StorageServer,
 };
 
-/// The checked form of what a host reports.
+/// Validates and converts a host's report.
 ///
-/// `connected` says whether its agent is heard at the time of day `now`; `cluster_uid` is the cluster at
-/// hand; `known` is the text that the operator has, put in where a
-/// file has its digest. A status that cannot be read is an error, never a host without files: that
-/// would look like a machine on which a cluster may be formed.
+/// `connected` says whether its heartbeat is fresh at `now`. `cluster_uid` identifies the cluster
+/// being reconciled. `known` supplies the contents of any file that has its digest.
+///
+/// An invalid status is an error. It must never become a host without files, which would look like
+/// a machine on which a cluster may be created.
 pub fn host_view(
     host: &PveHost,
     (connected, now): (bool, Timestamp),
@@ -41,14 +42,14 @@ pub fn host_view(
     let nothing = PveHostStatus::default();
     let status = host.status.as_ref().unwrap_or(&nothing);
     let fitness = fitness(status)?;
-    let cards = cards(&status.addresses)?;
+    let interfaces = interfaces(&status.addresses)?;
     let files = status.files.clone().unwrap_or_default();
     let file = |view: Option<host::FileView>| view.map(|v| file_view(v, known)).transpose();
     let (ring, members) = match &status.membership {
         Some(now) => (Some(now.ring_id.clone()), now.members.as_slice()),
         None => (None, &[][..]),
     };
-    let idle = status.conditions.iter().find(|c| tells_why_idle(c)).map(|c| c.message.clone());
+    let idle = status.conditions.iter().find(|c| has_exit_reason(c)).map(|c| c.message.clone());
     let started = status.running.iter().flat_map(|running| &running.started_with);
     let started_with = started.map(|one| (one.key.clone(), one.value.clone())).collect();
     let running =
@@ -63,8 +64,8 @@ pub fn host_view(
         machine_id: status.machine_id.clone(),
         sealing_key: status.sealing_key.clone(),
         authkey: status.authkey.clone().map(authkey).transpose()?,
-        addresses: cards.values().flatten().copied().collect(),
-        cards,
+        addresses: interfaces.values().flatten().copied().collect(),
+        cards: interfaces,
         inventory_state: inventory_state(status),
         guests: guests(status)?,
         references: status.references.iter().cloned().map(Into::into).collect(),
@@ -117,7 +118,7 @@ fn guests(status: &PveHostStatus) -> Result<BTreeSet<u32>, ConvertError> {
     status.guests.iter().map(|guest| number("status.guests", *guest)).collect()
 }
 
-/// One that is slow or loses packets carries all the same.
+/// Returns the disconnected links. A slow or lossy link still carries traffic.
 fn broken(faults: &[HostLinkFault]) -> Result<BTreeSet<(LinkNumber, NodeId)>, ConvertError> {
     let broken = faults.iter().filter(|fault| fault.class == LinkClass::Broken);
     let at = |fault: &HostLinkFault| {
@@ -127,28 +128,30 @@ fn broken(faults: &[HostLinkFault]) -> Result<BTreeSet<(LinkNumber, NodeId)>, Co
     broken.map(at).collect()
 }
 
-/// The addresses on each network card.
-fn cards(addresses: &[HostAddress]) -> Result<BTreeMap<String, BTreeSet<IpNet>>, ConvertError> {
-    let mut cards: BTreeMap<String, BTreeSet<IpNet>> = BTreeMap::new();
+/// Groups the addresses by network interface.
+fn interfaces(
+    addresses: &[HostAddress],
+) -> Result<BTreeMap<String, BTreeSet<IpNet>>, ConvertError> {
+    let mut interfaces: BTreeMap<String, BTreeSet<IpNet>> = BTreeMap::new();
     for HostAddress { interface, cidr } in addresses {
         let address = cidr.parse().map_err(|e| ConvertError::Address("status.addresses", e))?;
-        cards.entry(interface.clone()).or_default().insert(address);
+        interfaces.entry(interface.clone()).or_default().insert(address);
     }
-    Ok(cards)
+    Ok(interfaces)
 }
 
-fn storage_servers(told: Vec<StorageServer>) -> Result<BTreeMap<IpAddr, String>, ConvertError> {
+fn storage_servers(reported: Vec<StorageServer>) -> Result<BTreeMap<IpAddr, String>, ConvertError> {
     let server = |StorageServer { address, name }| {
         let address = address.parse();
         Ok((address.map_err(|why| ConvertError::Ip("status.storageServers.address", why))?, name))
     };
-    told.into_iter().map(server).collect()
+    reported.into_iter().map(server).collect()
 }
 
-/// What the agent says of its machine; its clock is seen by who hears it.
+/// Collects the facts for the join checks. The caller adds the clock offset, from the heartbeats.
 fn fitness(status: &PveHostStatus) -> Result<Fitness, ConvertError> {
-    let addresses = |told: &Vec<String>| {
-        told.iter().map(|address| address.parse()).collect::<Result<BTreeSet<IpAddr>, _>>()
+    let addresses = |reported: &Vec<String>| {
+        reported.iter().map(|address| address.parse()).collect::<Result<BTreeSet<IpAddr>, _>>()
     };
     let name_addresses = status.name_addresses.as_ref().map(addresses).transpose();
     let stray_names = status.stray_names.iter().map(stray_name).collect::<Result<_, _>>();
@@ -176,21 +179,21 @@ fn stray_name(stray: &host::StrayName) -> Result<StrayName, AddrParseError> {
     })
 }
 
-/// Whether the agent says in this condition why corosync does not run.
-fn tells_why_idle(condition: &Condition) -> bool {
+/// Whether this condition explains why corosync is not running.
+fn has_exit_reason(condition: &Condition) -> bool {
     let reason = condition.reason.as_str();
     condition.type_ == kind::QUORATE && [reason::HELD, reason::OUTRUN].contains(&reason)
 }
 
-/// The statement, as long as it may be acted upon.
+/// Returns the declaration unless it has expired.
 pub(super) fn absence(stated: &host::Absence, now: Timestamp) -> Option<Absence> {
     let host::Absence { kind, because, until } = stated;
     let is_dead = *kind == AbsenceKind::Dead;
-    let holds = until.as_ref().is_none_or(|end| now < end.0);
-    holds.then(|| Absence { is_dead, because: because.clone() })
+    let is_valid = until.as_ref().is_none_or(|end| now < end.0);
+    is_valid.then(|| Absence { is_dead, because: because.clone() })
 }
 
-/// A later cluster of the same name is another one, so the UID decides.
+/// Compares UIDs, because a recreated `PveCluster` with the same name is another cluster.
 fn claim(cluster: Option<&HostCluster>, uid: &str) -> Claim {
     match cluster {
         None => Claim::Free,
@@ -226,7 +229,7 @@ impl From<host::Reference> for Reference {
     }
 }
 
-/// As far as the schema has room for its name.
+/// Shortens the name to the schema's limit.
 impl From<Reference> for host::Reference {
     fn from(reference: Reference) -> Self {
         let Reference { kind, name, names_others } = reference;

@@ -1,4 +1,4 @@
-//! What the ways of links may be like, as stages and hosts are told.
+//! Converts the latency and loss limits of links, for stages and hosts.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ pub(super) fn limits_from_core(
     limits.iter().map(of).collect()
 }
 
-/// What the ways of links may be like.
+/// Validates and converts link limits.
 pub fn limits_to_core(
     limits: &[StageLimits],
 ) -> Result<BTreeMap<LinkNumber, Limits>, ConvertError> {
@@ -40,17 +40,17 @@ pub fn limits_to_core(
     Ok(found)
 }
 
-/// What a spec says of its links' ways, with the usual where it says the half.
+/// The limits that a spec sets for its links, with defaults for the fields that it omits.
 #[must_use]
 pub fn stated_limits(spec: &PveClusterSpec) -> Vec<StageLimits> {
-    let usual = |value: u32| i32::try_from(value).unwrap_or(i32::MAX);
+    let saturated = |value: u32| i32::try_from(value).unwrap_or(i32::MAX);
     let Limits { round_trip_millis, loss_percent } = Limits::default();
     let stated = |link: &Link| {
         let limits = link.limits?;
         Some(StageLimits {
             link: link.number,
-            round_trip_millis: limits.round_trip_millis.unwrap_or(usual(round_trip_millis)),
-            loss_percent: limits.loss_percent.unwrap_or(usual(loss_percent)),
+            round_trip_millis: limits.round_trip_millis.unwrap_or(saturated(round_trip_millis)),
+            loss_percent: limits.loss_percent.unwrap_or(saturated(loss_percent)),
         })
     };
     spec.links.iter().filter_map(stated).collect()

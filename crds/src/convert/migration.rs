@@ -1,4 +1,4 @@
-//! The lines of datacenter.cfg between the wire and the core.
+//! Converts the lines of datacenter.cfg between their API types and their core types.
 
 use pvecm_core::datacenter::{
     self as core, DatacenterView, DatacenterWrite, Lines, Traffic, TransferWish,
@@ -18,27 +18,27 @@ impl From<core::TransferType> for TransferType {
     }
 }
 
-/// What was adopted, as a person would write it.
-pub(super) fn adopted(wish: TransferWish) -> Transfer {
+/// Converts an adopted line to its spec form.
+pub(super) fn adopted(desired: TransferWish) -> Transfer {
     let line = |kind: core::TransferType, network| Transfer {
         kind: kind.into(),
         network,
         unencrypted_traffic: (kind == core::TransferType::Insecure)
             .then_some(UnencryptedTraffic::Accepted),
     };
-    match wish {
+    match desired {
         TransferWish::NoLine => {
             Transfer { kind: TransferType::Default, network: None, unencrypted_traffic: None }
         }
         TransferWish::Type(kind) => line(kind, None),
         TransferWish::Line(core::Transfer { kind, network }) => {
-            let word = || Transfer::NO_NETWORK.to_owned();
-            line(kind, Some(network.map_or_else(word, |network| network.to_string())))
+            let none = || Transfer::NO_NETWORK.to_owned();
+            line(kind, Some(network.map_or_else(none, |network| network.to_string())))
         }
     }
 }
 
-/// The wire form of a change of the file.
+/// Converts an edit of the file to its API form.
 pub(super) fn write_from_core(
     write: &DatacenterWrite,
 ) -> (String, Option<DatacenterLine>, Option<DatacenterLine>) {
@@ -52,7 +52,7 @@ pub(super) fn write_from_core(
     (write.parent.to_string(), line(Traffic::Migration), line(Traffic::Replication))
 }
 
-/// Its checked form.
+/// Validates and converts an edit of the file.
 pub(super) fn write_to_core(
     parent: &str,
     lines: [(Traffic, Option<&DatacenterLine>); 2],
@@ -101,19 +101,19 @@ impl From<&DatacenterView> for HostDatacenter {
     }
 }
 
-/// What a host tells of its file.
-pub(super) fn view_to_core(told: HostDatacenter) -> Result<DatacenterView, ConvertError> {
-    let HostDatacenter { digest, migration, replication } = told;
+/// Converts the lines that a host reports.
+pub(super) fn view_to_core(reported: HostDatacenter) -> Result<DatacenterView, ConvertError> {
+    let HostDatacenter { digest, migration, replication } = reported;
     let lines = [(Traffic::Migration, migration), (Traffic::Replication, replication)];
     let lines = lines.into_iter().filter_map(|(traffic, line)| Some((traffic, line?)));
-    let lines = lines.map(|(traffic, line)| Ok((traffic, told_line(line)?)));
+    let lines = lines.map(|(traffic, line)| Ok((traffic, reported_line(line)?)));
     Ok(DatacenterView {
         digest: id("status.datacenter.digest", &digest)?,
         lines: lines.collect::<Result<_, ConvertError>>()?,
     })
 }
 
-fn told_line(line: HostTransfer) -> Result<Result<core::Transfer, String>, ConvertError> {
+fn reported_line(line: HostTransfer) -> Result<Result<core::Transfer, String>, ConvertError> {
     let HostTransfer { kind, network, ignored } = line;
     let kind = match kind {
         Some(TransferType::Secure) => core::TransferType::Secure,

@@ -1,4 +1,4 @@
-//! The objects of one cluster as the planner sees them together.
+//! Combines the objects of one cluster into the planner's input.
 
 use std::collections::BTreeMap;
 
@@ -19,9 +19,9 @@ use crate::change::{ConfigText, Course, Outcome, PveChange, Stage, StageResult};
 use crate::cluster::{PveCluster, SpecMet};
 use crate::host::{Ledger, MissingNode, PveHost};
 
-/// A host's object that cannot be read.
+/// A `PveHost` whose status is invalid.
 #[derive(Debug, thiserror::Error)]
-#[error("PveHost {host} is not understood")]
+#[error("PveHost {host} has an invalid status")]
 pub struct HostNotUnderstood {
     /// Its name.
     pub host: String,
@@ -44,11 +44,11 @@ pub fn observed<'a>(
     Ok(observed_with_unreadable(hosts, changes, (uid, now)))
 }
 
-/// Everything known about one cluster. `hosts` come with whether their agent is heard; `changes` are
-/// all that are kept under the cluster's name; `uid` is the cluster's, `now` the time of day.
+/// Builds the observed state of one cluster. Each host comes with whether its agent is connected.
+/// `changes` are all retained changes with the cluster's name, and `uid` is the cluster's UID.
 ///
-/// The numbers of an open change are not counted as reserved: they are its own, and the guards look at
-/// it once more before it begins. The witness is put in by who reads it ([`super::witness_view`]).
+/// The versions of an open change do not count as reserved, because the guards check that change
+/// again before it starts. The caller adds the witness ([`super::witness_view`]).
 #[must_use]
 pub fn observed_with_unreadable<'a>(
     hosts: impl IntoIterator<Item = (&'a HostName, &'a PveHost, bool)>,
@@ -72,8 +72,8 @@ pub fn observed_with_unreadable<'a>(
             file.text = file.text.take().or_else(|| known.map(|known| known.text.clone()));
         }
         if view.connected && view.quorate {
-            let told = host.status.iter().flat_map(|status| &status.missing);
-            missing.extend(told.map(|node| (node.name.as_str(), node)));
+            let reported = host.status.iter().flat_map(|status| &status.missing);
+            missing.extend(reported.map(|node| (node.name.as_str(), node)));
         }
         views.insert(name.clone(), view);
         ledgers.extend(host.status.as_ref().and_then(|status| status.ledger.as_ref()));
@@ -98,20 +98,21 @@ pub fn observed_with_unreadable<'a>(
         secret: None,
         left_datacenter: left_datacenter(changes, uid),
     };
-    observed.left = under_way(changes, uid, &observed).or(observed.left);
+    observed.left = written_by_unfinished_change(changes, uid, &observed).or(observed.left);
     observed.lent = lent(changes, uid, &observed);
     observed
 }
 
-/// When a cluster was last as its spec wants it.
+/// The last spec and corosync.conf that matched, from the cluster's status.
 #[must_use]
 pub fn met(cluster: &PveCluster) -> Option<LastSynced> {
     let SpecMet { generation, config_digest } = cluster.status.as_ref()?.met.as_ref()?;
     Some(LastSynced { generation: *generation, digest: config_digest.parse().ok()? })
 }
 
-/// A dead node's last report is outdated, and a node whose pmxcfs is down cannot read its inventory. The quorate
-/// members report what their /etc/pve contains for such a node, which is also what they check before removing it.
+/// A dead node's last report is outdated, and a node whose pmxcfs is down cannot read its
+/// inventory. The quorate members report what their /etc/pve contains for such a node, which is
+/// also what they check before removing it.
 fn use_members_inventory(view: &mut HostView, missing: &BTreeMap<&str, &MissingNode>) {
     // A host without cluster files has its own database, about which the members know nothing.
     let is_stopped = view.inventory_state == InventoryState::NotMounted && !view.is_empty();
@@ -128,7 +129,7 @@ fn use_members_inventory(view: &mut HostView, missing: &BTreeMap<&str, &MissingN
     }
 }
 
-/// The generation of the spec that asked for the newest change of this very cluster that a host remembers.
+/// The spec generation of the newest change of this `PveCluster` in any host's ledger.
 fn obeyed_generation(ledgers: &[&Ledger], uid: &str) -> Option<i64> {
     let asked = ledgers.iter().filter_map(|ledger| {
         let spec = ledger.asked_by.as_ref().filter(|spec| spec.cluster_uid == uid)?;
@@ -137,19 +138,23 @@ fn obeyed_generation(ledgers: &[&Ledger], uid: &str) -> Option<i64> {
     asked.max().map(|(_, generation)| generation)
 }
 
-/// The text in force, where an open or a failed change of this very cluster wrote it. That text is not yet what the spec
-/// wants, and nobody has edited it.
-fn under_way(changes: &[&PveChange], uid: &str, observed: &ObservedCluster) -> Option<ConfText> {
+/// The current configuration, if an open or failed change of this `PveCluster` wrote it. It does
+/// not match the spec yet, but it is not a manual edit.
+fn written_by_unfinished_change(
+    changes: &[&PveChange],
+    uid: &str,
+    observed: &ObservedCluster,
+) -> Option<ConfText> {
     let is_unfinished = |c: &&PveChange| {
         matches!(c.outcome(), None | Some(Outcome::Failed)) && c.spec.cluster_ref.uid == uid
     };
     let written = texts(changes.iter().copied().filter(is_unfinished));
-    let in_force = observed.file_in_force()?.digest.to_string();
-    written.get(in_force.as_str()).and_then(|text| read(text))
+    let current = observed.file_in_force()?.digest.to_string();
+    written.get(current.as_str()).and_then(|text| read(text))
 }
 
-/// The text that the newest ended change of this very cluster left; `changes` in the order of their numbers.
-/// What an undone stage went back to has another number than the text before, and says the same.
+/// The configuration that the newest finished change of this `PveCluster` left. `changes` must be
+/// ordered by number. A rollback configuration has the previous contents with a higher version.
 #[must_use]
 pub fn left(changes: &[&PveChange], uid: &str) -> Option<ConfText> {
     newest(changes, uid, |change| match change.outcome()? {
@@ -161,18 +166,20 @@ pub fn left(changes: &[&PveChange], uid: &str) -> Option<ConfText> {
     })
 }
 
-/// The newest text that ended changes show to have been in force. A stage that was not begun writes nothing, not
-/// even what it would have gone back to, and a host that starts with such a number has all others outrun.
+/// The newest configuration that finished changes prove to have been active.
+///
+/// A stage that never started writes nothing, not even its rollback configuration. If a host booted
+/// with that unused version, corosync would exit as outdated on every member that starts after it.
 #[must_use]
 pub fn was_in_force(changes: &[&PveChange], uid: &str) -> Option<ConfText> {
     newest(changes, uid, |change| {
         let status = change.status.as_ref()?;
-        let is_said = status.hosts.iter().any(|host| {
+        let is_confirmed = status.hosts.iter().any(|host| {
             host.stage == status.released_stage && host.result == StageResult::Confirmed
         });
         let stays = match status.outcome? {
             Outcome::Succeeded => true,
-            Outcome::Superseded => is_said,
+            Outcome::Superseded => is_confirmed,
             Outcome::RolledBack | Outcome::Failed => false,
         };
         released(change, usize::from(!stays)).map(|stage| &stage.config)
@@ -193,7 +200,7 @@ pub(super) fn read(text: &ConfigText) -> Option<ConfText> {
     Some(ConfText::new(ConfigVersion(u64::try_from(*version).ok()?), text.clone()))
 }
 
-/// The stage that was released last, or the one so many before it.
+/// The last released stage, or the one `before` stages earlier.
 pub(super) fn released(change: &PveChange, before: usize) -> Option<&Stage> {
     let stages = &change.spec.plan.stages;
     let released = change.status.as_ref().map_or(0, |status| status.released_stage);
@@ -201,8 +208,8 @@ pub(super) fn released(change: &PveChange, before: usize) -> Option<&Stage> {
     stages.get(released.checked_sub(before + 1)?)
 }
 
-/// The lines of datacenter.cfg that changes of this very cluster left; `changes` in the order of their numbers.
-/// One that did not succeed left nothing: it was undone, or a person was faster.
+/// The lines of datacenter.cfg that this `PveCluster`'s changes wrote. `changes` must be ordered by
+/// number. An unsuccessful change left nothing: it was rolled back, or a manual edit came first.
 fn left_datacenter(changes: &[&PveChange], uid: &str) -> Lines {
     let ours = changes.iter().filter(|change| change.spec.cluster_ref.uid == uid);
     let succeeded = ours.filter(|change| change.outcome() == Some(Outcome::Succeeded));
@@ -215,7 +222,7 @@ fn left_datacenter(changes: &[&PveChange], uid: &str) -> Lines {
     writes.flatten().collect()
 }
 
-/// Every text that these changes wrote or reserved, by digest.
+/// Every configuration that these changes wrote or reserved, by digest.
 pub fn texts<'a>(
     changes: impl IntoIterator<Item = &'a PveChange>,
 ) -> BTreeMap<&'a str, &'a ConfigText> {

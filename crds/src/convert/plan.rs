@@ -1,4 +1,4 @@
-//! Plans and stages: maps of the core are lists of named members on the wire.
+//! Converts plans and stages. The maps of `pvecm-core` are lists of keyed entries in the API.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -16,7 +16,7 @@ use crate::change::{
 };
 use crate::host::{DisarmObstacle, HaState, LinkClass, ReferenceKind, SettingKind};
 
-/// The wire form of a plan, in whatever state of proof.
+/// Converts a plan to its API form, whether or not the guards have checked it.
 pub fn plan_from_core<State>(plan: &core::Plan<State>) -> Result<Plan, ConvertError> {
     let parent = plan.parent.map(|parent| {
         let config_version = counter("plan.parent.configVersion", parent.version.0)?;
@@ -31,7 +31,7 @@ pub fn plan_from_core<State>(plan: &core::Plan<State>) -> Result<Plan, ConvertEr
     })
 }
 
-/// What a plan on the wire starts from, and its stages in their order.
+/// Converts a stored plan to its starting configuration and its stages.
 pub fn plan_stages(plan: &Plan) -> Result<(Option<core::Parent>, Vec<core::Stage>), ConvertError> {
     let Plan { parent, generation: _, summary: _, risk: _, stages } = plan;
     let parent = parent.as_ref().map(|Parent { config_version, digest }| {
@@ -43,7 +43,7 @@ pub fn plan_stages(plan: &Plan) -> Result<(Option<core::Parent>, Vec<core::Stage
     Ok((parent.transpose()?, stages.iter().map(stage_to_core).collect::<Result<_, _>>()?))
 }
 
-/// The wire form of a stage.
+/// Converts a stage to its API form.
 pub fn stage_from_core(stage: &core::Stage) -> Result<Stage, ConvertError> {
     let core::Stage {
         summary,
@@ -79,7 +79,7 @@ pub fn stage_from_core(stage: &core::Stage) -> Result<Stage, ConvertError> {
     })
 }
 
-/// The checked form of a stage. Refuses a text that is not the one its digest names.
+/// Validates and converts a stage. Fails if a configuration does not match its digest.
 pub fn stage_to_core(stage: &Stage) -> Result<core::Stage, ConvertError> {
     let Stage {
         summary,
@@ -230,7 +230,7 @@ fn action_to_core(action: &Action) -> Result<core::Action, ConvertError> {
     })
 }
 
-/// For which cluster, and by whom, a certificate is, and which one it is.
+/// Parses the cluster name, the witness address and the generation of a certificate action.
 fn certificate(
     cluster: &str,
     witness: &str,
@@ -243,7 +243,7 @@ fn certificate(
     ))
 }
 
-/// The checked form of a tombstone.
+/// Validates and converts a tombstone.
 pub(super) fn tombstone_to_core(
     field: &'static str,
     tombstone: &Tombstone,
@@ -285,7 +285,7 @@ fn receiver((to, recipient): (&HostName, &String)) -> Receiver {
     Receiver { to: to.to_string(), recipient: recipient.clone() }
 }
 
-/// A generation as the schema has it. A spec that the API server took holds none that does not fit.
+/// Converts a generation to the schema's type. Any generation from a valid spec fits.
 pub(super) fn generation(generation: u32) -> i32 {
     i32::try_from(generation).unwrap_or(i32::MAX)
 }
@@ -401,7 +401,7 @@ impl From<&core::Probe> for Probe {
     }
 }
 
-/// Two enums with the same unit variants, turned into each other.
+/// Implements `From` in both directions for two enums with the same unit variants.
 macro_rules! same_variants {
     ($wire:ty, $core:ty: $($variant:ident),+) => {
         impl From<$core> for $wire {
@@ -419,7 +419,9 @@ macro_rules! same_variants {
 
 same_variants!(Risk, core::Risk: Live, NodeRestart, Outage, Recovery, Dissolution);
 same_variants!(LinkClass, pvecm_core::link_quality::LinkClass: Good, Slow, Lossy, Broken);
-same_variants!(DisarmObstacle, pvecm_core::ha::DisarmObstacle: LrmStopped, CrmStopped, ResourcesBusy);
+same_variants!(DisarmObstacle, pvecm_core::ha::DisarmObstacle:
+    LrmStopped, CrmStopped, ResourcesBusy
+);
 same_variants!(HaState, pvecm_core::ha::HaState: Absent, Idle, Active, Disarmed, Unknown);
 same_variants!(
     ReferenceKind, pvecm_core::references::ReferenceKind:
@@ -427,7 +429,8 @@ same_variants!(
 );
 same_variants!(
     SettingKind, pvecm_core::node_settings::SettingKind:
-    SdnZone, SdnExitNode, SdnController, SdnFabric, PciMapping, UsbMapping, DirectoryMapping, CronBackupJob
+    SdnZone, SdnExitNode, SdnController, SdnFabric, PciMapping, UsbMapping, DirectoryMapping,
+    CronBackupJob
 );
 same_variants!(Course, core::Course: Local, Write, Start, Restart, Outage, Datacenter);
 same_variants!(

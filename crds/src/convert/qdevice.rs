@@ -1,4 +1,4 @@
-//! The `QDevice`: what hosts and a witness say of it.
+//! Converts the QDevice status of members and witnesses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -15,7 +15,7 @@ use crate::host::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, PveHost, Role, ServedCluster,
 };
 
-/// What a node says of its part.
+/// Converts a member's QDevice status.
 pub(super) fn device_view(device: Option<HostDevice>) -> Result<DeviceView, ConvertError> {
     let HostDevice { enabled, alive, casts, unreachable, certificate, issued, laid, request } =
         device.unwrap_or_default();
@@ -33,19 +33,20 @@ fn certificate_view(certificate: HostCertificate) -> Result<CertificateView, Con
     })
 }
 
-/// Whose an entry at a witness is.
+/// The owner of a cluster entry at a witness.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Holder {
-    /// That of the cluster at hand.
+    /// The cluster being reconciled.
     Own,
-    /// Nobody's: its cluster is there no more, and that name may be taken over.
+    /// A cluster that no longer exists. Its name may be reused.
     Nobody,
-    /// That of another cluster.
+    /// Another cluster.
     Other,
 }
 
-/// What a witness says to one cluster. `connected` says whether its agent is heard, `now` what time of day it is,
-/// `holder` whose an entry is, and `own` which addresses its own hosts have.
+/// Converts a witness's status as one cluster sees it. `connected` says whether its heartbeat is
+/// fresh, `holder` returns the owner of an entry, and `own` has the addresses of the cluster's
+/// hosts.
 pub fn witness_view(
     host: &PveHost,
     (connected, now): (bool, Timestamp),
@@ -75,10 +76,10 @@ pub fn witness_view(
     let (own_voters, others): (Vec<_>, Vec<_>) =
         voters.iter().partition(|nodes| is_own(&nodes.cluster_name));
     for nodes in others {
-        // What is no name here cannot be any cluster's.
+        // An invalid name cannot conflict with a managed cluster.
         let Ok(name) = nodes.cluster_name.parse() else { continue };
-        if let Some(strangers) = strangers(nodes, own) {
-            names.entry(name).or_insert(strangers);
+        if let Some(foreign_nodes) = foreign_nodes(nodes, own) {
+            names.entry(name).or_insert(foreign_nodes);
         }
     }
     let certificates = certificates.into_iter().map(|issued| {
@@ -104,12 +105,12 @@ fn addresses_of(nodes: &ConnectedNodes) -> impl Iterator<Item = IpAddr> {
     nodes.addresses.iter().filter_map(|address| address.parse().ok())
 }
 
-/// The nodes that vote under a name and are none of these hosts, in words.
-fn strangers(nodes: &ConnectedNodes, own: &BTreeSet<IpAddr>) -> Option<String> {
+/// Describes the nodes that are connected under a name and are not this cluster's hosts.
+fn foreign_nodes(nodes: &ConnectedNodes, own: &BTreeSet<IpAddr>) -> Option<String> {
     let is_own =
         |address: &&String| address.parse::<IpAddr>().is_ok_and(|address| own.contains(&address));
-    let strangers = nodes.addresses.iter().filter(|address| !is_own(address));
-    let strangers: Vec<&str> = strangers.map(String::as_str).collect();
-    let who = strangers.join(", ");
-    (!strangers.is_empty()).then(|| format!("that of nodes which vote there from {who}"))
+    let foreign_nodes = nodes.addresses.iter().filter(|address| !is_own(address));
+    let foreign_nodes: Vec<&str> = foreign_nodes.map(String::as_str).collect();
+    let who = foreign_nodes.join(", ");
+    (!foreign_nodes.is_empty()).then(|| format!("connected from {who}"))
 }

@@ -1,7 +1,9 @@
-//! Views of hosts whose status may be invalid. One such host must not hide the state of all the others.
+//! Views of hosts whose status may be invalid. One such host must not hide the state of all the
+//! others.
 //!
-//! The view of an invalid status has no facts and is not connected. It has no declared absence either: the machine may
-//! be running, and a disconnected host that is declared dead would be removed.
+//! The view of an invalid status has no facts and is not connected. It has no declared absence
+//! either: the machine may be running, and a disconnected host that is declared dead would be
+//! removed.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;

@@ -1,99 +1,100 @@
-//! What an agent says of the ways to other members: the links that are not as they should be, and what was measured
-//! once on request. No figure here moves by itself.
+//! Link faults and on-demand network measurements in a host's status. No value changes while the
+//! cluster is idle.
 
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// How good a way between two hosts is.
+/// The quality of a network path between two hosts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum LinkClass {
-    /// As corosync wants it.
+    /// The path is within all limits.
     Good,
-    /// Round trips take longer than half of what a new way may take.
+    /// The round-trip time is above half of the link's limit.
     Slow,
-    /// It loses more than a new way may lose, or cuts what is large.
+    /// Packet loss is above the link's limit, or MTU-sized packets are dropped.
     Lossy,
-    /// Nothing comes through.
+    /// No packets get through.
     #[default]
     Broken,
 }
 
-/// A link to another member that is configured and not as it should be.
+/// A configured link to another member that is disconnected, slow or lossy.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostLinkFault {
     /// The link's number, 0 to 7.
     #[schemars(range(min = 0, max = 7))]
     pub link: i32,
-    /// Node id of the other end.
+    /// Node ID of the peer.
     #[schemars(range(min = 1, max = 4_294_967_295_i64))]
     pub node_id: i64,
-    /// What it is like: `Broken` is not connected; of the others corosync's own pings tell, over minutes.
+    /// `Broken`: not connected. `Slow` and `Lossy` are derived from corosync's own pings over
+    /// several minutes.
     #[serde(default)]
     pub class: LinkClass,
-    /// Why, as far as it was found out, and what to do.
+    /// The cause, if known, and what to do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024))]
     pub message: Option<String>,
 }
 
-/// What one measurement found, taken when `spec.measure` was counted up.
+/// The result of the measurement that `spec.measure` requested.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostMeasured {
-    /// The `spec.measure` that asked for it.
+    /// The value of `spec.measure` that requested it.
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub request: i64,
-    /// The ways to the other members on every link.
+    /// The network paths to the other members, on every link.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 512))]
     pub ways: Vec<MeasuredWay>,
-    /// This host's own addresses that another machine has as well, or may have.
+    /// Addresses of this host that another machine uses too, or that could not be checked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8))]
     pub duplicates: Vec<DuplicateAddress>,
 }
 
-/// One way as it was. Figures are absent where nothing came back.
+/// The measurements of one network path. They are absent if no ping got a reply.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MeasuredWay {
     /// The link's number, 0 to 7.
     #[schemars(range(min = 0, max = 7))]
     pub link: i32,
-    /// Node id of the other end.
+    /// Node ID of the peer.
     #[schemars(range(min = 1, max = 4_294_967_295_i64))]
     pub node_id: i64,
-    /// All of it in one word.
+    /// The overall quality of the path.
     pub class: LinkClass,
-    /// Microseconds that half of the round trips took at most.
+    /// Median round-trip time in microseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 2_147_483_647_i64))]
     pub p50_micros: Option<i32>,
-    /// Microseconds that ninety-nine of a hundred round trips took at most.
+    /// 99th percentile of the round-trip time in microseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 2_147_483_647_i64))]
     pub p99_micros: Option<i32>,
-    /// Microseconds of the longest round trip.
+    /// Maximum round-trip time in microseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 2_147_483_647_i64))]
     pub worst_micros: Option<i32>,
-    /// Packets of a thousand that were lost.
+    /// Packet loss in thousandths.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1000))]
     pub loss_per_mille: Option<i32>,
-    /// The largest packets in bytes that got through whole, of those that were tried.
+    /// The largest tested packet size in bytes that got through unfragmented.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 65_535))]
     pub path_mtu_bytes: Option<i32>,
-    /// What makes it unfit, in words; absent when nothing does.
+    /// Why the path is unsuitable for corosync. Absent if it is within all limits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024))]
     pub message: Option<String>,
 }
 
-/// An address of this host that another machine has as well.
+/// An address of this host that another machine uses too.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DuplicateAddress {
@@ -103,7 +104,7 @@ pub struct DuplicateAddress {
     /// The address.
     #[schemars(length(min = 1, max = 255))]
     pub address: String,
-    /// Who has it, or why nobody could be asked.
+    /// The machine that uses it, or why the check failed.
     #[schemars(length(max = 1024))]
     pub message: String,
 }

@@ -1,65 +1,68 @@
-//! What members and witnesses say of a `QDevice`. Requests and certificates are no secrets; keys never come here.
+//! The QDevice status of members and witnesses. It contains requests and certificates, which are
+//! public, but never keys.
 
 #![expect(
     clippy::struct_excessive_bools,
-    reason = "`HostDevice` has independent facts, and `KubeSchema` copies the struct without its attributes"
+    reason = "`HostDevice` has independent facts, and `KubeSchema` copies the struct without its \
+              attributes"
 )]
 
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A host's part of the `QDevice`.
+/// The QDevice state of a member.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostDevice {
-    /// corosync-qdevice is started with the machine.
+    /// corosync-qdevice is enabled at boot.
     #[serde(default)]
     pub enabled: bool,
-    /// corosync hears from the device.
+    /// corosync reports the QDevice as alive.
     #[serde(default)]
     pub alive: bool,
-    /// corosync counts the device's votes.
+    /// corosync counts the QDevice's votes.
     #[serde(default)]
     pub casts: bool,
-    /// The agent cannot connect to QNetd. corosync may count the device's votes for some more seconds.
+    /// The agent cannot connect to QNetd. corosync may count the QDevice's votes for a few more
+    /// seconds.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unreachable: bool,
-    /// The certificate that the daemon starts with; absent when there is none.
+    /// The certificate that corosync-qdevice starts with. Absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<HostCertificate>,
-    /// The certificate in use, in PEM. Once this node is removed from the cluster as dead, the witness refuses it.
+    /// The certificate in use, in PEM. The witness rejects it once this node is removed as dead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 8192))]
     pub issued: Option<String>,
-    /// The next certificate. It is stored beside the one in use until the daemon starts with it.
+    /// The next certificate. It is staged next to the current one until the daemon starts with it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub laid: Option<HostCertificate>,
-    /// The request for the next certificate, in PEM, until a witness has signed it.
+    /// The signing request for the next certificate, in PEM, until the witness has signed it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 4096))]
     pub request: Option<String>,
 }
 
-/// A certificate with which a node is let in by a witness.
+/// The client certificate that a node presents to QNetd.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostCertificate {
-    /// SHA-256 of the certificate of the witness that issues it, 64 lower-case hexadecimal digits.
+    /// SHA-256 of the issuing CA certificate, 64 lower-case hexadecimal digits.
     #[schemars(length(min = 64, max = 64))]
     pub authority: String,
-    /// Which of those that this host was asked to have; 0: none by a change.
+    /// The `certificateGeneration` for which it was requested. 0 if no change installed it.
     #[schemars(range(min = 0, max = 2_147_483_647_i64))]
     pub generation: i32,
 }
 
-/// What a witness says of itself.
+/// The state of a witness.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostWitness {
-    /// corosync-qnetd runs.
+    /// corosync-qnetd is running.
     pub serves: bool,
-    /// Its own certificate, in PEM.
+    /// The CA certificate of the witness, in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 8192))]
     pub authority: Option<String>,
@@ -83,10 +86,10 @@ pub struct HostWitness {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConnectedNodes {
-    /// The name of the cluster as they say it.
+    /// The cluster name that the nodes report.
     #[schemars(length(min = 1, max = 255))]
     pub cluster_name: String,
-    /// The IP addresses that they come from.
+    /// The IP addresses that the nodes connect from.
     #[schemars(length(max = 64), inner(length(min = 2, max = 45)))]
     pub addresses: Vec<String>,
 }
@@ -95,10 +98,10 @@ pub struct ConnectedNodes {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct IssuedCertificate {
-    /// SHA-256 of the request as it was asked, 64 lower-case hexadecimal digits.
+    /// SHA-256 of the signing request, 64 lower-case hexadecimal digits.
     #[schemars(length(min = 64, max = 64))]
     pub request: String,
-    /// In PEM.
+    /// The certificate in PEM.
     #[schemars(length(min = 1, max = 8192))]
     pub certificate: String,
 }
@@ -107,7 +110,7 @@ pub struct IssuedCertificate {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ServedCluster {
-    /// Its name in corosync.conf, by which `QNetd` tells clusters apart.
+    /// The cluster name in corosync.conf, by which QNetd identifies the cluster.
     #[schemars(length(min = 1, max = 15))]
     pub cluster_name: String,
     /// Name of the `PveCluster`.
@@ -116,11 +119,11 @@ pub struct ServedCluster {
     /// `metadata.uid` of the `PveCluster`.
     #[schemars(length(min = 1, max = 64))]
     pub uid: String,
-    /// What its nodes ask to be signed, in PEM.
+    /// The signing requests of its nodes, in PEM.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 4096)))]
     pub requests: Vec<String>,
-    /// With which certificates it lets nobody in any more, in PEM: those of nodes that were taken off the list as dead.
+    /// Revoked certificates in PEM: those of nodes that were removed as dead.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 8192)))]
     pub refused: Vec<String>,

@@ -21,7 +21,8 @@ pub struct NodeRootKey {
 }
 
 impl super::PveHostStatus {
-    /// Whether `guests` is known. If it is not, the list is empty although the host may have guests.
+    /// Whether `guests` is known. If it is not, the list is empty although the host may have
+    /// guests.
     #[must_use]
     pub fn knows_guests(&self) -> bool {
         self.pmxcfs.as_ref().is_some_and(|pmxcfs| pmxcfs.mounted) && !self.guests_unknown

@@ -1,4 +1,4 @@
-//! What an agent says of its machine. No figure here moves by itself.
+//! The status of a `PveHost`. It has no values that change while the cluster is idle.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
@@ -11,12 +11,12 @@ use super::removal::{NodeRootKey, NodeSetting};
 use crate::change::{ConfigText, StageLimits, StageResult, Tombstone};
 use crate::cluster::TransferType;
 
-/// What is so on this machine. `cluster`, `clusters` and the condition `Connected` are the operator's,
-/// all else is the agent's.
+/// The observed state of this machine. The operator writes `cluster`, `clusters` and the condition
+/// `Connected`. The agent writes everything else.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PveHostStatus {
-    /// `metadata.generation` of the spec that the agent has seen; 0: it has said nothing yet.
+    /// The `metadata.generation` that the agent has seen. 0 until the agent first reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub observed_generation: Option<i64>,
@@ -25,8 +25,8 @@ pub struct PveHostStatus {
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
-    /// The `PveCluster` whose changes this host carries out. Written by the operator. The first `PveCluster` that
-    /// claims a host keeps it until it lets the host go.
+    /// The `PveCluster` that manages this host. Written by the operator. The first `PveCluster` to
+    /// claim a host keeps it until it releases the claim.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<HostCluster>,
     /// Version of the agent.
@@ -44,15 +44,15 @@ pub struct PveHostStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub hostname: Option<String>,
-    /// The addresses to which the machine's own host name resolves there. Absent: not known yet. Empty: it does not
-    /// resolve.
+    /// The addresses that the machine resolves its own host name to. Absent if not known yet, and
+    /// empty if the name does not resolve.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16), inner(length(min = 2, max = 45)))]
     pub name_addresses: Option<Vec<String>>,
-    /// Nothing takes connections on port 22, by which nodes reach each other.
+    /// Nothing listens on SSH port 22, which the nodes use to reach each other.
     #[serde(default, skip_serializing_if = "is_false")]
     pub lacks_ssh: bool,
-    /// Names of other nodes that resolve on this machine to another address than on those nodes.
+    /// Names of other nodes that this machine resolves to a different address than those nodes do.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub stray_names: Vec<StrayName>,
@@ -60,11 +60,11 @@ pub struct PveHostStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub machine_id: Option<String>,
-    /// The kernel's boot id: another one means that the machine was started again.
+    /// The kernel's boot ID, which changes with every reboot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub boot_id: Option<String>,
-    /// Addresses on the machine's network cards.
+    /// Addresses of the machine's network interfaces.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub addresses: Vec<HostAddress>,
@@ -85,36 +85,38 @@ pub struct PveHostStatus {
     /// /etc/pve/datacenter.cfg; absent while /etc/pve is not mounted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub datacenter: Option<HostDatacenter>,
-    /// The running daemon; absent while corosync does not run.
+    /// The running corosync daemon. Absent while corosync is not running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub running: Option<Running>,
-    /// Settings that differ between /etc/pve, this host's disk and its running daemon, and have done so for some
-    /// seconds outside of a change.
+    /// Settings that have differed for several seconds between /etc/pve, the local disk and the
+    /// running daemon, outside of a change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub drift: Vec<HostDrift>,
-    /// Who is in the current membership; absent while corosync does not run.
+    /// The current corosync membership. Absent while corosync is not running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<Membership>,
-    /// Votes; absent while corosync does not run.
+    /// Quorum and votes. Absent while corosync is not running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum: Option<HostQuorum>,
-    /// Links to other members that are configured and not connected, or not good.
+    /// Configured links to other members that are disconnected, slow or lossy.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 512))]
     pub link_faults: Vec<HostLinkFault>,
-    /// What was found when `spec.measure` was counted up last; absent when it never was.
+    /// The result of the last measurement that `spec.measure` requested, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measured: Option<HostMeasured>,
-    /// /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references`, `nodeSettings` and
-    /// `sharedStorages` are then unknown, as they are while `pmxcfs.mounted` is false.
+    /// /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references`,
+    /// `nodeSettings` and `sharedStorages` are then unknown, as they are while `pmxcfs.mounted` is
+    /// false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub guests_unknown: bool,
-    /// Ids of the guests configured on this machine. A standalone host lists every guest in its database.
+    /// IDs of the guests configured on this machine. A standalone host lists every guest in its
+    /// database.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub guests: Vec<i32>,
-    /// What in the cluster's own files names this machine's node.
+    /// Entries in /etc/pve that name this machine's node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub references: Vec<Reference>,
@@ -122,7 +124,8 @@ pub struct PveHostStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub node_settings: Vec<NodeSetting>,
-    /// Members that this machine, which has quorum, does not see. What they told of themselves last may be old.
+    /// Members that are offline as seen from this machine, if it has quorum. Their own status may
+    /// be outdated.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
@@ -131,7 +134,7 @@ pub struct PveHostStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 128)))]
     pub shared_storages: Vec<String>,
-    /// The servers of /etc/pve/storage.cfg that this machine reaches at an address.
+    /// The storage servers in /etc/pve/storage.cfg that this machine uses, by IP address.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["address".into()]))]
@@ -139,13 +142,14 @@ pub struct PveHostStatus {
     /// Proxmox VE's high availability on this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ha: Option<HostHa>,
-    /// This host's part of the `QDevice`; absent when it has none.
+    /// This host's QDevice state. Absent if it has no QDevice.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub device: Option<HostDevice>,
-    /// What a witness says of itself; absent on other hosts.
+    /// The state of corosync-qnetd on a witness. Absent on other hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<HostWitness>,
-    /// On a witness: the clusters that it votes for. Written by the operator; a name is of the first that has it.
+    /// On a witness: the clusters that it votes for. Written by the operator. A cluster name
+    /// belongs to the first cluster that registers it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["clusterName".into()]))]
@@ -153,25 +157,26 @@ pub struct PveHostStatus {
     /// The last stage that this host worked on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub applied: Option<AppliedStage>,
-    /// What this host remembers on its own disk.
+    /// Values from the ledger, the agent's persistent state on this host's disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ledger: Option<Ledger>,
-    /// Nodes that have left the cluster, as this host remembers them. Their node IDs are never used again.
+    /// Nodes that have left the cluster, according to this host's ledger. Their node IDs are never
+    /// reused.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["nodeId".into()]))]
     pub tombstones: Vec<Tombstone>,
-    /// Secrets that this host encrypted for other hosts, until those have them.
+    /// Secrets that this host encrypted for other hosts, kept until they are received.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["to".into()]))]
     pub sealed: Vec<SealedSecret>,
-    /// When the agent's token ends, unless it is renewed before.
+    /// When the agent's token expires unless it is renewed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token_expiry: Option<Time>,
 }
 
-/// Whose changes a host obeys.
+/// The `PveCluster` that manages a host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostCluster {
@@ -181,19 +186,21 @@ pub struct HostCluster {
     /// `metadata.uid` of the `PveCluster`.
     #[schemars(length(min = 1, max = 64))]
     pub uid: String,
-    /// Digest of the corosync.conf whose text the operator has: the agent need not send that one.
+    /// Digest of the corosync.conf that the operator already has. The agent omits that file's
+    /// contents from its status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 64))]
     pub config_digest: Option<String>,
-    /// What the ways of a link may be like, where the cluster's spec says another thing than the usual.
+    /// Latency and loss limits for links on which the cluster's spec overrides the defaults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8))]
     pub limits: Vec<StageLimits>,
-    /// The cluster removed this host as dead. The guests in the host's own database are outdated copies, so the
-    /// agent may replace that database.
+    /// The cluster removed this host as dead. The guests in the host's own database are outdated
+    /// copies, so the agent may replace that database.
     #[serde(default, skip_serializing_if = "is_false")]
     pub removed_as_dead: bool,
-    /// The root keys of the cluster's hosts. The agent uses them to revoke the right key when a node leaves.
+    /// The root keys of the cluster's hosts. The agent uses them to revoke the right key when a
+    /// node leaves.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 384))]
     pub root_keys: Vec<NodeRootKey>,
@@ -205,19 +212,19 @@ pub struct HostCluster {
 pub struct Pmxcfs {
     /// /etc/pve is mounted.
     pub mounted: bool,
-    /// /etc/pve takes writes.
+    /// /etc/pve is writable.
     pub writable: bool,
-    /// Version of the package.
+    /// Version of the pve-cluster package.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub version: Option<String>,
 }
 
-/// An address on a network card.
+/// An address of a network interface.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostAddress {
-    /// The network card.
+    /// The interface name.
     #[schemars(length(min = 1, max = 15))]
     pub interface: String,
     /// The address with its prefix length.
@@ -225,29 +232,29 @@ pub struct HostAddress {
     pub cidr: String,
 }
 
-/// A node's name that this machine takes for another address than that node itself.
+/// A node name that this machine resolves to a different address than that node does.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StrayName {
-    /// The name.
+    /// The node name.
     #[schemars(length(min = 1, max = 64))]
     pub name: String,
-    /// What it resolves to on this machine.
+    /// The addresses that this machine resolves it to.
     #[schemars(length(min = 1, max = 16), inner(length(min = 2, max = 45)))]
     pub here: Vec<String>,
-    /// What the node itself has for it, as pmxcfs tells.
+    /// The node's own address for its name, as reported by pmxcfs.
     #[schemars(length(min = 2, max = 45))]
     pub own: String,
 }
 
-/// What the cluster's own files have of a member that is not there.
+/// The guests and references that /etc/pve has for an offline member.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MissingNode {
     /// The node's name.
     #[schemars(length(min = 1, max = 64))]
     pub name: String,
-    /// Ids of the guests that are configured on it.
+    /// IDs of the guests configured on it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub guests: Vec<i32>,
@@ -259,7 +266,7 @@ pub struct MissingNode {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub node_settings: Vec<NodeSetting>,
-    /// What names it.
+    /// Entries in /etc/pve that name it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub references: Vec<Reference>,
@@ -269,22 +276,22 @@ pub struct MissingNode {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StorageServer {
-    /// The address.
+    /// The server's IP address.
     #[schemars(length(min = 2, max = 45))]
     pub address: String,
-    /// The storage, or one of them.
+    /// The name of one storage on this server.
     #[schemars(length(max = 128))]
     pub name: String,
 }
 
-/// The authkey on a host's disk. Nothing here says anything of the key itself.
+/// Identifies the authkey on a host's disk without revealing it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostAuthkey {
-    /// What tells it from others: 64 bits of a hash, 16 lower-case hexadecimal digits.
+    /// Fingerprint of the key: 64 bits of a hash, 16 lower-case hexadecimal digits.
     #[schemars(length(min = 16, max = 16))]
     pub fingerprint: String,
-    /// The generation that this host was given last; 0: none by a change.
+    /// The generation of the last key that this host received. 0 if no change installed one.
     #[schemars(range(min = 0, max = 2_147_483_647_i64))]
     pub generation: i32,
 }
@@ -305,46 +312,47 @@ pub struct Files {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FileView {
-    /// `config_version` as corosync reads it; absent: missing or not a number.
+    /// `config_version` as corosync reads it. Absent if it is missing or not a number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub version: Option<i64>,
-    /// SHA-256 of the bytes, 64 lower-case hexadecimal digits.
+    /// SHA-256 of the file, 64 lower-case hexadecimal digits.
     #[schemars(length(min = 64, max = 64))]
     pub digest: String,
-    /// The text; only where its digest differs from `cluster.configDigest`.
+    /// The file's contents. Only present if its digest differs from `cluster.configDigest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = ConfigText::LONGEST))]
     pub text: Option<String>,
 }
 
-/// What matters of datacenter.cfg here. The rest of the file, which may say anything, is not told.
+/// The managed lines of datacenter.cfg. The rest of the file may contain anything, and is not
+/// reported.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostDatacenter {
-    /// SHA-256 of the bytes, 64 lower-case hexadecimal digits. A file that is missing is an empty one.
+    /// SHA-256 of the file, 64 lower-case hexadecimal digits. A missing file counts as empty.
     #[schemars(length(min = 64, max = 64))]
     pub digest: String,
-    /// The line `migration`; absent when there is none.
+    /// The `migration` line. Absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub migration: Option<HostTransfer>,
-    /// The line `replication`; absent when there is none.
+    /// The `replication` line. Absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replication: Option<HostTransfer>,
 }
 
-/// A line that says how guests travel.
+/// A `migration` or `replication` line.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostTransfer {
-    /// How; absent when the line counts for nothing to Proxmox VE.
+    /// The transport. Absent if Proxmox VE ignores the line.
     #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<TransferType>,
-    /// Over which network; absent: the cluster's own.
+    /// The network. Absent means the cluster's own network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub network: Option<String>,
-    /// Why Proxmox VE takes the line for none.
+    /// Why Proxmox VE ignores the line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
     pub ignored: Option<String>,
@@ -354,22 +362,22 @@ pub struct HostTransfer {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Running {
-    /// `totem.config_version` that the daemon holds.
+    /// `totem.config_version` of the running daemon.
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub config_version: i64,
-    /// The values that it was started with of the keys that no reload changes. The file, and what the
-    /// daemon shows of it, may say something else by now: then it waits for a restart.
+    /// The startup values of the keys that a reload cannot change. If corosync.conf or cmap now has
+    /// another value, it takes effect at the next restart.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["key".into()]))]
     pub started_with: Vec<StartedWith>,
 }
 
-/// What a daemon was started with.
+/// A setting that the daemon was started with.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StartedWith {
-    /// The key, as corosync's cmap calls it.
+    /// The cmap key.
     #[schemars(length(min = 3, max = 255))]
     pub key: String,
     /// The value.
@@ -377,38 +385,39 @@ pub struct StartedWith {
     pub value: String,
 }
 
-/// A key in which the places of this host differ. What is absent is not there.
+/// A key that differs between this host's files and its daemon. An absent value means that it is
+/// not set there.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostDrift {
     /// The key, such as `totem.interface[1].knet_link_priority`; `corosync.conf` is the whole file.
     #[schemars(length(min = 1, max = 512))]
     pub key: String,
-    /// In /etc/pve/corosync.conf.
+    /// The value in /etc/pve/corosync.conf.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     pub pmxcfs: Option<String>,
-    /// In /etc/corosync/corosync.conf.
+    /// The value in /etc/corosync/corosync.conf.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     pub disk: Option<String>,
-    /// In the running daemon.
+    /// The value in the running daemon.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     pub running: Option<String>,
 }
 
-/// Who is in the current membership.
+/// The current corosync membership.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Membership {
-    /// Representative and number of the ring: equal ids are equal membership.
+    /// The ring ID. Hosts with the same ring ID have the same membership.
     #[schemars(length(min = 1, max = 64))]
     pub ring_id: String,
-    /// Node ids of the members, ascending.
+    /// Node IDs of the members, in ascending order.
     #[schemars(length(max = 384), inner(range(min = 1, max = 4_294_967_295_i64)))]
     pub members: Vec<i64>,
-    /// This host's own node id.
+    /// This host's node ID.
     #[schemars(range(min = 1, max = 4_294_967_295_i64))]
     pub local_node_id: i64,
 }
@@ -417,15 +426,15 @@ pub struct Membership {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostQuorum {
-    /// This host is in the quorate part.
+    /// This host is in the quorate partition.
     pub quorate: bool,
-    /// Votes that there would be with everybody present.
+    /// Expected votes: the total with all nodes online.
     #[schemars(range(min = 0, max = 4_294_967_295_i64))]
     pub expected_votes: i64,
     /// Votes that are present.
     #[schemars(range(min = 0, max = 4_294_967_295_i64))]
     pub total_votes: i64,
-    /// Votes that are needed.
+    /// Votes that are needed for quorum.
     #[schemars(range(min = 0, max = 4_294_967_295_i64))]
     pub quorum_votes: i64,
 }
@@ -434,9 +443,9 @@ pub struct HostQuorum {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HostHa {
-    /// What it does here.
+    /// The HA state of this host. `Active` means that a watchdog is open or about to be opened.
     pub state: HaState,
-    /// `ha-manager` is here and knows `disarm-ha`.
+    /// `ha-manager` is installed and supports `disarm-ha`.
     #[serde(default)]
     pub can_disarm: bool,
     /// Why `disarm-ha` would not finish now. Absent if this host sees no obstacle.
@@ -455,16 +464,16 @@ pub enum DisarmObstacle {
     ResourcesBusy,
 }
 
-/// A part of a file below /etc/pve that names a node.
+/// A section of a file in /etc/pve that names a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Reference {
-    /// What it is.
+    /// The kind of section.
     pub kind: ReferenceKind,
-    /// Its name among those of its kind.
+    /// The section's name.
     #[schemars(length(max = 128))]
     pub name: String,
-    /// It names other nodes as well, in the same list: this one can be taken out of it.
+    /// The same list also names other nodes, so this node can be removed from it.
     #[serde(default, skip_serializing_if = "is_false")]
     pub names_others: bool,
 }
@@ -474,37 +483,38 @@ fn is_false(flag: &bool) -> bool {
     !*flag
 }
 
-/// What may name a node.
+/// A kind of entry that can name a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum ReferenceKind {
     /// A replication job.
     ReplicationJob,
-    /// A rule of high availability.
+    /// An HA rule.
     HaRule,
-    /// A group of high availability, as before Proxmox VE 9.
+    /// An HA group, used before Proxmox VE 9.
     HaGroup,
     /// A storage that only some nodes have.
     Storage,
     /// A backup job of one node.
     BackupJob,
-    /// A guest of the node under high availability.
+    /// An HA-managed guest of the node.
     HaResource,
-    /// A daemon of Ceph that has data on the machine, by its name in Ceph (`osd.3`).
+    /// A Ceph daemon with data on the machine, by its Ceph name (`osd.3`).
     CephService,
 }
 
-/// What high availability does on a host.
+/// The HA state of a host.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum HaState {
-    /// Its LRM never ran here.
+    /// No LRM has ever run on this host.
     Absent,
     /// No watchdog is open or about to be opened.
     Idle,
-    /// The LRM or the CRM master has its watchdog open, or is about to open it. A stall of one minute resets the host.
+    /// The LRM or the CRM master has its watchdog open, or is about to open it. A stall of one
+    /// minute resets the host.
     Active,
     /// The cluster is disarmed, and this host's watchdog is released.
     Disarmed,
-    /// Its files are not understood.
+    /// The HA status files cannot be parsed.
     #[default]
     Unknown,
 }
@@ -516,56 +526,57 @@ pub struct AppliedStage {
     /// Number of the change.
     #[schemars(range(min = 1, max = crate::LARGEST))]
     pub change: i64,
-    /// Digest of the change's plan: under one number there is only one plan.
+    /// Digest of the change's plan, which distinguishes plans with the same number.
     #[schemars(length(min = 64, max = 64))]
     pub change_digest: String,
     /// The stage, counted from 1.
     #[schemars(range(min = 1, max = 64))]
     pub stage: i32,
-    /// How far the host got with the stage: `Prepared`, `Acting`, `Confirmed`, `RolledBack`, `Refused` or `Failed`, as
-    /// in the status of the `PveChange`.
+    /// How far the host got with the stage: `Prepared`, `Acting`, `Confirmed`, `RolledBack`,
+    /// `Refused` or `Failed`, as in the status of the `PveChange`.
     pub result: StageResult,
-    /// One sentence for people; empty when there is nothing to say.
+    /// Details of the result. May be empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
     pub message: String,
 }
 
-/// What a host remembers on its own disk.
+/// Values from the agent's persistent state on the host's disk.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Ledger {
-    /// The highest number of a change that this host ever accepted; 0: none.
+    /// The highest change number that this host has accepted, or 0.
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub highest_change: i64,
-    /// Whose spec asked for that change.
+    /// The spec that requested that change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub asked_by: Option<ObeyedSpec>,
 }
 
-/// The spec that asked for a change.
+/// The spec that requested a change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ObeyedSpec {
     /// `metadata.uid` of the `PveCluster`.
     #[schemars(length(min = 1, max = 64))]
     pub cluster_uid: String,
-    /// `metadata.generation` of it. An API server whose `PveCluster` has a lower one was restored from a backup.
+    /// `metadata.generation` of the `PveCluster`. If the API server has a lower one, it was
+    /// restored from a backup.
     #[schemars(range(min = 0, max = crate::LARGEST))]
     pub generation: i64,
 }
 
-/// A secret that only one other host can read.
+/// A secret that is encrypted for one other host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SealedSecret {
-    /// Number of the change that asked for it.
+    /// Number of the change that requested it.
     #[schemars(range(min = 1, max = crate::LARGEST))]
     pub change: i64,
-    /// Name of the `PveHost` that can read it.
+    /// Name of the `PveHost` that can decrypt it.
     #[schemars(length(min = 1, max = 63))]
     pub to: String,
-    /// The encrypted bytes in armoured form.
+    /// The encrypted data, ASCII-armoured.
     #[schemars(length(min = 1, max = 16384))]
     pub data: String,
 }

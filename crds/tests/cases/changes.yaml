@@ -26,10 +26,10 @@ cases:
 - {name: another cluster, old: {}, object: {spec: {clusterRef: {uid: 6f1c1a52-0000-4000-8000-000000000002}}}, refused: "`clusterRef` is immutable"}
 - {name: another number, old: {}, object: {spec: {number: 8}}, refused: "`number` is immutable"}
 - {name: an approval, old: {}, object: {spec: {approved: true}}}
-- {name: an approval taken back, old: {spec: {approved: true}}, object: {}, refused: "`approved` must only go from false to true"}
+- {name: an approval withdrawn, old: {spec: {approved: true}}, object: {}, refused: "`approved` must only go from false to true"}
 - {name: the first stage released, status: true, old: {}, object: {status: {releasedStage: 1}}}
 - {name: the next stage released, status: true, old: {status: {releasedStage: 1}}, object: {status: {releasedStage: 2}}}
-- {name: a stage taken back, status: true, old: {status: {releasedStage: 2}}, object: {status: {releasedStage: 1}}, refused: "`status.releasedStage` must never go down"}
+- {name: the released stage lowered, status: true, old: {status: {releasedStage: 2}}, object: {status: {releasedStage: 1}}, refused: "`status.releasedStage` must never go down"}
 - {name: an outcome, status: true, old: {status: {releasedStage: 1}}, object: {status: {releasedStage: 1, outcome: Succeeded}}}
 - {name: an outcome changed, status: true, old: {status: {releasedStage: 1, outcome: Failed}}, object: {status: {releasedStage: 1, outcome: Succeeded}}, refused: "`outcome` is final"}
-- {name: a stage of no known course, by: schema, object: {spec: {plan: {stages: [{summary: x, risk: Live, course: Sideways, config: {version: 5, digest: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855, text: ""}, confirmTimeoutSeconds: 30}]}}}, refused: "Unsupported value"}
+- {name: an unknown stage type, by: schema, object: {spec: {plan: {stages: [{summary: x, risk: Live, course: Sideways, config: {version: 5, digest: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855, text: ""}, confirmTimeoutSeconds: 30}]}}}, refused: "Unsupported value"}

@@ -6,20 +6,20 @@ use pvecm_crds::host::HostDatacenter;
 use super::*;
 
 #[test]
-fn each_word_for_how_guests_travel_is_a_wish_of_its_own() {
-    let wish = |migration: Value| {
+fn every_migration_setting_is_converted() {
+    let convert = |migration: Value| {
         let spec = json!({ "nodes": [{ "name": "n1" }], "migration": migration });
         desired(&cluster(&spec)).map(|wanted| wanted.datacenter[&Traffic::Migration])
     };
     let network = Some("10.2.0.7/24".parse().expect("a network"));
     let line = |network| TransferWish::Line(Transfer { kind: TransferType::Secure, network });
-    assert_eq!(wish(json!({"type": "Default"})), Ok(TransferWish::NoLine));
-    assert_eq!(wish(json!({"type": "Secure"})), Ok(TransferWish::Type(TransferType::Secure)));
-    assert_eq!(wish(json!({"type": "Secure", "network": "None"})), Ok(line(None)));
-    assert_eq!(wish(json!({"type": "Secure", "network": "10.2.0.7/24"})), Ok(line(network)));
-    let refused = |migration| wish(migration).expect_err("a reason").to_string();
-    let told = refused(json!({"type": "Insecure"}));
-    assert_eq!(told, "spec.migration: `type` Insecure needs `unencryptedTraffic: Accepted`");
+    assert_eq!(convert(json!({"type": "Default"})), Ok(TransferWish::NoLine));
+    assert_eq!(convert(json!({"type": "Secure"})), Ok(TransferWish::Type(TransferType::Secure)));
+    assert_eq!(convert(json!({"type": "Secure", "network": "None"})), Ok(line(None)));
+    assert_eq!(convert(json!({"type": "Secure", "network": "10.2.0.7/24"})), Ok(line(network)));
+    let refused = |migration| convert(migration).expect_err("a reason").to_string();
+    let reported = refused(json!({"type": "Insecure"}));
+    assert_eq!(reported, "spec.migration: `type` Insecure needs `unencryptedTraffic: Accepted`");
     assert!(refused(json!({"type": "Default", "network": "None"})).contains("needs `type` Secure"));
     assert!(refused(json!({"type": "Secure", "network": "0.0.0.0/0"})).contains("8 bits"));
     let none = json!({ "nodes": [{ "name": "n1" }] });
@@ -27,18 +27,18 @@ fn each_word_for_how_guests_travel_is_a_wish_of_its_own() {
 }
 
 #[test]
-fn what_a_host_tells_of_datacenter_cfg_comes_back_as_it_was() {
+fn the_reported_lines_survive_a_round_trip() {
     let view =
         DatacenterView::of(b"migration: insecure,network=10.2.0.7/24\nreplication: unsafe\n");
-    let told = serde_json::to_value(HostDatacenter::from(&view)).expect("JSON");
-    assert_eq!(told["migration"], json!({"type": "Insecure", "network": "10.2.0.7/24"}));
-    let status = json!({ "datacenter": told });
+    let reported = serde_json::to_value(HostDatacenter::from(&view)).expect("JSON");
+    assert_eq!(reported["migration"], json!({"type": "Insecure", "network": "10.2.0.7/24"}));
+    let status = json!({ "datacenter": reported });
     let read = host_view(&reporting(&status), (true, NOW), "u1", None).expect("a view");
     assert_eq!(read.datacenter, Some(view));
 }
 
 #[test]
-fn what_changes_left_in_datacenter_cfg_is_what_those_wrote_that_succeeded() {
+fn only_successful_changes_leave_datacenter_lines() {
     let change = |number: i64, uid: &str, line: Value, outcome: &str| -> PveChange {
         let mut change = ended(number, uid, &["a"], (outcome, 1));
         let action = json!({"writeDatacenterConfig": {

@@ -1,4 +1,4 @@
-//! The way between the wire form and the checked types.
+//! Tests the conversion between API objects and the types of `pvecm-core`.
 
 mod datacenter;
 mod inventory;
@@ -69,7 +69,7 @@ fn datacenter_write() -> DatacenterWrite {
     DatacenterWrite { parent: Digest::of(b""), lines: lines.into() }
 }
 
-/// Every action that the first host has not.
+/// The actions that the first host does not have.
 fn of_joiner() -> Vec<Action> {
     vec![
         Action::ReceiveAuthkey { generation: 1 },
@@ -152,7 +152,7 @@ fn stage() -> Stage {
 }
 
 #[test]
-fn a_plan_comes_back_from_yaml_as_it_went() {
+fn a_plan_survives_a_yaml_round_trip() {
     let parent = Parent { version: ConfigVersion(4), digest: Digest::of(b"old") };
     let plan = Plan::proposed(Some(parent), 3, "n2 joins".to_owned(), vec![stage()]);
     let text = yaml::write(&plan_from_core(&plan).expect("a wire plan")).expect("YAML");
@@ -162,14 +162,14 @@ fn a_plan_comes_back_from_yaml_as_it_went() {
 }
 
 #[test]
-fn a_text_under_a_foreign_digest_is_refused() {
+fn a_configuration_with_a_wrong_digest_is_refused() {
     let mut wire = stage_from_core(&stage()).expect("a wire stage");
     wire.config.text.push('#');
     assert!(matches!(stage_to_core(&wire), Err(ConvertError::Digest("stage.config"))));
 }
 
 #[test]
-fn a_version_that_no_json_number_holds_is_refused() {
+fn a_version_above_the_exact_json_range_is_refused() {
     let mut large = stage();
     large.config.version = ConfigVersion(1 << 53);
     assert!(matches!(stage_from_core(&large), Err(ConvertError::Number(_))));
@@ -202,8 +202,9 @@ fn options_of_links_and_totem_are_read() {
         "nodes": [{ "name": "n1" }],
         "links": [{ "number": 0, "network": "10.0.0.0/24", "port": 65535, "pongCount": 3,
             "pingIntervalMillis": 200, "pingTimeoutMillis": 400, "pingPrecision": 512 }],
-        "totem": { "transport": "Udpu", "tokenMillis": 2000, "tokenCoefficientMillis": 0, "consensusMillis": 4000,
-            "mtuBytes": 1400, "linkMode": "RoundRobin", "ipVersion": "IPv6-4", "crypto": { "cipher": "AES128", "hash": "SHA384" },
+        "totem": { "transport": "Udpu", "tokenMillis": 2000, "tokenCoefficientMillis": 0,
+            "consensusMillis": 4000, "mtuBytes": 1400, "linkMode": "RoundRobin",
+            "ipVersion": "IPv6-4", "crypto": { "cipher": "AES128", "hash": "SHA384" },
             "compression": { "model": "Lz4hc", "thresholdBytes": 300, "level": -5 } },
     })))
     .expect("a valid spec");
@@ -234,51 +235,55 @@ fn options_of_links_and_totem_are_read() {
 }
 
 #[test]
-fn every_word_of_the_spec_is_the_same_word_in_the_file() {
-    let words = |field: &str, value: Value| {
+fn totem_enum_values_map_to_corosync_values() {
+    let convert = |field: &str, value: Value| {
         let spec = json!({ "nodes": [{ "name": "n1" }], "totem": { field: value } });
         desired(&cluster(&spec)).expect("a valid spec").totem
     };
     for cipher in ["None", "AES128", "AES192", "AES256"] {
         let crypto = json!({ "cipher": cipher, "hash": "SHA256" });
-        let word = words("crypto", crypto).cipher.expect("a cipher").to_string();
-        assert_eq!(word, cipher.to_ascii_lowercase());
+        let converted = convert("crypto", crypto).cipher.expect("a cipher").to_string();
+        assert_eq!(converted, cipher.to_ascii_lowercase());
     }
     for version in ["IPv4", "IPv6", "IPv4-6", "IPv6-4"] {
-        let word = words("ipVersion", json!(version)).ip_version.expect("a version").to_string();
-        assert_eq!(word, version.to_ascii_lowercase());
+        let converted =
+            convert("ipVersion", json!(version)).ip_version.expect("a version").to_string();
+        assert_eq!(converted, version.to_ascii_lowercase());
     }
     for transport in ["Knet", "Udp", "Udpu"] {
-        let word = words("transport", json!(transport)).transport.expect("a transport");
-        assert_eq!(word.to_string(), transport.to_ascii_lowercase());
+        let converted = convert("transport", json!(transport)).transport.expect("a transport");
+        assert_eq!(converted.to_string(), transport.to_ascii_lowercase());
     }
     for hash in ["None", "MD5", "SHA1", "SHA256", "SHA384", "SHA512"] {
-        let word = words("crypto", json!({ "cipher": "None", "hash": hash })).hash;
-        assert_eq!(word.expect("a hash").to_string(), hash.to_ascii_lowercase());
+        let converted = convert("crypto", json!({ "cipher": "None", "hash": hash })).hash;
+        assert_eq!(converted.expect("a hash").to_string(), hash.to_ascii_lowercase());
     }
     for model in ["None", "Zlib", "Lz4", "Lz4hc", "Lzo2", "Lzma", "Bzip2", "Zstd"] {
-        let word = words("compression", json!({ "model": model })).compression;
-        assert_eq!(word.expect("a model").to_string(), model.to_ascii_lowercase());
+        let converted = convert("compression", json!({ "model": model })).compression;
+        assert_eq!(converted.expect("a model").to_string(), model.to_ascii_lowercase());
     }
 }
 
 #[test]
-fn every_word_of_logging_is_the_word_of_the_file() {
-    let words = |logging: Value| {
+fn logging_enum_values_map_to_corosync_values() {
+    let convert = |logging: Value| {
         let spec = json!({ "nodes": [{ "name": "n1" }], "logging": logging });
         desired(&cluster(&spec)).expect("a valid spec").logging
     };
-    assert_eq!(words(json!({})), LoggingOptions::default());
-    for (debug, word) in [("Disabled", "off"), ("Enabled", "on"), ("Trace", "trace")] {
-        let logging = words(json!({ "debug": debug }));
-        assert_eq!(logging.to_string(), format!("debug {word}"));
+    assert_eq!(convert(json!({})), LoggingOptions::default());
+    for (debug, converted) in [("Disabled", "off"), ("Enabled", "on"), ("Trace", "trace")] {
+        let logging = convert(json!({ "debug": debug }));
+        assert_eq!(logging.to_string(), format!("debug {converted}"));
     }
     for priority in ["Emerg", "Alert", "Crit", "Err", "Warning", "Notice", "Info", "Debug"] {
-        let logging = words(json!({ "syslogPriority": priority })).to_string();
+        let logging = convert(json!({ "syslogPriority": priority })).to_string();
         assert_eq!(logging, format!("syslog_priority {}", priority.to_ascii_lowercase()));
     }
-    for (on, word) in [(true, "yes"), (false, "no")] {
-        assert_eq!(words(json!({ "toSyslog": on })).to_string(), format!("to_syslog {word}"));
+    for (on, converted) in [(true, "yes"), (false, "no")] {
+        assert_eq!(
+            convert(json!({ "toSyslog": on })).to_string(),
+            format!("to_syslog {converted}")
+        );
     }
 }
 
@@ -289,7 +294,7 @@ fn a_spec_of_full_size_is_valid() {
 }
 
 #[test]
-fn what_the_api_server_cannot_check_is_refused_with_the_field() {
+fn an_invalid_spec_is_refused_with_its_field() {
     let nodes = |one: &str, other: &str| {
         json!({ "nodes": [
             { "name": "n1", "addresses": [{ "link": 0, "address": one }] },
@@ -336,7 +341,7 @@ fn reporting(status: &Value) -> PveHost {
 }
 
 #[test]
-fn a_known_text_is_put_in_where_the_digest_is_the_same() {
+fn known_contents_are_filled_in_by_digest() {
     let known = ConfText::new(ConfigVersion(5), "known\n".to_owned());
     let other = Digest::of(b"other\n").to_string();
     let status = json!({
@@ -358,12 +363,12 @@ fn a_known_text_is_put_in_where_the_digest_is_the_same() {
     });
     let view = host_view(&reporting(&status), (true, NOW), "u1", Some(&known)).expect("a view");
     assert_eq!(view.claim, Claim::Ours);
-    let stone = view.tombstones.first().expect("a tombstone");
+    let removed = view.tombstones.first().expect("a tombstone");
     assert_eq!(
-        (stone.name.as_str(), stone.node_id, view.machine_id.as_deref()),
+        (removed.name.as_str(), removed.node_id, view.machine_id.as_deref()),
         ("n4", node(4), Some("0123"))
     );
-    assert_eq!(stone.machine_id.as_deref(), Some("4567"));
+    assert_eq!(removed.machine_id.as_deref(), Some("4567"));
     let reference = view.references.first().expect("a reference");
     let wanted = (ReferenceKind::Storage, "fast", true);
     assert_eq!((reference.kind, reference.name.as_str(), reference.names_others), wanted);
@@ -378,24 +383,28 @@ fn a_known_text_is_put_in_where_the_digest_is_the_same() {
 }
 
 #[test]
-fn a_host_that_never_reported_is_free_and_has_nothing() {
+fn a_host_that_never_reported_is_unclaimed_and_empty() {
     let view = host_view(&reporting(&Value::Null), (false, NOW), "u1", None).expect("a view");
     assert_eq!(view.claim, Claim::Free);
     assert!(view.pmxcfs_file.is_none() && view.disk_file.is_none() && !view.quorate);
 }
 
 #[test]
-fn a_status_that_cannot_be_read_is_no_host_without_files() {
+fn an_invalid_status_is_an_error_and_not_an_empty_host() {
     let status = json!({ "files": { "disk": { "digest": "0" } } });
     assert!(host_view(&reporting(&status), (true, NOW), "u1", None).is_err());
 }
 
-/// A change with these texts, one stage each, and how it ended after so many stages.
+/// A finished change with one stage per configuration, its outcome and its last released stage.
 fn ended(number: i64, uid: &str, texts: &[&str], (outcome, released): (&str, i64)) -> PveChange {
-    let text = |text: &str| json!({ "version": 7, "digest": Digest::of(text.as_bytes()).to_string(), "text": text });
+    let text = |text: &str| {
+        let digest = Digest::of(text.as_bytes()).to_string();
+        json!({ "version": 7, "digest": digest, "text": text })
+    };
     let stage = |new: &&str| {
-        json!({ "summary": "s", "risk": "Live", "course": "Write", "group": [], "config": text(new),
-            "back": text(&format!("before {new}")), "confirmTimeoutSeconds": 5 })
+        json!({ "summary": "s", "risk": "Live", "course": "Write", "group": [],
+            "config": text(new), "back": text(&format!("before {new}")),
+            "confirmTimeoutSeconds": 5 })
     };
     let stages: Vec<Value> = texts.iter().map(stage).collect();
     serde_json::from_value(json!({
@@ -408,7 +417,7 @@ fn ended(number: i64, uid: &str, texts: &[&str], (outcome, released): (&str, i64
 }
 
 #[test]
-fn the_text_that_the_last_change_left_is_the_one_it_ended_with() {
+fn finds_the_configuration_that_the_last_change_left() {
     let first = ended(1, "u1", &["old"], ("Succeeded", 1));
     let left = |last: &PveChange| {
         let view = observed([], &[&first, last], ("u1", NOW)).expect("a view");
@@ -423,64 +432,66 @@ fn the_text_that_the_last_change_left_is_the_one_it_ended_with() {
     assert_eq!(observed([], &none, ("u1", NOW)).expect("a view").left, None);
 }
 
-/// The outage: in the middle of a move an administrator reads that somebody has edited the file, and puts it back.
+/// Otherwise the status would report a manual edit during a link move, and an administrator might
+/// revert it.
 #[test]
-fn what_a_stage_under_way_has_written_is_left_by_us() {
+fn the_write_of_an_unfinished_change_is_not_drift() {
     let first = ended(1, "u1", &["old"], ("Succeeded", 1));
-    let left_after = |outcome, uid: &str, in_force: &str| {
+    let left_after = |outcome, uid: &str, current: &str| {
         let mut open = ended(2, uid, &["a", "b"], ("Succeeded", 1));
         open.status.as_mut().expect("a status").outcome = outcome;
-        let digest = Digest::of(in_force.as_bytes()).to_string();
+        let digest = Digest::of(current.as_bytes()).to_string();
         let report = reporting(&json!({
             "cluster": { "name": "prod", "uid": "u1" },
-            "files": { "pmxcfs": { "version": 7, "digest": digest, "text": in_force } },
+            "files": { "pmxcfs": { "version": 7, "digest": digest, "text": current } },
             "quorum": { "quorate": true, "expectedVotes": 1, "totalVotes": 1, "quorumVotes": 1 },
         }));
         let hosts = [(&host("n1"), &report, true)];
         observed(hosts, &[&first, &open], ("u1", NOW)).expect("a view").left.expect("a text").text
     };
     let failed = Some(change::Outcome::Failed);
-    assert_eq!(left_after(failed, "u1", "a"), "a", "it could not be undone");
-    let left = |uid, in_force| left_after(None, uid, in_force);
+    assert_eq!(left_after(failed, "u1", "a"), "a", "the rollback failed");
+    let left = |uid, current| left_after(None, uid, current);
     assert_eq!(left("u1", "a"), "a");
-    assert_eq!(left("u1", "before a"), "before a", "it is being undone");
+    assert_eq!(left("u1", "before a"), "before a", "the rollback is in progress");
     assert_eq!(left("u1", "edited by hand"), "old");
-    assert_eq!(left("u2", "a"), "old", "the change of a namesake");
+    assert_eq!(left("u2", "a"), "old", "a change of another PveCluster with the same name");
 }
 
-/// The outage: a host that boots gets a number from the API server that was reserved for an undo and never written;
-/// it starts with that, and every other member that starts after it ends by itself.
+/// A version that was reserved for a rollback may never have been written. If a booting host got it
+/// from the API server, corosync would exit on every member that starts later.
 #[test]
-fn only_what_a_change_shows_to_have_been_in_force_is_given_to_a_host_that_boots() {
+fn a_booting_host_only_gets_a_configuration_that_was_active() {
     let first = ended(1, "u1", &["old"], ("Succeeded", 1));
-    let told = |last: &PveChange| was_in_force(&[&first, last], "u1").expect("a text").text;
+    let reported = |last: &PveChange| was_in_force(&[&first, last], "u1").expect("a text").text;
     let superseded = |results: &[&str]| {
         let mut last = ended(2, "u1", &["a", "b"], ("Superseded", 2));
         let of = |result: &&str| {
             serde_json::from_value(json!({"host": "n1", "stage": 2, "result": result}))
         };
-        let hosts = results.iter().map(of).collect::<Result<_, _>>().expect("words of hosts");
+        let hosts = results.iter().map(of).collect::<Result<_, _>>().expect("host results");
         last.status.as_mut().expect("a status").hosts = hosts;
         last
     };
-    assert_eq!(told(&ended(2, "u1", &["a", "b"], ("Succeeded", 2))), "b");
+    assert_eq!(reported(&ended(2, "u1", &["a", "b"], ("Succeeded", 2))), "b");
     for outcome in ["RolledBack", "Failed"] {
-        assert_eq!(told(&ended(2, "u1", &["a", "b"], (outcome, 2))), "a");
-        assert_eq!(told(&ended(2, "u1", &["a", "b"], (outcome, 1))), "old");
+        assert_eq!(reported(&ended(2, "u1", &["a", "b"], (outcome, 2))), "a");
+        assert_eq!(reported(&ended(2, "u1", &["a", "b"], (outcome, 1))), "old");
     }
-    assert_eq!(told(&superseded(&["Acting", "Confirmed"])), "b");
-    assert_eq!(told(&superseded(&["Acting"])), "a");
-    assert_eq!(told(&ended(2, "u1", &["a", "b"], ("Superseded", 0))), "old");
-    assert_eq!(told(&ended(2, "u2", &["a"], ("Succeeded", 1))), "old");
+    assert_eq!(reported(&superseded(&["Acting", "Confirmed"])), "b");
+    assert_eq!(reported(&superseded(&["Acting"])), "a");
+    assert_eq!(reported(&ended(2, "u1", &["a", "b"], ("Superseded", 0))), "old");
+    assert_eq!(reported(&ended(2, "u2", &["a"], ("Succeeded", 1))), "old");
     assert_eq!(was_in_force(&[], "u1"), None);
 }
 
-/// Everything that a spec can say of what a file has.
+/// A spec with every setting that can be adopted.
 fn full_spec() -> Value {
     json!({
         "clusterName": "real",
         "nodes": [
-            {"name": "n1", "nodeId": 1, "votes": 2, "addresses": [{"link": 1, "address": "a.example"}]},
+            {"name": "n1", "nodeId": 1, "votes": 2,
+             "addresses": [{"link": 1, "address": "a.example"}]},
             {"name": "N2", "nodeId": 7, "votes": 0, "hostRef": {"name": "rack-4"},
              "addresses": [{"link": 1, "address": "b.example"}]},
         ],
@@ -489,18 +500,20 @@ fn full_spec() -> Value {
              "pingTimeoutMillis": 900, "pingPrecision": 2048, "pongCount": 3, "port": 5500},
             {"number": 1},
         ],
-        "totem": {"transport": "Knet", "tokenMillis": 4000, "tokenCoefficientMillis": 0, "consensusMillis": 4800,
-                  "linkMode": "RoundRobin", "ipVersion": "IPv6-4", "mtuBytes": 1400,
+        "totem": {"transport": "Knet", "tokenMillis": 4000, "tokenCoefficientMillis": 0,
+            "consensusMillis": 4800, "linkMode": "RoundRobin", "ipVersion": "IPv6-4",
+            "mtuBytes": 1400,
                   "crypto": {"cipher": "AES128", "hash": "SHA512"},
                   "compression": {"model": "Zstd", "thresholdBytes": 200, "level": -3}},
         "logging": {"debug": "Trace", "toSyslog": false, "syslogPriority": "Err"},
-        "migration": {"type": "Insecure", "network": "10.2.0.0/24", "unencryptedTraffic": "Accepted"},
+        "migration": {"type": "Insecure", "network": "10.2.0.0/24",
+            "unencryptedTraffic": "Accepted"},
         "replication": {"type": "Secure", "network": "None"},
     })
 }
 
 #[test]
-fn what_is_adopted_says_the_same_when_it_is_read_again() {
+fn an_adopted_spec_survives_a_round_trip() {
     let wanted = desired(&cluster(&full_spec())).expect("a spec");
     let (object, left) = adopted("prod", &wanted).expect("an object");
     assert_eq!(left, []);
@@ -508,11 +521,11 @@ fn what_is_adopted_says_the_same_when_it_is_read_again() {
     again.generation = wanted.generation;
     assert_eq!(again, wanted);
     let (named, _) = adopted("real", &wanted).expect("an object");
-    assert_eq!(named.spec.cluster_name, None, "the object's own name says it");
+    assert_eq!(named.spec.cluster_name, None, "it equals the object's name");
 }
 
 #[test]
-fn numbers_that_the_api_server_would_refuse_are_left_out_and_told() {
+fn adoption_omits_and_reports_out_of_range_numbers() {
     let mut wanted = desired(&cluster(&full_spec())).expect("a spec");
     wanted.totem.token_millis = Some(125);
     wanted.links[0].options.pong_count = Some(0);
@@ -523,14 +536,14 @@ fn numbers_that_the_api_server_would_refuse_are_left_out_and_told() {
     assert_eq!(fields, all);
     assert_eq!(
         left[2].to_string(),
-        "`spec.totem.tokenMillis` takes no 125, so the spec leaves it out"
+        "`spec.totem.tokenMillis` does not accept 125, so the spec omits it"
     );
     assert_eq!(object.spec.links[0].pong_count, None);
     assert_eq!(object.spec.totem.and_then(|totem| totem.token_millis), None);
 }
 
 #[test]
-fn a_statement_that_a_host_is_gone_holds_until_its_end() {
+fn an_absence_is_valid_until_it_expires() {
     let stated = |until: Option<&str>| {
         let mut host = reporting(&Value::Null);
         let absence = json!({"kind": "Dead", "because": "PDU port 7 off", "until": until});
@@ -538,9 +551,9 @@ fn a_statement_that_a_host_is_gone_holds_until_its_end() {
         let view = host_view(&host, (false, NOW), "u1", None).expect("a view");
         view.declared_dead().map(ToOwned::to_owned)
     };
-    let holds = Some("PDU port 7 off".to_owned());
-    assert_eq!(stated(None), holds);
-    assert_eq!(stated(Some("1970-01-01T00:00:01Z")), holds);
+    let reason = Some("PDU port 7 off".to_owned());
+    assert_eq!(stated(None), reason);
+    assert_eq!(stated(Some("1970-01-01T00:00:01Z")), reason);
     assert_eq!(stated(Some("1970-01-01T00:00:00Z")), None);
     let mut away = reporting(&Value::Null);
     let absence = json!({"kind": "Away", "because": "repair"});
@@ -549,9 +562,9 @@ fn a_statement_that_a_host_is_gone_holds_until_its_end() {
     assert!(view.absence.is_some() && view.declared_dead().is_none());
 }
 
-/// A cluster that ends says nothing of what becomes of a machine that is removed from one.
+/// Dissolving a cluster separates its hosts regardless of `afterRemoval`.
 #[test]
-fn what_a_host_may_share_counts_whatever_is_said_of_its_removal() {
+fn shared_storages_are_read_regardless_of_after_removal() {
     let mut host = reporting(&Value::Null);
     host.spec.shared_storages = vec!["san".to_owned()];
     let view = host_view(&host, (true, NOW), "u1", None).expect("a view");
@@ -561,21 +574,22 @@ fn what_a_host_may_share_counts_whatever_is_said_of_its_removal() {
 }
 
 #[test]
-fn names_that_lead_elsewhere_are_read_and_no_address_is_taken_for_none() {
-    let told = |here: &str| {
+fn mismatched_names_are_read_and_invalid_addresses_are_refused() {
+    let reported = |here: &str| {
         let stray = json!({"name": "n2", "here": [here], "own": "10.0.0.2"});
         host_view(&reporting(&json!({"strayNames": [stray]})), (true, NOW), "u1", None)
     };
-    let stray = told("fd00::9").expect("a view").fitness.stray_names;
+    let stray = reported("fd00::9").expect("a view").fitness.stray_names;
     assert_eq!(stray.len(), 1);
     assert_eq!((stray[0].name.as_str(), stray[0].own.to_string().as_str()), ("n2", "10.0.0.2"));
-    assert!(told("n2").is_err());
+    assert!(reported("n2").is_err());
 }
 
-/// Its own status stays as it was when it died, whoever moves its guests.
+/// A dead node's own status stays frozen, even if its guests are moved.
 #[test]
-fn what_the_dead_have_left_is_what_quorate_members_tell() {
-    let dead = json!({ "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": { "name": "n2" },
+fn quorate_members_report_the_guests_of_a_dead_node() {
+    let dead = json!({ "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+            "metadata": { "name": "n2" },
         "spec": { "absence": { "kind": "Dead", "because": "PDU port 7 off" } },
         "status": { "hostname": "n2", "guests": [100, 101],
             "references": [{ "kind": "CephService", "name": "osd.3" }] } });
@@ -589,11 +603,11 @@ fn what_the_dead_have_left_is_what_quorate_members_tell() {
         let view = observed(hosts, &[], ("u1", NOW)).expect("a view").hosts[&two].clone();
         (view.guests.into_iter().collect::<Vec<_>>(), view.references.len())
     };
-    let told = json!([{ "name": "n2", "guests": [101] }]);
-    assert_eq!(guests(&dead, &told, true), (vec![101], 0));
+    let reported = json!([{ "name": "n2", "guests": [101] }]);
+    assert_eq!(guests(&dead, &reported, true), (vec![101], 0));
     assert_eq!(guests(&dead, &json!([{ "name": "n2" }]), true), (vec![], 0));
-    assert_eq!(guests(&dead, &told, false), (vec![100, 101], 1), "its files may be old");
-    assert_eq!(guests(&dead, &json!([]), true), (vec![100, 101], 1), "nobody tells");
+    assert_eq!(guests(&dead, &reported, false), (vec![100, 101], 1), "its files may be old");
+    assert_eq!(guests(&dead, &json!([]), true), (vec![100, 101], 1), "no member reports the node");
     dead.spec.absence = None;
-    assert_eq!(guests(&dead, &told, true), (vec![100, 101], 1), "it may be heard again");
+    assert_eq!(guests(&dead, &reported, true), (vec![100, 101], 1), "the node may reconnect");
 }

@@ -1,15 +1,16 @@
-//! Votes that an interrupted change lent.
+//! Temporary extra votes that an interrupted change left behind.
 
 use super::*;
 
-/// Who lent is asked, since a spec that leaves votes out never asks for them back.
+/// The history must show them, because a spec without `votes` would never remove them.
 #[test]
-fn votes_that_were_lent_are_known_until_a_change_has_taken_them_back() {
+fn temporary_votes_are_tracked_until_a_change_removes_them() {
     let text = |version: u64, votes: u32| {
         format!(
-            "quorum {{\n  provider: corosync_votequorum\n}}\ntotem {{\n  version: 2\n  cluster_name: prod\n  \
-             config_version: {version}\n}}\nnodelist {{\n  node {{\n    \
-             name: n1\n    nodeid: 1\n    quorum_votes: {votes}\n    ring0_addr: 10.0.0.1\n  }}\n}}\n"
+            "quorum {{\n  provider: corosync_votequorum\n}}\ntotem {{\n  version: 2\n  \
+             cluster_name: prod\n  config_version: {version}\n}}\nnodelist {{\n  node {{\n    \
+             name: n1\n    nodeid: 1\n    quorum_votes: {votes}\n    ring0_addr: 10.0.0.1\n  \
+             }}\n}}\n"
         )
     };
     let lent = |ends: &[(&[u32], &str, i64)]| {
@@ -19,10 +20,11 @@ fn votes_that_were_lent_are_known_until_a_change_has_taken_them_back() {
             ended(number, "u1", &texts, (outcome, *released))
         };
         let changes: Vec<PveChange> = (1..).zip(ends).map(change).collect();
-        let in_force = text(7, 2);
+        let current = text(7, 2);
         let report = reporting(&json!({
             "cluster": { "name": "prod", "uid": "u1" },
-            "files": { "pmxcfs": { "version": 7, "digest": Digest::of(in_force.as_bytes()).to_string(), "text": in_force } },
+            "files": { "pmxcfs": { "version": 7, "text": current,
+                "digest": Digest::of(current.as_bytes()).to_string() } },
             "quorum": { "quorate": true, "expectedVotes": 1, "totalVotes": 1, "quorumVotes": 1 },
         }));
         let changes: Vec<&PveChange> = changes.iter().collect();
@@ -32,9 +34,9 @@ fn votes_that_were_lent_are_known_until_a_change_has_taken_them_back() {
     let (whole, broken) = ((&[2, 1][..], "Succeeded", 2), (&[2, 1][..], "Superseded", 1));
     assert_eq!(lent(&[whole]), 0);
     assert_eq!(lent(&[broken]), 1);
-    assert_eq!(lent(&[(&[1, 2, 1], "Failed", 2)]), 1, "its text has stayed");
-    assert_eq!(lent(&[broken, (&[2], "Succeeded", 1)]), 1, "a change of something else");
-    assert_eq!(lent(&[broken, (&[1], "Superseded", 0)]), 1, "one that was not begun");
+    assert_eq!(lent(&[(&[1, 2, 1], "Failed", 2)]), 1, "its configuration is still active");
+    assert_eq!(lent(&[broken, (&[2], "Succeeded", 1)]), 1, "an unrelated change");
+    assert_eq!(lent(&[broken, (&[1], "Superseded", 0)]), 1, "a change that never started");
     assert_eq!(lent(&[broken, (&[1], "Succeeded", 1)]), 0);
-    assert_eq!(lent(&[(&[2], "Succeeded", 1)]), 0, "wanted");
+    assert_eq!(lent(&[(&[2], "Succeeded", 1)]), 0, "the spec requested them");
 }

@@ -1,4 +1,4 @@
-//! Every object, and every part of a spec, that a page shows is one that the API server takes.
+//! Checks that every object and spec fragment in the documentation is valid.
 
 use std::fs;
 use std::path::Path;
@@ -9,22 +9,22 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::folder;
+use crate::docs_dir;
 
 #[test]
-fn every_object_in_the_book_is_one_that_the_definitions_take() {
+fn every_example_in_the_docs_is_valid() {
     let (mut faults, mut objects) = (Vec::new(), 0);
     for (page, example) in examples() {
-        let said = judge(&example);
-        objects += usize::from(said.is_some());
-        faults.extend(said.into_iter().flatten().map(|fault| format!("{page}: {fault}")));
+        let errors = validate(&example);
+        objects += usize::from(errors.is_some());
+        faults.extend(errors.into_iter().flatten().map(|fault| format!("{page}: {fault}")));
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
-    assert!(objects > 5, "the book shows only {objects} objects");
+    assert!(objects > 5, "the documentation has only {objects} example objects");
 }
 
 #[test]
-fn an_example_that_the_definitions_do_not_take_is_told() {
+fn an_invalid_example_is_reported() {
     let node = |rest: Value| json!({"kind": "PveCluster", "metadata": {"name": "c"}, "spec": rest});
     let cases = [
         (
@@ -32,29 +32,32 @@ fn an_example_that_the_definitions_do_not_take_is_told() {
             ".spec.rollout.drfit: there is no such field",
         ),
         (json!({"links": [{"number": 8}]}), ".links[].number: 8 is out of bounds"),
-        (json!({"rollout": {"drift": "Maybe"}}), ".rollout.drift: \"Maybe\" is no word of it"),
+        (
+            json!({"rollout": {"drift": "Maybe"}}),
+            ".rollout.drift: \"Maybe\" is not an allowed value",
+        ),
         (node(json!({})), "missing field `nodes`"),
         (
             node(json!({"nodes": [{"name": "a", "nodeId": 1}, {"name": "b", "nodeId": 1}]})),
             "every `nodeId` must be given to one node only",
         ),
     ];
-    for (example, told) in cases {
-        let faults = judge(&example).unwrap();
-        assert!(faults.iter().any(|fault| fault.contains(told)), "{example}: {faults:?}");
+    for (example, expected) in cases {
+        let faults = validate(&example).unwrap();
+        assert!(faults.iter().any(|fault| fault.contains(expected)), "{example}: {faults:?}");
     }
-    assert_eq!(judge(&json!({"image": {"tag": "x"}})), None);
+    assert_eq!(validate(&json!({"image": {"tag": "x"}})), None);
 }
 
-/// Every YAML document in a fenced block of the book, and where it stands.
+/// Every YAML document in a fenced block of the documentation, with the path of its page.
 fn examples() -> Vec<(String, Value)> {
     let mut found = Vec::new();
-    let mut folders = vec![folder()];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).unwrap() {
+    let mut directories = vec![docs_dir()];
+    while let Some(dir) = directories.pop() {
+        for entry in fs::read_dir(dir).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
-                folders.push(path);
+                directories.push(path);
             } else if path.extension().is_some_and(|extension| extension == "md") {
                 found.extend(of_page(&path));
             }
@@ -74,8 +77,8 @@ fn of_page(path: &Path) -> Vec<(String, Value)> {
     documents.filter(|document| !document.trim().is_empty()).map(read).collect()
 }
 
-/// What the definitions have against an example; `None`: it is about something else.
-fn judge(example: &Value) -> Option<Vec<String>> {
+/// The validation errors of an example, or `None` if it is not about these CRDs.
+fn validate(example: &Value) -> Option<Vec<String>> {
     match example["kind"].as_str() {
         Some("PveCluster") => return Some(whole::<PveCluster>(example)),
         Some("PveHost") => return Some(whole::<PveHost>(example)),
@@ -83,7 +86,7 @@ fn judge(example: &Value) -> Option<Vec<String>> {
         Some(_) => return None,
         None => {}
     }
-    // A part of a cluster's spec, with `spec` above it or not.
+    // A fragment of a cluster's spec, with or without the `spec` key.
     let root = schema::<PveCluster>();
     let part = example.get("spec").unwrap_or(example);
     let spec = &root["properties"]["spec"];
@@ -101,7 +104,7 @@ fn schema<T: CustomResourceExt>() -> Value {
     definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"].clone()
 }
 
-/// What schema, type and rules have against a whole object.
+/// Validates a whole object against the schema, the Rust type and the CEL rules.
 fn whole<T: CustomResourceExt + Serialize + DeserializeOwned>(example: &Value) -> Vec<String> {
     let (mut faults, root) = (Vec::new(), schema::<T>());
     for part in ["spec", "status"] {
@@ -119,7 +122,7 @@ fn whole<T: CustomResourceExt + Serialize + DeserializeOwned>(example: &Value) -
     faults
 }
 
-/// Fields that there are not, words that a field does not take, and numbers out of bounds.
+/// Finds unknown fields, invalid enum values and numbers that are out of bounds.
 fn walk(path: &str, value: &Value, schema: &Value, faults: &mut Vec<String>) {
     match value {
         Value::Object(fields) => {
@@ -144,10 +147,10 @@ fn walk(path: &str, value: &Value, schema: &Value, faults: &mut Vec<String>) {
                 faults.push(format!("{path}: {number} is out of bounds"));
             }
         }
-        word => {
-            let words = schema["enum"].as_array();
-            if words.is_some_and(|words| !words.contains(word)) {
-                faults.push(format!("{path}: {word} is no word of it"));
+        scalar => {
+            let allowed = schema["enum"].as_array();
+            if allowed.is_some_and(|allowed| !allowed.contains(scalar)) {
+                faults.push(format!("{path}: {scalar} is not an allowed value"));
             }
         }
     }

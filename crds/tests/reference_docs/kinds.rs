@@ -3,10 +3,10 @@
 use pvecm_crds::install;
 use serde_json::Value;
 
-use crate::{cell, hold};
+use crate::{cell, check_page};
 
 #[test]
-fn the_reference_of_each_kind_says_what_its_definition_says() {
+fn the_reference_page_of_each_kind_matches_its_crd() {
     for definition in install::definitions() {
         let names = &definition.spec.names;
         let (kind, plural) = (&names.kind, &names.plural);
@@ -14,8 +14,9 @@ fn the_reference_of_each_kind_says_what_its_definition_says() {
         let version = serde_json::to_value(&definition.spec.versions[0]).unwrap();
         let schema = &version["schema"]["openAPIV3Schema"];
         let mut page = format!(
-            "# {kind}\n\n{} `kubectl get {plural}`, in short `{short}`; all kinds together: `kubectl get pve`. Group \
-             `pvecm.io`, version `{}`.\n\nThis page is made of the definition in `crds/yaml/{plural}.yaml`.\n",
+            "# {kind}\n\n{} List them with `kubectl get {plural}` (short name `{short}`), or all \
+             kinds with `kubectl get pve`. API group `pvecm.io`, version `{}`.\n\nThis page is \
+             generated from the CRD in `crds/yaml/{plural}.yaml`.\n",
             text(&schema["description"]),
             definition.spec.versions[0].name,
         );
@@ -23,7 +24,7 @@ fn the_reference_of_each_kind_says_what_its_definition_says() {
         for part in ["spec", "status"] {
             section(part, &schema["properties"][part], &mut page);
         }
-        hold(&format!("reference/{}.md", kind.to_lowercase()), &page);
+        check_page(&format!("reference/{}.md", kind.to_lowercase()), &page);
     }
 }
 
@@ -31,14 +32,14 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// An object's table, and behind it those of the objects inside.
+/// Appends the table of an object, followed by the tables of its nested objects.
 fn section(path: &str, schema: &Value, page: &mut String) {
     let fields = schema["properties"].as_object().unwrap();
     let required: Vec<&str> =
         schema["required"].as_array().into_iter().flatten().map(text).collect();
     page.push_str(&format!("\n## {path}\n\n{}\n", cell(text(&schema["description"]))));
     if schema.get("oneOf").is_some() {
-        page.push_str("\nExactly one of these fields is there.\n");
+        page.push_str("\nExactly one of these fields is set.\n");
     }
     page.push_str(&rules(schema));
     page.push_str("\n| field | type | meaning | bounds | default |\n|---|---|---|---|---|\n");
@@ -63,7 +64,7 @@ fn section(path: &str, schema: &Value, page: &mut String) {
     }
 }
 
-/// The object that a field or its elements are, and the heading under which it is told.
+/// The object schema of a field or of its items, and the heading for its section.
 fn object<'a>(path: &str, field: &'a Value) -> Option<(String, &'a Value)> {
     let is_object =
         |schema: &Value| schema.get("properties").is_some_and(|fields| fields != &Value::Null);
@@ -87,7 +88,7 @@ fn kind(path: &str, field: &Value) -> String {
     }
 }
 
-/// What is refused whatever else the object says.
+/// The constraints on a single field.
 fn bounds(field: &Value) -> String {
     let range = |least: &str, most: &str, of: &str| match (&field[least], &field[most]) {
         (Value::Null, Value::Null) => None,
@@ -116,7 +117,7 @@ fn bounds(field: &Value) -> String {
     all.join("; ")
 }
 
-/// A number without the point that a schema gives it, and a word without quotes.
+/// Formats a number without the schema's decimal point, and a string without quotes.
 fn plain(value: &Value) -> String {
     match value {
         Value::String(word) => word.clone(),
@@ -141,5 +142,5 @@ fn rules(schema: &Value) -> String {
     if rules.is_empty() {
         return String::new();
     }
-    format!("\nThe API server refuses it unless:\n\n{}", rules.concat())
+    format!("\nThe API server enforces these rules:\n\n{}", rules.concat())
 }

@@ -1,4 +1,5 @@
-//! The book's reference is what the definitions and the pages of reasons say, and its examples are objects.
+//! Checks that the reference pages match the CRDs and the help texts, and that the examples in the
+//! documentation are valid.
 
 #![expect(
     clippy::unwrap_used,
@@ -13,23 +14,23 @@ mod reasons;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-fn folder() -> PathBuf {
+fn docs_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../operator/docs")
 }
 
-/// Holds a page against what it is made of; with `UPDATE_GUIDE` set, writes it anew.
-fn hold(page: &str, made: &str) {
-    let path = folder().join(page);
+/// Compares a page with its generated contents. With `UPDATE_GUIDE` set, rewrites the page instead.
+fn check_page(page: &str, generated: &str) {
+    let path = docs_dir().join(page);
     if std::env::var_os("UPDATE_GUIDE").is_some() {
         fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(&path, made).unwrap();
+        fs::write(&path, generated).unwrap();
         return;
     }
-    let kept = fs::read_to_string(&path).unwrap_or_default();
-    assert!(kept == made, "{page} is old: with UPDATE_GUIDE set, this test writes it anew");
+    let stored = fs::read_to_string(&path).unwrap_or_default();
+    assert!(stored == generated, "{page} is outdated: run this test with UPDATE_GUIDE set");
 }
 
-/// What a cell of a table takes: one line, without the mark between cells.
+/// Formats a table cell: one line, with the column separator escaped.
 fn cell(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ").replace('|', "\\|")
 }

@@ -1,44 +1,50 @@
-//! One page per list of reasons, with a heading for each: what `kubectl pvecm explain` says of it.
+//! Generates one page per list of reasons, with the help texts of `kubectl pvecm explain`.
 
 use pvecm_core::explain::Page;
 use pvecm_core::guard::Refusal;
 use pvecm_core::plan::Blocker;
 use pvecm_crds::condition::reason;
 
-use crate::hold;
+use crate::check_page;
 
 const BLOCKERS: &str = "# Reasons: what stops a plan
 
-When the operator cannot plan the next change, the PveCluster has the condition `Stalled` with one of these reasons and a message
-that names the host, link or file. If the operator only waits for a report from an agent, the condition is `Reconciling`. Nothing
+When the operator cannot plan the next change, the PveCluster has the condition `Stalled` with one \
+                        of these reasons and a message
+that names the host, link or file. If the operator only waits for a report from an agent, the \
+                        condition is `Reconciling`. Nothing
 was written.";
 
 const GUARDS: &str = "# Reasons: what refuses a plan
 
-*Guards* check every stage of a plan against what the hosts report. They run when the change is created, and again before its
-first stage. Later stages have [other checks](../concepts.md#what-is-checked-when). A plan that a guard refuses is not carried out:
-the PveCluster has the condition `Stalled` with one of these reasons, and a message that begins with *the plan is refused*. Nothing
+*Guards* check every stage of a plan against what the hosts report. They run when the change is \
+                      created, and again before its
+first stage. Later stages have [other checks](../concepts.md#what-is-checked-when). A plan that a \
+                      guard refuses is not carried out:
+the PveCluster has the condition `Stalled` with one of these reasons, and a message that begins \
+                      with *the plan is refused*. Nothing
 was written.";
 
 const OTHERS: &str = "# Reasons of conditions
 
-These are the other reasons in the conditions of PveCluster and PveHost. Reasons for which the operator stops are in
+These are the other reasons in the conditions of PveCluster and PveHost. Reasons for which the \
+                      operator stops are in
 [what stops a plan](blockers.md) and [what refuses a plan](guards.md).";
 
 #[test]
-fn every_reason_has_its_heading_with_what_explain_says() {
-    hold("reference/blockers.md", &made(BLOCKERS, Blocker::PAGES));
-    hold("reference/guards.md", &made(GUARDS, Refusal::PAGES));
-    hold("reference/reasons.md", &made(OTHERS, reason::PAGES));
+fn the_reason_pages_match_the_help_texts() {
+    check_page("reference/blockers.md", &render(BLOCKERS, Blocker::PAGES));
+    check_page("reference/guards.md", &render(GUARDS, Refusal::PAGES));
+    check_page("reference/reasons.md", &render(OTHERS, reason::PAGES));
 }
 
-/// In the order of the alphabet: people come with the word in their hands.
-fn made(head: &str, pages: &[Page]) -> String {
+/// Sorts the reasons alphabetically, because readers look them up by name.
+fn render(head: &str, pages: &[Page]) -> String {
     let mut pages: Vec<&Page> = pages.iter().collect();
     pages.sort_by_key(|page| page.reason);
     let mut text = format!(
-        "{head}\n\n`kubectl pvecm explain CLUSTER` shows the current state, `kubectl pvecm explain --reason REASON` one \
-         reason. The texts are the same as here.\n"
+        "{head}\n\n`kubectl pvecm explain CLUSTER` shows the current state, `kubectl pvecm \
+         explain --reason REASON` one reason. The texts are the same as here.\n"
     );
     for Page { reason, means, prevents, act } in pages {
         text.push_str(&format!("\n## {reason}\n\n{means}\n"));
@@ -51,6 +57,6 @@ fn made(head: &str, pages: &[Page]) -> String {
 }
 
 #[test]
-fn the_sentence_that_the_page_of_guards_quotes_is_theirs() {
+fn the_guards_page_quotes_the_real_message_prefix() {
     assert!(GUARDS.contains(&format!("*{}*", Refusal::BEGINS.trim_end_matches([':', ' ']))));
 }

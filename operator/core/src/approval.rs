@@ -1,8 +1,7 @@
-//! May a change begin by itself, and what does it interrupt: all that a person has to know before
-//! agreeing.
+//! Decides whether a change needs approval, and describes what it interrupts.
 //!
-//! Owns the rule that weighs a plan's risk against the rollout. Whether a plan
-//! is safe is [`crate::guard`]'s business, and no approval overrules a guard.
+//! The decision compares the plan's risk with the rollout settings. Whether a plan is safe is
+//! decided by [`crate::guard`], and an approval never overrides a guard.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -15,30 +14,30 @@ use crate::ha::endangers_return;
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
 
-/// How long a host is without quorum while its corosync restarts: 3.7 s of 3 hosts, up to 5.7 s of 5
-/// (corosync.md 6.1, rolling restart).
+/// How long a host is without quorum while its corosync restarts. Measured: 3.7 s with 3 hosts, up
+/// to 5.7 s with 5 (corosync.md 6.1, rolling restart).
 const RESTART_SECS: &str = "4 to 6 s";
 /// How long three hosts were without quorum when all were stopped and started (corosync.md 6.1).
 const OUTAGE_SECS: &str = "7 s";
 
-/// Why a change waits for a person.
+/// Why a change needs approval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Need {
-    /// The rollout lets nothing begin by itself.
+    /// `rollout.approval` is `Manual`.
     Manual,
-    /// It is riskier than the rollout allows by itself.
+    /// The risk is above `rollout.maxRisk`.
     Above(MaxRisk),
-    /// A change of this kind never begins by itself, whatever the rollout says.
+    /// This kind of change always needs approval, regardless of the rollout settings.
     Always,
-    /// The spec that asks for it is older than one that the hosts have obeyed.
+    /// The spec is older than one that the hosts have already applied.
     Restored,
-    /// It cleans a host that the operator did not remove from the nodelist.
+    /// The change cleans up a host that the operator did not remove from the nodelist.
     RemovedManually,
     /// A member is away and misses the change, and its return could get the cluster fenced.
     AwayMember,
 }
 
-/// Whether a plan of this risk has to wait for a person; `None`: it begins by itself.
+/// Returns why a plan with this risk needs approval, or `None` if it starts automatically.
 #[must_use]
 pub fn need(risk: Risk, rollout: &Rollout) -> Option<Need> {
     match risk {
@@ -55,8 +54,9 @@ pub fn need(risk: Risk, rollout: &Rollout) -> Option<Need> {
 
 /// Whether a plan with these stages has to wait for approval; `None`: it starts automatically.
 ///
-/// The cleanup after the operator's own removal is `Live`. It has the risk `NodeRestart` only after a manual
-/// removal. The administrator may have other plans for that host, so no rollout setting permits its cleanup.
+/// The cleanup after the operator's own removal is `Live`. It has the risk `NodeRestart` only after
+/// a manual removal. The administrator may have other plans for that host, so no rollout setting
+/// permits its cleanup.
 #[must_use]
 pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
     let cleans = |stage: &Stage| stage.actions.values().flatten().any(Action::leaves_for_good);
@@ -66,16 +66,17 @@ pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
     need(Stage::worst(stages), rollout)
 }
 
-/// Whether a change has to wait because its spec is older than one that the hosts have obeyed. An API server
-/// never lowers a generation, so such a spec was restored from a backup: the change would undo everything
-/// that was changed since, and nobody asked for that.
+/// Requires approval if the spec is older than one that the hosts have already applied. The API
+/// server never lowers a generation, so such a spec was restored from a backup. The change would
+/// unintentionally revert everything that was changed since the backup.
 #[must_use]
-pub fn need_of_past(generation: i64, obeyed: Option<i64>) -> Option<Need> {
-    obeyed.is_some_and(|obeyed| generation < obeyed).then_some(Need::Restored)
+pub fn need_of_past(generation: i64, applied: Option<i64>) -> Option<Need> {
+    applied.is_some_and(|applied| generation < applied).then_some(Need::Restored)
 }
 
 /// Whether a change has to wait because a member that is away will boot with an outdated
-/// corosync.conf. The boot check normally updates that file first, but it cannot always reach a peer.
+/// corosync.conf. The boot check normally updates that file first, but it cannot always reach a
+/// peer.
 #[must_use]
 pub fn need_of_away(stages: &[Stage], observed: &ObservedCluster) -> Option<Need> {
     endangers_return(stages, observed).then_some(Need::AwayMember)
@@ -92,37 +93,40 @@ impl From<MaxRisk> for Risk {
 }
 
 impl fmt::Display for Need {
-    /// One clause.
+    /// Writes a clause to embed in a longer message.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Manual => f.write_str("`rollout.approval` is Manual"),
             Self::Above(max) => write!(f, "`rollout.maxRisk` is {max:?}"),
-            Self::Always => f.write_str("such a change never begins by itself"),
+            Self::Always => f.write_str("this kind of change never starts automatically"),
             Self::RemovedManually => f.write_str("the operator did not remove this node"),
             Self::AwayMember => f.write_str(
-                "a member is away and will boot with an outdated corosync.conf, which before corosync 3.1.10-pve3 \
-                 can hang /etc/pve on all nodes until the HA watchdog resets them",
+                "a member is away and will boot with an outdated corosync.conf, which before \
+                 corosync 3.1.10-pve3 can hang /etc/pve on all nodes until the HA watchdog resets \
+                 them",
             ),
             Self::Restored => f.write_str(
-                "the API server was restored from a backup: the hosts have obeyed a later spec than this one",
+                "the API server was restored from a backup: the hosts have already applied a \
+                 newer spec",
             ),
         }
     }
 }
 
-/// Who is interrupted by some stages, and for how long at most.
+/// The hosts that some stages interrupt, and for how long at most.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Interruption {
-    /// The worst that happens.
+    /// The highest risk of the stages.
     pub risk: Risk,
-    /// The hosts to which it happens; nobody where nothing stops.
+    /// The affected hosts. Empty if nothing stops.
     pub hosts: BTreeSet<HostName>,
-    /// Whether corosync is started anew on them. Where it is not, a daemon that is late is thrown out.
+    /// Whether corosync restarts on these hosts. If not, a daemon that reloads late drops out of
+    /// the membership.
     pub restarts: bool,
-    /// Whether a member leaves, which stops for good.
+    /// Whether a member leaves and stops permanently.
     pub removes: bool,
-    /// Seconds after which the hosts undo a stage that takes longer; 0 where nothing stops.
+    /// Seconds after which the hosts roll back an unfinished stage. 0 if nothing stops.
     pub most_secs: u32,
     /// The hosts that leave and continue with an empty configuration database.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -130,7 +134,7 @@ pub struct Interruption {
 }
 
 impl Interruption {
-    /// What these stages do to those who work on the cluster.
+    /// Computes the interruption that these stages cause.
     #[must_use]
     pub fn of(stages: &[Stage]) -> Self {
         let stopping = || stages.iter().filter(|stage| stage.risk > Risk::Live);
@@ -150,21 +154,22 @@ impl Interruption {
     }
 }
 
-/// The hosts that stop in a stage: in a restart those that act, else every one.
+/// The hosts that stop in a stage: those with an action in a rolling restart, otherwise all.
 fn stopped(stage: &Stage) -> impl Iterator<Item = &HostName> {
     let acting = stage.risk == Risk::NodeRestart && !stage.actions.is_empty();
     stage.hosts().filter(move |host| !acting || stage.actions.contains_key(*host))
 }
 
 impl fmt::Display for Interruption {
-    /// One sentence without a full stop.
+    /// Writes one sentence without a full stop.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.fmt_risk(f)?;
         self.reset_hosts.iter().try_for_each(|host| {
             write!(
                 f,
-                "; {host} keeps running with an empty /etc/pve, without the cluster's firewall rules, users and \
-                 second factors, and its backup in /var/lib/pve-cluster/backup contains the cluster's secrets"
+                "; {host} keeps running with an empty /etc/pve, without the cluster's firewall \
+                 rules, users and second factors, and its backup in /var/lib/pve-cluster/backup \
+                 contains the cluster's secrets"
             )
         })
     }
@@ -179,37 +184,38 @@ impl Interruption {
         };
         let (hosts, most) = (hosts.join(", "), self.most_secs);
         match self.risk {
-            Risk::Live => f.write_str("nobody is interrupted"),
+            Risk::Live => f.write_str("no interruption"),
             Risk::NodeRestart if self.removes => {
-                f.write_str("the member that leaves stops for good; the others keep quorum")
+                f.write_str("the leaving member stops permanently; the others keep quorum")
             }
             Risk::NodeRestart if !self.restarts => write!(
                 f,
-                "nothing restarts; a host among {hosts} that follows late drops out until the change is undone after \
-                 {most} s, and the others stall for some seconds"
+                "nothing restarts; if one of {hosts} reloads late, it drops out until the \
+                 rollback after {most} s, and the others stall for a few seconds"
             ),
             Risk::NodeRestart => write!(
                 f,
-                "corosync restarts on {hosts}, {each} without quorum for about \
-                 {RESTART_SECS}; what takes longer than {most} s is undone; the others keep quorum"
+                "corosync restarts on {hosts}, {each} without quorum for about {RESTART_SECS}; \
+                 the others keep quorum; rollback after {most} s"
             ),
             Risk::Outage => write!(
                 f,
-                "{hosts} {are} without quorum for about {OUTAGE_SECS}; what is not back after {most} s is undone"
+                "{hosts} {are} without quorum for about {OUTAGE_SECS}; rollback after {most} s"
             ),
             Risk::Recovery => write!(
                 f,
-                "quorum comes back on {hosts} alone; a host that was declared dead and runs after all \
-                 would be a second cluster"
+                "quorum is restored on {hosts} only; a host that was declared dead but still runs \
+                 would form a second cluster"
             ),
             Risk::Dissolution => {
-                write!(f, "the cluster ends, and each host goes on alone: {hosts}")
+                write!(f, "the cluster is dissolved, and each host becomes standalone: {hosts}")
             }
         }
     }
 }
 
-/// What waits, why, what it interrupts, and how to let it begin. `approve` is the command.
+/// Builds the message for a change that waits for approval. `approve` is the command that approves
+/// it.
 #[must_use]
 pub fn sentence(
     (name, summary): (&str, &str),
@@ -219,8 +225,8 @@ pub fn sentence(
 ) -> String {
     let interruption = Interruption::of(stages);
     format!(
-        "{name} waits for approval: {summary}; its risk is {:?}, and {need}; {interruption}; approve it \
-         with `{approve}`",
+        "{name} waits for approval: {summary}; its risk is {:?}, and {need}; {interruption}; \
+         approve it with `{approve}`",
         interruption.risk
     )
 }
@@ -271,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_riskier_than_the_rollout_allows_waits() {
+    fn risk_above_max_risk_needs_approval() {
         let begin = |max| {
             let rollout = rollout(Approval::Automatic, max);
             RISKS.into_iter().filter(|risk| need(*risk, &rollout).is_none()).collect::<Vec<_>>()
@@ -282,13 +288,13 @@ mod tests {
     }
 
     #[test]
-    fn under_manual_approval_everything_waits() {
+    fn manual_approval_applies_to_every_risk() {
         let rollout = rollout(Approval::Manual, MaxRisk::Outage);
         assert!(RISKS.into_iter().all(|risk| need(risk, &rollout).is_some()));
     }
 
     #[test]
-    fn a_recovery_and_a_dissolution_wait_under_every_rollout() {
+    fn recovery_and_dissolution_always_need_approval() {
         for approval in [Approval::Automatic, Approval::Manual] {
             for max in [MaxRisk::Live, MaxRisk::NodeRestart, MaxRisk::Outage] {
                 for risk in [Risk::Recovery, Risk::Dissolution] {
@@ -298,38 +304,41 @@ mod tests {
         }
     }
 
-    /// The outage: an API server that was restored from last night's backup moves the cluster back to the network
-    /// that it left this morning.
+    /// Otherwise an API server restored from last night's backup would move the cluster back to the
+    /// network that it left this morning.
     #[test]
-    fn what_a_spec_from_before_a_restore_asks_for_waits() {
+    fn a_restored_spec_needs_approval() {
         assert_eq!(need_of_past(4, Some(5)), Some(Need::Restored));
         assert_eq!([need_of_past(5, Some(5)), need_of_past(6, Some(5))], [None, None]);
-        assert_eq!(need_of_past(1, None), None, "the hosts have obeyed nobody, or another cluster");
+        assert_eq!(need_of_past(1, None), None, "the hosts have applied no spec of this cluster");
     }
 
     #[test]
     fn only_hosts_that_stop_are_interrupted() {
         let stages = [stage(Risk::Live, &[]), stage(Risk::NodeRestart, &[2])];
-        let seen = Interruption::of(&stages);
-        assert_eq!((seen.risk, seen.hosts.len(), seen.most_secs), (Risk::NodeRestart, 1, 30));
-        assert!(seen.hosts.contains(&host(2)) && seen.restarts);
+        let interruption = Interruption::of(&stages);
+        assert_eq!(
+            (interruption.risk, interruption.hosts.len(), interruption.most_secs),
+            (Risk::NodeRestart, 1, 30)
+        );
+        assert!(interruption.hosts.contains(&host(2)) && interruption.restarts);
         assert_eq!(Interruption::of(&[stage(Risk::Outage, &[2])]).hosts.len(), 3);
         let live = Interruption::of(&stages[..1]);
-        assert_eq!((live.hosts.len(), live.to_string()), (0, "nobody is interrupted".to_owned()));
+        assert_eq!((live.hosts.len(), live.to_string()), (0, "no interruption".to_owned()));
     }
 
     #[test]
-    fn new_encryption_restarts_nothing_and_may_leave_a_host_behind() {
-        let seen =
+    fn a_crypto_change_restarts_nothing_but_may_drop_a_late_host() {
+        let interruption =
             Interruption::of(&[Stage { course: Course::Write, ..stage(Risk::NodeRestart, &[]) }]);
-        assert_eq!((seen.hosts.len(), seen.restarts), (3, false));
-        let wanted = "nothing restarts; a host among n1, n2, n3 that follows late drops out until the change is \
-                      undone after 30 s, and the others stall for some seconds";
-        assert_eq!(seen.to_string(), wanted);
+        assert_eq!((interruption.hosts.len(), interruption.restarts), (3, false));
+        let expected = "nothing restarts; if one of n1, n2, n3 reloads late, it drops out until \
+                        the rollback after 30 s, and the others stall for a few seconds";
+        assert_eq!(interruption.to_string(), expected);
     }
 
     #[test]
-    fn one_host_is_spoken_of_as_one() {
+    fn a_single_host_is_described_in_the_singular() {
         let of = |risk, acting: &[u32]| {
             let mut stage = stage(risk, acting);
             stage.group.retain(|_, host| host.as_str() == "n1");
@@ -340,30 +349,30 @@ mod tests {
         let outage = of(Risk::Outage, &[]);
         assert!(outage.starts_with("n1 is without quorum"), "{outage}");
         let recovery = of(Risk::Recovery, &[]);
-        assert!(recovery.starts_with("quorum comes back on n1 alone"), "{recovery}");
+        assert!(recovery.starts_with("quorum is restored on n1 only"), "{recovery}");
     }
 
-    /// Whoever approves it is not told that the hosts would undo it.
+    /// The message must not promise a rollback.
     #[test]
-    fn a_member_that_leaves_stops_for_good() {
+    fn a_leaving_member_stops_permanently() {
         let stop = Stage {
             course: Course::Local,
             actions: [(host(3), vec![Action::StopCorosync {}])].into(),
             ..stage(Risk::NodeRestart, &[])
         };
-        let wanted = "the member that leaves stops for good; the others keep quorum";
-        assert_eq!(Interruption::of(&[stop]).to_string(), wanted);
+        let expected = "the leaving member stops permanently; the others keep quorum";
+        assert_eq!(Interruption::of(&[stop]).to_string(), expected);
     }
 
     #[test]
-    fn the_sentence_says_what_waits_why_who_is_interrupted_and_how_to_go_on() {
+    fn the_message_has_the_change_the_reason_the_interruption_and_the_command() {
         let stages = [stage(Risk::NodeRestart, &[1]), stage(Risk::NodeRestart, &[2])];
         let why = Need::Above(MaxRisk::Live);
-        let said = sentence(("prod-7", "Change the link mode"), &stages, why, "approve prod-7");
-        let wanted = "prod-7 waits for approval: Change the link mode; its risk is NodeRestart, and \
-                      `rollout.maxRisk` is Live; corosync restarts on n1, n2, one host at a time, \
-                      each without quorum for about 4 to 6 s; what takes longer than 30 s is undone; the \
-                      others keep quorum; approve it with `approve prod-7`";
-        assert_eq!(said, wanted);
+        let message = sentence(("prod-7", "Change the link mode"), &stages, why, "approve prod-7");
+        let expected = "prod-7 waits for approval: Change the link mode; its risk is NodeRestart, \
+                        and `rollout.maxRisk` is Live; corosync restarts on n1, n2, one host at a \
+                        time, each without quorum for about 4 to 6 s; the others keep quorum; \
+                        rollback after 30 s; approve it with `approve prod-7`";
+        assert_eq!(message, expected);
     }
 }

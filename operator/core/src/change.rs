@@ -1,4 +1,4 @@
-//! A plan: numbered, immutable, and cut into stages that are each safe for the whole cluster.
+//! A plan: numbered, immutable, and split into stages that are each safe for the whole cluster.
 //!
 //! The planner makes a [`Plan`]`<`[`Proposed`]`>`, the guards turn it into a
 //! [`Plan`]`<`[`Proven`]`>`, and only that one can be dispatched. Agents carry out its [`Stage`]s.
@@ -16,57 +16,59 @@ use crate::join_requirements::Release;
 use crate::link_quality::Limits;
 use crate::references::Reference;
 
-/// A text of corosync.conf with the number and the digest under which everybody knows it.
+/// The contents of corosync.conf, with the version and the digest that identify them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ConfText {
-    /// `config_version` inside the text.
+    /// `config_version` in the file.
     pub version: ConfigVersion,
-    /// Of the text's bytes.
+    /// SHA-256 of the file.
     pub digest: Digest,
     /// The whole file.
     pub text: String,
 }
 
 impl ConfText {
-    /// Names a text by its number and digest. `version` is the one that stands inside the text.
+    /// Computes the digest. `version` must be the `config_version` in `text`.
     #[must_use]
     pub fn new(version: ConfigVersion, text: String) -> Self {
         Self { version, digest: Digest::of(text.as_bytes()), text }
     }
 }
 
-/// What a plan starts from: compare-and-set for a whole cluster.
+/// The configuration that a plan starts from. It acts as a compare-and-set for the whole cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Parent {
-    /// `config_version` in force.
+    /// The current `config_version`.
     pub version: ConfigVersion,
-    /// Digest of the file in force.
+    /// Digest of the current corosync.conf.
     pub digest: Digest,
 }
 
-/// The worst that a change may do to what runs on the cluster.
+/// The worst impact that a change can have on the cluster's workloads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Risk {
     /// Nothing stops.
     Live,
-    /// corosync restarts host by host.
+    /// corosync restarts on one host at a time.
     NodeRestart,
-    /// The whole cluster is without quorum for a while.
+    /// The whole cluster temporarily loses quorum.
     Outage,
-    /// Quorum is lost, and votes are taken from hosts that a person declared dead.
+    /// Quorum is lost, and nodes that were declared dead lose their votes.
     Recovery,
-    /// The cluster ends: its hosts are separated.
+    /// The cluster is dissolved into standalone hosts.
     Dissolution,
 }
 
 impl Risk {
-    /// The worst that a reload from one text to another may do; `exchanges` says that the authkey changes
-    /// too. With another cipher, hash or authkey a reload is not live: the host that asks for it makes all
-    /// daemons send with the new keys as soon as its own daemon has read them. A daemon that is milliseconds
-    /// late never hears of the reload, and is thrown out until the stage is undone (measured: three times in
-    /// twelve on two busy cores).
+    /// The risk of a reload from one configuration to another. `exchanges` means that the authkey
+    /// changes too.
+    ///
+    /// A reload that changes the cipher, the hash or the authkey is not live. The requesting host
+    /// switches all daemons to the new keys as soon as its own daemon has read them. A daemon that
+    /// is milliseconds late misses the reload and drops out until the stage is rolled back
+    /// (measured: three times in twelve on two busy cores).
     #[must_use]
     pub fn of_reload(old: &Config, new: &Config, exchanges: bool) -> Self {
         let same_keys = old.crypto() == new.crypto() && !exchanges;
@@ -74,191 +76,198 @@ impl Risk {
     }
 }
 
-/// The most hosts that one plan restarts: two texts for each have to fit into one object.
+/// The maximum number of hosts that one plan restarts. Each needs two configurations, and all must
+/// fit into one object.
 pub const MOST_RESTARTS: usize = 16;
 
-/// How the hosts go through a stage.
+/// The type of a stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Course {
-    /// Each host named in `actions` acts, confirms and undoes for itself.
+    /// Each host in `actions` acts, confirms and rolls back on its own.
     Local,
-    /// The group prepares, one member writes `config` through pmxcfs, everyone confirms.
+    /// The group prepares, one member writes `config` through pmxcfs, and all members confirm.
     Write,
-    /// The hosts of `joining` start and the group watches: nothing is written unless it is undone.
+    /// The hosts in `joining` start corosync while the group watches. Only a rollback writes a
+    /// configuration.
     Start,
-    /// The host of `joining` is a member that starts corosync anew, once the group is prepared to be
-    /// without it: nothing is written unless it is undone.
+    /// The member in `joining` restarts corosync once the group is prepared for its absence. Only a
+    /// rollback writes a configuration.
     Restart,
-    /// The group prepares and agrees, then every member stops corosync, puts `config` on its own disk and
-    /// starts again. /etc/pve gets it when all are back.
+    /// The group prepares and agrees. Then every member stops corosync, writes `config` to its
+    /// local disk and starts corosync again. /etc/pve is updated when all members are back.
     Outage,
-    /// The group prepares, one member changes datacenter.cfg through pmxcfs, everyone confirms that it reads the
-    /// same. corosync.conf stays as it is, and so does every daemon.
+    /// The group prepares, one member edits datacenter.cfg through pmxcfs, and all members confirm
+    /// that they read the same file. corosync.conf and the daemons are not touched.
     Datacenter,
 }
 
-/// What one host does in a stage. Each is idempotent and can see that it is already done.
+/// An action of one host in a stage. Every action is idempotent and detects that it is already
+/// done.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Action {
-    /// Make the authkey if there is none, put `config` in place and start corosync, then pmxcfs.
+    /// Generate the authkey if there is none, install `config`, and start corosync, then pmxcfs.
     FormCluster {},
-    /// Encrypt the authkey to a joining host's sealing key and publish the result.
+    /// Encrypt the authkey with a joining host's public key and publish the result.
     SealAuthkey {
-        /// The host that will be able to read it.
+        /// The host that can decrypt it.
         to: HostName,
-        /// Its sealing key (age recipient) as the plan saw it.
+        /// That host's public key (age recipient) at planning time.
         recipient: String,
     },
-    /// Take the authkey that was sealed for this host and put it where corosync reads it.
+    /// Decrypt the authkey that was sent to this host and install it for corosync.
     ReceiveAuthkey {
         /// The generation of that key.
         #[serde(default)]
         generation: u32,
     },
-    /// Make another authkey, lay it beside the one in force, and encrypt it for the other members.
+    /// Generate a new authkey, stage it next to the current one, and encrypt it for the other
+    /// members.
     MakeAuthkey {
-        /// The other members, with their sealing keys (age recipients) as the plan saw them.
+        /// The other members, with their public keys (age recipients) at planning time.
         receivers: BTreeMap<HostName, String>,
     },
-    /// Take the authkey that was sealed for this host and lay it beside the one in force.
+    /// Decrypt the authkey that was sent to this host and stage it next to the current one.
     LayAuthkey {},
-    /// With the whole group, before the text is written: put the authkey that was laid beside the one in
-    /// force in its place.
+    /// Replace the current authkey with the staged one. The whole group does this before the
+    /// configuration is written.
     ExchangeAuthkey {
         /// The generation of the new key.
         generation: u32,
     },
-    /// Write `config` to this host's disk, set its own configuration database aside, start corosync and, once
-    /// this host is quorate, pmxcfs.
+    /// Write `config` to this host's disk, back up its configuration database, and start corosync.
+    /// Start pmxcfs once the host is quorate.
     Join {
-        /// Who has left the cluster before: this host remembers them as well, once it is a member.
+        /// Nodes that left the cluster earlier. This host records them once it is a member.
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         tombstones: BTreeSet<Tombstone>,
     },
-    /// Overwrite corosync.conf on this host's disk with the cluster's (`config`), under the lock that its
-    /// writers take.
+    /// Overwrite the local corosync.conf with the cluster's (`config`), under the lock that all its
+    /// writers use.
     RefreshStaleConfig {},
-    /// Reload corosync, so that every member reads its own file again, until this host's daemon runs what its
-    /// file says.
+    /// Reload corosync on all members until this host's daemon matches its file.
     Reload {},
-    /// Have Proxmox VE release its watchdogs in the whole cluster, and remember that they are to be armed
-    /// again.
+    /// Disarm HA, which releases the watchdogs in the whole cluster, and record that it must be
+    /// re-armed.
     DisarmHa {},
-    /// Have Proxmox VE's high availability armed again.
+    /// Re-arm HA.
     ArmHa {},
-    /// Stop corosync and start it again with the text that lies on the disk.
+    /// Restart corosync with the configuration on the local disk.
     RestartCorosync {},
-    /// Stop corosync and pmxcfs, since this host leaves, as long as every other member is there.
+    /// Stop corosync and pmxcfs on a leaving host, provided that all other members are online.
     StopCorosync {},
-    /// Move all that this host has of the cluster aside, so that nothing there can start as a member of it.
+    /// Move this host's cluster files to a backup directory, so that it cannot start as a member
+    /// again.
     LeaveCluster {},
-    /// Stop corosync and pmxcfs, since this host goes on alone with its guests, as long as every other member is
-    /// there.
+    /// Stop corosync and pmxcfs on a host that becomes standalone with its guests, provided that
+    /// all other members are online.
     StopToSeparate {
-        /// The storages that both sides may go on using, by a person's word.
+        /// Storages that the administrator allows both sides to keep using.
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         shared_storages: BTreeSet<String>,
     },
-    /// Take the cluster out of this host's own database, with all that is of the other nodes, and go on alone
-    /// with it.
+    /// Remove the cluster and the other nodes' data from this host's database, and continue
+    /// standalone with that database.
     Separate {
-        /// The storages that both sides may go on using, by a person's word.
+        /// Storages that the administrator allows both sides to keep using.
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         shared_storages: BTreeSet<String>,
     },
-    /// Lower corosync's expected votes to those of the remaining members, without any of a device, provided
-    /// that nobody sees one of the dead.
+    /// Lower corosync's expected votes to those of the remaining members, without QDevice votes. No
+    /// member may see a node that is declared dead.
     SetExpectedVotes {
-        /// The votes of those who are left.
+        /// The votes of the remaining members.
         votes: u32,
-        /// The listed nodes whose machines a person declared dead.
+        /// The nodes in the nodelist that were declared dead.
         dead: BTreeSet<NodeId>,
     },
-    /// Remember who has left, once the text without that node is in force.
+    /// Record a tombstone for a removed node, once the configuration without it is active.
     Bury(Tombstone),
-    /// Put away what the cluster's own files keep of a node that has left: its folder, and its keys.
+    /// Clean up a removed node's directory and keys in /etc/pve.
     Sweep(Tombstone),
-    /// Take a node that is to leave out of these lists in the cluster's own files.
+    /// Remove a leaving node from these node lists in /etc/pve.
     CleanReferences {
         /// The node.
         node: NodeName,
-        /// What names it, and names others as well.
+        /// The entries that name this node together with other nodes.
         references: BTreeSet<Reference>,
     },
-    /// With the whole group: change these lines of datacenter.cfg.
+    /// Change these lines of datacenter.cfg. The whole group takes part.
     WriteDatacenterConfig(DatacenterWrite),
-    /// Make a key and a request for a certificate of this witness, and lay them beside those in use.
+    /// Generate a key and a certificate request for this witness, and stage them next to the
+    /// current ones.
     RequestCertificate {
-        /// What the certificate is to be of.
+        /// The cluster name for the certificate.
         cluster: ClusterName,
-        /// The certificate of the witness, in PEM.
+        /// The CA certificate of the witness, in PEM.
         authority: String,
-        /// Where the witness is reached.
+        /// The address of the witness.
         witness: IpAddr,
-        /// Which certificate it is of this node.
+        /// The generation of the node's certificate.
         generation: u32,
     },
-    /// Take the certificate that the witness issued, and lay it beside the one in use.
+    /// Stage the certificate that the witness issued next to the current one.
     TakeCertificate {},
-    /// Take the key and certificate that were sealed for this host, those of the whole cluster, and lay them beside
-    /// the ones in use.
+    /// Decrypt the cluster-wide key and certificate that were sent to this host, and stage them
+    /// next to the current ones.
     ImportCertificate {
-        /// What the certificate is of.
+        /// The cluster name in the certificate.
         cluster: ClusterName,
-        /// The certificate of the `QNetd`, in PEM.
+        /// The CA certificate of the QNetd, in PEM.
         authority: String,
-        /// Where that is reached.
+        /// The address of the QNetd.
         witness: IpAddr,
-        /// Which certificate it is of this node.
+        /// The generation of the node's certificate.
         generation: u32,
-        /// This host's sealing key (age recipient) as the plan saw it.
+        /// This host's public key (age recipient) at planning time.
         recipient: String,
     },
-    /// Have corosync-qdevice run with the newest certificate, until corosync counts its votes.
+    /// Start corosync-qdevice with the newest certificate, and wait until corosync counts its
+    /// votes.
     StartDevice {},
-    /// Have corosync-qdevice run no more, until corosync counts none of its votes.
+    /// Stop corosync-qdevice, and wait until corosync no longer counts its votes.
     StopDevice {},
-    /// Move all certificates of the device aside.
+    /// Move all QDevice certificates to a backup directory.
     PutDeviceAway {},
 }
 
-/// A node that has left the cluster. Every member keeps this record in its ledger, so that the node id is
-/// never given away again and the machine does not come back by accident.
+/// A node that has left the cluster. Every member keeps this record in its ledger, so that the node
+/// ID is never reused and the machine cannot rejoin by accident.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Tombstone {
     /// The node's name.
     pub name: NodeName,
-    /// Its number in corosync.
+    /// Its corosync node ID.
     pub node_id: NodeId,
-    /// /etc/machine-id of its machine, where that is known.
+    /// /etc/machine-id of its machine, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine_id: Option<String>,
-    /// The generation of the authkey that the machine still has, because nobody could put it away there. The
-    /// members have to exchange theirs for a new one.
+    /// The generation of the authkey that could not be removed from the machine. The members must
+    /// rotate their authkey.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keeps_key: Option<u32>,
-    /// It went on alone with its guests: what is configured for them here is theirs no more.
+    /// The node became standalone and kept its guests, so the cluster's copies of their
+    /// configuration are obsolete.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lives_alone: bool,
 }
 
 impl Action {
-    /// Whether the host stops with it for good: as a member it does not come back.
+    /// Whether this action stops the host's cluster services permanently.
     #[must_use]
     pub const fn stops_for_good(&self) -> bool {
         matches!(self, Self::StopCorosync {} | Self::StopToSeparate { .. })
     }
 
-    /// Whether the host has nothing of the cluster any more after it.
+    /// Whether the host has no cluster configuration after this action.
     #[must_use]
     pub const fn leaves_for_good(&self) -> bool {
         matches!(self, Self::LeaveCluster {} | Self::Separate { .. })
     }
 
-    /// The first version of the agent that knows it. An older one cannot read a change that has it, whichever host
-    /// is to do it.
+    /// The first agent version that supports this action. An older agent cannot read a change that
+    /// contains it, even if the action is for another host.
     #[must_use]
     pub const fn since(&self) -> Release {
         match self {
@@ -292,7 +301,7 @@ impl Action {
         }
     }
 
-    /// The hosts that a secret is encrypted for in this action, with the keys to which it is.
+    /// The hosts for which this action encrypts a secret, with their public keys.
     pub fn receivers(&self) -> impl Iterator<Item = (&HostName, &String)> {
         let (one, several) = match self {
             Self::SealAuthkey { to, recipient } => (Some((to, recipient)), None),
@@ -327,12 +336,13 @@ impl Action {
     }
 }
 
-/// What must hold on every host of the group before a stage counts as confirmed, besides what always
-/// must: the stage's `config` in force in all three places, quorate, /etc/pve writable.
+/// A check that must pass on every host of the group before a stage is confirmed. Every stage also
+/// requires quorum, a writable /etc/pve, and `config` in /etc/pve, on disk and in the daemon.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Probe {
-    /// The running daemon has this value under this cmap key; no value: the key must be gone.
+    /// The running daemon has this value for this cmap key. Without a value, the key must be
+    /// absent.
     RunningValue {
         /// The cmap key.
         key: String,
@@ -345,20 +355,20 @@ pub enum Probe {
         /// The link.
         link: LinkNumber,
     },
-    /// On the hosts that start in this stage: their daemon took this value of a key that no reload
-    /// changes, because it lay on the disk when the daemon was started.
+    /// The daemons that start in this stage were started with this value of a key that a reload
+    /// cannot change.
     StartedWith {
-        /// The key, as cmap calls it.
+        /// The cmap key.
         key: String,
         /// The value.
         value: String,
     },
-    /// The authkey of the exchange lies where corosync read it, and every link has outlived since then the
-    /// time in which one end notices that the other does not understand it.
+    /// The new authkey is installed where corosync read it, and every link has since stayed up long
+    /// enough for a key mismatch to be detected.
     AuthkeyTaken {},
-    /// These node ids, and no others, are in the membership.
+    /// The membership consists of exactly these nodes.
     Membership {
-        /// The ids.
+        /// The node IDs.
         nodes: Vec<NodeId>,
     },
 }
@@ -367,71 +377,73 @@ pub enum Probe {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Stage {
-    /// One sentence for people.
+    /// A one-sentence description.
     pub summary: String,
-    /// The worst that this stage may do.
+    /// The risk of this stage.
     pub risk: Risk,
-    /// How the hosts go through it.
+    /// The stage type.
     pub course: Course,
     /// The members that prepare and confirm in the process group. Empty for a local stage.
     pub group: BTreeMap<NodeId, HostName>,
-    /// Hosts that start corosync in this stage, to become members or to be so again: they have no vote and
-    /// confirm in the group once they are up.
+    /// Hosts that start corosync in this stage to join or rejoin. They do not vote on the stage,
+    /// and confirm in the group once they are up.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub joining: BTreeMap<NodeId, HostName>,
-    /// corosync.conf as it is when the stage is over.
+    /// corosync.conf at the end of the stage.
     pub config: ConfText,
-    /// What is written over `config` when the stage is undone: the old content under a higher
-    /// number. Absent where undoing means that the host leaves no cluster behind.
+    /// The rollback configuration: the old contents with a higher `config_version`. `None` if a
+    /// rollback leaves the host without a cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub back: Option<ConfText>,
-    /// What single hosts do.
+    /// The actions of individual hosts.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub actions: BTreeMap<HostName, Vec<Action>>,
-    /// What must hold at the end.
+    /// The checks that must pass at the end.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub probes: Vec<Probe>,
-    /// What the ways of a link may be like before it is used, where the spec says another thing than the usual.
+    /// Latency and loss limits for links on which the spec overrides the defaults.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub limits: BTreeMap<LinkNumber, Limits>,
-    /// Seconds from the start of acting until the hosts undo the stage.
+    /// Seconds from the first action until the hosts roll back the stage.
     pub confirm_timeout_secs: u32,
 }
 
 impl Stage {
-    /// Whether a host has any part in this stage.
+    /// Whether a host takes part in this stage.
     #[must_use]
     pub fn concerns(&self, host: &HostName) -> bool {
         self.hosts().any(|h| h == host)
     }
 
-    /// Whether a host does this in the stage.
+    /// Whether any host has this action in the stage.
     #[must_use]
     pub fn has_action(&self, action: &Action) -> bool {
         self.actions.values().flatten().any(|other| other == action)
     }
 
-    /// Whether votes are missing, or held by members in place of the dead, until this stage is over: a listed
-    /// host starts, a stopped host leaves the nodelist, a listed device begins to vote, or the members that
-    /// took over the votes of the dead write a nodelist without them. Before such a stage the cluster
-    /// survives fewer failures than it should, so a change should not stop there.
+    /// Whether this stage restores votes that are missing or that were taken over from dead nodes.
+    ///
+    /// That is the case when a listed host starts, a stopped host leaves the nodelist, a configured
+    /// QDevice starts to vote, or a recovery removes dead nodes from the nodelist. Until then
+    /// the cluster survives fewer failures than it should, so a change should not pause before such
+    /// a stage.
     #[must_use]
     pub fn restores_votes(&self) -> bool {
-        let buries = |action: &Action| matches!(action, Action::Bury(_));
+        let records_removal = |action: &Action| matches!(action, Action::Bury(_));
         self.course == Course::Start
             || self.risk == Risk::Recovery
             || self.has_action(&Action::StartDevice {})
-            || self.actions.values().flatten().any(buries)
+            || self.actions.values().flatten().any(records_removal)
     }
 
-    /// Whether the group exchanges its authkey.
+    /// Whether the group rotates its authkey in this stage.
     #[must_use]
     pub fn exchanges_authkey(&self) -> bool {
         let exchanges = |action: &Action| matches!(action, Action::ExchangeAuthkey { .. });
         self.actions.values().flatten().any(exchanges)
     }
 
-    /// What the group writes into datacenter.cfg.
+    /// The edit of datacenter.cfg in this stage, if any.
     #[must_use]
     pub fn datacenter_write(&self) -> Option<&DatacenterWrite> {
         self.actions.values().flatten().find_map(|action| match action {
@@ -440,7 +452,8 @@ impl Stage {
         })
     }
 
-    /// Whether a host waits in this stage for a secret that another one, or the operator, seals for it.
+    /// Whether a host waits in this stage for an encrypted secret from another host or the
+    /// operator.
     #[must_use]
     pub fn receives_secret(&self, host: &HostName) -> bool {
         let receives = |action: &Action| {
@@ -461,8 +474,8 @@ impl Stage {
         self.actions.get(host).is_some_and(|actions| actions.iter().any(receives))
     }
 
-    /// The hosts for which the operator seals a key and certificate in this stage, with the keys to which it does,
-    /// and the certificate of the `QNetd` that they are for.
+    /// The hosts for which the operator encrypts a key and a certificate in this stage. Each comes
+    /// with its public key and the CA certificate of the QNetd.
     pub fn imports(&self) -> impl Iterator<Item = (&HostName, &String, &String)> {
         let all = self.actions.iter().flat_map(|(host, own)| own.iter().map(move |a| (host, a)));
         all.filter_map(|(host, action)| match action {
@@ -473,7 +486,7 @@ impl Stage {
         })
     }
 
-    /// Whether high availability is disarmed when these stages of a plan, in order, are over.
+    /// Whether HA is disarmed after these stages have run in order.
     #[must_use]
     pub fn disarmed_by<'a>(stages: impl IntoIterator<Item = &'a Self>) -> bool {
         let last = stages.into_iter().filter_map(|stage| {
@@ -483,37 +496,37 @@ impl Stage {
         last.last().unwrap_or(false)
     }
 
-    /// The worst that any of these stages may do.
+    /// The highest risk of these stages.
     #[must_use]
     pub fn worst(stages: &[Self]) -> Risk {
         stages.iter().map(|stage| stage.risk).max().unwrap_or(Risk::Live)
     }
 
-    /// Every host that has a part in this stage, some perhaps twice.
+    /// The hosts that take part in this stage. A host may appear more than once.
     pub fn hosts(&self) -> impl Iterator<Item = &HostName> {
         self.group.values().chain(self.joining.values()).chain(self.actions.keys())
     }
 }
 
-/// What became of a stage on one host.
+/// The result of a stage on one host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StageResult {
-    /// Admitted and prepared, nothing changed yet.
+    /// The host has accepted and prepared the stage. Nothing has changed yet.
     Prepared,
-    /// Acting, or waiting for the probes to hold.
+    /// The host runs its actions or waits for the probes to pass.
     Acting,
-    /// In force here and everywhere.
+    /// The stage is applied on all hosts.
     Confirmed,
-    /// Undone: the old content is in force under a higher number.
+    /// The old configuration is active again, with a higher `config_version`.
     RolledBack,
-    /// Not begun: this host, or another one, could not or would not prepare. Nothing was changed.
+    /// The stage did not start, because this host or another one did not prepare. Nothing changed.
     Refused,
-    /// Neither in force nor undone; a person is needed.
+    /// The stage is neither applied nor rolled back. An administrator must intervene.
     Failed,
 }
 
 impl StageResult {
-    /// Whether the stage is over there and not in force.
+    /// Whether the stage has ended on the host without being confirmed.
     #[must_use]
     pub const fn is_against(self) -> bool {
         match self {
@@ -523,22 +536,22 @@ impl StageResult {
     }
 }
 
-/// A plan that nobody has checked yet.
+/// Marks a plan that the guards have not checked yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Proposed;
 
-/// A plan whose every stage the guards have proven.
+/// Marks a plan whose stages have all passed the guards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Proven;
 
-/// What would be done next, in full.
+/// The next change, with all its stages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Plan<State> {
-    /// The file in force that this starts from; `None`: no cluster yet.
+    /// The configuration that the plan starts from, or `None` if there is no cluster yet.
     pub parent: Option<Parent>,
-    /// `metadata.generation` of the spec that asked for it.
+    /// `metadata.generation` of the spec that requested the change.
     pub generation: i64,
-    /// One sentence for people.
+    /// A one-sentence description.
     pub summary: String,
     /// Never empty.
     pub stages: Vec<Stage>,
@@ -546,7 +559,7 @@ pub struct Plan<State> {
 }
 
 impl Plan<Proposed> {
-    /// A plan as the planner made it. `stages` must not be empty.
+    /// Creates an unchecked plan. `stages` must not be empty.
     #[must_use]
     pub const fn proposed(
         parent: Option<Parent>,
@@ -557,7 +570,7 @@ impl Plan<Proposed> {
         Self { parent, generation, summary, stages, state: PhantomData }
     }
 
-    /// For the guards alone: this plan is proven.
+    /// Marks the plan as checked. Only the guards may call this.
     #[must_use]
     pub(crate) fn proven(self) -> Plan<Proven> {
         let Self { parent, generation, summary, stages, state: _ } = self;
@@ -566,13 +579,13 @@ impl Plan<Proposed> {
 }
 
 impl<State> Plan<State> {
-    /// The worst that any stage may do.
+    /// The highest risk of all stages.
     #[must_use]
     pub fn risk(&self) -> Risk {
         Stage::worst(&self.stages)
     }
 
-    /// Whether a host has any part in it.
+    /// Whether a host takes part in any stage.
     #[must_use]
     pub fn concerns(&self, host: &HostName) -> bool {
         self.stages.iter().any(|stage| stage.concerns(host))

@@ -1,6 +1,6 @@
-//! What the user wants, parsed once from a `PveCluster` and never half valid.
+//! The desired state, parsed and fully validated from a `PveCluster`.
 //!
-//! `None` means "not managed": what the file says there stays as it is.
+//! `None` means "not managed": the value in corosync.conf stays unchanged.
 
 use std::collections::BTreeMap;
 
@@ -12,130 +12,133 @@ use crate::ids::{ClusterName, HostName, LinkNumber, NodeId, NodeName};
 use crate::link_quality::Limits;
 use crate::qdevice::DeviceWish;
 
-/// The checked form of a `PveCluster`'s spec.
+/// The validated spec of a `PveCluster`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DesiredCluster {
     /// The effective cluster name.
     pub name: ClusterName,
-    /// Every wanted member, in the order of the spec. Never empty as it is written.
+    /// The desired members, in the order of the spec. A spec lists at least one.
     pub nodes: Vec<DesiredNode>,
-    /// The wanted links. Empty: links follow from the nodes' addresses and are not managed further.
+    /// The desired links. If empty, the links follow from the nodes' addresses and are not managed
+    /// further.
     pub links: Vec<DesiredLink>,
-    /// The wanted keys of `totem`. The token timeout is the one for two nodes; what the coefficient adds for
-    /// more nodes applies with any set of links, also without link 0.
+    /// The desired `totem` keys. The token timeout is the value for two nodes. The coefficient for
+    /// further nodes is added with any set of links, also without link 0.
     pub totem: TotemOptions,
-    /// The wanted keys of `logging`.
+    /// The desired `logging` keys.
     pub logging: LoggingOptions,
-    /// What is wanted of the managed lines of datacenter.cfg.
+    /// The desired values of the managed lines in datacenter.cfg.
     pub datacenter: BTreeMap<Traffic, TransferWish>,
-    /// What is wanted of the QDevice; `None`: it is not managed.
+    /// The desired QDevice, or `None` if it is not managed.
     pub device: Option<DeviceWish>,
-    /// The wanted generation of the authkey; 0: it is never exchanged.
+    /// The desired authkey generation. With 0, the spec requests no rotation.
     pub key_generation: u32,
     /// How changes are rolled out.
     pub rollout: Rollout,
-    /// The object is being deleted, and its policy says that its hosts are separated.
+    /// The object is being deleted, and its deletion policy is `Dissolve`.
     pub dissolves: bool,
-    /// `metadata.generation` that all this was read from.
+    /// `metadata.generation` of the spec.
     pub generation: i64,
 }
 
-/// One wanted member.
+/// A desired member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DesiredNode {
-    /// The host's own name.
+    /// The node name.
     pub name: NodeName,
-    /// The `PveHost` that speaks for this machine.
+    /// The `PveHost` of this machine.
     pub host: HostName,
-    /// The wanted id; `None`: the one in corosync.conf, else the lowest free one.
+    /// The desired node ID. `None` keeps the ID in corosync.conf, or picks the lowest free one.
     pub node_id: Option<NodeId>,
-    /// The wanted votes; `None`: not managed, 1 on joining.
+    /// The desired votes. `None` means not managed, and a joining node then gets 1.
     pub votes: Option<u32>,
-    /// Addresses that the spec states itself; other links take theirs from the link's network.
+    /// Addresses that the spec gives explicitly. On other links, the address is picked from the
+    /// link's network.
     pub addresses: BTreeMap<LinkNumber, String>,
 }
 
-/// One wanted link.
+/// A desired link.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DesiredLink {
     /// The link's number.
     pub number: LinkNumber,
-    /// Every node's address is its one address inside this network.
+    /// Each node uses its only address in this network.
     pub network: Option<IpNet>,
-    /// What is wanted of it.
+    /// The desired link options.
     pub options: LinkOptions,
-    /// What its ways may be like before it is used; `None`: the usual limits.
+    /// Latency and loss limits, checked before the link is used. `None` means the defaults.
     pub limits: Option<Limits>,
 }
 
 /// How changes are rolled out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rollout {
-    /// Whether changes begin by themselves.
+    /// Whether changes start automatically.
     pub approval: Approval,
-    /// The riskiest change that begins by itself.
+    /// The highest risk that starts without approval.
     pub max_risk: MaxRisk,
-    /// What is done about high availability before a stage that can reset hosts.
+    /// How to handle HA before a stage that can get hosts fenced.
     pub high_availability: HighAvailability,
-    /// How long the hosts wait for what must still come before they undo a stage.
+    /// How long the hosts wait for a stage to be confirmed before they roll it back.
     pub confirm_timeout_secs: u32,
-    /// What is done about what somebody changed beside the operator.
+    /// How to handle manual edits.
     pub drift: Drift,
-    /// What is done about what still names a node that is to leave.
+    /// How to handle references to a leaving node.
     pub removal: Removal,
-    /// Nothing new is started while this is true.
+    /// No new change starts while this is true.
     pub paused: bool,
 }
 
-/// What is done about what somebody changed beside the operator.
+/// How to handle manual edits.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Drift {
-    /// It is put back by an ordinary change.
+    /// Revert them with a normal change.
     #[default]
     Correct,
-    /// It is shown, and nothing is begun that would only put it back.
+    /// Report them, and start no change only to revert them.
     Report,
 }
 
-/// What is done about what still names a node that is to leave.
+/// How to handle references to a leaving node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Removal {
-    /// It stays until a person has taken the node out.
+    /// The removal is blocked until an administrator removes the references.
     #[default]
     RefuseIfReferenced,
-    /// The node is taken out of every list that names others as well; the rest is as above.
+    /// Remove the node from every list that also names other nodes. Other references still block
+    /// the removal.
     CleanReferences,
 }
 
-/// Whether changes begin by themselves.
+/// Whether changes start automatically.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Approval {
-    /// Changes up to [`Rollout::max_risk`] do.
+    /// Changes up to [`Rollout::max_risk`] start automatically.
     #[default]
     Automatic,
-    /// Every change waits for a person.
+    /// Every change needs approval.
     Manual,
 }
 
-/// The riskiest change that begins by itself. What is riskier than an outage has no name here: a
-/// recovery and a dissolution always wait for a person.
+/// The highest risk that starts without approval. Recovery and dissolution have no variant here,
+/// because they always need approval.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum MaxRisk {
     /// Nothing stops.
     #[default]
     Live,
-    /// corosync restarts host by host.
+    /// corosync restarts on one host at a time.
     NodeRestart,
-    /// The whole cluster is without quorum for a while.
+    /// The whole cluster temporarily loses quorum.
     Outage,
 }
 
-/// What is done about high availability before a stage that can reset hosts.
+/// How to handle HA before a stage that can get hosts fenced.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum HighAvailability {
     /// The change waits until no host runs a watchdog.
     #[default]
     RequireIdle,
-    /// It is disarmed before and armed after.
+    /// Disarm HA before the change and re-arm it afterwards.
     Disarm,
 }

@@ -1,31 +1,31 @@
-//! Pages: what a reason means, which outage stopping for it prevents, and what a person does about it.
+//! Help texts for reasons: the meaning, the outage that stopping prevents, and the next step.
 //!
-//! Owns their form. The texts stand beside the enums ([`crate::plan::Blocker`],
-//! [`crate::guard::Refusal`]): a variant without a page does not compile. A condition has the sentence
-//! about the very host or link; a page is what is always so.
+//! The texts are defined next to [`crate::plan::Blocker`] and [`crate::guard::Refusal`], and a
+//! variant without one does not compile. A help text is general. The condition's message names the
+//! specific host or link.
 
 use serde::Serialize;
 
 use crate::guard::Refusal;
 use crate::plan::Blocker;
 
-/// What is to be known about one reason.
+/// The help text for one reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Page {
-    /// The word that stands in the condition.
+    /// The reason as it appears in the condition.
     pub reason: &'static str,
-    /// What is the matter.
+    /// What the reason means.
     pub means: &'static str,
-    /// The outage that could follow if the operator went on; empty where it does not stop.
+    /// The outage that could follow if the operator continued. Empty if the operator does not stop.
     pub prevents: &'static str,
-    /// What a person does about it.
+    /// What the administrator should do.
     pub act: &'static str,
 }
 
 impl Page {
-    /// The page of a blocker, or of a guard where the sentence says that a plan is refused: a few
-    /// reasons are those of both.
+    /// Finds the help text for a blocker or a guard. A few reasons exist for both, and then the
+    /// guard's is used if the message says that the plan is refused.
     #[must_use]
     pub fn of(reason: &str, sentence: &str) -> Option<&'static Self> {
         let (blockers, guards) = (Blocker::PAGES, Refusal::PAGES);
@@ -38,12 +38,14 @@ impl Page {
     }
 }
 
-/// Gives each variant of an enum its page. The generated match is exhaustive, and the list is made
-/// from the same table.
+/// Defines a help text for each variant of an enum. The list and an exhaustive match come from the
+/// same table, so no variant can be missed.
 macro_rules! pages {
-    ($of:ty: $($variant:ident { means: $means:literal, prevents: $prevents:literal, act: $act:literal })+) => {
+    ($of:ty: $($variant:ident {
+        means: $means:literal, prevents: $prevents:literal, act: $act:literal
+    })+) => {
         impl $of {
-            /// The page of every variant.
+            /// The help texts of all variants.
             pub const PAGES: &'static [$crate::explain::Page] = &[$($crate::explain::Page {
                 reason: stringify!($variant),
                 means: $means,
@@ -68,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_page_says_what_is_the_matter_which_outage_it_prevents_and_what_to_do() {
+    fn every_help_text_has_a_meaning_an_outage_and_a_next_step() {
         for page in Blocker::PAGES.iter().chain(Refusal::PAGES) {
             for text in [page.means, page.prevents, page.act] {
                 assert!(text.ends_with('.') && text.len() > 20, "{}: `{text}`", page.reason);
@@ -76,9 +78,9 @@ mod tests {
         }
     }
 
-    /// A reason that nothing stops for in any test is one that nobody has proved.
+    /// A reason that no test triggers is not known to work.
     #[test]
-    fn every_blocker_and_every_guard_has_a_test_that_it_stops() {
+    fn every_blocker_and_guard_is_triggered_by_a_test() {
         let guards = [
             include_str!("guard/tests/mod.rs"),
             include_str!("guard/tests/reloads.rs"),
@@ -121,13 +123,13 @@ mod tests {
                 let named = text.match_indices(&format!("{kind}::{reason}")).any(|(at, word)| {
                     !text[at + word.len()..].starts_with(|next: char| next.is_alphanumeric())
                 });
-                assert!(named, "{kind}::{reason} stops nothing in any test");
+                assert!(named, "no test triggers {kind}::{reason}");
             }
         }
     }
 
     #[test]
-    fn a_reason_of_both_finds_the_page_that_the_sentence_is_about() {
+    fn the_message_selects_the_help_text_of_a_shared_reason() {
         let found = |sentence| Page::of("NotQuorate", sentence).unwrap();
         assert!(Blocker::PAGES.contains(found("n2 is not quorate")));
         let refusal = Refusal::NotQuorate { stage: 1, present: 1, expected: 2 };

@@ -1,8 +1,9 @@
 //! Decides whether a host's report describes the host as it is now.
 //!
-//! A heartbeat expires only after three missed intervals, 90 s by default. Until then the last report of a host that
-//! lost power still claims quorum and a full membership. The surviving nodes form a new ring within seconds, so a newer
-//! ring is the earliest evidence that such a report is outdated.
+//! A heartbeat expires only after three missed intervals, 90 s by default. Until then the last
+//! report of a host that lost power still claims quorum and a full membership. The surviving nodes
+//! form a new ring within seconds, so a newer ring is the earliest evidence that such a report is
+//! outdated.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,15 +38,17 @@ impl HostView {
         }
     }
 
-    /// The sequence number of the ring. It grows with every membership change that a node takes part in.
+    /// The sequence number of the ring. It grows with every membership change that a node takes
+    /// part in.
     #[must_use]
     pub fn ring_sequence(&self) -> Option<u64> {
         let (_representative, sequence) = self.ring.as_deref()?.split_once('.')?;
         u64::from_str_radix(sequence, 16).ok()
     }
 
-    /// Sequence numbers are comparable only between rings with a common member: separate partitions count on their
-    /// own. A disconnected host supersedes nothing, since the others may have reset their counters in the meantime.
+    /// Sequence numbers are comparable only between rings with a common member: separate partitions
+    /// count on their own. A disconnected host supersedes nothing, since the others may have reset
+    /// their counters in the meantime.
     fn supersedes(&self, other: &Self) -> bool {
         self.connected
             && self.ring != other.ring
@@ -54,7 +57,8 @@ impl HostView {
             && (self.is_in_cluster_of(other) || self.reports_same_change(other))
     }
 
-    /// A host that fails during an authkey rotation last reported an older key and an older file than the others.
+    /// A host that fails during an authkey rotation last reported an older key and an older file
+    /// than the others.
     fn reports_same_change(&self, other: &Self) -> bool {
         let stages = self.applied.as_ref().zip(other.applied.as_ref());
         stages.is_some_and(|(own, other)| own.digest == other.digest)
@@ -98,8 +102,8 @@ pub fn split_brain<'a>(current: impl IntoIterator<Item = &'a HostView>) -> Optio
         partitions.values().map(|hosts| format!("[{}]", hosts.join(", "))).collect();
     (!names.is_empty()).then(|| {
         format!(
-            "split brain: {} each have quorum and can start the same guests; power off all but one \
-             of these partitions, then repair the network",
+            "split brain: {} each have quorum and can start the same guests; power off all but \
+             one of these partitions, then repair the network",
             names.join(" and ")
         )
     })

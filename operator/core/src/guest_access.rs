@@ -1,5 +1,5 @@
-//! Removes guests from user.cfg. Its ACLs and pools refer to a guest only by ID, so the next guest with that ID
-//! would inherit them.
+//! Removes guests from user.cfg. Its ACLs and pools refer to a guest only by ID, so the next guest
+//! with that ID would inherit them.
 
 use std::collections::BTreeSet;
 
@@ -53,8 +53,8 @@ mod tests {
     fn only_the_acls_and_pool_memberships_of_the_guests_are_removed() {
         let acl = "acl:1:/vms/100:eve@pve:PVEVMAdmin:\n";
         let pool = "pool:web:100:100,1000,101:local:\n";
-        let others = "user:eve@pve:1:0:::::\nacl:1:/vms/1000:eve@pve:PVEVMUser:\n\
-                      acl:1:/vms:@ops:PVEAuditor:\npool:db::102::\n";
+        let others = "user:eve@pve:1:0:::::\nacl:1:/vms/1000:eve@pve:PVEVMUser:\nacl:1:/vms:@ops:\
+                      PVEAuditor:\npool:db::102::\n";
         let guests = [100, 101].into();
         let edited = without_guests(format!("{pool}{others}{acl}").as_bytes(), &guests);
         assert_eq!(edited.contents, format!("pool:web:100:1000:local:\n{others}").into_bytes());

@@ -1,10 +1,11 @@
-//! High availability as Proxmox VE keeps it in files below /etc/pve: what it does on one host, and
-//! whether its watchdogs are released for maintenance.
+//! Reads the state of Proxmox VE's high availability (HA) from its files in /etc/pve: whether a
+//! host has an open watchdog, and whether HA is disarmed.
 //!
-//! Owns the reading of those files (facts: pve.md 7; their form is that of pve-ha-manager 5.2.0). Never
-//! decides about a change: that is [`crate::guard`]'s and [`crate::plan`](mod@crate::plan)'s business.
-//! Both daemons write a timestamp every few seconds. Only its age is used, so the result stays the same
-//! while they run.
+//! The file formats are those of pve-ha-manager 5.2.0 (pve.md 7). Decisions about changes are made
+//! in [`crate::guard`] and [`crate::plan`](mod@crate::plan).
+//!
+//! Both daemons write a timestamp every few seconds. Only its age is used, so the result stays the
+//! same while they run.
 
 mod limits;
 mod status;
@@ -16,24 +17,26 @@ use status::Status;
 
 use crate::ids::HostName;
 
-/// The first pve-ha-manager that knows `disarm-ha` and `arm-ha` (pve.md 7).
+/// The first pve-ha-manager version with `disarm-ha` and `arm-ha` (pve.md 7).
 pub const DISARM_SINCE: &str = "5.1.3";
 
 /// How to close every watchdog without `disarm-ha`. The LRMs go first, because they need the CRM to
 /// freeze their guests.
-pub(crate) const STOP_BY_HAND: &str = "run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop \
-     pve-ha-crm` on all nodes, and start both again after the change";
+pub(crate) const STOP_BY_HAND: &str = "run `systemctl stop pve-ha-lrm` on all nodes and then \
+                                       `systemctl stop pve-ha-crm` on all nodes, and start both \
+                                       again after the change";
 
-/// The texts as one host finds them.
+/// The contents of the HA files on one host.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct HaFiles {
-    /// `ha/manager_status`; `None`: there is none.
+    /// `ha/manager_status`, if it exists.
     pub manager_status: Option<String>,
-    /// `ha/crm_commands`: what was asked for and not taken up yet, one command a line.
+    /// `ha/crm_commands`: the commands that the CRM has not processed yet, one per line.
     pub crm_commands: Option<String>,
-    /// `nodes/<host>/lrm_status`; `None`: no LRM ever ran on this host.
+    /// `nodes/<host>/lrm_status`, or `None` if no LRM ever ran on this host.
     pub lrm_status: Option<String>,
-    /// `priv/lock/ha_agent_<host>_lock` is there: this host's LRM holds it while its watchdog runs.
+    /// `priv/lock/ha_agent_<host>_lock` exists. This host's LRM holds it while its watchdog is
+    /// open.
     pub agent_lock: bool,
     /// `priv/lock/ha_manager_lock` exists. The CRM master holds it.
     pub manager_lock: bool,
@@ -78,8 +81,8 @@ impl DisarmObstacle {
                 "pve-ha-lrm is not running on {host}; run `systemctl start pve-ha-lrm` there"
             ),
             Self::CrmStopped => format!(
-                "{host} sees no CRM master; wait two minutes if the master has just failed, or run \
-                 `systemctl start pve-ha-crm` on all nodes"
+                "{host} sees no CRM master; wait two minutes if the master has just failed, or \
+                 run `systemctl start pve-ha-crm` on all nodes"
             ),
             Self::ResourcesBusy => format!(
                 "{host} sees an HA resource that is migrating or waits for recovery; wait until \
@@ -89,25 +92,25 @@ impl DisarmObstacle {
     }
 }
 
-/// What high availability does on one host.
+/// The HA state of one host.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum HaState {
-    /// Its LRM never ran here.
+    /// No LRM has ever run on this host.
     Absent,
     /// No watchdog is open or about to be opened, so a loss of quorum does not reset the host.
     Idle,
-    /// The LRM or the CRM master has its watchdog open, or is about to open it. A stall of one minute
-    /// resets the host.
+    /// The LRM or the CRM master has its watchdog open, or is about to open it. A stall of one
+    /// minute resets the host.
     Active,
-    /// Somebody had the whole cluster disarmed, and this host's watchdog is released.
+    /// HA is disarmed in the whole cluster, and this host's watchdog is released.
     Disarmed,
-    /// The files are not understood, or nobody has reported them.
+    /// The files cannot be parsed, or the agent has not reported them.
     #[default]
     Unknown,
 }
 
 impl HaState {
-    /// Whether a loss of quorum may reset the host. What is not understood may.
+    /// Whether a loss of quorum may reset the host. An unknown state is treated as unsafe.
     #[must_use]
     pub const fn may_reset(self) -> bool {
         match self {
@@ -123,19 +126,19 @@ impl HaState {
     }
 }
 
-/// Whether the cluster's high availability is armed: one word for all hosts, kept by the CRM.
+/// Whether HA is armed. The CRM keeps this state for the whole cluster.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Arming {
-    /// It is, as far as it is in use at all.
+    /// HA is armed, or not in use.
     #[default]
     Armed,
     /// Watchdogs are being released. Deferred while guests are fenced, recovered or migrated.
     Disarming,
-    /// All are released.
+    /// All watchdogs are released.
     Disarmed,
 }
 
-/// What was asked of the CRM last and was not taken up yet.
+/// The last arming command that the CRM has not processed yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Asked {
     /// `disarm-ha`.
@@ -144,14 +147,14 @@ pub enum Asked {
     Arm,
 }
 
-/// The files, read.
+/// The HA state that the files show.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Ha {
-    /// On this host.
+    /// The state of this host.
     pub state: HaState,
-    /// In the cluster.
+    /// The state of the cluster.
     pub arming: Arming,
-    /// What waits for the CRM.
+    /// The pending arming command.
     pub asked: Option<Asked>,
     /// Why disarming would not finish now.
     pub obstacle: Option<DisarmObstacle>,
@@ -170,7 +173,7 @@ impl Ha {
         read.unwrap_or(Self { asked, ..Self::default() })
     }
 
-    /// Whether it is armed, and nobody has asked for anything else.
+    /// Whether HA is armed and no `disarm-ha` is pending.
     #[must_use]
     pub fn is_armed(&self) -> bool {
         self.arming == Arming::Armed
@@ -187,8 +190,7 @@ fn last_asked(commands: &str) -> Option<Asked> {
     })
 }
 
-/// Whether a pve-ha-manager of this version knows `disarm-ha`; a version that is not understood does
-/// not.
+/// Whether this pve-ha-manager version supports `disarm-ha`. False if the version cannot be parsed.
 #[must_use]
 pub fn knows_disarm(version: &str) -> bool {
     let numbers = |text: &str| -> Option<Vec<u32>> {
@@ -245,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn an_lrm_whose_watchdog_still_runs_is_active_whatever_it_is_called() {
+    fn an_lrm_with_an_open_watchdog_is_active_in_any_state() {
         for (state, agent_lock) in [("maintenance", true), ("lost_agent_lock", false)] {
             let lrm = ACTIVE.replace(r#":"active","t"#, &format!(r#":"{state}","t"#));
             let files = HaFiles { agent_lock, ..files(&manager(""), &lrm) };
@@ -254,7 +256,7 @@ mod tests {
         assert_eq!(state_of(&manager("disarmed"), ACTIVE), HaState::Active);
     }
 
-    /// It says so until the maintenance ends, and nobody is to wait for that.
+    /// The LRM reports `maintenance` until maintenance ends, and a change must not wait for that.
     #[test]
     fn an_lrm_in_maintenance_is_idle_once_its_last_guest_is_gone() {
         let resting = r#"{"mode":"maintenance","state":"maintenance","timestamp":1}"#;
@@ -263,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn an_lrm_that_was_stopped_in_good_order_is_idle_though_its_file_says_active() {
+    fn a_cleanly_stopped_lrm_is_idle_although_its_file_says_active() {
         let stopped = ACTIVE.replace(r#""mode":"active""#, r#""mode":"restart""#);
         let mut files = files(&manager(""), &stopped);
         assert_eq!(Ha::read(&files).state, HaState::Active);
@@ -272,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn disarmed_is_what_the_crm_calls_so_and_the_lrm_has_followed() {
+    fn disarmed_needs_both_the_crm_state_and_a_released_lrm() {
         let read = |disarm: &str| Ha::read(&files(&manager(disarm), RELEASED));
         assert_eq!(
             (read("disarming").state, read("disarming").arming),
@@ -286,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_understood_may_reset_a_host() {
+    fn an_unknown_state_may_reset_a_host() {
         for (manager, lrm) in [("{", WAITING), (&manager("odd"), WAITING), ("", "{}x")] {
             assert_eq!(state_of(manager, lrm), HaState::Unknown);
         }
@@ -296,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_command_that_the_crm_has_not_taken_up_counts() {
+    fn the_last_pending_crm_command_counts() {
         let read = |commands: &str| {
             let crm_commands = Some(commands.to_owned());
             Ha::read(&HaFiles { crm_commands, ..files("", WAITING) })
@@ -309,13 +311,13 @@ mod tests {
     }
 
     #[test]
-    fn a_stamp_that_moves_makes_no_difference() {
+    fn a_newer_timestamp_does_not_change_the_state() {
         let later = ACTIVE.replace("1774567000", "1774567010");
         assert_eq!(Ha::read(&files("", ACTIVE)), Ha::read(&files("", &later)));
     }
 
     #[test]
-    fn only_a_version_from_5_1_3_on_knows_the_command() {
+    fn disarm_is_supported_from_version_5_1_3() {
         for version in ["5.1.3", "5.1.10", "5.2.0", "6.0", "5.1.3+standin"] {
             assert!(knows_disarm(version), "{version}");
         }

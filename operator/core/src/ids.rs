@@ -1,4 +1,4 @@
-//! Names and numbers of the field, each checked once where it enters.
+//! Validated types for names, IDs, counters and digests.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,18 +7,19 @@ use compact_str::CompactString;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-/// Why a name or number was refused.
+/// Why a name or number is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {
-    /// corosync takes node ids from 1 up; 0 means "none" to it.
-    #[error("node id 0 does not exist: ids begin at 1")]
+    /// Node IDs start at 1. corosync uses 0 for "none".
+    #[error("node id 0 does not exist: ids start at 1")]
     NodeIdZero,
     /// corosync 3 has eight links.
     #[error("link {0} does not exist: corosync has links 0 to 7")]
     LinkNumber(u32),
     /// Not a name that Proxmox VE accepts.
     #[error(
-        "`{0}` is not a name that Proxmox VE accepts: letters, digits and inner dashes, at most {1}"
+        "`{0}` is not a name that Proxmox VE accepts: use at most {1} letters, digits and inner \
+         dashes"
     )]
     Name(String, usize),
     /// Not 64 hexadecimal digits.
@@ -29,13 +30,13 @@ pub enum IdError {
     Fingerprint(String),
 }
 
-/// A node's number in corosync (`nodeid`), 1 or more.
+/// A corosync node ID (`nodeid`), 1 or higher.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "u32", into = "u32")]
 pub struct NodeId(u32);
 
 impl NodeId {
-    /// The bare number.
+    /// Returns the number.
     #[must_use]
     pub const fn get(self) -> u32 {
         self.0
@@ -67,10 +68,10 @@ impl fmt::Display for NodeId {
 pub struct LinkNumber(u8);
 
 impl LinkNumber {
-    /// Link 0, by whose addresses corosync counts the nodes (corosync.md 6.2).
+    /// Link 0. corosync counts the nodes by their addresses on this link (corosync.md 6.2).
     pub const ZERO: Self = Self(0);
 
-    /// The bare number.
+    /// Returns the number.
     #[must_use]
     pub const fn get(self) -> u8 {
         self.0
@@ -104,7 +105,7 @@ impl fmt::Display for LinkNumber {
     }
 }
 
-/// `totem.config_version`: only ever goes up, and never names two different texts.
+/// `totem.config_version`. It only increases, and is never used for two different files.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -183,7 +184,7 @@ impl FromStr for Digest {
     }
 }
 
-/// Exactly so many bytes, written in lower case.
+/// Parses exactly `N` bytes from lower-case hexadecimal digits.
 fn hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     let digit = |byte: u8| match byte {
         b'0'..=b'9' => Some(byte - b'0'),
@@ -213,8 +214,8 @@ impl From<Digest> for String {
     }
 }
 
-/// What tells one authkey from another and nothing else of it: the first 64 bits of a SHA-256 that no other
-/// purpose shares, written as 16 lower-case hexadecimal digits. A key has 1024 random bits and more.
+/// Identifies an authkey without revealing it: the first 64 bits of a domain-separated SHA-256,
+/// written as 16 lower-case hexadecimal digits. A key has at least 1024 random bits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Fingerprint([u8; 8]);
@@ -283,10 +284,10 @@ macro_rules! name_type {
         pub struct $name(CompactString);
 
         impl $name {
-            /// The most characters that this name may have.
+            /// The maximum length in characters.
             pub const LONGEST: usize = $longest;
 
-            /// The name as text.
+            /// Returns the name as a string.
             #[must_use]
             pub fn as_str(&self) -> &str {
                 &self.0
@@ -326,7 +327,7 @@ name_type!(
     NodeName, 63
 );
 name_type!(
-    /// The name of a `PveHost` object: the node's name in lower case unless the user says otherwise.
+    /// The name of a `PveHost` object. It defaults to the node name in lower case.
     HostName, 63
 );
 name_type!(

@@ -1,7 +1,8 @@
-//! A node's guests, the entries that name it and its shared storages, as its agent read them from /etc/pve.
+//! A node's guests, the entries that name it and its shared storages, as its agent read them from
+//! /etc/pve.
 //!
-//! The agent cannot read them while pmxcfs is down, and then reports empty lists. Decisions therefore use
-//! [`HostView::inventory`], which tells "none" from "unknown".
+//! The agent cannot read them while pmxcfs is down, and then reports empty lists. Decisions
+//! therefore use [`HostView::inventory`], which distinguishes "none" from "unknown".
 
 use std::collections::BTreeSet;
 
@@ -27,7 +28,8 @@ pub struct Inventory<'a> {
     pub guests: &'a BTreeSet<u32>,
     /// Entries of the cluster's configuration that name the node.
     pub references: &'a BTreeSet<Reference>,
-    /// SDN settings, resource mappings and cron jobs that name the node. An older agent reports none.
+    /// SDN settings, resource mappings and cron jobs that name the node. An older agent reports
+    /// none.
     pub node_settings: &'a BTreeSet<NodeSetting>,
     /// Storages that both this node and another node use.
     pub shared_storages: &'a BTreeSet<String>,

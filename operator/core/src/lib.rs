@@ -1,18 +1,20 @@
-//! Every decision of the operator: the models of a cluster, the planner, the guards, and the protocol by
-//! which hosts agree on a stage.
+//! Every decision of the operator: the models of a cluster, the planner, the guards, and the
+//! protocol by which hosts agree on a stage.
 //!
-//! Pure by rule: no I/O, no clock, no randomness, no async runtime. The controller, the agent and the kubectl
-//! plugin read the state of the world, pass it in as plain values, and carry out the result.
+//! Pure by rule: no I/O, no clock, no randomness, no async runtime. The controller, the agent and
+//! the kubectl plugin read the state of the world, pass it in as plain values, and carry out the
+//! result.
 //!
 //! Where to read next:
-//! - current and wanted state: [`desired`], [`observed`], [`freshness`], [`conf`] (corosync.conf), [`datacenter`]
-//!   (datacenter.cfg), [`qdevice`] (the QDevice), [`ha`], [`quorum`];
-//! - a change: [`plan`](mod@plan) makes it, [`change`] defines its form, [`guard`](mod@guard) proves it,
-//!   [`approval`] says whether it may begin, [`protocol`] is how the hosts agree on each stage;
-//! - members that join and leave: [`join_requirements`], [`link_quality`], [`inventory`], [`removed_nodes`], [`references`], [`node_settings`],
-//!   [`root_keys`], [`guest_access`], [`separation`],
-//!   [`boot_check`](mod@boot_check) (a host that was off);
-//! - answers for people: [`adopt`](mod@adopt), [`drift`], [`whatif`], [`explain`].
+//! - current and desired state: [`desired`], [`observed`], [`freshness`], [`conf`] (corosync.conf),
+//!   [`datacenter`] (datacenter.cfg), [`qdevice`] (the QDevice), [`ha`], [`quorum`];
+//! - a change: [`plan`](mod@plan) creates it, [`change`] defines its types, [`guard`](mod@guard)
+//!   checks it, [`approval`] decides whether it may start, and the hosts agree on each stage with
+//!   [`protocol`];
+//! - members that join and leave: [`join_requirements`], [`link_quality`], [`inventory`],
+//!   [`removed_nodes`], [`references`], [`node_settings`], [`root_keys`], [`guest_access`],
+//!   [`separation`], [`boot_check`](mod@boot_check) (a host that was powered off);
+//! - reports for administrators: [`adopt`](mod@adopt), [`drift`], [`whatif`], [`explain`].
 
 pub mod adopt;
 pub mod approval;

@@ -1,8 +1,8 @@
 //! Settings that name a node in the SDN configuration, the resource mappings and vzdump.cron.
 //!
-//! They block a removal as [`crate::references`] do, but the operator never edits them: an SDN change only takes
-//! effect when it reloads the network on all nodes. They have their own type because an older operator cannot
-//! read a status with a new `ReferenceKind`.
+//! They block a removal as [`crate::references`] do, but the operator never edits them: an SDN
+//! change only takes effect when it reloads the network on all nodes. They have their own type
+//! because an older operator cannot read a status with a new `ReferenceKind`.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -85,8 +85,8 @@ impl SettingKind {
 }
 
 impl NodeSetting {
-    /// Whether the setting prevents its node from leaving. A node that `separates` keeps its guests, and they
-    /// still need their zones and mappings.
+    /// Whether the setting prevents its node from leaving. A node that `separates` keeps its
+    /// guests, and they still need their zones and mappings.
     #[must_use]
     pub const fn blocks_removal(&self, separates: bool) -> bool {
         match self.kind {
@@ -134,7 +134,8 @@ pub fn settings_of(kind: SettingKind, contents: &str, node: &str) -> BTreeSet<No
     names.into_iter().map(|name| NodeSetting { kind, name }).collect()
 }
 
-/// A section starts with `type: name`, or only with its name in a mapping file. Its properties are indented.
+/// A section starts with `type: name`, or only with its name in a mapping file. Its properties are
+/// indented.
 fn sections(kind: SettingKind, contents: &str, node: &str) -> Vec<String> {
     let (mut found, mut section) = (Vec::new(), None);
     for line in contents.lines().filter(|line| !line.starts_with('#')) {
@@ -147,7 +148,8 @@ fn sections(kind: SettingKind, contents: &str, node: &str) -> Vec<String> {
     found
 }
 
-/// Each node of a fabric has a section `PROTOCOL_node: FABRIC_NODE`. Neither name can contain an underscore.
+/// Each node of a fabric has a section `PROTOCOL_node: FABRIC_NODE`. Neither name can contain an
+/// underscore.
 fn fabrics(contents: &str, node: &str) -> Vec<String> {
     let fabric = |line: &str| {
         let (fabric, member) = line.split_once("_node:")?.1.trim().split_once('_')?;
@@ -178,8 +180,8 @@ mod tests {
 
     #[test]
     fn zones_exit_nodes_and_controllers_are_found() {
-        let zones = "vlan: lan\n\tbridge n4\n\tnodes n1,n4\n\nsimple: far\n\tnodes n40\n\n\
-                     evpn: wan\n\texitnodes n4,n2\n\nevpn: dmz\n\texitnodes-primary n4\n";
+        let zones = "vlan: lan\n\tbridge n4\n\tnodes n1,n4\n\nsimple: far\n\tnodes n40\n\nevpn: \
+                     wan\n\texitnodes n4,n2\n\nevpn: dmz\n\texitnodes-primary n4\n";
         assert_eq!(names(SettingKind::SdnZone, zones), ["lan"]);
         assert_eq!(names(SettingKind::SdnExitNode, zones), ["dmz", "wan"]);
         let controllers = "bgp: bgpn4\n\tasn 65000\n\tnode n4\n\nisis: isisn1\n\tnode n1\n";
@@ -188,24 +190,25 @@ mod tests {
 
     #[test]
     fn a_fabric_names_its_nodes_in_section_headers() {
-        let fabrics = "ospf_fabric: n4\n\tarea 0\n\nospf_node: n4_n1\n\tip 10.9.0.1\n\n\
-                       openfabric_node: mesh_n4\n\tip 10.8.0.4\n\n# ospf_node: old_n4\n";
+        let fabrics = "ospf_fabric: n4\n\tarea 0\n\nospf_node: n4_n1\n\tip \
+                       10.9.0.1\n\nopenfabric_node: mesh_n4\n\tip 10.8.0.4\n\n# ospf_node: \
+                       old_n4\n";
         assert_eq!(names(SettingKind::SdnFabric, fabrics), ["mesh"]);
     }
 
     #[test]
     fn a_mapping_has_one_line_for_each_node() {
-        let mappings = "gpu\n\tmap id=10de:2231,node=n1,path=0000:01:00.0\n\
-                        \tmap id=10de:2231,node=n4,path=0000:02:00.0\n\n\
-                        nic\n\tdescription node=n4\n\tmap node=n40,path=0000:03:00.0\n";
+        let mappings = "gpu\n\tmap id=10de:2231,node=n1,path=0000:01:00.0\n\tmap \
+                        id=10de:2231,node=n4,path=0000:02:00.0\n\nnic\n\tdescription \
+                        node=n4\n\tmap node=n40,path=0000:03:00.0\n";
         assert_eq!(names(SettingKind::PciMapping, mappings), ["gpu"]);
     }
 
     #[test]
     fn enabled_and_disabled_cron_jobs_are_found() {
-        let cron = "# vzdump --node n4\nPATH=\"/usr/sbin:/usr/bin\"\n\n\
-                    0 2 * * 6  root vzdump --all 1 --node n4 --quiet 1\n\
-                    0 3 * * *  root #vzdump 100 --node 'n4'\n0 4 * * *  root vzdump --node n40\n";
+        let cron = "# vzdump --node n4\nPATH=\"/usr/sbin:/usr/bin\"\n\n0 2 * * 6  root vzdump \
+                    --all 1 --node n4 --quiet 1\n0 3 * * *  root #vzdump 100 --node 'n4'\n0 4 * * \
+                    *  root vzdump --node n40\n";
         assert_eq!(names(SettingKind::CronBackupJob, cron), ["4", "5"]);
     }
 }

@@ -24,50 +24,51 @@ pub use crate::compat::Met;
 /// Everything known about one cluster at one moment.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ObservedCluster {
-    /// The hosts that the spec names and that exist as `PveHost`, by name.
+    /// The hosts that the spec names and that have a `PveHost`, by name.
     pub hosts: BTreeMap<HostName, HostView>,
-    /// The highest change number in any object and any host's ledger; the next one is one above.
+    /// The highest change number in any object or ledger. The next change uses the number after it.
     pub last_change: ChangeNumber,
-    /// The generation of the spec that asked for the last change that a host obeyed, as hosts remember it; `None`: no
-    /// host has obeyed one of this very cluster.
+    /// The spec generation of the last change that a host accepted, according to the ledgers.
+    /// `None` if no host has accepted a change of this `PveCluster`.
     pub obeyed_generation: Option<i64>,
-    /// The highest `config_version` that any kept change has written or reserved.
+    /// The highest `config_version` that any retained change has written or reserved.
     pub reserved_version: ConfigVersion,
-    /// The text that changes of this cluster left: the one that an open change has in force, else the one that the last
-    /// ended change left, up to its number. `None`: no kept change tells.
+    /// The configuration that this cluster's changes produced: the active one if an open change
+    /// wrote it, otherwise the result of the last finished change, apart from its `config_version`.
+    /// `None` if no retained change shows it.
     pub left: Option<ConfText>,
-    /// The last spec and file that matched each other. What differs since then without a change was edited by
-    /// somebody; this also works on a cluster that was never changed, or of which no change is kept.
+    /// The last spec and corosync.conf that matched. Any later difference that no change explains
+    /// is a manual edit. This also works if the cluster was never changed or no change is retained.
     pub met: Option<LastSynced>,
-    /// Votes that changes of this cluster lent and did not take back, since they stopped half-way.
+    /// Temporary extra votes that interrupted changes of this cluster left behind.
     pub lent: Votes,
-    /// The host that the spec names as witness, where it exists.
+    /// The witness that the spec names, if its `PveHost` exists.
     pub witness: Option<WitnessView>,
-    /// The Secret that the spec names, with certificates for a `QNetd` that somebody else runs; `None`: nobody has
-    /// looked at it.
+    /// The Secret with the certificates for an external QNetd, or `None` if it has not been read.
     pub secret: Option<SecretView>,
-    /// The lines of datacenter.cfg that changes of this cluster left; what is missing no kept change tells.
+    /// The lines of datacenter.cfg that this cluster's retained changes wrote.
     pub left_datacenter: Lines,
 }
 
-/// A spec and a corosync.conf that go together.
+/// A spec and a corosync.conf that matched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LastSynced {
-    /// The spec's.
+    /// `metadata.generation` of the spec.
     pub generation: i64,
-    /// The file's.
+    /// Digest of corosync.conf.
     pub digest: Digest,
 }
 
-/// What one host's agent says of itself, and whether the agent is heard at all.
+/// The report of one host's agent, and whether the agent is connected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts about one host, no states")]
 pub struct HostView {
     /// Whether the agent's heartbeat is fresh.
     pub connected: bool,
-    /// Why the host's status is invalid. Nothing is known of such a host, and it does not count as connected.
+    /// Why the host's status is invalid. Nothing is known of such a host, and it does not count as
+    /// connected.
     pub unreadable: Option<String>,
-    /// Whom this host obeys.
+    /// The `PveCluster` that manages this host.
     pub claim: Claim,
     /// `PveHost.spec.paused`: the agent changes nothing on this host.
     pub paused: bool,
@@ -79,18 +80,18 @@ pub struct HostView {
     pub machine_id: Option<String>,
     /// The public key to which secrets for this host are encrypted (age recipient).
     pub sealing_key: Option<String>,
-    /// Its authkey; `None`: there is none, or the agent has not said which.
+    /// The host's authkey, or `None` if there is none or the agent has not reported it.
     pub authkey: Option<KeyView>,
-    /// The addresses on the machine's network cards, with their prefix lengths.
+    /// The addresses of the machine's network interfaces, with their prefix lengths.
     pub addresses: BTreeSet<IpNet>,
-    /// The same by network card.
+    /// The same addresses, by interface.
     pub cards: BTreeMap<String, BTreeSet<IpNet>>,
-    /// Whether `guests`, `references`, `node_settings` and `shared_storages` are known. Read them with
-    /// [`Self::inventory`].
+    /// Whether `guests`, `references`, `node_settings` and `shared_storages` are known. Read them
+    /// with [`Self::inventory`].
     pub inventory_state: InventoryState,
-    /// Ids of the guests configured on this machine.
+    /// IDs of the guests configured on this machine.
     pub guests: BTreeSet<u32>,
-    /// What in the cluster's own files names this machine's node.
+    /// Entries in /etc/pve that name this machine's node.
     pub references: BTreeSet<Reference>,
     /// SDN settings, resource mappings and cron jobs that name this machine's node.
     pub node_settings: BTreeSet<NodeSetting>,
@@ -98,88 +99,90 @@ pub struct HostView {
     pub pmxcfs_file: Option<FileView>,
     /// `/etc/corosync/corosync.conf`.
     pub disk_file: Option<FileView>,
-    /// `/etc/pve/datacenter.cfg`; `None`: it is not known.
+    /// `/etc/pve/datacenter.cfg`, if known.
     pub datacenter: Option<DatacenterView>,
-    /// `totem.config_version` of the running daemon; `None`: corosync does not run.
+    /// `totem.config_version` of the running daemon, or `None` if corosync is not running.
     pub running_version: Option<ConfigVersion>,
-    /// Why corosync does not run, in one sentence, where the host can tell.
+    /// Why corosync is not running, if the agent knows.
     pub idle: Option<String>,
-    /// The values of [`values_at_start`](crate::conf::values_at_start) that the daemon was started with;
-    /// a key that is missing is not known.
+    /// The values of [`values_at_start`](crate::conf::values_at_start) that the daemon was started
+    /// with. A missing key is unknown.
     pub started_with: BTreeMap<String, String>,
-    /// /etc/pve is mounted by pmxcfs and takes writes.
+    /// /etc/pve is mounted and writable.
     pub pmxcfs_writable: bool,
-    /// Corosync says that this host is in the quorate part. False while corosync does not run.
+    /// This host is in the quorate partition. False while corosync is not running.
     pub quorate: bool,
-    /// Ring id of the current membership; equal ids are equal membership.
+    /// Ring ID of the current membership. Hosts with the same ring ID have the same membership.
     pub ring: Option<String>,
-    /// Node ids in the current membership. Empty while corosync does not run.
+    /// Node IDs in the current membership. Empty while corosync is not running.
     pub members: BTreeSet<NodeId>,
     /// The links to other members that are configured and not connected, as this host sees them.
     pub link_faults: BTreeSet<(LinkNumber, NodeId)>,
-    /// The keys in which this host's own places differ, and have for a while.
+    /// Keys that have differed for some time between /etc/pve, the local disk and the daemon.
     pub drift: Vec<HostDrift>,
-    /// What high availability does here.
+    /// The host's HA state.
     pub ha: HaState,
-    /// The host has a `ha-manager` that knows `disarm-ha`.
+    /// The host's `ha-manager` supports `disarm-ha`.
     pub can_disarm: bool,
-    /// Who has left, as this host's ledger remembers.
+    /// The removed nodes in this host's ledger.
     pub tombstones: BTreeSet<Tombstone>,
     /// The last stage that this host worked on.
     pub applied: Option<AppliedStage>,
-    /// A person's statement that the machine is powered off, as long as it may be acted upon.
+    /// An administrator's declaration that the machine is powered off, unless it has expired.
     pub absence: Option<Absence>,
-    /// What matters of the machine when it is to become a member.
+    /// The facts that decide whether the machine can join.
     pub fitness: Fitness,
-    /// The storages that this machine uses together with another node, as its own storage.cfg says.
+    /// The storages that this machine shares with another node, according to its storage.cfg.
     pub shared_storages: BTreeSet<String>,
-    /// The storages that it reaches at an address, by that address.
+    /// The names of the host's network storages, by server address.
     pub storage_servers: BTreeMap<IpAddr, String>,
-    /// Its part of the QDevice.
+    /// The host's QDevice state.
     pub device: DeviceView,
-    /// `PveHost.spec.afterRemoval` is `LiveAlone`; else it puts away what it has once it has left.
+    /// `PveHost.spec.afterRemoval` is `LiveAlone`. Otherwise the host archives its cluster files
+    /// after its removal.
     pub lives_alone: bool,
-    /// The storages that it may go on sharing where it goes on alone, by a person's word.
+    /// The storages that the administrator allows the host to keep sharing after it becomes
+    /// standalone.
     pub may_share: BTreeSet<String>,
 }
 
-/// A person's statement that a machine is powered off and stays so.
+/// An administrator's declaration that a machine is powered off and stays off.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Absence {
-    /// It never comes back as what it was: it is removed. Otherwise it is away, and a member.
+    /// The node will not return and is to be removed. Otherwise it is away and remains a member.
     pub is_dead: bool,
-    /// How that person knows.
+    /// How the administrator knows that it is off.
     pub because: String,
 }
 
-/// Whom a host obeys.
+/// The `PveCluster` that manages a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Claim {
-    /// Nobody has claimed it.
+    /// No cluster has claimed the host.
     Free,
-    /// It obeys the cluster at hand.
+    /// The cluster being reconciled has claimed it.
     Ours,
-    /// It obeys another `PveCluster`, named here.
+    /// The `PveCluster` with this name has claimed it.
     Other(String),
 }
 
 /// The authkey on a host's disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KeyView {
-    /// What tells it from others.
+    /// Identifies the key.
     pub fingerprint: Fingerprint,
-    /// Its generation as far as this host knows; 0: it was never exchanged here.
+    /// The generation that this host has recorded. 0 if the key was never rotated on it.
     pub generation: u32,
 }
 
 /// One copy of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FileView {
-    /// `config_version` as corosync reads it; `None`: missing or not a number.
+    /// `config_version` as corosync reads it, or `None` if it is missing or not a number.
     pub version: Option<ConfigVersion>,
-    /// Of the bytes.
+    /// SHA-256 of the file.
     pub digest: Digest,
-    /// The text, as far as it is known (from the host, or from the change that wrote it).
+    /// The contents, if the host reported them or a change contains them.
     pub text: Option<String>,
 }
 
@@ -188,18 +191,19 @@ pub struct FileView {
 pub struct AppliedStage {
     /// The change.
     pub change: ChangeNumber,
-    /// Of that change's plan: after a restore of the API server another one may have the number.
+    /// Digest of the change's plan. After a restore of the API server, another plan may have the
+    /// same number.
     pub digest: Digest,
     /// The stage, counted from 1.
     pub stage: u32,
-    /// What became of it.
+    /// The stage's result on this host.
     pub result: StageResult,
-    /// One sentence for people; empty when there is nothing to say.
+    /// Details of the result. May be empty.
     pub message: String,
 }
 
 impl ObservedCluster {
-    /// Every tombstone that any host remembers.
+    /// The tombstones of all hosts.
     pub fn tombstones(&self) -> impl Iterator<Item = &Tombstone> {
         self.hosts.values().flat_map(|host| &host.tombstones)
     }
@@ -211,8 +215,8 @@ impl ObservedCluster {
         quorate.find_map(|(_, host)| host.pmxcfs_file.as_ref())
     }
 
-    /// The highest `config_version` that was seen anywhere or reserved: the next text takes the one
-    /// above, because none may ever name two texts.
+    /// The highest `config_version` that was seen or reserved. The next configuration uses a higher
+    /// one, because a version must never be reused.
     #[must_use]
     pub fn highest_version(&self) -> ConfigVersion {
         let of_host = |host: &HostView| {
@@ -226,7 +230,7 @@ impl ObservedCluster {
 }
 
 impl HostView {
-    /// What a person says who declared this machine dead.
+    /// The administrator's reason, if this machine is declared dead.
     #[must_use]
     pub fn declared_dead(&self) -> Option<&str> {
         self.absence
@@ -235,7 +239,7 @@ impl HostView {
             .map(|absence| absence.because.as_str())
     }
 
-    /// What a person says who declared this machine away.
+    /// The administrator's reason, if this machine is declared away.
     #[must_use]
     pub fn declared_away(&self) -> Option<&str> {
         self.absence
@@ -244,7 +248,7 @@ impl HostView {
             .map(|absence| absence.because.as_str())
     }
 
-    /// Whether the host has nothing of any cluster.
+    /// Whether the host has no corosync.conf and no running corosync.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.unreadable.is_none()

@@ -1,6 +1,6 @@
-//! The QDevice: what is wanted of it, and what hosts and the witness say of it.
+//! The QDevice: its desired state, and the reports of the nodes and the witness.
 //!
-//! Owns no arithmetic: whom QNetd gives its votes is [`crate::whatif`]'s business.
+//! [`crate::whatif`] models which partition gets the votes of QNetd.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -8,125 +8,127 @@ use std::net::IpAddr;
 use crate::ids::{ClusterName, Digest, HostName};
 use crate::observed::{Absence, HostView};
 
-/// What is wanted of the device.
+/// The desired state of the QDevice.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DeviceWish {
-    /// None at all.
+    /// The cluster has no QDevice.
     Absent,
-    /// This one.
+    /// The cluster has this QDevice.
     Present(DesiredDevice),
 }
 
-/// A device that is wanted.
+/// The desired QDevice settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DesiredDevice {
-    /// Whose vote it is.
+    /// The QNetd that provides the votes.
     pub voter: Voter,
-    /// How it votes.
+    /// The voting algorithm.
     pub algorithm: AlgorithmWish,
-    /// The wanted generation of the nodes' certificates.
+    /// The desired generation of the nodes' certificates.
     pub generation: u32,
 }
 
-/// Who votes from outside.
+/// The QNetd that provides the QDevice's votes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Voter {
-    /// A witness with an agent of its own.
+    /// A witness that runs the agent.
     Managed {
         /// Its `PveHost`.
         witness: HostName,
-        /// Where the nodes reach it; `None`: at its one address.
+        /// The address that the nodes connect to. `None` means the witness's only address.
         address: Option<IpAddr>,
     },
-    /// A `QNetd` that somebody else runs.
+    /// A QNetd that the operator does not manage.
     External {
-        /// Where the nodes reach it.
+        /// The address that the nodes connect to.
         address: IpAddr,
         /// The Secret with the certificates for it.
         secret: String,
     },
 }
 
-/// How the device is to vote.
+/// The desired voting algorithm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AlgorithmWish {
-    /// As `FfSplit`, and with an odd number of nodes no device.
+    /// `FfSplit` with an even number of nodes, and no QDevice with an odd number.
     Auto,
-    /// One vote for one of two halves.
+    /// Fifty-fifty split: one vote, given to one of two halves.
     FfSplit,
-    /// As many votes as nodes but one, for those that are left.
+    /// Last man standing: one vote less than the number of nodes, given to the surviving nodes.
     Lms,
 }
 
-/// What one node says of its part of the device.
+/// The QDevice state that one node reports.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts about one host")]
 pub struct DeviceView {
-    /// Its corosync-qdevice is started with the machine.
+    /// corosync-qdevice is enabled at boot.
     pub enabled: bool,
-    /// Its corosync hears from a device.
+    /// corosync reports the QDevice as alive.
     pub alive: bool,
-    /// Its corosync counts the device's votes.
+    /// corosync counts the QDevice's votes.
     pub casts: bool,
     /// Its agent cannot connect to QNetd, so the votes are about to be lost if they still count.
     pub unreachable: bool,
     /// The certificate that the daemon starts with.
     pub certificate: Option<CertificateView>,
-    /// That one itself, in PEM.
+    /// That certificate in PEM.
     pub issued: Option<String>,
-    /// One that lies beside it.
+    /// The staged next certificate.
     pub laid: Option<StagedCertificateView>,
 }
 
 impl DeviceView {
-    /// Whether the node can rely on the device's votes at the next failure.
+    /// Whether the node can rely on the QDevice's votes at the next failure.
     #[must_use]
     pub const fn is_reliable(&self) -> bool {
         self.casts && !self.unreachable
     }
 }
 
-/// A certificate with which a node is let in by a witness.
+/// The client certificate that a node presents to QNetd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CertificateView {
-    /// Of the certificate of the witness that signed it.
+    /// Digest of the CA certificate that signed it.
     pub authority: Digest,
-    /// Which of those that the node was asked to have.
+    /// The `certificateGeneration` for which it was requested.
     pub generation: u32,
 }
 
 /// A certificate that is not in use yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StagedCertificateView {
-    /// What it is, or is to be.
+    /// The CA and the generation of the certificate.
     pub certificate: CertificateView,
-    /// The request, in PEM, as long as nobody has signed it.
+    /// The signing request in PEM, until the witness has signed it.
     pub request: Option<String>,
 }
 
-/// What a witness says, and whether it is heard at all.
+/// The report of a witness, and whether its agent is connected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts about one host, no states")]
 pub struct WitnessView {
     /// Whether the agent's heartbeat is fresh.
     pub connected: bool,
-    /// Why the witness's status is invalid. Nothing is known of such a witness, and it does not count as connected.
+    /// Why the witness's status is invalid. Nothing is known of such a witness, and it does not
+    /// count as connected.
     pub unreadable: Option<String>,
     /// `PveHost.spec.role` is `Witness`.
     pub is_witness: bool,
     /// `PveHost.spec.paused`.
     pub paused: bool,
-    /// A person's statement that the machine is powered off, as long as it may be acted upon.
+    /// An administrator's declaration that the machine is powered off, unless it has expired.
     pub absence: Option<Absence>,
-    /// Its QNetd runs.
+    /// corosync-qnetd is running.
     pub serves: bool,
     /// Its addresses.
     pub addresses: Vec<IpAddr>,
-    /// Its own certificate, with which it signs.
+    /// Its CA certificate.
     pub authority: Option<Authority>,
-    /// The names that are other clusters' there, with whose they are in words.
+    /// The cluster names that other clusters use at this witness, each with a description of its
+    /// user.
     pub names: BTreeMap<ClusterName, String>,
-    /// From where nodes are connected to it under the cluster's name.
+    /// The addresses of the nodes that are connected under this cluster's name.
     pub voters: BTreeSet<IpAddr>,
     /// The certificates that it issued, in PEM, by the digest of the request.
     pub certificates: BTreeMap<Digest, String>,
@@ -135,14 +137,15 @@ pub struct WitnessView {
 }
 
 impl WitnessView {
-    /// Whether a host's corosync-qdevice is connected there.
+    /// Whether a host's corosync-qdevice is connected to this witness.
     #[must_use]
     pub fn hears(&self, host: &HostView) -> bool {
         self.connected && host.addresses.iter().any(|net| self.voters.contains(&net.addr()))
     }
 
-    /// Who has a cluster's name at this witness. `QNetd` keeps clusters apart whose names differ in case, and lets the
-    /// nodes of each in under the other's name: NSS compares the names in certificates without it (measured).
+    /// Describes the other cluster that uses this name at the witness, ignoring case. QNetd treats
+    /// names that differ in case as separate clusters, but admits the nodes of each under the
+    /// other's name, because NSS compares certificate names case-insensitively (measured).
     #[must_use]
     pub fn holder(&self, name: &ClusterName) -> Option<&str> {
         let is_same = |held: &ClusterName| held.as_str().eq_ignore_ascii_case(name.as_str());
@@ -150,20 +153,20 @@ impl WitnessView {
     }
 }
 
-/// The Secret with the certificates for a `QNetd` that somebody else runs, as far as it is anybody's to know.
+/// The state of the Secret for an external QNetd, without any secret data.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SecretView {
-    /// It has all that a node needs, with the certificate of that `QNetd`.
+    /// The Secret is complete, and contains this CA certificate.
     Usable(Authority),
-    /// Nobody can do anything with it, for the reason in this sentence.
+    /// The Secret cannot be used, for this reason.
     Unusable(String),
 }
 
-/// The certificate of a witness.
+/// The CA certificate of a witness.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Authority {
-    /// In PEM.
+    /// The certificate in PEM.
     pub certificate: String,
-    /// Of its bytes.
+    /// SHA-256 of the certificate.
     pub fingerprint: Digest,
 }

@@ -1,8 +1,8 @@
-//! Votequorum's arithmetic: how many votes a part of the cluster needs, and which changes of the
-//! vote list can never give two parts the majority.
+//! Votequorum arithmetic: how many votes a partition needs, and which vote changes can never make
+//! two partitions quorate.
 //!
-//! Owns numbers only. Never knows a host, a text or a device: the planner and its guards refuse a cluster whose
-//! `quorum` section says more than the provider and a device; what its options do is [`crate::whatif`]'s business.
+//! This module only handles numbers. The planner and the guards refuse a cluster whose `quorum`
+//! section has more than the provider and a QDevice. [`crate::whatif`] models the other options.
 
 use std::collections::BTreeMap;
 
@@ -11,27 +11,28 @@ use crate::ids::NodeId;
 /// Votes per node, as a nodelist gives them.
 pub type Votes = BTreeMap<NodeId, u32>;
 
-/// All votes of a list: corosync's `expected_votes` where only a nodelist gives them.
+/// The total votes of a nodelist. This is corosync's `expected_votes` unless that key is set.
 #[must_use]
 pub fn expected(votes: &Votes) -> u64 {
     votes.values().copied().map(u64::from).sum()
 }
 
-/// The fewest votes that make a part quorate.
+/// The minimum number of votes that makes a partition quorate.
 #[must_use]
 pub const fn needed(expected: u64) -> u64 {
     expected / 2 + 1
 }
 
-/// The votes that are expected once everybody has been there: a number below the votes that corosync sees is
-/// raised to them, a device's included, cast or not (pve.md 5.3).
+/// The effective expected votes once all nodes have been online. corosync raises a lower configured
+/// value to the votes that it sees, including those of a QDevice that does not currently vote
+/// (pve.md 5.3).
 #[must_use]
-pub fn expected_in_force(configured: u64, there: u64) -> u64 {
-    configured.max(there)
+pub fn expected_in_force(configured: u64, seen_votes: u64) -> u64 {
+    configured.max(seen_votes)
 }
 
-/// The fewest votes that make a part of so many nodes quorate. With `two_node` one vote is enough for a
-/// part of at most two nodes, in a cluster of any size.
+/// The minimum number of votes that makes a partition of `nodes` nodes quorate. With `two_node`,
+/// one vote is enough for a partition of at most two nodes, in a cluster of any size.
 #[must_use]
 pub const fn needed_by(nodes: usize, expected: u64, two_node: bool) -> u64 {
     if two_node && nodes <= 2 { 1 } else { needed(expected) }
@@ -43,8 +44,8 @@ pub const fn is_quorate(present: u64, expected: u64) -> bool {
     present >= needed(expected)
 }
 
-/// Whether the nodes that both lists name are quorate under the new list without anybody else: a
-/// node that was just listed does not run yet, one that was taken out runs no more.
+/// Whether the nodes in both nodelists have quorum under the new one on their own. An added node
+/// does not run yet, and a removed node no longer runs.
 #[must_use]
 pub fn staying_are_quorate(old: &Votes, new: &Votes) -> bool {
     let staying = new.iter().filter(|(id, _)| old.contains_key(id));
@@ -52,7 +53,7 @@ pub fn staying_are_quorate(old: &Votes, new: &Votes) -> bool {
     is_quorate(present, expected(new))
 }
 
-/// How many single votes two lists are apart. A node that is not in a list has none there.
+/// The number of single votes by which two nodelists differ. An unlisted node has 0 votes.
 #[must_use]
 pub fn distance(old: &Votes, new: &Votes) -> u64 {
     let of = |list: &Votes, id: &NodeId| u64::from(list.get(id).copied().unwrap_or(0));
@@ -62,16 +63,17 @@ pub fn distance(old: &Votes, new: &Votes) -> u64 {
 
 /// Whether every majority of the old list shares a node with every majority of the new one.
 ///
-/// While a text spreads, some hosts count by the old list and some by the new one. Lists that are
-/// at most one vote apart are safe: a majority of the old one and a disjoint majority of the new
-/// one would together hold more votes than there are (shown exhaustively by the tests).
+/// While a new configuration propagates, some hosts use the old nodelist and some the new one.
+/// Lists that differ by at most one vote are safe, because two disjoint majorities would need more
+/// votes than exist. The tests check this exhaustively.
 #[must_use]
 pub fn majorities_meet(old: &Votes, new: &Votes) -> bool {
     distance(old, new) <= 1
 }
 
-/// Whether every part that is quorate by the old list and a device's votes shares a node with every part that is
-/// quorate by the new list alone, when so many nodes run. For lists in which every node has one vote.
+/// Whether every partition that is quorate under the old nodelist with the QDevice's votes overlaps
+/// every partition that is quorate under the new nodelist without them. `running` nodes are online,
+/// and every node has one vote.
 #[must_use]
 pub const fn parts_meet((old, of_device): (u64, u64), new: u64, running: u64) -> bool {
     let fewest = needed(old + of_device).saturating_sub(of_device);
@@ -103,14 +105,14 @@ mod tests {
 
     fn disjoint_majorities(old: &[u32], new: &[u32]) -> bool {
         let nodes = old.len().max(new.len());
-        let held = |votes: &[u32], part: usize| -> u64 {
+        let votes_of = |votes: &[u32], part: usize| -> u64 {
             let inside = votes.iter().enumerate().filter(|(at, _)| part >> at & 1 == 1);
             inside.map(|(_, v)| u64::from(*v)).sum()
         };
-        let everybody = (1 << nodes) - 1;
-        (0..=everybody).any(|part| {
-            is_quorate(held(old, part), held(old, everybody))
-                && is_quorate(held(new, everybody & !part), held(new, everybody))
+        let all_nodes = (1 << nodes) - 1;
+        (0..=all_nodes).any(|part| {
+            is_quorate(votes_of(old, part), votes_of(old, all_nodes))
+                && is_quorate(votes_of(new, all_nodes & !part), votes_of(new, all_nodes))
         })
     }
 
@@ -124,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn two_node_asks_for_one_vote_of_a_part_of_two_nodes_whatever_the_cluster_has() {
+    fn two_node_needs_one_vote_for_up_to_two_nodes_in_any_cluster() {
         assert_eq!([1, 2, 3].map(|nodes| needed_by(nodes, 4, true)), [1, 1, 3]);
         assert_eq!([1, 2, 3].map(|nodes| needed_by(nodes, 4, false)), [3, 3, 3]);
     }
@@ -135,14 +137,14 @@ mod tests {
     }
 
     #[test]
-    fn a_second_node_with_one_vote_leaves_a_first_one_quorate_only_with_two() {
+    fn the_first_node_needs_two_votes_to_stay_quorate_when_a_second_is_added() {
         assert!(!staying_are_quorate(&list(&[1]), &list(&[1, 1])));
         assert!(staying_are_quorate(&list(&[2]), &list(&[2, 1])));
         assert!(staying_are_quorate(&list(&[1, 1]), &list(&[1, 1, 1])));
     }
 
     #[test]
-    fn a_node_that_left_counts_for_nothing() {
+    fn the_votes_of_a_removed_node_do_not_count() {
         assert!(!staying_are_quorate(&list(&[0, 1]), &list(&[0])));
         assert!(staying_are_quorate(&list(&[1, 1]), &list(&[1])));
     }
@@ -158,16 +160,16 @@ mod tests {
 
     #[test]
     fn lists_at_most_one_vote_apart_never_have_disjoint_majorities() {
-        let mut seen = 0;
+        let mut checked = 0;
         for old in lists() {
             for new in lists() {
                 if majorities_meet(&list(&old), &list(&new)) {
-                    seen += 1;
+                    checked += 1;
                     assert!(!disjoint_majorities(&old, &new), "{old:?} -> {new:?}");
                 }
             }
         }
-        assert!(seen > 1000, "{seen}");
+        assert!(checked > 1000, "{checked}");
     }
 
     #[test]
@@ -176,10 +178,10 @@ mod tests {
         assert!(!majorities_meet(&list(&[1, 1, 1]), &list(&[1, 1, 3])));
     }
 
-    /// The outage: while a text spreads that takes a dead node and the device off, one part counts by the old text
-    /// with the device's votes, and another one by the new text.
+    /// While a configuration that removes a dead node and the QDevice propagates, one partition may
+    /// still use the old one with the QDevice's votes, and another the new one.
     #[test]
-    fn parts_meet_exactly_where_no_two_of_them_without_a_common_node_are_quorate() {
+    fn parts_meet_matches_an_exhaustive_search_for_split_brain() {
         let devices: [fn(u64) -> u64; 2] = [|_| 1, |nodes| nodes - 1];
         for (nodes, of_device) in (2..=9).flat_map(|n| devices.map(|device| (n, device(n)))) {
             for running in 1..nodes {

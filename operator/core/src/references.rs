@@ -1,46 +1,46 @@
-//! What in the cluster's own files still names a node: replication jobs, rules of high availability,
-//! storages, backup jobs. Removing a node leaves all of that behind (pve.md 4.1).
+//! Finds the entries in /etc/pve that name a node: replication jobs, HA rules, storages and backup
+//! jobs. Removing a node leaves them all behind (pve.md 4.1).
 //!
-//! Owns the reading of those files, and the taking out of a node where others are named beside it. Their form
-//! is one for all (`type: id`, then indented lines of a key and its value); whatever is not understood in one
-//! is passed over, since Proxmox VE does so too.
+//! This module also removes a node from lists that name other nodes too. All these files have the
+//! same format: `type: id`, then indented lines with a key and its value. Lines that cannot be
+//! parsed are skipped, as Proxmox VE does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-/// What names nodes, each in a file of its own.
+/// A kind of entry that can name a node. Each kind has its own file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ReferenceKind {
     /// A replication job. Without its node it can neither run nor be removed (pve.md 4.1).
     ReplicationJob,
-    /// A rule of high availability.
+    /// An HA rule.
     HaRule,
-    /// A group of high availability, as before Proxmox VE 9.
+    /// An HA group, used before Proxmox VE 9.
     HaGroup,
     /// A storage that only some nodes have.
     Storage,
     /// A backup job of one node.
     BackupJob,
-    /// A guest of the node under high availability.
+    /// An HA-managed guest of the node.
     HaResource,
-    /// A daemon of Ceph on the node. Its data, or its vote, leaves with the node (pve.md 4.1).
+    /// A Ceph daemon on the node. Its data or its vote is lost with the node (pve.md 4.1).
     CephService,
 }
 
-/// A part of a file that names a node.
+/// A section of a file that names a node.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Reference {
-    /// What it is.
+    /// The kind of section.
     pub kind: ReferenceKind,
-    /// Its name among those of its kind.
+    /// The section's name.
     pub name: String,
-    /// It names other nodes as well, in the same list: this one can be taken out of it.
+    /// The same list also names other nodes, so this node can be removed from it.
     pub names_others: bool,
 }
 
 impl ReferenceKind {
-    /// All of them.
+    /// Every kind.
     pub const ALL: [Self; 7] = [
         Self::ReplicationJob,
         Self::HaRule,
@@ -51,7 +51,7 @@ impl ReferenceKind {
         Self::CephService,
     ];
 
-    /// Its file, below /etc/pve.
+    /// The file of this kind, relative to /etc/pve.
     #[must_use]
     pub const fn file(self) -> &'static str {
         match self {
@@ -71,13 +71,13 @@ impl ReferenceKind {
             Self::ReplicationJob => &["target", "source"],
             Self::HaRule | Self::HaGroup | Self::Storage => &["nodes"],
             Self::BackupJob => &["node"],
-            // The one names the guest alone (see `crate::separation`), the other monitors at most: what runs on a node is
-            // seen there.
+            // ha/resources.cfg names only the guest (see `crate::separation`). ceph.conf names at
+            // most the monitors, so the agent detects Ceph daemons on the node itself.
             Self::HaResource | Self::CephService => &[],
         }
     }
 
-    /// Whether the value of a key is a list of nodes. A job is of one node.
+    /// Whether a value is a list of nodes. A job names a single node.
     const fn is_list(self) -> bool {
         match self {
             Self::HaRule | Self::HaGroup | Self::Storage => true,
@@ -85,7 +85,7 @@ impl ReferenceKind {
         }
     }
 
-    /// What several of them are called.
+    /// The plural noun for messages.
     #[must_use]
     pub const fn plural(self) -> &'static str {
         match self {
@@ -100,7 +100,7 @@ impl ReferenceKind {
     }
 }
 
-/// The parts of a file that name a node.
+/// Returns the sections of a file that name a node.
 #[must_use]
 pub fn references(kind: ReferenceKind, text: &str, node: &str) -> BTreeSet<Reference> {
     let mut found: BTreeMap<&str, bool> = BTreeMap::new();
@@ -113,8 +113,8 @@ pub fn references(kind: ReferenceKind, text: &str, node: &str) -> BTreeSet<Refer
     found.into_iter().map(reference).collect()
 }
 
-/// The text with a node taken out of these lists, and every other byte as it was. An error names the list
-/// that would be left without a node, which would mean all of them.
+/// Removes a node from the lists of the named sections, and keeps every other byte. Fails if a list
+/// would become empty, because an empty list means all nodes.
 pub fn without(
     kind: ReferenceKind,
     text: &str,
@@ -124,7 +124,7 @@ pub fn without(
     let found = values(kind, text);
     for (section, line) in found.filter(|(name, line)| names.contains(name) && line.names(node)) {
         if !kind.is_list() || line.tokens().all(|token| name_of(token) == node) {
-            return Err(format!("{section} in {} names nobody but {node}", kind.file()));
+            return Err(format!("{section} in {} names only {node}", kind.file()));
         }
         edited.push_str(&text[rest..line.at]);
         edited.push_str(&line.without(node));
@@ -134,7 +134,7 @@ pub fn without(
     Ok(edited)
 }
 
-/// The value of a key that names nodes, and where in the text it begins.
+/// The value of a key that names nodes, and its byte offset in the file.
 #[derive(Debug, Clone, Copy)]
 struct Value<'a> {
     value: &'a str,
@@ -150,7 +150,7 @@ impl<'a> Value<'a> {
         self.tokens().any(|token| name_of(token) == node)
     }
 
-    /// What stood before a node goes with it; of the first one, what stood behind it.
+    /// Removes a node with the separators before it, or with those after it if it is the first.
     fn without(&self, node: &str) -> String {
         let (mut kept, mut rest) = (String::new(), self.value);
         while !rest.is_empty() {
@@ -158,7 +158,7 @@ impl<'a> Value<'a> {
             let (separators, behind) = rest.split_at(gap);
             let (token, behind) =
                 behind.split_at(behind.find(is_separator).unwrap_or(behind.len()));
-            // What ends the line stays.
+            // Trailing separators stay.
             if token.is_empty() || name_of(token) != node {
                 kept.push_str(if kept.is_empty() { "" } else { separators });
                 kept.push_str(token);
@@ -194,7 +194,7 @@ fn is_separator(c: char) -> bool {
     c.is_whitespace() || c == ',' || c == ';'
 }
 
-/// One of high availability may have a priority behind a colon.
+/// In HA rules and groups, a colon and a priority may follow the node name.
 fn name_of(token: &str) -> &str {
     token.split_once(':').map_or(token, |(name, _)| name)
 }
@@ -210,17 +210,17 @@ mod tests {
     }
 
     #[test]
-    fn a_replication_job_names_where_it_goes_and_where_it_comes_from() {
-        let jobs = "local: 100-0\n\ttarget n4\n\tschedule */15\n\tsource n1\n\n\
-                    local: 101-0\n\ttarget n2\n\tsource n4\n\nlocal: 102-0\n\ttarget n40\n";
+    fn a_replication_job_names_its_source_and_target() {
+        let jobs = "local: 100-0\n\ttarget n4\n\tschedule */15\n\tsource n1\n\nlocal: \
+                    101-0\n\ttarget n2\n\tsource n4\n\nlocal: 102-0\n\ttarget n40\n";
         assert_eq!(named(ReferenceKind::ReplicationJob, jobs), ["100-0", "101-0"]);
     }
 
     #[test]
     fn a_rule_and_a_group_name_nodes_with_and_without_priority() {
-        let rules = "node-affinity: near\n\tnodes n1:2,n4:1\n\tresources vm:100\n\n\
-                     resource-affinity: apart\n\taffinity negative\n\tresources vm:100,vm:104\n\n\
-                     node-affinity: strict\n\tnodes n4\n\tresources ct:101\n";
+        let rules = "node-affinity: near\n\tnodes n1:2,n4:1\n\tresources \
+                     vm:100\n\nresource-affinity: apart\n\taffinity negative\n\tresources \
+                     vm:100,vm:104\n\nnode-affinity: strict\n\tnodes n4\n\tresources ct:101\n";
         assert_eq!(named(ReferenceKind::HaRule, rules), ["near", "strict"]);
         let groups =
             "group: first\n\tnodes n2,n4:10\n\trestricted 1\n\ngroup: second\n\tnodes n1\n";
@@ -228,22 +228,22 @@ mod tests {
     }
 
     #[test]
-    fn a_storage_names_its_nodes_in_any_list_that_is_read() {
-        let storages = "dir: local\n\tpath /var/lib/vz\n\tcontent iso\n\n\
-                        zfspool: fast\n\tpool n4\n\tnodes n1,n2;n4 n3\n\n\
-                        # lvm: old\n#\tnodes n4\nlvm: thick\n\tnodes n1\n  # nodes n4\n";
+    fn a_storage_node_list_accepts_any_separator() {
+        let storages = "dir: local\n\tpath /var/lib/vz\n\tcontent iso\n\nzfspool: fast\n\tpool \
+                        n4\n\tnodes n1,n2;n4 n3\n\n# lvm: old\n#\tnodes n4\nlvm: thick\n\tnodes \
+                        n1\n  # nodes n4\n";
         assert_eq!(named(ReferenceKind::Storage, storages), ["fast"]);
     }
 
     #[test]
-    fn a_backup_job_names_the_one_node_that_it_is_for() {
-        let jobs = "vzdump: nightly\n\tschedule 21:00\n\tnode n4\n\tall 1\n\n\
-                    vzdump: weekly\n\tschedule sun 03:00\n\tall 1\n\nrealm-sync: n4\n\trealm n4\n";
+    fn a_backup_job_names_one_node() {
+        let jobs = "vzdump: nightly\n\tschedule 21:00\n\tnode n4\n\tall 1\n\nvzdump: \
+                    weekly\n\tschedule sun 03:00\n\tall 1\n\nrealm-sync: n4\n\trealm n4\n";
         assert_eq!(named(ReferenceKind::BackupJob, jobs), ["nightly"]);
     }
 
     #[test]
-    fn a_node_can_be_taken_out_where_another_one_is_named_in_every_list_of_that_name() {
+    fn a_node_is_removable_only_if_every_list_names_another_node() {
         let can = |kind, text| {
             let found = references(kind, text, "n4");
             found.into_iter().map(|one| one.names_others).collect::<Vec<_>>()
@@ -258,12 +258,12 @@ mod tests {
         assert_eq!(can(ReferenceKind::ReplicationJob, job), [false]);
     }
 
-    /// Whatever else is in these files, with the line ends and the blanks of different writers.
+    /// The input has other keys, comments, and the line endings and spacing of different writers.
     #[test]
-    fn only_the_name_of_the_node_leaves_its_line() {
-        let before = "dir: local\n\tpath /var/lib/n4\n\tcontent iso\n\n\
-                      # nodes n4 of old\nzfspool: fast\r\n\tpool n4\r\n\tnodes  n4,n1;n40  n2 \r\n\n\
-                      nfs: far\n    nodes n1 ,n4; n2,\n\tserver n4\n\nlvm: last\n\tnodes n1,n4";
+    fn removing_a_node_keeps_all_other_bytes() {
+        let before = "dir: local\n\tpath /var/lib/n4\n\tcontent iso\n\n# nodes n4 of old\nzfspool: \
+             fast\r\n\tpool n4\r\n\tnodes  n4,n1;n40  n2 \r\n\nnfs: far\n    nodes n1 ,n4; \
+             n2,\n\tserver n4\n\nlvm: last\n\tnodes n1,n4";
         let after = before
             .replace("nodes  n4,n1", "nodes  n1")
             .replace("n1 ,n4; n2", "n1; n2")
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_priority_goes_with_its_node() {
+    fn a_priority_is_removed_with_its_node() {
         let rules = "node-affinity: near\n\tnodes n1:2,n4:1,n2\n\tresources vm:100\n\tstrict 1\n";
         let names = BTreeSet::from(["near"]);
         let cleaned = without(ReferenceKind::HaRule, rules, ("n4", &names)).unwrap();
@@ -286,20 +286,20 @@ mod tests {
     }
 
     #[test]
-    fn a_list_that_would_be_left_without_a_node_is_named() {
+    fn refuses_to_empty_a_list() {
         let names = BTreeSet::from(["near", "nightly", "100-0"]);
-        let said = |kind, text| without(kind, text, ("n4", &names)).unwrap_err();
+        let error = |kind, text| without(kind, text, ("n4", &names)).unwrap_err();
         let rules = "node-affinity: near\n\tnodes n4:1\n";
-        let sentence = said(ReferenceKind::HaRule, rules);
-        assert_eq!(sentence, "near in ha/rules.cfg names nobody but n4");
-        let sentence = said(ReferenceKind::BackupJob, "vzdump: nightly\n\tnode n4\n");
-        assert!(sentence.contains("nightly in jobs.cfg"), "{sentence}");
+        let message = error(ReferenceKind::HaRule, rules);
+        assert_eq!(message, "near in ha/rules.cfg names only n4");
+        let message = error(ReferenceKind::BackupJob, "vzdump: nightly\n\tnode n4\n");
+        assert!(message.contains("nightly in jobs.cfg"), "{message}");
         let job = "local: 100-0\n\ttarget n4\n";
-        assert!(said(ReferenceKind::ReplicationJob, job).contains("100-0"));
+        assert!(error(ReferenceKind::ReplicationJob, job).contains("100-0"));
     }
 
     #[test]
-    fn what_is_not_understood_names_nobody() {
+    fn malformed_lines_name_no_node() {
         for text in [
             "",
             "\tnodes n4\n",
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_has_a_file_and_a_name_of_its_own() {
+    fn every_kind_has_a_unique_file_and_plural() {
         let files: BTreeSet<_> = ReferenceKind::ALL.map(ReferenceKind::file).into();
         let plurals: BTreeSet<_> = ReferenceKind::ALL.map(ReferenceKind::plural).into();
         assert_eq!((files.len(), plurals.len()), (7, 7));

@@ -1,11 +1,13 @@
 //! Nodes that the spec no longer names but that are still part of its cluster.
 //!
-//! Only a host that the cluster has claimed can leave. The operator claims a host when a spec names it, and
-//! releases the claim when the host is no longer a member. So the claim records that the host was a member
-//! under this very `PveCluster`. It outlives restarts of the operator and the kept history of changes, and an
-//! adopted cluster that was never changed has it too. A cluster made anew under the same name has another UID
-//! and so no claim. A member without a claim (joined in the web UI, forgotten at adoption) is not the
-//! operator's to remove.
+//! Only a host that the cluster has claimed can leave. The operator claims a host when a spec names
+//! it, and releases the claim when the host is no longer a member. The claim therefore records that
+//! the host was a member under this `PveCluster`.
+//!
+//! A claim outlives operator restarts and the history of changes, and also exists in an adopted
+//! cluster that was never changed. A recreated `PveCluster` has another UID and so no claims. The
+//! operator never removes a member without a claim, such as one that joined in the web UI or was
+//! omitted at adoption.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,8 +20,8 @@ use crate::inventory::InventoryState;
 use crate::observed::{Claim, HostView, ObservedCluster};
 use crate::separation::own_ids;
 
-/// What is wanted without the nodes whose machines a person has declared dead: that statement alone is a wish to
-/// have them removed.
+/// The desired state without the nodes that are declared dead. The declaration alone requests their
+/// removal.
 fn without_the_dead<'a>(
     desired: &'a DesiredCluster,
     observed: &ObservedCluster,
@@ -35,7 +37,8 @@ fn without_the_dead<'a>(
     Cow::Owned(living)
 }
 
-/// What is wanted as far as members go: nobody, where the cluster is to be dissolved, and else all but the dead.
+/// The effective desired state: no members if the cluster is being dissolved, otherwise all that
+/// are not declared dead.
 #[must_use]
 pub fn in_effect<'a>(
     desired: &'a DesiredCluster,
@@ -47,8 +50,8 @@ pub fn in_effect<'a>(
     without_the_dead(desired, observed)
 }
 
-/// The hosts that leave, as nodes: those that the list in force still has, and those that still have
-/// something of the cluster.
+/// The leaving hosts: those that are no longer desired, but are still in the current nodelist or
+/// still have cluster files.
 #[must_use]
 pub fn leaving(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<DesiredNode> {
     let named: BTreeSet<_> = desired.nodes.iter().map(|node| &node.host).collect();
@@ -71,9 +74,8 @@ pub fn leaving(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<Desi
     claimed.filter_map(node).collect()
 }
 
-/// Whether a machine was declared dead when it was taken off the nodelist, and is now back with its old disk.
-/// Whatever that disk names, guests included, is outdated: the cluster had moved it away from this node
-/// before the node was removed.
+/// Whether a machine was removed as dead and is now back with its old disk. Everything on that disk
+/// is outdated, because the cluster moved the node's guests and references before the removal.
 #[must_use]
 pub fn was_dead(view: &HostView, observed: &ObservedCluster) -> bool {
     let own = own_ids(view);
@@ -81,7 +83,8 @@ pub fn was_dead(view: &HostView, observed: &ObservedCluster) -> bool {
     dead.any(|gone| gone.name.as_str() == view.hostname && own.contains(&gone.node_id))
 }
 
-/// Whether the operator removed this host from the nodelist. The members then verified that it had no guests.
+/// Whether the operator removed this host from the nodelist. The members then verified that it had
+/// no guests.
 /// A manual `pvecm delnode` verifies nothing and leaves no tombstone.
 #[must_use]
 pub fn was_removed_by_operator(view: &HostView, observed: &ObservedCluster) -> bool {
@@ -98,8 +101,9 @@ pub fn was_removed_by_operator(view: &HostView, observed: &ObservedCluster) -> b
 
 /// Whether a host must not leave because its inventory is unknown.
 ///
-/// A removal itself stops pmxcfs, so it has to be able to resume without the inventory. That is safe for a
-/// stopped or dead member, because the other members check its guests before they remove it from the nodelist.
+/// A removal itself stops pmxcfs, so it has to be able to resume without the inventory. That is
+/// safe for a stopped or dead member, because the other members check its guests before they remove
+/// it from the nodelist.
 #[must_use]
 pub fn lacks_inventory(view: &HostView, observed: &ObservedCluster) -> bool {
     let is_dead = || view.declared_dead().is_some() && is_listed(observed, &view.hostname);
@@ -113,8 +117,8 @@ pub fn lacks_inventory(view: &HostView, observed: &ObservedCluster) -> bool {
     }
 }
 
-/// Whether a removed machine still has the authkey in force: it died after the others took it off the
-/// nodelist and before it could put its key away.
+/// Whether a removed machine still has the current authkey. That happens if it died after its
+/// removal from the nodelist and before it could archive its key.
 #[must_use]
 pub fn is_key_lost(observed: &ObservedCluster, config: &Config, in_force: Fingerprint) -> bool {
     let is_listed =
@@ -124,9 +128,11 @@ pub fn is_key_lost(observed: &ObservedCluster, config: &Config, in_force: Finger
     gone.any(|view| view.authkey.is_some_and(|key| key.fingerprint == in_force))
 }
 
-/// Whether a wanted node has left this very cluster before and still has its old files. A member that saw it
-/// leave remembers the machine; the node's own files list that member, and list the node itself as it was or
-/// not at all. A cluster that was made on the machine since then, under the same name, does not match.
+/// Whether a desired node has left this cluster before and still has its old files.
+///
+/// A member must have a tombstone for the machine. The node's files must list that member, and list
+/// the node itself with its old ID or not at all. A cluster of the same name that was created on
+/// the machine since then does not match.
 #[must_use]
 pub fn has_left(node: &DesiredNode, observed: &ObservedCluster) -> bool {
     let Some(view) = observed.hosts.get(&node.host).filter(|view| view.claim == Claim::Ours) else {
@@ -139,7 +145,7 @@ pub fn has_left(node: &DesiredNode, observed: &ObservedCluster) -> bool {
         let is_of = |config: &Config| {
             let has = |name: &str| config.nodes.iter().any(|node| node.name.as_str() == name);
             let own = config.node(gone.node_id).is_some_and(|node| node.name == gone.name);
-            // Switched on in the moment in which it was taken off the list, it got the text without itself.
+            // A host that booted during its removal received the nodelist without itself.
             let is_without = !has(gone.name.as_str());
             (own || is_without) && has(&member.hostname)
         };
@@ -152,11 +158,11 @@ fn read(text: &str) -> Option<Config> {
     Config::read(&Document::parse(text.as_bytes())).ok()
 }
 
-/// Whether any known text lists a node of this name. A join that ended before corosync started leaves a host
-/// without any cluster files, whose vote is expected and missing.
+/// Whether any known corosync.conf lists a node of this name. A join that ended before corosync
+/// started leaves a listed host without cluster files, whose vote is expected but missing.
 #[must_use]
 pub fn is_listed(observed: &ObservedCluster, name: &str) -> bool {
-    // What a machine had when it died or left is of the past.
+    // The files of a dead or removed machine are outdated.
     let in_force = observed.file_in_force().filter(|file| file.text.is_some());
     let any = observed.hosts.values().filter(|view| view.declared_dead().is_none());
     let any = any.flat_map(|view| view.pmxcfs_file.iter().chain(&view.disk_file));

@@ -1,7 +1,7 @@
 //! Finds the lines of `/etc/pve/priv/authorized_keys` that contain a node's root key.
 //!
-//! The comment of a key is the host name at installation time. After a rename or a clone it names another node,
-//! so it is only used if the node's key is unknown.
+//! The comment of a key is the host name at installation time. After a rename or a clone it names
+//! another node, so it is only used if the node's key is unknown.
 
 use std::collections::BTreeSet;
 
@@ -44,7 +44,8 @@ pub struct Revocation {
 }
 
 impl Revocation {
-    /// For a node that has left the cluster. A newer machine with the same name counts as another node.
+    /// For a node that has left the cluster. A newer machine with the same name counts as another
+    /// node.
     #[must_use]
     pub fn of_removed(gone: &Tombstone, keys: &[RootKey]) -> Self {
         let is_gone =
@@ -82,7 +83,8 @@ impl Revocation {
         comment.split('.').next() == Some(self.comment.as_str())
     }
 
-    /// Whether the node keeps its access because a remaining node has the same key, as a clone does.
+    /// Whether the node keeps its access because a remaining node has the same key, as a clone
+    /// does.
     #[must_use]
     pub fn is_key_shared(&self) -> bool {
         self.key.is_some_and(|key| self.protected.contains(&key))

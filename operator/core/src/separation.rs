@@ -1,8 +1,8 @@
-//! Hosts that leave the cluster, keep their guests and go on alone.
+//! Hosts that leave the cluster, keep their guests and become standalone.
 //!
-//! Owns the questions that only arise then: which hosts do so, which storages both sides would go on using
-//! (no lock works across clusters, duties.md G31), and which guests the cluster's high availability would
-//! start a second time. Where to read next: [`crate::plan`](mod@crate::plan) (`remove`),
+//! This module determines which hosts separate, which storages both sides would keep using, and
+//! which guests the cluster's HA would start a second time. Shared storages matter because no lock
+//! works across clusters (duties.md G31). See also [`crate::plan`](mod@crate::plan) (`remove`) and
 //! [`crate::guard`](mod@crate::guard) (`separation`).
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,14 +15,15 @@ use crate::ids::NodeId;
 use crate::observed::{HostView, ObservedCluster};
 use crate::references::{Reference, ReferenceKind};
 
-/// The kinds of storage that are a host's own unless they say that they are shared. Any other, a plugin's as
-/// well, may be reached from both sides.
-const OWN: [&str; 6] = ["dir", "lvm", "lvmthin", "zfspool", "btrfs", "esxi"];
+/// Storage types that are local unless they are marked as shared. Any other type, including a
+/// plugin's, may be reachable from both sides.
+const LOCAL_TYPES: [&str; 6] = ["dir", "lvm", "lvmthin", "zfspool", "btrfs", "esxi"];
 
-/// The storages that a host may still share with the cluster after it has left and goes on alone. It goes on
-/// alone because a person says so, because it left that way before the person took that back, or because the
-/// cluster ends. `None`: it does not, and puts away what it has of the cluster. That is also the answer for a
-/// host that is dead or has nothing of the cluster.
+/// If a leaving host becomes standalone, returns the storages that it may keep sharing.
+///
+/// A host becomes standalone if its spec says so, if its tombstone shows that it already left that
+/// way, or if the cluster is dissolved. `None` means that it archives its cluster files instead, is
+/// declared dead, or has no cluster files.
 #[must_use]
 pub fn separates(
     desired: &DesiredCluster,
@@ -33,17 +34,17 @@ pub fn separates(
     if view.is_empty() || view.declared_dead().is_some() {
         return None;
     }
-    let goes = desired.dissolves || view.lives_alone || has_left_so(node, view, observed);
+    let goes = desired.dissolves || view.lives_alone || has_separated(node, view, observed);
     goes.then(|| view.may_share.clone())
 }
 
-fn has_left_so(node: &DesiredNode, view: &HostView, observed: &ObservedCluster) -> bool {
+fn has_separated(node: &DesiredNode, view: &HostView, observed: &ObservedCluster) -> bool {
     let own = own_ids(view);
     let is_own = |gone: &Tombstone| gone.name == node.name && own.contains(&gone.node_id);
     observed.tombstones().any(|gone| gone.lives_alone && is_own(gone))
 }
 
-/// The numbers that a host has in its own files: no other machine ever had them.
+/// The node IDs that a host has in its own files. No other machine ever had these IDs.
 pub(crate) fn own_ids(view: &HostView) -> BTreeSet<NodeId> {
     let files = view.pmxcfs_file.iter().chain(&view.disk_file);
     let texts = files.filter_map(|file| file.text.as_deref());
@@ -52,20 +53,21 @@ pub(crate) fn own_ids(view: &HostView) -> BTreeSet<NodeId> {
     nodes.filter(|node| node.name.as_str() == view.hostname).map(|node| node.id).collect()
 }
 
-/// Whether what names a node goes along with it: a storage that is for this node alone.
+/// Whether a separating node takes this entry with it. That is true for a storage that only this
+/// node uses.
 #[must_use]
 pub fn goes_along(reference: &Reference) -> bool {
     reference.kind == ReferenceKind::Storage && !reference.names_others
 }
 
-/// The storages of a storage.cfg that a node and some other one use.
+/// The storages in storage.cfg that this node shares with another node.
 #[must_use]
 pub fn shared_storages(text: &str, node: &str) -> BTreeSet<String> {
     let shared = sections(text).filter(|storage| storage.is_shared() && storage.is_used(node));
     shared.map(|storage| storage.name.to_owned()).collect()
 }
 
-/// The storages of a storage.cfg that a node reaches at an address, by that address.
+/// The network storages in storage.cfg that a node uses, by server IP address.
 #[must_use]
 pub fn storage_servers(text: &str, node: &str) -> BTreeMap<IpAddr, String> {
     let used = sections(text).filter(|storage| storage.is_of(node));
@@ -76,7 +78,7 @@ pub fn storage_servers(text: &str, node: &str) -> BTreeMap<IpAddr, String> {
     used.filter_map(server).collect()
 }
 
-/// These guests, as far as high availability (`ha/resources.cfg`) looks after them.
+/// The entries of `ha/resources.cfg` for these guests.
 #[must_use]
 pub fn ha_resources(text: &str, guests: &BTreeSet<u32>) -> BTreeSet<Reference> {
     let managed = sections(text).filter(|resource| {
@@ -91,7 +93,7 @@ pub fn ha_resources(text: &str, guests: &BTreeSet<u32>) -> BTreeSet<Reference> {
     managed.map(reference).collect()
 }
 
-/// A part of such a file: `kind: name`, then indented lines of a key and its value.
+/// A section of a configuration file: `kind: name`, then indented lines with a key and its value.
 #[derive(Debug)]
 struct Section<'a> {
     kind: &'a str,
@@ -100,7 +102,7 @@ struct Section<'a> {
 }
 
 impl<'a> Section<'a> {
-    /// What stands behind a key; of a flag that is nothing.
+    /// Returns the value of a key. A bare flag has an empty value.
     fn value(&self, key: &str) -> Option<&'a str> {
         let mut lines = self.lines.iter().map(|line| line.trim());
         lines.find_map(|line| {
@@ -114,17 +116,17 @@ impl<'a> Section<'a> {
     }
 
     fn is_shared(&self) -> bool {
-        !OWN.contains(&self.kind) || self.flag("shared")
+        !LOCAL_TYPES.contains(&self.kind) || self.flag("shared")
     }
 
-    /// The nodes that it is for; none: for all.
+    /// The nodes that the storage is restricted to. Empty means all nodes.
     fn nodes(&self) -> BTreeSet<&'a str> {
         let nodes = self.value("nodes").unwrap_or_default();
         let is_separator = |c: char| c.is_whitespace() || c == ',' || c == ';';
         nodes.split(is_separator).filter(|name| !name.is_empty()).collect()
     }
 
-    /// Used by a node and some other one.
+    /// Whether this node and at least one other use the storage.
     fn is_used(&self, node: &str) -> bool {
         let nodes = self.nodes();
         self.is_of(node) && nodes.len() != 1
@@ -169,9 +171,10 @@ mod tests {
         acme: plugin\n\tpool a\n";
 
     #[test]
-    fn the_storages_that_a_node_reaches_by_an_address_are_known_by_it() {
-        let text = "nfs: all\n\tserver 10.0.0.9\n\npbs: own\n\tserver 10.0.0.8\n\tnodes n1\n\n\
-                    pbs: named\n\tserver pbs.example\n\nnfs: off\n\tserver 10.0.0.7\n\tdisable\n";
+    fn storage_servers_are_indexed_by_address() {
+        let text = "nfs: all\n\tserver 10.0.0.9\n\npbs: own\n\tserver 10.0.0.8\n\tnodes \
+                    n1\n\npbs: named\n\tserver pbs.example\n\nnfs: off\n\tserver \
+                    10.0.0.7\n\tdisable\n";
         let names = |node| storage_servers(text, node).into_values().collect::<Vec<_>>();
         assert_eq!(
             (names("n1"), names("n2")),
@@ -179,9 +182,9 @@ mod tests {
         );
     }
 
-    /// Two clusters that write to one storage lose the disks of guests.
+    /// Two clusters that write to one storage can destroy each other's guest disks.
     #[test]
-    fn a_storage_that_a_node_and_another_one_reach_is_shared() {
+    fn a_storage_that_two_nodes_reach_is_shared() {
         let of = |node| shared_storages(STORAGES, node).into_iter().collect::<Vec<_>>();
         assert_eq!(of("n3"), ["backup", "both", "mount", "plugin", "san"]);
         assert_eq!(of("n2"), ["backup", "mount", "plugin", "san", "theirs"]);
@@ -190,7 +193,7 @@ mod tests {
 
     /// The cluster would start the guest a second time when its host is gone.
     #[test]
-    fn a_guest_under_high_availability_is_named() {
+    fn finds_the_ha_resources_of_guests() {
         let resources = "vm: 100\n\tstate started\n\nct: 101\n\tstate stopped\n\nvm: 200\n";
         let found = ha_resources(resources, &BTreeSet::from([100, 101, 102]));
         let names: Vec<_> = found.iter().map(|one| one.name.as_str()).collect();
@@ -199,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_storage_for_the_node_alone_goes_along() {
+    fn a_node_keeps_only_its_exclusive_storages() {
         let of = |kind, names_others| {
             goes_along(&Reference { kind, name: "one".to_owned(), names_others })
         };

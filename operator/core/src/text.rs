@@ -1,7 +1,6 @@
-//! Text files that are kept byte for byte: lines with their terminators, and splices that touch nothing
-//! else.
+//! Byte-exact editing of text files: splitting into lines, and replacing byte ranges.
 //!
-//! Owns what corosync.conf and datacenter.cfg have in common; knows the grammar of neither.
+//! The editors of corosync.conf and datacenter.cfg share this code. It knows neither grammar.
 
 use std::ops::Range;
 
@@ -19,12 +18,12 @@ pub(crate) fn lines(bytes: &[u8]) -> impl Iterator<Item = Range<usize>> + '_ {
     })
 }
 
-/// The terminator to end a new line with: that of an existing one.
+/// The line ending of an existing line, for use in a new one.
 pub(crate) fn line_end(line: &[u8]) -> &'static [u8] {
     if line.ends_with(b"\r\n") { b"\r\n" } else { b"\n" }
 }
 
-/// White space as Perl's `\s` takes it in bytes, and so Proxmox VE.
+/// Whether Perl's `\s` matches this byte. Proxmox VE's parsers use that class.
 pub(crate) const fn is_perl_space(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\n' | b'\r' | 0x0b | 0x0c)
 }
@@ -32,22 +31,22 @@ pub(crate) const fn is_perl_space(byte: u8) -> bool {
 /// Replacements of bytes, collected first and applied in one pass.
 #[derive(Debug)]
 pub(crate) struct Splices {
-    /// All that is to be written, one piece behind the other: an edit of every node has hundreds of
-    /// pieces, and a buffer for each would cost more than the rest of it.
+    /// All replacement bytes, concatenated. An edit of every node has hundreds of pieces, and one
+    /// buffer for each would dominate its cost.
     pieces: Vec<u8>,
-    /// Which bytes go, and which part of the pieces comes in their place.
+    /// Pairs of a range in the original and the range in `pieces` that replaces it.
     splices: Vec<(Range<usize>, Range<usize>)>,
 }
 
 impl Default for Splices {
-    /// With room for the edit of a small cluster.
+    /// Preallocates enough for an edit of a small cluster.
     fn default() -> Self {
         Self { pieces: Vec::with_capacity(256), splices: Vec::with_capacity(8) }
     }
 }
 
 impl Splices {
-    /// Puts bytes, given in parts, in the place of others.
+    /// Replaces a range with the concatenated `parts`.
     pub(crate) fn replace(&mut self, span: Range<usize>, parts: &[&[u8]]) {
         let start = self.pieces.len();
         for part in parts {
@@ -56,40 +55,40 @@ impl Splices {
         self.splices.push((span, start..self.pieces.len()));
     }
 
-    /// Takes bytes out.
+    /// Removes a range.
     pub(crate) fn remove(&mut self, span: Range<usize>) {
         self.replace(span, &[]);
     }
 
-    /// Puts bytes, given in parts, before those at a place; several at one place stand in the order
+    /// Inserts the concatenated `parts` at an offset. Insertions at the same offset keep the order
     /// of the calls.
     pub(crate) fn insert(&mut self, at: usize, parts: &[&[u8]]) {
         self.replace(at..at, parts);
     }
 
-    /// Makes all replacements. These must not overlap; what is put in before a place stands before what
-    /// comes in the place of bytes from there on.
+    /// Applies all replacements, which must not overlap. An insertion at an offset comes before a
+    /// replacement that starts there.
     pub(crate) fn apply(self, bytes: &[u8]) -> Spliced {
         let Self { pieces, splices: mut changes } = self;
-        changes.sort_by_key(|(gone, _)| (gone.start, gone.end));
+        changes.sort_by_key(|(old, _)| (old.start, old.end));
         let mut out = Vec::with_capacity(bytes.len() + pieces.len());
         let mut done = 0;
-        for (gone, come) in &mut changes {
-            out.extend_from_slice(&bytes[done..gone.start]);
+        for (old, new) in &mut changes {
+            out.extend_from_slice(&bytes[done..old.start]);
             let start = out.len();
-            out.extend_from_slice(&pieces[come.clone()]);
-            *come = start..out.len();
-            done = gone.end;
+            out.extend_from_slice(&pieces[new.clone()]);
+            *new = start..out.len();
+            done = old.end;
         }
         out.extend_from_slice(&bytes[done..]);
         Spliced { bytes: out, changes }
     }
 }
 
-/// Bytes with replacements made.
+/// The result of applying [`Splices`].
 #[derive(Debug)]
 pub(crate) struct Spliced {
     pub(crate) bytes: Vec<u8>,
-    /// What is gone from the old bytes and what came in its place among the new ones, in their order.
+    /// Each replaced range of the old bytes with its range in the new bytes, in order.
     pub(crate) changes: Vec<(Range<usize>, Range<usize>)>,
 }

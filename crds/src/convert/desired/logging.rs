@@ -1,20 +1,20 @@
-//! `spec.logging` in the words of corosync.conf.
+//! Maps `spec.logging` to corosync.conf values.
 
 use pvecm_core::conf::{Debugging, LoggingOptions, Priority, Switch};
 
 use crate::cluster::{DebugMessages, Logging, SyslogPriority};
 
-/// The keys of `logging`. Where corosync has two words for one thing, that of Proxmox VE.
+/// Where corosync accepts two spellings of a value, this uses the one that Proxmox VE writes.
 pub(super) fn options(logging: Logging) -> LoggingOptions {
     let Logging { debug, to_syslog, syslog_priority } = logging;
     LoggingOptions {
-        debug: debug.map(debug_word),
-        syslog_priority: syslog_priority.map(priority_word),
+        debug: debug.map(debug_value),
+        syslog_priority: syslog_priority.map(priority_value),
         to_syslog: to_syslog.map(|on| if on { Switch::Yes } else { Switch::No }),
     }
 }
 
-const fn debug_word(debug: DebugMessages) -> Debugging {
+const fn debug_value(debug: DebugMessages) -> Debugging {
     match debug {
         DebugMessages::Disabled => Debugging::Off,
         DebugMessages::Enabled => Debugging::On,
@@ -22,7 +22,7 @@ const fn debug_word(debug: DebugMessages) -> Debugging {
     }
 }
 
-const fn priority_word(priority: SyslogPriority) -> Priority {
+const fn priority_value(priority: SyslogPriority) -> Priority {
     match priority {
         SyslogPriority::Emerg => Priority::Emerg,
         SyslogPriority::Alert => Priority::Alert,

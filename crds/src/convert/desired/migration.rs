@@ -8,23 +8,24 @@ use pvecm_core::datacenter::{self as core, Traffic, TransferWish};
 use super::InvalidSpec;
 use crate::cluster::{PveClusterSpec, Transfer, TransferType, UnencryptedTraffic};
 
-/// What a spec wants of either line. What the rules of the schema refuse is refused here as well: a file on a
-/// desk has passed no API server.
-pub(super) fn wishes(
+/// Converts both lines. This repeats the CRD's validation rules, because a spec from a local file
+/// has not passed the API server.
+pub(super) fn desired_lines(
     spec: &PveClusterSpec,
 ) -> Result<BTreeMap<Traffic, TransferWish>, InvalidSpec> {
     let fields = [(Traffic::Migration, &spec.migration), (Traffic::Replication, &spec.replication)];
-    let wanted = fields.into_iter().filter_map(|(traffic, field)| Some((traffic, field.as_ref()?)));
-    wanted.map(|(traffic, transfer)| Ok((traffic, wish(traffic, transfer)?))).collect()
+    let managed =
+        fields.into_iter().filter_map(|(traffic, field)| Some((traffic, field.as_ref()?)));
+    managed.map(|(traffic, transfer)| Ok((traffic, desired_line(traffic, transfer)?))).collect()
 }
 
-fn wish(traffic: Traffic, transfer: &Transfer) -> Result<TransferWish, InvalidSpec> {
+fn desired_line(traffic: Traffic, transfer: &Transfer) -> Result<TransferWish, InvalidSpec> {
     let field = format!("spec.{}", traffic.key());
     let Transfer { kind, network, unencrypted_traffic } = transfer;
     let kind = match (kind, unencrypted_traffic) {
         (TransferType::Default, _) if network.is_some() => {
-            let sentence = "`network` needs `type` Secure or Insecure";
-            return Err(InvalidSpec::new(field, sentence));
+            let message = "`network` needs `type` Secure or Insecure";
+            return Err(InvalidSpec::new(field, message));
         }
         (TransferType::Default, _) => return Ok(TransferWish::NoLine),
         (TransferType::Secure, _) => core::TransferType::Secure,
@@ -32,8 +33,8 @@ fn wish(traffic: Traffic, transfer: &Transfer) -> Result<TransferWish, InvalidSp
             core::TransferType::Insecure
         }
         (TransferType::Insecure, None) => {
-            let sentence = "`type` Insecure needs `unencryptedTraffic: Accepted`";
-            return Err(InvalidSpec::new(field, sentence));
+            let message = "`type` Insecure needs `unencryptedTraffic: Accepted`";
+            return Err(InvalidSpec::new(field, message));
         }
     };
     Ok(match network.as_deref() {
@@ -46,12 +47,11 @@ fn wish(traffic: Traffic, transfer: &Transfer) -> Result<TransferWish, InvalidSp
     })
 }
 
-/// With the bounds of Proxmox VE, which takes host bits.
+/// Parses a network with Proxmox VE's rules, which allow host bits.
 fn parsed(field: &str, text: &str) -> Result<IpNet, InvalidSpec> {
     let network = text.parse().ok().filter(|network: &IpNet| network.prefix_len() >= 8);
     network.ok_or_else(|| {
-        let sentence =
-            format!("`{text}` is no network with a mask of 8 bits at least, and not None");
-        InvalidSpec::new(field, sentence)
+        let message = format!("`{text}` must be None, or a network with a mask of at least 8 bits");
+        InvalidSpec::new(field, message)
     })
 }

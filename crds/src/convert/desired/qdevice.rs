@@ -1,4 +1,4 @@
-//! What is wanted of the `QDevice`.
+//! Converts `spec.quorum.device`.
 
 use std::net::{AddrParseError, IpAddr};
 
@@ -8,8 +8,8 @@ use pvecm_core::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, Voter};
 use super::{InvalidSpec, optional};
 use crate::cluster::{Device, DeviceAlgorithm, DeviceType};
 
-/// The checked form.
-pub(super) fn wish(device: &Device) -> Result<DeviceWish, InvalidSpec> {
+/// Validates and converts the QDevice settings.
+pub(super) fn desired_device(device: &Device) -> Result<DeviceWish, InvalidSpec> {
     let Some(voter) = voter(device)? else { return Ok(DeviceWish::Absent) };
     let generation = device.certificate_generation;
     let generation = optional("spec.quorum.device.certificateGeneration", generation)?;
@@ -39,17 +39,17 @@ fn voter(device: &Device) -> Result<Option<Voter>, InvalidSpec> {
         DeviceType::None => None,
         DeviceType::Managed => {
             let host = host_ref.as_ref();
-            let host =
-                host.ok_or_else(|| invalid("hostRef", "names no PveHost of role Witness"))?;
+            let host = host.ok_or_else(|| invalid("hostRef", "is required with `type` Managed"))?;
             let witness = host.name.parse();
             let witness = witness.map_err(|why: IdError| invalid("hostRef", why.to_string()))?;
             Some(Voter::Managed { witness, address })
         }
         DeviceType::External => {
-            let address = address.ok_or_else(|| invalid("address", "names no QNetd"))?;
+            let address =
+                address.ok_or_else(|| invalid("address", "is required with `type` External"))?;
             let secret = certificates_secret_ref.as_ref();
             let secret = secret.map(|secret| secret.name.clone());
-            let missing = || invalid("certificatesSecretRef", "names no Secret");
+            let missing = || invalid("certificatesSecretRef", "is required with `type` External");
             Some(Voter::External { address, secret: secret.ok_or_else(missing)? })
         }
     })

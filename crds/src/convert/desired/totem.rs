@@ -1,4 +1,4 @@
-//! `spec.totem` in the words of corosync.conf.
+//! Maps `spec.totem` to corosync.conf values.
 
 use pvecm_core::conf::{self, TotemOptions};
 
@@ -23,7 +23,7 @@ pub(super) fn options(totem: &Totem) -> Result<TotemOptions, InvalidSpec> {
     } = totem;
     let (model, threshold_bytes, level) = match compression {
         Some(Compression { model, threshold_bytes, level }) => {
-            (Some(compression_word(*model)), *threshold_bytes, *level)
+            (Some(compression_value(*model)), *threshold_bytes, *level)
         }
         None => (None, None, None),
     };
@@ -34,22 +34,22 @@ pub(super) fn options(totem: &Totem) -> Result<TotemOptions, InvalidSpec> {
             *token_coefficient_millis,
         )?,
         consensus_millis: optional("spec.totem.consensusMillis", *consensus_millis)?,
-        ip_version: ip_version.map(ip_version_word),
-        link_mode: link_mode.map(link_mode_word),
+        ip_version: ip_version.map(ip_version_value),
+        link_mode: link_mode.map(link_mode_value),
         mtu_bytes: optional("spec.totem.mtuBytes", *mtu_bytes)?,
-        cipher: crypto.map(|Crypto { cipher, hash: _ }| cipher_word(cipher)),
-        hash: crypto.map(|Crypto { cipher: _, hash }| hash_word(hash)),
+        cipher: crypto.map(|Crypto { cipher, hash: _ }| cipher_value(cipher)),
+        hash: crypto.map(|Crypto { cipher: _, hash }| hash_value(hash)),
         compression: model,
         compression_threshold_bytes: optional(
             "spec.totem.compression.thresholdBytes",
             threshold_bytes,
         )?,
         compression_level: level,
-        transport: transport.map(transport_word),
+        transport: transport.map(transport_value),
     })
 }
 
-const fn transport_word(transport: Transport) -> conf::Transport {
+const fn transport_value(transport: Transport) -> conf::Transport {
     match transport {
         Transport::Knet => conf::Transport::Knet,
         Transport::Udp => conf::Transport::Udp,
@@ -57,7 +57,7 @@ const fn transport_word(transport: Transport) -> conf::Transport {
     }
 }
 
-const fn ip_version_word(version: IpVersion) -> conf::IpVersion {
+const fn ip_version_value(version: IpVersion) -> conf::IpVersion {
     match version {
         IpVersion::IPv4 => conf::IpVersion::Ipv4,
         IpVersion::IPv6 => conf::IpVersion::Ipv6,
@@ -66,7 +66,7 @@ const fn ip_version_word(version: IpVersion) -> conf::IpVersion {
     }
 }
 
-const fn link_mode_word(mode: LinkMode) -> conf::LinkMode {
+const fn link_mode_value(mode: LinkMode) -> conf::LinkMode {
     match mode {
         LinkMode::Passive => conf::LinkMode::Passive,
         LinkMode::Active => conf::LinkMode::Active,
@@ -74,7 +74,7 @@ const fn link_mode_word(mode: LinkMode) -> conf::LinkMode {
     }
 }
 
-const fn cipher_word(cipher: Cipher) -> conf::Cipher {
+const fn cipher_value(cipher: Cipher) -> conf::Cipher {
     match cipher {
         Cipher::None => conf::Cipher::None,
         Cipher::AES128 => conf::Cipher::Aes128,
@@ -83,7 +83,7 @@ const fn cipher_word(cipher: Cipher) -> conf::Cipher {
     }
 }
 
-const fn hash_word(hash: Hash) -> conf::Hash {
+const fn hash_value(hash: Hash) -> conf::Hash {
     match hash {
         Hash::None => conf::Hash::None,
         Hash::MD5 => conf::Hash::Md5,
@@ -94,7 +94,7 @@ const fn hash_word(hash: Hash) -> conf::Hash {
     }
 }
 
-const fn compression_word(model: CompressionModel) -> conf::Compression {
+const fn compression_value(model: CompressionModel) -> conf::Compression {
     match model {
         CompressionModel::None => conf::Compression::None,
         CompressionModel::Zlib => conf::Compression::Zlib,

@@ -1,41 +1,42 @@
-//! Why a corosync that has its file does not run, as far as the host itself can tell.
+//! Determines why corosync is not running on a host that has a corosync.conf.
 
 use super::Held;
 
-/// Why corosync does not run.
+/// Why corosync is not running.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Idle {
-    /// The gate holds it.
+    /// The boot check blocks its start.
     Held(Held),
-    /// It ended by itself, with exit code 0: the others run a higher version.
+    /// It exited with code 0, because the other members run a higher `config_version`.
     Outrun {
-        /// Theirs.
+        /// The version of the other members.
         theirs: u64,
-        /// The one on this disk.
+        /// The version on this host's disk.
         mine: u64,
     },
 }
 
 impl Idle {
-    /// One sentence.
+    /// Formats the reason as a message.
     #[must_use]
     pub fn sentence(&self) -> String {
         match self {
-            Self::Held(held) => format!("corosync is held: {}", held.because),
+            Self::Held(held) => format!("the boot check blocks corosync: {}", held.because),
             Self::Outrun { theirs, mine } => format!(
-                "corosync ended by itself: it started with version {mine} of corosync.conf, and the others \
-                 run version {theirs}"
+                "corosync exited because its corosync.conf is outdated: it has version {mine}, \
+                 and the other members run version {theirs}"
             ),
         }
     }
 }
 
-/// How corosync begins, and what it says before it ends because of its version (facts/corosync.md 9.2).
+/// Fragments of corosync's log lines at startup and on a version mismatch (facts/corosync.md 9.2).
 const BEGINS: &str = "Corosync Cluster Engine";
 const THEIRS: &str = "Received config version (";
 const MINE: &str = ") is different than my config version (";
 
-/// Whether the last daemon of this journal, oldest line first, ended because of its version.
+/// Checks whether the last corosync run in this journal exited because of an outdated version. The
+/// journal has the oldest line first.
 #[must_use]
 pub fn outrun(journal: &str) -> Option<Idle> {
     let begins = |line: &&str| line.contains(BEGINS) && line.contains("starting up");

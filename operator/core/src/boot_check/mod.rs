@@ -1,11 +1,11 @@
-//! Whether a host that has just booted may start corosync with the corosync.conf that it has.
+//! Decides whether a host that has just booted may start corosync with its corosync.conf.
 //!
-//! Owns the judgement of what others said. A host that was off while its cluster changed comes back with an
-//! old corosync.conf. Its corosync then ends by itself with exit code 0 (facts/corosync.md 9.2), or runs
-//! beside the cluster as a member that it no longer is. If nobody can be asked, that is no evidence against
-//! the file: after a power cut every host is in that situation, and the cluster has to come up.
+//! A host that was off while its cluster changed has an outdated corosync.conf. Its corosync then
+//! either exits with code 0 (facts/corosync.md 9.2), or runs as a member although it was removed.
+//! If no peer answers, the host starts anyway: after a power cut every host is in that situation,
+//! and the cluster has to come up.
 //!
-//! Never asks anybody and never touches a file: that is the job of the agent's `gate`.
+//! This module only evaluates the answers. `pvecm-agent gate` collects them and writes the files.
 
 mod exit_reason;
 #[cfg(test)]
@@ -18,49 +18,52 @@ use crate::ids::{ConfigVersion, NodeName};
 
 pub use exit_reason::{Idle, outrun};
 
-/// The corosync.conf of this host: the newest of its copies.
+/// The newest copy of corosync.conf on this host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Own {
     config: Config,
     me: Node,
 }
 
-/// A node that can be asked.
+/// Another node that the boot check can ask.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Peer {
     /// Its name.
     pub name: NodeName,
-    /// Its addresses, those of the lowest link first.
+    /// Its addresses, ordered by link number.
     pub addresses: Vec<String>,
 }
 
-/// What somebody said is the cluster's file.
+/// An answer: the cluster's corosync.conf according to a peer or the API server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Said {
-    /// Who, in words.
+    /// The source of the answer, for messages.
     pub by: String,
     /// The whole file.
     pub text: String,
-    /// How much it weighs.
+    /// How reliable the source is.
     pub weight: Weight,
 }
 
-/// How much a word weighs.
+/// How reliable an answer is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Weight {
-    /// A member with quorum: this is in force.
+    /// A quorate member. Its file is the current one.
     Quorate,
-    /// A change that has ended: this was in force once, and a person may have gone on since.
+    /// A finished change. Its file was active once, but may have been edited since.
     Change,
-    /// A node without quorum: it may have missed as much as this host has, and what it has was in force
-    /// once. Nothing as soon as a quorate one speaks.
+    /// A node without quorum. Its file was active once, but may be as outdated as this host's. It
+    /// is ignored once a quorate member answers.
     Alone,
 }
 
 impl Said {
-    /// What a node says that has these two files, in /etc/pve and on its disk. With quorum, the one in /etc/pve counts.
-    /// Without quorum /etc/pve takes no writes, so the text that undid a change is on the disks alone: a host that this
-    /// text lists again must not be held because of the older one.
+    /// Builds a node's answer from its files in /etc/pve and on its disk. With quorum, the file in
+    /// /etc/pve counts.
+    ///
+    /// Without quorum the newer file counts. /etc/pve is read-only then, so a rollback
+    /// configuration exists only on the disks. The older file must not block a host that the
+    /// rollback lists again.
     #[must_use]
     pub fn by_node(by: String, weight: Weight, (cluster, disk): (String, Option<String>)) -> Self {
         let version = |text: &String| Document::parse(text.as_bytes()).version();
@@ -70,36 +73,36 @@ impl Said {
     }
 }
 
-/// That corosync is held, and why. It stays known over the next boots.
+/// A block on starting corosync, and its reason. It persists across reboots.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Held {
     /// The version that does not list this host.
     pub version: ConfigVersion,
-    /// One sentence.
+    /// The reason, as a message.
     pub because: String,
 }
 
-/// What is to be done before corosync starts.
+/// What to do before corosync starts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
-    /// Nothing speaks against the file on the disk.
+    /// Start with the file on the disk.
     Start,
-    /// This host is a member of what has gone on without it.
+    /// This host is still a member, and must install this newer file first.
     Refresh(Said),
-    /// This host is no member any more.
+    /// This host is no longer a member, so corosync must not start.
     Hold(Held),
 }
 
-/// A word about this very cluster.
-struct Told<'a> {
+/// A parsed answer that belongs to this host's cluster.
+struct Answer<'a> {
     said: &'a Said,
     config: Config,
 }
 
 impl Own {
-    /// The newest of these copies. `None` if none can be understood, or if the newest does not list
-    /// this host: then nothing can be held against it.
+    /// Picks the newest of these copies. Returns `None` if none can be parsed or the newest does
+    /// not list this host. The boot check does not apply then.
     #[must_use]
     pub fn read<'a>(copies: impl IntoIterator<Item = &'a [u8]>, hostname: &str) -> Option<Self> {
         let read = |bytes| Config::read(&Document::parse(bytes)).ok();
@@ -113,7 +116,7 @@ impl Own {
         self.me.addresses.values().map(String::as_str)
     }
 
-    /// Who can be asked.
+    /// The other nodes in this host's nodelist.
     #[must_use]
     pub fn peers(&self) -> Vec<Peer> {
         let peer = |node: &Node| Peer {
@@ -123,58 +126,60 @@ impl Own {
         self.config.nodes.iter().filter(|node| node.id != self.me.id).map(peer).collect()
     }
 
-    /// Whether nobody else need be waited for.
+    /// Whether this answer makes it unnecessary to wait for more.
     #[must_use]
     pub fn is_settled_by(&self, said: &Said) -> bool {
-        said.weight == Weight::Quorate && self.told(said).is_some()
+        said.weight == Weight::Quorate && self.parse_answer(said).is_some()
     }
 
-    /// Judges what was said, and what was known from an earlier boot.
+    /// Decides from the answers, and from the block of an earlier boot if there is one.
     #[must_use]
     pub fn decide(&self, said: &[Said], before: Option<&Held>) -> Verdict {
-        let mut told: Vec<Told<'_>> = said.iter().filter_map(|said| self.told(said)).collect();
-        let is_quorate = |told: &Told<'_>| told.said.weight == Weight::Quorate;
-        if told.iter().any(is_quorate) {
-            told.retain(|told| told.said.weight != Weight::Alone);
+        let mut answers: Vec<Answer<'_>> =
+            said.iter().filter_map(|said| self.parse_answer(said)).collect();
+        let is_quorate = |answer: &Answer<'_>| answer.said.weight == Weight::Quorate;
+        if answers.iter().any(is_quorate) {
+            answers.retain(|answer| answer.said.weight != Weight::Alone);
         }
-        let is_back = told.iter().any(|told| is_quorate(told) && self.is_listed(&told.config));
-        told.retain(|told| told.config.version > self.config.version);
-        let newest = told.iter().map(|told| told.config.version).max();
+        let is_back =
+            answers.iter().any(|answer| is_quorate(answer) && self.is_listed(&answer.config));
+        answers.retain(|answer| answer.config.version > self.config.version);
+        let newest = answers.iter().map(|answer| answer.config.version).max();
         if let Some(held) = before.filter(|held| !is_back && newest <= Some(held.version)) {
             return Verdict::Hold(held.clone());
         }
-        told.retain(|told| Some(told.config.version) == newest);
-        let Some(first) = told.first() else { return Verdict::Start };
-        if told.iter().all(|told| !self.is_listed(&told.config)) {
+        answers.retain(|answer| Some(answer.config.version) == newest);
+        let Some(first) = answers.first() else { return Verdict::Start };
+        if answers.iter().all(|answer| !self.is_listed(&answer.config)) {
             return Verdict::Hold(self.held(first));
         }
-        // One number for two texts: which of them is in force nobody here knows.
-        let is_one = told.iter().all(|told| told.said.text == first.said.text);
+        // If two files have the same version, this host cannot know which one is current.
+        let is_one = answers.iter().all(|answer| answer.said.text == first.said.text);
         if is_one { Verdict::Refresh(first.said.clone()) } else { Verdict::Start }
     }
 
-    fn held(&self, told: &Told<'_>) -> Held {
-        let Told { said, config } = told;
+    fn held(&self, answer: &Answer<'_>) -> Held {
+        let Answer { said, config } = answer;
         let Node { name, id, .. } = &self.me;
         let because = format!(
-            "version {} of corosync.conf does not list {name} as node {id} ({} has it), version {} on this \
-             disk does",
+            "version {} of corosync.conf (from {}) does not list {name} as node {id}, but version \
+             {} on this host's disk does",
             config.version, said.by, self.config.version
         );
         Held { version: config.version, because }
     }
 
-    /// Only what is understood, and is of the same cluster. The name alone does not say that: a cluster that
-    /// was made anew has the name of the one before, and none of its nodes.
-    fn told<'a>(&self, said: &'a Said) -> Option<Told<'a>> {
+    /// Returns `None` for an invalid file or one of another cluster. The name is not enough to
+    /// decide that, because a recreated cluster has the old name but none of the old nodes.
+    fn parse_answer<'a>(&self, said: &'a Said) -> Option<Answer<'a>> {
         let config = Config::read(&Document::parse(said.text.as_bytes())).ok()?;
         let is_shared = |node: &Node| node.id != self.me.id && has(&config, node);
         let is_same = config.cluster_name == self.config.cluster_name
             && self.config.nodes.iter().any(is_shared);
-        is_same.then_some(Told { said, config })
+        is_same.then_some(Answer { said, config })
     }
 
-    /// A node that was listed again under another number is not the one that this disk knows.
+    /// A node that was added again with another ID is not the node that this disk describes.
     fn is_listed(&self, config: &Config) -> bool {
         has(config, &self.me)
     }

@@ -1,4 +1,4 @@
-//! What is held against a host, and what is not.
+//! Tests of the boot check's decisions.
 
 use super::*;
 
@@ -11,8 +11,8 @@ fn text_of(cluster: &str, version: u64, nodes: &[(u32, &str)]) -> String {
         )
     };
     format!(
-        "totem {{\n  version: 2\n  cluster_name: {cluster}\n  config_version: {version}\n}}\n\
-         nodelist {{\n{}}}\nquorum {{\n  provider: corosync_votequorum\n}}\n",
+        "totem {{\n  version: 2\n  cluster_name: {cluster}\n  config_version: \
+         {version}\n}}\nnodelist {{\n{}}}\nquorum {{\n  provider: corosync_votequorum\n}}\n",
         nodes.iter().map(node).collect::<String>()
     )
 }
@@ -25,7 +25,7 @@ fn said(weight: Weight, text: String) -> Said {
     Said { by: "n1".to_owned(), text, weight }
 }
 
-/// n3, which has version 5 and knows all.
+/// The configuration of n3: version 5, with all four nodes.
 fn own() -> Own {
     Own::read([text(5, &ALL).as_bytes()], "n3").unwrap()
 }
@@ -38,14 +38,18 @@ fn is_held(verdict: &Verdict) -> bool {
     matches!(verdict, Verdict::Hold(_))
 }
 
-/// The outage: a recovery without n3 was undone on the disks while nobody had quorum. Held by what /etc/pve still has, n3
-/// never gives it back to them.
+/// A recovery without n3 was rolled back on the disks while no node had quorum. If the older file
+/// in /etc/pve blocked n3, the cluster would never regain quorum.
 #[test]
-fn without_quorum_a_node_goes_by_the_newer_of_its_files() {
+fn a_peer_without_quorum_reports_its_newer_file() {
     let files = || (text(6, &ALL[..2]), Some(text(7, &ALL)));
     let by = |weight, files| Said::by_node("n1".to_owned(), weight, files).text;
     assert_eq!(by(Weight::Alone, files()), text(7, &ALL));
-    assert_eq!(by(Weight::Quorate, files()), text(6, &ALL[..2]), "what lies on a disk is an edit");
+    assert_eq!(
+        by(Weight::Quorate, files()),
+        text(6, &ALL[..2]),
+        "with quorum, a newer file on disk is a manual edit"
+    );
     let older = (text(6, &ALL), Some(text(5, &ALL[..2])));
     assert_eq!(by(Weight::Alone, older), text(6, &ALL));
     assert_eq!(by(Weight::Alone, (text(6, &ALL), None)), text(6, &ALL));
@@ -53,16 +57,16 @@ fn without_quorum_a_node_goes_by_the_newer_of_its_files() {
 
 const WEIGHTS: [Weight; 3] = [Weight::Quorate, Weight::Change, Weight::Alone];
 
-/// The outage: after a power cut nobody is there yet, and everybody would wait for everybody.
+/// After a power cut no peer is up yet, and all hosts would wait for each other.
 #[test]
-fn with_nobody_to_ask_a_host_starts() {
+fn starts_when_no_peer_answers() {
     assert_eq!(own().decide(&[], None), Verdict::Start);
 }
 
-/// The outage: two removed hosts that are booted together are two of three in their old file, and make a
-/// second cluster beside the one that goes on.
+/// Two removed hosts that boot together have two of three votes in their old file, and would form a
+/// second cluster.
 #[test]
-fn a_host_that_a_higher_version_does_not_list_is_held_whoever_says_so() {
+fn blocks_a_host_that_a_newer_version_does_not_list() {
     for weight in WEIGHTS {
         let verdict = own().decide(&[said(weight, text(6, &ALL[..2]))], None);
         let Verdict::Hold(held) = verdict else { panic!("{weight:?}: {verdict:?}") };
@@ -71,9 +75,9 @@ fn a_host_that_a_higher_version_does_not_list_is_held_whoever_says_so() {
     }
 }
 
-/// The outage: its corosync would end by itself, and the votes of this host are missing.
+/// Otherwise its corosync would exit, and the cluster would lack its votes.
 #[test]
-fn a_member_takes_the_higher_version_that_lists_it() {
+fn a_member_installs_a_newer_version_that_lists_it() {
     for weight in WEIGHTS {
         let new = said(weight, text(9, &ALL[1..3]));
         let verdict = own().decide(std::slice::from_ref(&new), None);
@@ -82,7 +86,7 @@ fn a_member_takes_the_higher_version_that_lists_it() {
 }
 
 #[test]
-fn what_is_not_newer_changes_nothing() {
+fn ignores_versions_that_are_not_newer() {
     for version in [4, 5] {
         for nodes in [&ALL[..], &ALL[..2]] {
             let old = said(Weight::Quorate, text(version, nodes));
@@ -94,28 +98,29 @@ fn what_is_not_newer_changes_nothing() {
     assert_eq!(newest.unwrap().decide(&[said], None), Verdict::Start, "the newest copy counts");
 }
 
-/// The outage: a healthy member is kept out because some other cluster lies at an address of its own.
+/// Another cluster at a peer's address must not block a healthy member.
 #[test]
 fn only_a_file_of_the_same_cluster_counts() {
-    let anew = text(9, &[(7, "n7")]);
+    let recreated = text(9, &[(7, "n7")]);
     let reinstalled = text(9, &[(1, "other")]);
-    for foreign in [text_of("lab", 9, &ALL), anew, reinstalled, "torn {".to_owned(), String::new()]
+    for foreign in
+        [text_of("lab", 9, &ALL), recreated, reinstalled, "torn {".to_owned(), String::new()]
     {
         let verdict = own().decide(&[said(Weight::Quorate, foreign.clone())], None);
         assert_eq!(verdict, Verdict::Start, "{foreign}");
     }
 }
 
-/// The outage: a machine that was removed and is listed again under a new number starts as the old one.
+/// A machine that was removed and added again with a new node ID must not start with its old ID.
 #[test]
-fn another_number_under_the_same_name_is_another_node() {
+fn the_same_name_with_another_id_is_another_node() {
     let again = text(9, &[(1, "n1"), (2, "n2"), (5, "n3")]);
     assert!(is_held(&own().decide(&[said(Weight::Quorate, again)], None)));
 }
 
-/// The outage: a node that is no member itself any more has the rest held by what it tells.
+/// A node that is no longer a member itself must not block the others with its file.
 #[test]
-fn without_quorum_a_word_counts_only_as_long_as_nobody_quorate_speaks() {
+fn a_quorate_peer_overrides_a_peer_without_quorum() {
     let alone = said(Weight::Alone, text(9, &ALL[..2]));
     let member = said(Weight::Quorate, text(6, &ALL));
     assert!(is_held(&own().decide(std::slice::from_ref(&alone), None)));
@@ -123,23 +128,23 @@ fn without_quorum_a_word_counts_only_as_long_as_nobody_quorate_speaks() {
 }
 
 #[test]
-fn of_several_words_the_newest_counts_and_two_texts_under_one_number_do_not() {
+fn the_newest_answer_counts_unless_two_files_share_its_version() {
     let (removed, listed) = (text(7, &ALL[..2]), text(6, &ALL));
-    let words = [said(Weight::Change, listed.clone()), said(Weight::Quorate, removed.clone())];
-    assert!(is_held(&own().decide(&words, None)));
+    let answers = [said(Weight::Change, listed.clone()), said(Weight::Quorate, removed.clone())];
+    assert!(is_held(&own().decide(&answers, None)));
     let same = [said(Weight::Change, listed.clone()), said(Weight::Quorate, text(6, &ALL[1..]))];
     assert_eq!(own().decide(&same, None), Verdict::Start);
     let either = [said(Weight::Change, text(6, &ALL[..2])), said(Weight::Quorate, listed)];
-    assert_eq!(own().decide(&either, None), Verdict::Start, "doubt holds nobody");
+    assert_eq!(own().decide(&either, None), Verdict::Start, "conflicting answers do not block");
 }
 
-/// The outage: held hosts that are booted once more with nobody in reach find each other.
+/// Blocked hosts that reboot while no member is reachable must not form a cluster with each other.
 #[test]
-fn who_was_held_stays_held_until_somebody_knows_better() {
+fn a_block_stays_until_a_quorate_or_newer_answer_lifts_it() {
     let before = held(6);
-    let decide = |words: &[Said]| own().decide(words, Some(&before));
+    let decide = |answers: &[Said]| own().decide(answers, Some(&before));
     assert_eq!(decide(&[]), Verdict::Hold(before.clone()));
-    assert!(is_held(&decide(&[said(Weight::Alone, text(5, &ALL))])), "it is held itself");
+    assert!(is_held(&decide(&[said(Weight::Alone, text(5, &ALL))])), "that peer is blocked too");
     assert!(is_held(&decide(&[said(Weight::Change, text(5, &ALL))])));
     assert_eq!(decide(&[said(Weight::Quorate, text(5, &ALL))]), Verdict::Start);
     let back = said(Weight::Quorate, text(7, &ALL));
@@ -147,7 +152,7 @@ fn who_was_held_stays_held_until_somebody_knows_better() {
 }
 
 #[test]
-fn one_quorate_member_of_this_cluster_settles_it() {
+fn one_answer_from_a_quorate_member_is_enough() {
     let (own, newer) = (own(), text(6, &ALL));
     assert!(own.is_settled_by(&said(Weight::Quorate, newer.clone())));
     assert!(!own.is_settled_by(&said(Weight::Alone, newer.clone())));
@@ -156,7 +161,7 @@ fn one_quorate_member_of_this_cluster_settles_it() {
 }
 
 #[test]
-fn a_file_that_is_not_understood_or_does_not_list_this_host_is_left_to_corosync() {
+fn skips_a_file_that_is_invalid_or_does_not_list_this_host() {
     assert_eq!(Own::read([b"torn {".as_slice()], "n3"), None);
     assert_eq!(Own::read([text(5, &ALL).as_bytes()], "n9"), None);
     assert_eq!(Own::read(std::iter::empty(), "n3"), None);
@@ -170,16 +175,16 @@ fn every_other_node_is_a_peer() {
 }
 
 #[test]
-fn a_journal_tells_of_the_last_daemon_alone_that_its_version_ended_it() {
+fn only_the_last_run_in_the_journal_gives_the_exit_reason() {
     let begin = "  [MAIN  ] Corosync Cluster Engine  starting up\n";
-    let end = "  [CMAP  ] Received config version (8) is different than my config version (6)! Exiting\n\
-               \x20 [MAIN  ] Corosync Cluster Engine exiting normally\n";
+    let end = "  [CMAP  ] Received config version (8) is different than my config version (6)! \
+               Exiting\n\x20 [MAIN  ] Corosync Cluster Engine exiting normally\n";
     let outrun = |text: String| outrun(&text);
     assert_eq!(outrun(format!("{begin}{end}")), Some(Idle::Outrun { theirs: 8, mine: 6 }));
     assert_eq!(
         outrun(format!("{begin}{end}{begin}")),
         None,
-        "started again and stopped by a person"
+        "restarted, and then stopped manually"
     );
     assert_eq!(outrun(begin.to_owned()), None);
     let sentence = Idle::Outrun { theirs: 8, mine: 6 }.sentence();

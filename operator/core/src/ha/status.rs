@@ -89,7 +89,7 @@ impl<'a> Status<'a> {
 
     /// `None` for an unknown state.
     pub fn state(&self, arming: Arming) -> Option<HaState> {
-        let (lrm_watchdog, at_ease) = match self.lrm.state.as_deref() {
+        let (lrm_watchdog, without_watchdog) = match self.lrm.state.as_deref() {
             None => (false, HaState::Absent),
             Some("wait_for_agent_lock") => (false, HaState::Idle),
             // After the lock is lost, the watchdog stays open and expires.
@@ -100,11 +100,11 @@ impl<'a> Status<'a> {
         };
         Some(match arming {
             _ if lrm_watchdog => HaState::Active,
-            Arming::Disarmed if at_ease == HaState::Idle => HaState::Disarmed,
+            Arming::Disarmed if without_watchdog == HaState::Idle => HaState::Disarmed,
             Arming::Armed | Arming::Disarming if self.has_services() || self.is_master() => {
                 HaState::Active
             }
-            Arming::Armed | Arming::Disarming | Arming::Disarmed => at_ease,
+            Arming::Armed | Arming::Disarming | Arming::Disarmed => without_watchdog,
         })
     }
 

@@ -1,4 +1,4 @@
-//! What matters of a machine when it is to become a member, beside what it has of clusters and guests.
+//! Requirements for a machine that joins a cluster, other than having no cluster and no guests.
 
 mod name_resolution;
 mod sshd;
@@ -9,37 +9,37 @@ use std::net::IpAddr;
 pub use name_resolution::{StrayName, stray_names};
 pub use sshd::root_login_refusal;
 
-/// What a machine says of itself. What nobody has told stands in no one's way.
+/// The facts that a machine reports for the join checks. An unreported fact never blocks a join.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fitness {
     /// Version of the agent.
     pub agent_version: Option<String>,
-    /// Version of corosync's package.
+    /// Version of the corosync package.
     pub corosync_version: Option<String>,
-    /// Version of pve-cluster's package.
+    /// Version of the pve-cluster package.
     pub pmxcfs_version: Option<String>,
-    /// What the machine's own name resolves to on it; empty: to nothing.
+    /// The addresses that the machine resolves its own name to. Empty if the name does not resolve.
     pub name_addresses: Option<BTreeSet<IpAddr>>,
-    /// Nothing takes connections at the port of ssh.
+    /// Nothing listens on the SSH port.
     pub lacks_ssh: bool,
     /// Why sshd refuses root's key. `None`: it accepts the key, or the agent does not report this.
     pub root_login_refusal: Option<String>,
-    /// The names of other nodes that lead it elsewhere than to them.
+    /// Names of other nodes that this machine resolves to the wrong address.
     pub stray_names: Vec<StrayName>,
-    /// By how many whole seconds its clock is ahead of what most of the hosts have.
+    /// Whole seconds by which its clock is ahead of the majority of the hosts.
     pub clock_ahead_secs: Option<i64>,
     /// Why disarming high availability would not finish now.
     pub disarm_obstacle: Option<crate::ha::DisarmObstacle>,
 }
 
-/// pmxcfs settles by modification times which of two copies of a file is newer (pve.md 3.4): where clocks
-/// differ by more than this, an old one may win.
+/// The maximum clock difference. pmxcfs picks the newer of two copies of a file by modification
+/// time (pve.md 3.4), so with a larger difference an old copy may win.
 pub const CLOCKS_DIFFER_SECS: u64 = 5;
 
 /// The first version of pve-cluster that reads `replication` in datacenter.cfg (pve.md 6.2).
 pub(crate) const REPLICATION_SINCE: Release = [9, 0, 1];
 
-/// A package of which two hosts have versions that do not work together.
+/// A package whose versions on two hosts are incompatible.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Package {
     /// `corosync`
@@ -49,16 +49,17 @@ pub enum Package {
 }
 
 impl Fitness {
-    /// The own name leads to no address by which others reach the machine: pmxcfs ends at its start then
-    /// (pve.md 1.1).
+    /// Whether the host's own name resolves only to loopback addresses, or not at all. pmxcfs then
+    /// exits at startup (pve.md 1.1).
     #[must_use]
     pub fn is_nameless(&self) -> bool {
-        let told = self.name_addresses.as_ref();
-        told.is_some_and(|told| told.iter().all(IpAddr::is_loopback))
+        let reported = self.name_addresses.as_ref();
+        reported.is_some_and(|reported| reported.iter().all(IpAddr::is_loopback))
     }
 
-    /// What keeps this machine and another one from sharing a cluster: corosync 2 and 3 do not understand
-    /// each other, and of Proxmox VE a release works with the next one at most, for an upgrade (duties.md G03).
+    /// Returns the package that prevents two machines from sharing a cluster. corosync 2 and 3 are
+    /// incompatible, and a Proxmox VE release only works with the next one, during an upgrade
+    /// (duties.md G03).
     #[must_use]
     pub fn unlike(&self, other: &Self) -> Option<Package> {
         let both = |version: fn(&Self) -> Option<&str>| {
@@ -72,15 +73,15 @@ impl Fitness {
         pmxcfs.is_some_and(|(one, other)| one.abs_diff(other) > 1).then_some(Package::PveCluster)
     }
 
-    /// Whether two members have corosyncs of different upstream versions: corosync does not support a reload then,
-    /// small differences included (pve.md 2.6).
+    /// Whether two members run different upstream versions of corosync. corosync does not support a
+    /// reload then, even if the difference is small (pve.md 2.6).
     #[must_use]
     pub fn reloads_apart_from(&self, other: &Self) -> bool {
         let both = self.corosync_version.as_deref().zip(other.corosync_version.as_deref());
         both.is_some_and(|(one, other)| upstream(one) != upstream(other))
     }
 
-    /// Whether the agent is from before a version, and does not know what that brought.
+    /// Whether the agent is known to be older than this version.
     #[must_use]
     pub fn has_agent_before(&self, version: Release) -> bool {
         self.agent_version.as_deref().and_then(release).is_some_and(|own| own < version)
@@ -95,7 +96,7 @@ impl Fitness {
             .then_some(version)
     }
 
-    /// Whether the clocks of two machines differ by too much.
+    /// Whether the clocks of two machines differ by more than [`CLOCKS_DIFFER_SECS`].
     #[must_use]
     pub fn is_apart_from(&self, other: &Self) -> bool {
         let both = self.clock_ahead_secs.zip(other.clock_ahead_secs);
@@ -103,8 +104,8 @@ impl Fitness {
     }
 }
 
-/// The first address of a host's name that is on none of its interfaces. Agents report neither loopback nor link-local
-/// addresses of interfaces, so those are skipped.
+/// The first address of a host's name that is on none of its interfaces. Agents report neither
+/// loopback nor link-local addresses of interfaces, so those are skipped.
 #[must_use]
 pub fn foreign_address(resolved: &BTreeSet<IpAddr>, own: &[IpAddr]) -> Option<IpAddr> {
     let is_link_local = |address: &IpAddr| match address {
@@ -115,22 +116,22 @@ pub fn foreign_address(resolved: &BTreeSet<IpAddr>, own: &[IpAddr]) -> Option<Ip
     resolved.iter().copied().find(is_foreign)
 }
 
-/// A version of ours: major, minor, patch.
+/// A version number: major, minor, patch.
 pub type Release = [u32; 3];
 
-/// The numbers of a version of ours.
+/// Parses a version of the agent.
 fn release(version: &str) -> Option<Release> {
     let numbers: Vec<u32> =
         version.split('.').map(|number| number.parse().ok()).collect::<Option<_>>()?;
     numbers.try_into().ok()
 }
 
-/// The first number of a Debian version, behind its epoch.
+/// The major number of a Debian version, after its epoch.
 fn major(version: &str) -> Option<u32> {
     upstream(version).split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// A Debian version without its epoch and the packaging's own revision.
+/// A Debian version without its epoch and its package revision.
 fn upstream(version: &str) -> &str {
     let version = version.split_once(':').map_or(version, |(_epoch, rest)| rest);
     version.rsplit_once('-').map_or(version, |(upstream, _revision)| upstream)
@@ -141,16 +142,17 @@ mod tests {
     use super::*;
 
     fn versions(corosync: &str, pmxcfs: &str) -> Fitness {
-        let told = |version: &str| Some(version.to_owned()).filter(|version| !version.is_empty());
+        let reported =
+            |version: &str| Some(version.to_owned()).filter(|version| !version.is_empty());
         Fitness {
-            corosync_version: told(corosync),
-            pmxcfs_version: told(pmxcfs),
+            corosync_version: reported(corosync),
+            pmxcfs_version: reported(pmxcfs),
             ..Fitness::default()
         }
     }
 
     #[test]
-    fn releases_share_a_cluster_with_the_next_one_at_most() {
+    fn only_adjacent_releases_can_share_a_cluster() {
         let pve8 = versions("3.1.7-pve3", "8.0.10");
         for (other, want) in [
             (versions("3.1.9-pve2", "9.0.6"), None),
@@ -167,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reload_asks_for_one_version_whatever_its_packaging() {
+    fn a_reload_needs_the_same_upstream_version() {
         let own = versions("3.1.7-1+deb12u1", "");
         for (other, apart) in
             [("3.1.7-pve3", false), ("1:3.1.7-1", false), ("3.1.9-pve1", true), ("", false)]
@@ -177,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn an_agent_is_older_by_number_and_one_that_says_nothing_else_is_not() {
+    fn agent_versions_compare_numerically_and_unknown_ones_are_not_older() {
         let agent = |version: &str| Fitness {
             agent_version: Some(version.to_owned()),
             ..Fitness::default()
@@ -190,15 +192,15 @@ mod tests {
     }
 
     #[test]
-    fn a_name_needs_one_address_that_others_reach() {
+    fn a_host_name_needs_a_non_loopback_address() {
         let named = |addresses: &[&str]| {
-            let told = addresses.iter().map(|address| address.parse().unwrap()).collect();
-            Fitness { name_addresses: Some(told), ..Fitness::default() }
+            let reported = addresses.iter().map(|address| address.parse().unwrap()).collect();
+            Fitness { name_addresses: Some(reported), ..Fitness::default() }
         };
         assert!(named(&[]).is_nameless());
         assert!(named(&["127.0.1.1", "::1"]).is_nameless());
         assert!(!named(&["127.0.1.1", "10.0.0.1"]).is_nameless());
-        assert!(!Fitness::default().is_nameless(), "nobody has told");
+        assert!(!Fitness::default().is_nameless(), "not reported");
     }
 
     #[test]

@@ -1,22 +1,22 @@
-//! Names of other nodes that resolve to the wrong machine. A cluster works without these names (duties.md G02), so a
-//! name that does not resolve is no fault. One that resolves to another machine is: ssh, and whoever asks for a node by
-//! its name, end up there.
+//! Finds node names that resolve to the wrong machine. A cluster works without these names
+//! (duties.md G02), so a name that does not resolve is fine. A wrong address is not, because SSH
+//! and other clients would connect to another machine.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-/// A node's name that two machines take for different addresses.
+/// A node name that two machines resolve to different addresses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StrayName {
     /// The name.
     pub name: String,
-    /// What it resolves to on the machine that tells.
+    /// The addresses that the reporting machine resolves it to.
     pub here: BTreeSet<IpAddr>,
-    /// What the node itself has for it.
+    /// The address that the node itself resolves it to.
     pub own: IpAddr,
 }
 
-/// What goes astray, by what names resolve to here and what each node has for its own.
+/// Compares the locally resolved addresses with the address that each node has for its own name.
 pub fn stray_names(
     resolved: &BTreeMap<String, BTreeSet<IpAddr>>,
     nodes: &BTreeMap<String, IpAddr>,
@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_astray_where_it_leads_elsewhere_and_not_where_it_leads_nowhere() {
+    fn reports_a_wrong_address_but_not_an_unresolved_name() {
         let address = |text: &str| text.parse::<IpAddr>().unwrap();
         let own = address("10.0.0.2");
         let nodes = BTreeMap::from([("n2".to_owned(), own)]);
@@ -43,8 +43,9 @@ mod tests {
             (Some(&[]), false),
             (None, false),
         ] {
-            let told = here.map(|here| here.iter().copied().map(address).collect());
-            let resolved = told.map(|told| ("n2".to_owned(), told)).into_iter().collect();
+            let addresses = here.map(|here| here.iter().copied().map(address).collect());
+            let resolved =
+                addresses.map(|addresses| ("n2".to_owned(), addresses)).into_iter().collect();
             let found: Vec<_> = stray_names(&resolved, &nodes).collect();
             assert_eq!(found.len(), usize::from(is_stray), "{here:?}");
             assert!(found.iter().all(|stray| stray.name == "n2" && stray.own == own));

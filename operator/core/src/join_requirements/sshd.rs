@@ -1,6 +1,8 @@
-//! Whether sshd lets root log in with a key, as the nodes of a cluster do for migrations, replication and consoles.
+//! Whether sshd lets root log in with a key, as the nodes of a cluster do for migrations,
+//! replication and consoles.
 
-/// Checks the output of `sshd -T`. If a setting keeps root out, returns a message that names the setting and the fix.
+/// Checks the output of `sshd -T`. If a setting keeps root out, returns a message that names the
+/// setting and the fix.
 #[must_use]
 pub fn root_login_refusal(effective_config: &str) -> Option<String> {
     let values = |key: &str| {
@@ -31,8 +33,9 @@ pub fn root_login_refusal(effective_config: &str) -> Option<String> {
     let (_, key, fix) = checks.into_iter().find(|(refuses, ..)| *refuses)?;
     let value = values(&key.to_lowercase()).join(" ");
     Some(format!(
-        "sshd refuses root's key because of `{key} {value}`, so migrations from other nodes cannot log in: {fix} in \
-         /etc/ssh/sshd_config or /etc/ssh/sshd_config.d, then run `systemctl reload ssh`"
+        "sshd refuses root's key because of `{key} {value}`, so migrations from other nodes \
+         cannot log in: {fix} in /etc/ssh/sshd_config or /etc/ssh/sshd_config.d, then run \
+         `systemctl reload ssh`"
     ))
 }
 
@@ -47,8 +50,8 @@ mod tests {
     use super::*;
 
     /// The relevant lines of `sshd -T` on Debian 12.
-    const DEBIAN: &str = "port 22\npermitrootlogin without-password\npubkeyauthentication yes\n\
-        passwordauthentication yes\nauthenticationmethods any\n";
+    const DEBIAN: &str = "port 22\npermitrootlogin without-password\npubkeyauthentication \
+                          yes\npasswordauthentication yes\nauthenticationmethods any\n";
 
     #[test]
     fn each_setting_that_keeps_root_out_is_named() {

@@ -1,24 +1,26 @@
-//! Which links the figures speak for. Advice: priorities are a person's, who knows what else goes over a network.
+//! Suggests link priorities from measurements. This is only advice, because the administrator knows
+//! what other traffic a network carries.
 
 use std::cmp::Reverse;
 
 use super::LinkClass;
 use crate::ids::LinkNumber;
 
-/// One link, as the worst way of it was measured.
+/// The measurements of one link, taken from its worst path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LinkFigures {
     /// The link.
     pub link: LinkNumber,
-    /// `knet_link_priority` in force: the highest carries, of equal ones the lowest number.
+    /// The current `knet_link_priority`. The highest priority is active, and the lowest link number
+    /// breaks ties.
     pub priority: u8,
-    /// The worst class of its ways.
+    /// The worst class of its paths.
     pub class: LinkClass,
-    /// The longest median of its ways, in microseconds.
+    /// The highest median round-trip time of its paths, in microseconds.
     pub round_trip_us: u32,
 }
 
-/// What is between two links has to be more than what differs from one measurement to the next.
+/// A smaller difference between two links could be measurement noise.
 const AT_LEAST_US: u32 = 500;
 
 impl LinkFigures {
@@ -28,46 +30,48 @@ impl LinkFigures {
         self.class < other.class || self.class == other.class && is_faster
     }
 
-    fn said(self) -> String {
+    fn label(self) -> String {
         let Self { link, class, round_trip_us, priority: _ } = self;
         let (millis, tenths) = (round_trip_us / 1000, round_trip_us % 1000 / 100);
         format!("link {link} ({class}, {millis}.{tenths} ms)")
     }
 }
 
-/// The links by preference as they were measured, with the priorities that would have them so, when that is another
-/// order than the one in force.
+/// Returns the links from best to worst with suggested priorities, or `None` if corosync already
+/// prefers them in that order.
 #[must_use]
 pub fn priorities(links: &[LinkFigures]) -> Option<Vec<(LinkNumber, u8)>> {
-    let by_figures = by_figures(links)?;
-    let ranks = (1..=u8::MAX / 10).rev().skip(usize::from(u8::MAX / 10) - by_figures.len());
-    Some(by_figures.iter().zip(ranks).map(|(figures, rank)| (figures.link, rank * 10)).collect())
+    let measured_order = measured_order(links)?;
+    let ranks = (1..=u8::MAX / 10).rev().skip(usize::from(u8::MAX / 10) - measured_order.len());
+    Some(
+        measured_order.iter().zip(ranks).map(|(figures, rank)| (figures.link, rank * 10)).collect(),
+    )
 }
 
-/// The same as one sentence.
+/// Formats the result of [`priorities`] as a message.
 #[must_use]
 pub fn sentence(links: &[LinkFigures]) -> Option<String> {
-    let said: Vec<String> = by_figures(links)?.into_iter().map(LinkFigures::said).collect();
-    let wanted = priorities(links)?.into_iter();
-    let wanted: Vec<String> =
-        wanted.map(|(link, priority)| format!("link {link} {priority}")).collect();
+    let labels: Vec<String> = measured_order(links)?.into_iter().map(LinkFigures::label).collect();
+    let suggested = priorities(links)?.into_iter();
+    let suggested: Vec<String> =
+        suggested.map(|(link, priority)| format!("{priority} for link {link}")).collect();
     Some(format!(
-        "as measured the links are best in the order {}, and corosync prefers another one: to follow it, set \
-         `links[].priority` of the spec to {}",
-        said.join(", "),
-        wanted.join(", ")
+        "the measured order of the links, best first, is {}, but corosync prefers another order; \
+         to follow it, set `links[].priority` to {}",
+        labels.join(", "),
+        suggested.join(", ")
     ))
 }
 
-fn by_figures(links: &[LinkFigures]) -> Option<Vec<LinkFigures>> {
-    let mut in_force = links.to_vec();
-    in_force.sort_by_key(|figures| (Reverse(figures.priority.max(1)), figures.link));
+fn measured_order(links: &[LinkFigures]) -> Option<Vec<LinkFigures>> {
+    let mut current = links.to_vec();
+    current.sort_by_key(|figures| (Reverse(figures.priority.max(1)), figures.link));
     let mut sorted: Vec<LinkFigures> = Vec::new();
-    for figures in &in_force {
+    for figures in &current {
         let worse = sorted.iter().rev().take_while(|other| figures.is_clearly_better_than(**other));
         sorted.insert(sorted.len() - worse.count(), *figures);
     }
-    (sorted != in_force).then_some(sorted)
+    (sorted != current).then_some(sorted)
 }
 
 #[cfg(test)]
@@ -80,25 +84,25 @@ mod tests {
     }
 
     fn ordered(links: &[LinkFigures]) -> Option<Vec<(u8, u8)>> {
-        let wanted = priorities(links)?.into_iter();
-        Some(wanted.map(|(link, priority)| (link.get(), priority)).collect())
+        let suggested = priorities(links)?.into_iter();
+        Some(suggested.map(|(link, priority)| (link.get(), priority)).collect())
     }
 
     #[test]
-    fn a_link_that_is_clearly_better_than_one_that_is_preferred_is_advised() {
+    fn suggests_a_link_that_is_clearly_better_than_the_preferred_one() {
         use LinkClass::{Good, Lossy, Slow};
         let far = link(0, 20, Slow, 12_100);
         assert_eq!(ordered(&[far, link(1, 10, Good, 200)]), Some(vec![(1, 20), (0, 10)]));
         let three = [link(0, 0, Lossy, 100), link(1, 0, Good, 900), link(2, 0, Good, 200)];
         assert_eq!(ordered(&three), Some(vec![(2, 30), (1, 20), (0, 10)]));
-        let told = "as measured the links are best in the order link 1 (Good, 0.2 ms), link 0 (Slow, 12.1 ms), and \
-                    corosync prefers another one: to follow it, set `links[].priority` of the spec to link 1 20, \
-                    link 0 10";
-        assert_eq!(sentence(&[far, link(1, 10, Good, 200)]).unwrap(), told);
+        let expected = "the measured order of the links, best first, is link 1 (Good, 0.2 ms), \
+                        link 0 (Slow, 12.1 ms), but corosync prefers another order; to follow it, \
+                        set `links[].priority` to 20 for link 1, 10 for link 0";
+        assert_eq!(sentence(&[far, link(1, 10, Good, 200)]).unwrap(), expected);
     }
 
     #[test]
-    fn what_differs_by_little_or_is_preferred_already_is_left_alone() {
+    fn suggests_nothing_for_a_small_difference_or_the_current_order() {
         use LinkClass::{Broken, Good};
         assert_eq!(priorities(&[]), None);
         assert_eq!(priorities(&[link(0, 20, Good, 900), link(1, 10, Good, 450)]), None, "half");

@@ -1,7 +1,8 @@
-//! How good a link in use is, as one word that does not change with every packet.
+//! Classifies a link in use, with hysteresis so that the class does not change with every packet.
 //!
-//! knet pings every link all the time and counts the answers. Owns which class follows from these counters over a
-//! while, and how often in a row they have to show another class before it is reported. Never reads the counters.
+//! knet pings every link continuously and counts the replies. The caller passes these counters in.
+//! They are evaluated in windows, and the reported class changes only after several consecutive
+//! windows agree.
 
 use std::fmt;
 
@@ -10,19 +11,19 @@ use serde::{Deserialize, Serialize};
 use super::Limits;
 use super::path::millis;
 
-/// How good a way between two hosts is, the best first.
+/// The quality of a network path between two hosts, from best to worst.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub enum LinkClass {
-    /// As corosync wants it.
+    /// The path is within all limits.
     #[default]
     Good,
-    /// Round trips take longer than half of what a new way may take.
+    /// The round-trip time is above half of the link's limit.
     Slow,
-    /// It loses more than a new way may lose, or cuts what is large.
+    /// Packet loss is above the link's limit, or MTU-sized packets are dropped.
     Lossy,
-    /// Nothing comes through.
+    /// No packets get through.
     Broken,
 }
 
@@ -32,35 +33,35 @@ impl fmt::Display for LinkClass {
     }
 }
 
-/// What knet has counted of a link to one node since the daemon began.
+/// knet's counters for a link to one node, since corosync started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Pings {
     /// Pings that were sent.
     pub sent: u64,
-    /// Answers that came.
+    /// Replies that were received.
     pub answered: u64,
     /// The moving average of the round trips, in microseconds.
     pub average_us: u32,
-    /// Over how many of them, up to `knet_ping_precision`.
+    /// The number of samples in the average, up to `knet_ping_precision`.
     pub samples: u32,
 }
 
-/// So many pings are enough to tell a link that loses five of a hundred.
+/// Pings per window. This is enough to detect a loss of 5%.
 const WINDOW: u64 = 100;
-/// So many windows in a row have to be worse, or better, than what is told.
+/// Consecutive windows that must be worse, or better, before the reported class changes.
 const WORSE_AFTER: u32 = 2;
 const BETTER_AFTER: u32 = 5;
 
-/// What is told of a link, and since when it is counted.
+/// Tracks the reported class of a link and the current window.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LinkWatch {
-    told: Judged,
+    reported: Judged,
     window: Option<Window>,
-    /// What the last windows said that was not what is told, and how many of them.
+    /// The result of the latest windows that differ from the reported class, and their number.
     differs: Option<(Judged, u32)>,
 }
 
-/// A class, and the figures that speak for it.
+/// A class, and a message with the measurements behind it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Judged {
     class: LinkClass,
@@ -68,32 +69,33 @@ struct Judged {
 }
 
 impl LinkWatch {
-    /// Goes on with what was told before.
+    /// Resumes from a previously reported class.
     #[must_use]
     pub fn of(class: LinkClass, because: Option<String>) -> Self {
-        Self { told: Judged { class, because }, ..Self::default() }
+        Self { reported: Judged { class, because }, ..Self::default() }
     }
 
-    /// What is told of the link.
+    /// The reported class.
     #[must_use]
     pub const fn told(&self) -> LinkClass {
-        self.told.class
+        self.reported.class
     }
 
-    /// By which figures it came to that, in words; they stay as long as the class does.
+    /// The measurements that led to the class. The message only changes when the class does.
     #[must_use]
     pub fn because(&self) -> Option<&str> {
-        self.told.because.as_deref()
+        self.reported.because.as_deref()
     }
 
-    /// The link is not connected: what is lost meanwhile says nothing of it later.
+    /// Discards the current window. Pings that are lost while the link is down must not count
+    /// later.
     pub fn interrupted(&mut self) {
         (self.window, self.differs) = (None, None);
     }
 
-    /// Takes in what is counted by now.
+    /// Processes the current counters.
     pub fn look(&mut self, now: Pings, limits: Limits) {
-        let begun = self.window.take().filter(|window| window.goes_on(now));
+        let begun = self.window.take().filter(|window| window.is_continued_by(now));
         let mut window = begun.unwrap_or_else(|| Window::beginning(now));
         window.look(now);
         if now.sent - window.begun.sent < WINDOW {
@@ -101,18 +103,18 @@ impl LinkWatch {
             return;
         }
         self.window = Some(Window::beginning(now));
-        self.hear(window.judged(now, limits, self.told.class));
+        self.record_window(window.judged(now, limits, self.reported.class));
     }
 
-    fn hear(&mut self, judged: Judged) {
-        if judged.class == self.told.class {
+    fn record_window(&mut self, judged: Judged) {
+        if judged.class == self.reported.class {
             self.differs = None;
             return;
         }
-        let is_worse = judged.class > self.told.class;
-        // Of several that differ in the same direction the mildest is sure.
+        let is_worse = judged.class > self.reported.class;
+        // If several windows differ in the same direction, only the smallest change is certain.
         let (sure, times) = match self.differs.take() {
-            Some((before, times)) if (before.class > self.told.class) == is_worse => {
+            Some((before, times)) if (before.class > self.reported.class) == is_worse => {
                 let is_milder = (judged.class < before.class) == is_worse;
                 (if is_milder { judged } else { before }, times + 1)
             }
@@ -120,52 +122,53 @@ impl LinkWatch {
         };
         let enough = if is_worse { WORSE_AFTER } else { BETTER_AFTER };
         if times >= enough {
-            self.told = sure;
+            self.reported = sure;
         } else {
             self.differs = Some((sure, times));
         }
     }
 }
 
-/// What happens while a hundred pings are sent.
+/// The measurements of one window of pings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Window {
     begun: Pings,
-    /// The last look at which an answer had come.
-    heard: Pings,
-    /// The mean of the round trips from one of these to the next.
+    /// The counters at the last poll that found a new reply.
+    last_reply: Pings,
+    /// The mean round-trip time between each two such polls.
     round_trips_us: Vec<u64>,
 }
 
 impl Window {
     const fn beginning(now: Pings) -> Self {
-        Self { begun: now, heard: now, round_trips_us: Vec::new() }
+        Self { begun: now, last_reply: now, round_trips_us: Vec::new() }
     }
 
-    /// Otherwise another daemon counts, or the link was taken out and put back.
-    const fn goes_on(&self, now: Pings) -> bool {
-        now.sent >= self.heard.sent && now.answered >= self.heard.answered
+    /// False if the counters were reset, because corosync restarted or the link was recreated.
+    const fn is_continued_by(&self, now: Pings) -> bool {
+        now.sent >= self.last_reply.sent && now.answered >= self.last_reply.answered
     }
 
     fn look(&mut self, now: Pings) {
-        if now.answered > self.heard.answered {
-            self.round_trips_us.push(self.heard.recent(now));
-            self.heard = now;
+        if now.answered > self.last_reply.answered {
+            self.round_trips_us.push(self.last_reply.recent(now));
+            self.last_reply = now;
         }
     }
 
-    /// What half of the looks saw at least. A host that stood still for half a second has one answer late, which moves
-    /// the mean of a hundred by as much as a slow network does.
+    /// The median over the polls. A host that freezes for half a second sends one late reply, which
+    /// would raise the mean of 100 pings as much as a slow network does.
     fn round_trip_us(&self) -> u64 {
         let mut sorted = self.round_trips_us.clone();
         sorted.sort_unstable();
         sorted.get(sorted.len().saturating_sub(1) / 2).copied().unwrap_or_default()
     }
 
-    /// A class that is told already is left only for something clearly better.
-    fn judged(&self, now: Pings, limits: Limits, told: LinkClass) -> Judged {
+    /// Classifies the window. To leave the reported class, a value must fall clearly below its
+    /// limit.
+    fn judged(&self, now: Pings, limits: Limits, reported: LinkClass) -> Judged {
         let above = |class, value: u64, limit: u64| {
-            let eased = if class <= told { limit * 3 / 4 } else { limit };
+            let eased = if class <= reported { limit * 3 / 4 } else { limit };
             value > eased
         };
         let sent = now.sent - self.begun.sent;
@@ -175,8 +178,8 @@ impl Window {
             let because = limits.lost(lost, sent);
             Judged { class: LinkClass::Lossy, because: Some(because) }
         } else if above(LinkClass::Slow, round_trip_us, limits.slow_us()) {
-            let (takes, limit) = (millis(round_trip_us), millis(limits.slow_us()));
-            let because = format!("answers take {takes}, and more than {limit} is slow");
+            let (latency, limit) = (millis(round_trip_us), millis(limits.slow_us()));
+            let because = format!("latency is {latency}, above the warning threshold of {limit}");
             Judged { class: LinkClass::Slow, because: Some(because) }
         } else {
             Judged::default()
@@ -185,8 +188,9 @@ impl Window {
 }
 
 impl Pings {
-    /// The mean of the round trips since: the moving average hides them among thousands of older ones. knet adds to it
-    /// the difference of each to the average, divided by the number of samples.
+    /// The mean round-trip time between two readings. knet's moving average hides recent values
+    /// among thousands of older ones. It adds each sample's difference from the average, divided by
+    /// the number of samples, so this can be reversed.
     fn recent(self, now: Self) -> u64 {
         let answered = i64::try_from(now.answered - self.answered).unwrap_or(i64::MAX).max(1);
         let moved = i64::from(now.average_us) - i64::from(self.average_us);
@@ -199,7 +203,7 @@ impl Pings {
 mod tests {
     use super::*;
 
-    /// A link whose pings take so long, seen a hundred pings later each time.
+    /// Simulates knet's counters for one link.
     struct Knet {
         watch: LinkWatch,
         now: Pings,
@@ -213,7 +217,7 @@ mod tests {
             Self { watch, now }
         }
 
-        /// The daemon's own sums, cut to whole microseconds as it does.
+        /// Counts a reply as knet does, truncating the average to whole microseconds.
         fn answers(&mut self, round_trip_us: u32) {
             self.now.answered += 1;
             self.now.samples = (self.now.samples + 1).min(2048);
@@ -235,28 +239,32 @@ mod tests {
     }
 
     #[test]
-    fn one_bad_while_is_not_told_and_two_are() {
+    fn two_consecutive_bad_windows_change_the_class() {
         let mut knet = Knet::new();
         assert_eq!(knet.window(5, 100), LinkClass::Good);
         assert_eq!(knet.window(0, 100), LinkClass::Good);
         assert_eq!(knet.window(2, 100), LinkClass::Good);
-        assert_eq!(knet.window(1, 100), LinkClass::Good, "one of a hundred may be lost");
+        assert_eq!(knet.window(1, 100), LinkClass::Good, "1% loss is allowed");
         assert_eq!(knet.window(5, 100), LinkClass::Good);
         assert_eq!(knet.window(2, 100), LinkClass::Lossy);
     }
 
     #[test]
-    fn what_was_told_holds_until_five_whiles_are_clearly_better() {
+    fn five_clearly_better_windows_restore_the_class() {
         let mut knet = Knet::new();
         knet.windows(2, 5, 100);
         (0..4).for_each(|_| assert_eq!(knet.window(0, 100), LinkClass::Lossy));
-        assert_eq!(knet.window(1, 100), LinkClass::Lossy, "what may be is not clearly better");
+        assert_eq!(
+            knet.window(1, 100),
+            LinkClass::Lossy,
+            "a loss at the limit is not clearly better"
+        );
         (0..4).for_each(|_| assert_eq!(knet.window(0, 100), LinkClass::Lossy));
         assert_eq!(knet.window(0, 100), LinkClass::Good);
     }
 
     #[test]
-    fn slow_is_more_than_half_of_what_a_new_way_may_take_however_old_the_average_is() {
+    fn detects_high_latency_behind_an_old_average() {
         let mut knet = Knet::new();
         (0..50).for_each(|_| assert_eq!(knet.window(0, 200), LinkClass::Good));
         knet.windows(2, 0, 9_000);
@@ -267,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn one_answer_that_was_late_says_nothing_and_neither_does_it_keep_a_link_from_being_good() {
+    fn one_late_reply_does_not_keep_a_link_from_being_good() {
         let mut knet = Knet::new();
         knet.windows(2, 5, 200);
         assert_eq!(knet.watch.told(), LinkClass::Lossy);
@@ -284,26 +292,23 @@ mod tests {
     }
 
     #[test]
-    fn the_figures_are_told_with_the_class_and_stay_while_it_does() {
+    fn the_message_changes_only_with_the_class() {
         let mut knet = Knet::new();
         knet.windows(2, 5, 100);
-        let lost = "5 of 100 packets are lost, and 1 % may be";
+        let lost = "packet loss is 5% (5 of 100), above the limit of 1%";
         assert_eq!(knet.watch.because(), Some(lost));
         knet.windows(2, 7, 100);
         assert_eq!(knet.watch.because(), Some(lost));
         knet.windows(5, 0, 9_000);
         assert_eq!(knet.watch.told(), LinkClass::Slow);
         let slow = knet.watch.because().unwrap();
-        assert!(
-            slow.starts_with("answers take ") && slow.ends_with("more than 5.0 ms is slow"),
-            "{slow}"
-        );
+        assert!(slow.starts_with("latency is ") && slow.ends_with("threshold of 5.0 ms"), "{slow}");
         knet.windows(5, 0, 100);
         assert_eq!((knet.watch.told(), knet.watch.because()), (LinkClass::Good, None));
     }
 
     #[test]
-    fn between_two_that_are_worse_the_milder_is_told() {
+    fn reports_the_milder_of_two_worse_classes() {
         let mut knet = Knet::new();
         knet.windows(1, 5, 100);
         assert_eq!(knet.window(0, 30_000), LinkClass::Slow);
@@ -312,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_lost_while_the_link_is_down_or_another_daemon_counts_says_nothing() {
+    fn ignores_loss_during_an_outage_or_a_counter_reset() {
         let mut knet = Knet::new();
         (0..3).for_each(|_| {
             knet.now.sent += 50;
@@ -330,13 +335,13 @@ mod tests {
     }
 
     #[test]
-    fn fewer_pings_than_a_window_are_not_judged_and_what_was_told_goes_on() {
-        let told = || LinkWatch::of(LinkClass::Lossy, Some("5 of 100 are lost".to_owned()));
-        let mut watch = told();
+    fn an_incomplete_window_keeps_the_reported_class() {
+        let resumed = || LinkWatch::of(LinkClass::Lossy, Some("5 of 100 are lost".to_owned()));
+        let mut watch = resumed();
         let pings = |sent| Pings { sent, answered: 0, average_us: 0, samples: 0 };
         watch.look(pings(0), Limits::default());
         watch.look(pings(WINDOW - 1), Limits::default());
-        assert_eq!(watch, LinkWatch { window: Some(Window::beginning(pings(0))), ..told() });
+        assert_eq!(watch, LinkWatch { window: Some(Window::beginning(pings(0))), ..resumed() });
         assert_eq!(watch.because(), Some("5 of 100 are lost"));
     }
 }

@@ -1,49 +1,49 @@
-//! Where echo requests pass and corosync's own packets do not: what has to be let through, in words.
+//! Suggests firewall rules for a path on which ping works but corosync's packets are blocked.
 
 use std::fmt;
 
 use ipnet::IpNet;
 
-/// The ports of eight links, as Proxmox VE's own rules have them.
-const USUAL: std::ops::RangeInclusive<u16> = 5405..=5412;
+/// The ports of the eight links, as in Proxmox VE's built-in firewall rules.
+const DEFAULT_PORTS: std::ops::RangeInclusive<u16> = 5405..=5412;
 
-/// The way of one link to one other node.
+/// The path to one other node on one link.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Passage {
     /// The UDP port of the link.
     pub port: u16,
     /// This host's address.
     pub own: String,
-    /// The other node's.
+    /// The other node's address.
     pub other: String,
-    /// The network in which the own address is, as far as it is known.
+    /// The network of this host's address, if known.
     pub network: Option<IpNet>,
 }
 
 impl Passage {
-    /// The rules of Proxmox VE's firewall that let it in and out. Where outgoing traffic is dropped, its own do so for
-    /// link 0 alone (facts/pve.md 8).
+    /// The Proxmox VE firewall rules that allow this traffic in and out. If outgoing traffic is
+    /// dropped by default, the built-in rules only allow link 0 (facts/pve.md 8).
     #[must_use]
     pub fn rules(&self) -> [String; 2] {
         let Self { port, other, network, .. } = self;
-        let ports = if USUAL.contains(port) {
-            format!("{}:{}", USUAL.start(), USUAL.end())
+        let ports = if DEFAULT_PORTS.contains(port) {
+            format!("{}:{}", DEFAULT_PORTS.start(), DEFAULT_PORTS.end())
         } else {
             port.to_string()
         };
         let others = network.map_or_else(|| other.clone(), |network| network.trunc().to_string());
         [("IN", "source"), ("OUT", "dest")]
-            .map(|(way, end)| format!("{way} ACCEPT -p udp -dport {ports} -{end} {others}"))
+            .map(|(dir, end)| format!("{dir} ACCEPT -p udp -dport {ports} -{end} {others}"))
     }
 
-    /// Why a node that answers to echo requests is not connected. Whether it is a member tells whether corosync runs
-    /// there at all.
+    /// Explains why a node that replies to ping is not connected. If it is not a member, its
+    /// corosync may simply not be running.
     #[must_use]
     pub fn blocked(&self, name: &str, is_member: bool) -> String {
         let other = &self.other;
-        let or = if is_member { "" } else { "corosync does not run there, or " };
+        let or = if is_member { "" } else { "corosync is not running there, or " };
         format!(
-            "{name} answers echo requests at {other}, and corosync hears nothing from there: {or}{self}"
+            "{name} replies to ping at {other}, but corosync receives nothing from it: {or}{self}"
         )
     }
 }
@@ -54,8 +54,8 @@ impl fmt::Display for Passage {
         let [enters, leaves] = self.rules();
         write!(
             f,
-            "UDP port {port} does not pass between {own} and {other}; where Proxmox VE's firewall is on, add the rules \
-             `{enters}` and `{leaves}` on both hosts"
+            "UDP port {port} is blocked between {own} and {other}; if the Proxmox VE firewall is \
+             enabled, add the rules `{enters}` and `{leaves}` on both hosts"
         )
     }
 }
@@ -65,23 +65,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_rules_name_the_ports_and_the_network_that_is_let_in_and_out() {
-        let mut way = Passage {
+    fn the_rules_name_the_ports_and_the_network() {
+        let mut path = Passage {
             port: 5406,
             own: "10.1.0.1".to_owned(),
             other: "10.1.0.3".to_owned(),
             network: Some("10.1.0.1/24".parse().unwrap()),
         };
-        let needs = "UDP port 5406 does not pass between 10.1.0.1 and 10.1.0.3; where Proxmox VE's firewall is on, add \
-                     the rules `IN ACCEPT -p udp -dport 5405:5412 -source 10.1.0.0/24` and `OUT ACCEPT -p udp -dport \
-                     5405:5412 -dest 10.1.0.0/24` on both hosts";
-        let answers =
-            "n3 answers echo requests at 10.1.0.3, and corosync hears nothing from there:";
-        assert_eq!(way.blocked("n3", true), format!("{answers} {needs}"));
-        let or = "corosync does not run there, or";
-        assert_eq!(way.blocked("n3", false), format!("{answers} {or} {needs}"));
-        (way.port, way.network) = (6000, None);
+        let needs = "UDP port 5406 is blocked between 10.1.0.1 and 10.1.0.3; if the Proxmox VE \
+                     firewall is enabled, add the rules `IN ACCEPT -p udp -dport 5405:5412 \
+                     -source 10.1.0.0/24` and `OUT ACCEPT -p udp -dport 5405:5412 -dest \
+                     10.1.0.0/24` on both hosts";
+        let answers = "n3 replies to ping at 10.1.0.3, but corosync receives nothing from it:";
+        assert_eq!(path.blocked("n3", true), format!("{answers} {needs}"));
+        let or = "corosync is not running there, or";
+        assert_eq!(path.blocked("n3", false), format!("{answers} {or} {needs}"));
+        (path.port, path.network) = (6000, None);
         let rules = ["IN ACCEPT -p udp -dport 6000 -source", "OUT ACCEPT -p udp -dport 6000 -dest"];
-        assert_eq!(way.rules(), rules.map(|rule| format!("{rule} 10.1.0.3")));
+        assert_eq!(path.rules(), rules.map(|rule| format!("{rule} 10.1.0.3")));
     }
 }

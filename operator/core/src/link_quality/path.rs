@@ -1,82 +1,85 @@
-//! Whether the way from one host to another is fit for corosync, by the echo requests that went over it
-//! (duties.md G10, G11).
+//! Checks ping results for a network path against the limits for corosync (duties.md G10, G11).
 //!
-//! Owns the figures, the limits and the words. Never sends anything.
+//! The agent sends the pings. This module evaluates the results and formats the messages.
 
 use serde::{Deserialize, Serialize};
 
 use super::LinkClass;
 
-/// What came back of the requests from one card to one address.
+/// The results of pinging one address from one interface.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Measured {
-    /// Small requests that were sent.
+    /// The number of small pings that were sent.
     pub sent: u32,
-    /// How long each answer took, in microseconds, in the order in which they came.
+    /// The round-trip time of each reply in microseconds, in order of arrival.
     pub round_trips_us: Vec<u32>,
-    /// Requests of the size that the card says it can send, never cut in pieces; `None`: not sent.
+    /// The result of MTU-sized pings with fragmentation forbidden, if any were sent.
     pub large: Option<Large>,
 }
 
-/// What became of packets that fill the card's MTU.
+/// The result of pings that fill the interface's MTU.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Large {
-    /// The card's MTU in bytes.
+    /// The interface's MTU in bytes.
     pub mtu: u32,
-    /// The largest packets, in bytes, of which one was answered; `None`: none of those that were tried.
+    /// The largest packet size in bytes that got a reply, or `None` if no tested size did.
     pub passes: Option<u32>,
 }
 
-/// What a way may be like at most.
+/// The latency and loss limits for a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Limits {
-    /// Milliseconds that half of the round trips may take.
+    /// The maximum median round-trip time in milliseconds.
     pub round_trip_millis: u32,
-    /// Packets of a hundred that may be lost.
+    /// The maximum packet loss in percent.
     pub loss_percent: u32,
 }
 
 impl Default for Limits {
-    /// Proxmox VE's documentation: below 5 ms, and above 10 ms a cluster of more than three nodes is hardly
-    /// stable. Corosync sends what is lost again, and each time the token waits for it.
+    /// Proxmox VE's documentation recommends less than 5 ms, and says that a cluster of more than
+    /// three nodes is hardly stable above 10 ms. corosync retransmits lost packets, and each
+    /// retransmit delays the token.
     fn default() -> Self {
         Self { round_trip_millis: 10, loss_percent: 1 }
     }
 }
 
 impl Limits {
-    /// What is told as slow, in microseconds, long before it is refused.
+    /// The round-trip time in microseconds above which a path is reported as slow: half the limit.
     #[must_use]
     pub fn slow_us(self) -> u64 {
         u64::from(self.round_trip_millis) * 1000 / 2
     }
 
-    /// That more is lost than may be, in words.
+    /// Formats the message for a packet loss above the limit.
     pub(super) fn lost(self, lost: u64, sent: u64) -> String {
-        format!("{lost} of {sent} packets are lost, and {} % may be", self.loss_percent)
+        let per_mille = lost.saturating_mul(1000).div_ceil(sent.max(1));
+        let percent = format!("{}.{}", per_mille / 10, per_mille % 10);
+        let (percent, limit) = (percent.trim_end_matches(".0"), self.loss_percent);
+        format!("packet loss is {percent}% ({lost} of {sent}), above the limit of {limit}%")
     }
 }
 
-/// How long answers took, in microseconds.
+/// Round-trip times in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RoundTrips {
-    /// Half of them took no longer.
+    /// The median.
     pub median_us: u32,
-    /// Ninety-nine of a hundred took no longer.
+    /// The 99th percentile.
     pub p99_us: u32,
-    /// The longest one.
+    /// The maximum.
     pub worst_us: u32,
 }
 
 impl Measured {
-    /// Nobody is there.
+    /// Whether no ping got a reply.
     #[must_use]
     pub const fn is_silent(&self) -> bool {
         self.round_trips_us.is_empty()
     }
 
-    /// How long the answers took; `None`: there is none.
+    /// The round-trip times, or `None` if no ping got a reply.
     #[must_use]
     pub fn round_trips(&self) -> Option<RoundTrips> {
         let mut sorted = self.round_trips_us.clone();
@@ -85,27 +88,27 @@ impl Measured {
         Some(RoundTrips { median_us: *at(50)?, p99_us: *at(99)?, worst_us: *sorted.last()? })
     }
 
-    /// Small requests without an answer.
+    /// The number of small pings without a reply.
     #[must_use]
     pub fn lost(&self) -> u32 {
         let answered = u32::try_from(self.round_trips_us.len()).unwrap_or(u32::MAX);
         self.sent.saturating_sub(answered)
     }
 
-    /// The same of a thousand.
+    /// The packet loss in thousandths.
     #[must_use]
     pub fn lost_per_mille(&self) -> u32 {
         let lost = u64::from(self.lost()) * 1000 / u64::from(self.sent.max(1));
         u32::try_from(lost).unwrap_or(u32::MAX)
     }
 
-    /// The way in one word.
+    /// Classifies the path.
     #[must_use]
     pub fn class(&self, limits: Limits) -> LinkClass {
         let Some(RoundTrips { median_us, .. }) = self.round_trips() else {
             return LinkClass::Broken;
         };
-        if self.loses(limits).is_some() || self.cuts().is_some() {
+        if self.loses(limits).is_some() || self.mtu_fault().is_some() {
             LinkClass::Lossy
         } else if u64::from(median_us) > limits.slow_us() {
             LinkClass::Slow
@@ -114,12 +117,12 @@ impl Measured {
         }
     }
 
-    /// What makes the way unfit, with the figures; `None`: it is fit. Every fault is told at once.
+    /// Describes every limit that the path exceeds, or returns `None` if it is within all limits.
     #[must_use]
     pub fn unfit(&self, limits: Limits) -> Option<String> {
-        let faults = [self.loses(limits), self.is_slow(limits), self.cuts()];
-        let told: Vec<String> = faults.into_iter().flatten().collect();
-        (!told.is_empty()).then(|| told.join("; "))
+        let faults = [self.loses(limits), self.is_slow(limits), self.mtu_fault()];
+        let faults: Vec<String> = faults.into_iter().flatten().collect();
+        (!faults.is_empty()).then(|| faults.join("; "))
     }
 
     fn loses(&self, limits: Limits) -> Option<String> {
@@ -132,7 +135,7 @@ impl Measured {
         let RoundTrips { median_us, p99_us, worst_us } = self.round_trips()?;
         (u64::from(median_us) > u64::from(limits.round_trip_millis) * 1000).then(|| {
             format!(
-                "half of the round trips take more than {}, and {} ms is the limit (p99 {}, worst {})",
+                "median latency is {}, above the limit of {} ms (p99 {}, worst {})",
                 millis(median_us),
                 limits.round_trip_millis,
                 millis(p99_us),
@@ -141,16 +144,16 @@ impl Measured {
         })
     }
 
-    /// A network that loses what its cards may send stalls what is larger than it lets through, and looks well
-    /// to everything else.
-    fn cuts(&self) -> Option<String> {
+    /// Detects a path MTU below the interface's MTU. Such a path stalls large messages, and looks
+    /// healthy in every other check.
+    fn mtu_fault(&self) -> Option<String> {
         let Large { mtu, passes } = self.large?;
         let passing = match passes {
             Some(passes) if passes >= mtu => return None,
             Some(passes) => format!("{passes} bytes get through"),
             None => "only small ones get through".to_owned(),
         };
-        Some(format!("packets of {mtu} bytes, the MTU of the card here, are lost, and {passing}"))
+        Some(format!("packets of {mtu} bytes (the interface's MTU) are lost, and {passing}"))
     }
 }
 
@@ -163,7 +166,7 @@ pub(super) fn millis(micros: impl Into<u64>) -> String {
 mod tests {
     use super::*;
 
-    /// Two hundred requests, of which so many are lost, and a card of 1500 bytes.
+    /// The result of 200 pings from an interface with an MTU of 1500 bytes.
     fn measured(lost: usize, round_trip_us: u32) -> Measured {
         Measured {
             sent: 200,
@@ -175,30 +178,30 @@ mod tests {
     #[test]
     fn one_packet_in_a_hundred_may_be_lost() {
         assert_eq!(measured(2, 100).unfit(Limits::default()), None);
-        let told = measured(3, 100).unfit(Limits::default()).unwrap();
-        assert_eq!(told, "3 of 200 packets are lost, and 1 % may be");
+        let message = measured(3, 100).unfit(Limits::default()).unwrap();
+        assert_eq!(message, "packet loss is 1.5% (3 of 200), above the limit of 1%");
         let generous = Limits { loss_percent: 2, ..Limits::default() };
         assert_eq!(measured(3, 100).unfit(generous), None);
         assert!(measured(200, 0).is_silent() && !measured(199, 0).is_silent());
     }
 
     #[test]
-    fn half_of_the_answers_have_to_be_there_in_time() {
+    fn the_latency_limit_applies_to_the_median() {
         assert_eq!(measured(0, 10_000).unfit(Limits::default()), None);
         let mut slow = measured(0, 10_001);
         slow.round_trips_us[0] = 55_555;
-        let told = "half of the round trips take more than 10.0 ms, and 10 ms is the limit (p99 10.0 ms, worst \
-                    55.5 ms)";
-        assert_eq!(slow.unfit(Limits::default()).unwrap(), told);
+        let message =
+            "median latency is 10.0 ms, above the limit of 10 ms (p99 10.0 ms, worst 55.5 ms)";
+        assert_eq!(slow.unfit(Limits::default()).unwrap(), message);
         let far = Limits { round_trip_millis: 11, ..Limits::default() };
         assert_eq!(slow.unfit(far), None);
         let mut single = measured(0, 100);
         single.round_trips_us[7] = 900_000;
-        assert_eq!(single.unfit(Limits::default()), None, "one that was late says nothing");
+        assert_eq!(single.unfit(Limits::default()), None, "one late reply does not count");
     }
 
     #[test]
-    fn a_way_has_one_class_and_the_worst_counts() {
+    fn the_worst_fault_determines_the_class() {
         let class = |measured: Measured| measured.class(Limits::default());
         assert_eq!(class(measured(2, 5_000)), LinkClass::Good);
         assert_eq!(class(measured(2, 5_001)), LinkClass::Slow);
@@ -209,14 +212,14 @@ mod tests {
     }
 
     #[test]
-    fn what_the_card_may_send_has_to_arrive_and_every_fault_is_told() {
+    fn reports_a_low_path_mtu_together_with_other_faults() {
         let with =
             |passes| Measured { large: Some(Large { mtu: 9000, passes }), ..measured(9, 100) };
-        let told = |passes| with(passes).unfit(Limits::default()).unwrap();
-        assert!(!told(Some(9000)).contains("MTU"));
-        let loss = "9 of 200 packets are lost, and 1 % may be; packets of 9000 bytes, the MTU of the card here, are \
-                    lost, and";
-        assert_eq!(told(Some(1500)), format!("{loss} 1500 bytes get through"));
-        assert_eq!(told(None), format!("{loss} only small ones get through"));
+        let message = |passes| with(passes).unfit(Limits::default()).unwrap();
+        assert!(!message(Some(9000)).contains("MTU"));
+        let loss = "packet loss is 4.5% (9 of 200), above the limit of 1%; packets of 9000 bytes \
+                    (the interface's MTU) are lost, and";
+        assert_eq!(message(Some(1500)), format!("{loss} 1500 bytes get through"));
+        assert_eq!(message(None), format!("{loss} only small ones get through"));
     }
 }
