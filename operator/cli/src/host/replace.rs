@@ -1,7 +1,7 @@
-//! `kubectl pvecm host replace`: another machine takes the place of one that is gone, under its name.
+//! `kubectl pvecm host replace`: replaces a failed host with a new one of the same name.
 //!
-//! Looks where things stand and does what comes next, so it is typed once before the new machine is installed and
-//! once after. Everything that it does can be done with `host dead` and `host back`.
+//! Each run reads the current state and takes the next step. The command is run once before the
+//! new host is installed, and once after. `host dead` and `host back` can do the same.
 
 use std::time::Duration;
 
@@ -20,16 +20,16 @@ use crate::cluster::{heard, nobody_says, read};
 use crate::connection::Connection;
 use crate::exit::Verdict;
 
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Does the next step; `because` is how the person knows that the old machine is off.
+/// Takes the next step. `because` is how the administrator knows that the old host is off.
 pub async fn run(
     name: &str,
-    (because, patience): (Option<String>, Duration),
+    (because, timeout): (Option<String>, Duration),
     connection: &Connection,
 ) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
-    step(&client, &namespace, (name, because), Instant::now() + patience).await
+    step(&client, &namespace, (name, because), Instant::now() + timeout).await
 }
 
 async fn step(
@@ -42,16 +42,16 @@ async fn step(
     let now = Timestamp::now();
     if !sight.is_dead(now) {
         if heard(&sight.host) && sight.was_declared_dead() {
-            // The statement had an end, and whoever is heard since then is what the operator goes by.
+            // The declaration has expired, so the operator already accepts the connected agent.
             return set(client, namespace, (name, None), now).await;
         }
         if heard(&sight.host) {
-            let why = format!("{name} is heard, so there is nobody to replace: {POWER_OFF}");
+            let why = format!("cannot replace {name}: its agent is connected; {POWER_OFF}");
             return Ok(Verdict::refused(&why));
         }
         let Some(because) = because else {
             return Ok(Verdict::refused(
-                "say with `--because` how you know that it is powered off",
+                "use --because to state how you know that the host is powered off",
             ));
         };
         let dead = Statement { kind: AbsenceKind::Dead, because, holds: None };
@@ -61,13 +61,13 @@ async fn step(
         }
     }
     let sight = removed(client, namespace, name, until).await?;
-    match sight.stand() {
+    match sight.state() {
         ReplaceState::Listed(why) => {
-            Ok(Verdict::refused(&format!("{name} is not off the list yet: {why}")))
+            Ok(Verdict::refused(&format!("{name} is still in the nodelist: {why}")))
         }
         ReplaceState::OldIsBack => Ok(Verdict::refused(&format!(
-            "{name} is off the list, and what is heard is the old machine, which puts its files away: power it off. \
-             If it is the new one, enrolled before the old one was off the list, let it join with \
+            "{name} has left the nodelist, but the connected agent is on the old machine; power it \
+             off. If it is the new machine, enrolled too early, let it join with \
              `kubectl pvecm host back {name} -n {namespace}`"
         ))),
         ReplaceState::Away => {
@@ -78,7 +78,7 @@ async fn step(
     }
 }
 
-/// Waits until the others have taken the old machine off their list, as far as the patience goes.
+/// Waits until the other nodes have removed the old host, or until the deadline.
 async fn removed(
     client: &Client,
     namespace: &str,
@@ -87,38 +87,38 @@ async fn removed(
 ) -> anyhow::Result<Snapshot> {
     loop {
         let sight = Snapshot::take(client, namespace, name).await?;
-        let waits = matches!(sight.stand(), ReplaceState::Listed(_))
+        let waits = matches!(sight.state(), ReplaceState::Listed(_))
             && !heard(&sight.host)
             && !sight.waits_for_approval();
         if !waits || Instant::now() >= until {
             return Ok(sight);
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 fn next(name: &str, namespace: &str) -> String {
     format!(
-        "{name} is off the list. Install the new machine with the same name and addresses, give it \
-         `kubectl pvecm host enrol {name} -n {namespace}` and start its agent; then type \
-         `kubectl pvecm host replace {name} -n {namespace}` again"
+        "{name} has left the nodelist. Install the new machine with the same name and addresses. \
+         Enrol it with `kubectl pvecm host enrol {name} -n {namespace}`, and start its agent. \
+         Then run `kubectl pvecm host replace {name} -n {namespace}` again."
     )
 }
 
-/// Where things stand with a host that is declared dead.
+/// The progress of replacing a host that is declared dead.
 #[derive(Debug, PartialEq, Eq)]
 enum ReplaceState {
-    /// The others have not taken it off their list, because of this.
+    /// The host is still in the nodelist, for this reason.
     Listed(String),
-    /// The machine that was removed is heard.
+    /// The agent of the removed machine is connected.
     OldIsBack,
-    /// Nobody of that name is heard.
+    /// No agent of that name is connected.
     Away,
-    /// Another machine of that name is heard.
+    /// The agent of a new machine of that name is connected.
     NewIsHere,
 }
 
-/// All objects that say something about it.
+/// The objects that determine the next step.
 #[derive(Debug)]
 struct Snapshot {
     host: PveHost,
@@ -140,7 +140,7 @@ impl Snapshot {
         Ok(Self { host, others, clusters })
     }
 
-    /// Whether a statement says so that still holds.
+    /// Whether the host is declared dead, and the declaration has not expired.
     fn is_dead(&self, now: Timestamp) -> bool {
         let until = self.host.spec.absence.as_ref().and_then(|stated| stated.until.as_ref());
         self.was_declared_dead() && until.is_none_or(|end| now < end.0)
@@ -150,23 +150,26 @@ impl Snapshot {
         self.host.spec.absence.as_ref().is_some_and(|stated| stated.kind == AbsenceKind::Dead)
     }
 
-    fn stand(&self) -> ReplaceState {
+    fn state(&self) -> ReplaceState {
         if let Some(why) = self.clusters.iter().find_map(|cluster| self.is_listed(cluster)) {
-            let speaks =
-                "its agent is heard: power the machine off, or stop the agent of the new one";
-            return ReplaceState::Listed(if heard(&self.host) { speaks.to_owned() } else { why });
+            let connected = "its agent is connected; power off the old machine, or stop the agent of the new one";
+            return ReplaceState::Listed(if heard(&self.host) {
+                connected.to_owned()
+            } else {
+                why
+            });
         }
         let machine = self.host.status.as_ref().and_then(|status| status.machine_id.as_ref());
         let statuses = self.others.iter().filter_map(|other| other.status.as_ref());
-        let mut buried = statuses.flat_map(|status| &status.tombstones);
-        match (heard(&self.host), buried.any(|gone| gone.machine_id.as_ref() == machine)) {
+        let mut tombstones = statuses.flat_map(|status| &status.tombstones);
+        match (heard(&self.host), tombstones.any(|gone| gone.machine_id.as_ref() == machine)) {
             (false, _) => ReplaceState::Away,
             (true, true) => ReplaceState::OldIsBack,
             (true, false) => ReplaceState::NewIsHere,
         }
     }
 
-    /// Whether a person is waited for, who may be the one that looks on.
+    /// Whether a change waits for approval, perhaps from the user who runs this command.
     fn waits_for_approval(&self) -> bool {
         let statuses = self.clusters.iter().filter_map(|cluster| cluster.status.as_ref());
         let mut conditions = statuses.flat_map(|status| &status.conditions);
@@ -177,7 +180,7 @@ impl Snapshot {
         })
     }
 
-    /// What a cluster says of itself that lists the host's node.
+    /// The reason why the host's node is still in this cluster's nodelist, if it is.
     fn is_listed(&self, cluster: &PveCluster) -> Option<String> {
         let status = self.host.status.as_ref();
         let named = status.and_then(|status| status.hostname.clone());
@@ -190,7 +193,7 @@ impl Snapshot {
         }
         known.any(|node| node.name == name).then(|| {
             let plan = status.plan.as_ref().map(|plan| plan.sentence.clone());
-            plan.unwrap_or_else(|| format!("{} says nothing of it", cluster.name_any()))
+            plan.unwrap_or_else(|| format!("{} reports no plan", cluster.name_any()))
         })
     }
 }
@@ -218,7 +221,7 @@ mod tests {
         host
     }
 
-    /// The cluster `prod`, whose list has n1, and n3 or not.
+    /// The cluster `prod`, whose nodelist has n1 and optionally n3.
     fn listing(n3: bool) -> Value {
         let mut cluster = cluster();
         let id = if n3 { json!(3) } else { Value::Null };
@@ -237,7 +240,7 @@ mod tests {
         n1
     }
 
-    /// The verdict, and what was written as `spec.absence`.
+    /// The verdict, and the values that were written to `spec.absence`.
     async fn typed(objects: &[Value], because: Option<&str>) -> (Verdict, Vec<Value>) {
         let server = server(objects);
         let asked = ("n3", because.map(str::to_owned));
@@ -247,44 +250,44 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_machine_that_is_heard_is_not_replaced_and_one_that_is_not_needs_a_reason() {
+    async fn a_connected_host_is_not_replaced_and_a_disconnected_one_needs_a_reason() {
         let here = [listing(true), host("n3", true, "old")];
         assert_eq!(typed(&here, Some("gone")).await, (Verdict::Findings, Vec::new()));
-        let silent = [listing(true), host("n3", false, "old")];
-        assert_eq!(typed(&silent, None).await, (Verdict::Findings, Vec::new()));
+        let disconnected = [listing(true), host("n3", false, "old")];
+        assert_eq!(typed(&disconnected, None).await, (Verdict::Findings, Vec::new()));
         let stated = json!({"kind": "Dead", "because": "gone", "until": null});
-        assert_eq!(typed(&silent, Some("gone")).await, (Verdict::Findings, vec![stated]));
+        assert_eq!(typed(&disconnected, Some("gone")).await, (Verdict::Findings, vec![stated]));
     }
 
     #[tokio::test]
-    async fn once_the_old_one_is_off_the_list_the_new_one_is_asked_for() {
+    async fn the_first_run_succeeds_once_the_old_host_has_left_the_nodelist() {
         let off = [listing(false), remembering(), dead(host("n3", false, "old"))];
         assert_eq!(typed(&off, None).await, (Verdict::Fine, Vec::new()));
         let on = [listing(true), remembering(), dead(host("n3", false, "old"))];
         assert_eq!(typed(&on, None).await, (Verdict::Findings, Vec::new()));
-        let mut silent = off;
-        silent[0]["status"]["nodes"][0]["nodeId"] = Value::Null;
-        assert_eq!(typed(&silent, None).await, (Verdict::Findings, Vec::new()));
+        let mut disconnected = off;
+        disconnected[0]["status"]["nodes"][0]["nodeId"] = Value::Null;
+        assert_eq!(typed(&disconnected, None).await, (Verdict::Findings, Vec::new()));
     }
 
     #[tokio::test]
-    async fn whoever_is_to_approve_the_removal_is_not_kept_waiting() {
+    async fn the_command_returns_when_the_removal_needs_approval() {
         let mut waits = listing(true);
         waits["status"]["conditions"] = json!([{
             "type": "Reconciling", "status": "True", "reason": "WaitingForApproval", "message": "",
             "lastTransitionTime": "1970-01-01T00:00:00Z",
         }]);
         let server = server(&[waits, remembering(), dead(host("n3", false, "old"))]);
-        let patience = Instant::now() + Duration::from_secs(600);
+        let timeout = Instant::now() + Duration::from_secs(600);
         let client = client(&server);
-        let answer = step(&client, "pve", ("n3", None), patience);
+        let answer = step(&client, "pve", ("n3", None), timeout);
         let answer = tokio::time::timeout(Duration::from_secs(60), answer).await;
         assert_eq!(answer.unwrap().unwrap(), Verdict::Findings);
     }
 
-    /// As after a recovery, whose statements end by themselves.
+    /// The declarations that `recover` makes expire.
     #[tokio::test]
-    async fn a_statement_that_has_ended_is_no_word_against_whoever_is_heard() {
+    async fn an_expired_declaration_does_not_block_a_connected_host() {
         let ended = |connected| {
             let mut host = dead(host("n3", connected, "old"));
             host["spec"]["absence"]["until"] = json!("2026-01-01T00:00:00Z");
@@ -292,14 +295,14 @@ mod tests {
         };
         let joined = [listing(true), remembering(), ended(true)];
         assert_eq!(typed(&joined, None).await, (Verdict::Fine, vec![Value::Null]));
-        let silent = [listing(true), remembering(), ended(false)];
-        assert_eq!(typed(&silent, None).await, (Verdict::Findings, Vec::new()));
-        let (_, written) = typed(&silent, Some("gone")).await;
+        let disconnected = [listing(true), remembering(), ended(false)];
+        assert_eq!(typed(&disconnected, None).await, (Verdict::Findings, Vec::new()));
+        let (_, written) = typed(&disconnected, Some("gone")).await;
         assert_eq!(written[0]["until"], Value::Null);
     }
 
     #[tokio::test]
-    async fn the_statement_is_taken_back_for_another_machine_and_not_for_the_old_one() {
+    async fn the_declaration_is_withdrawn_only_for_a_new_machine() {
         let new = [listing(false), remembering(), dead(host("n3", true, "new"))];
         assert_eq!(typed(&new, None).await, (Verdict::Fine, vec![Value::Null]));
         let old = [listing(false), remembering(), dead(host("n3", true, "old"))];
