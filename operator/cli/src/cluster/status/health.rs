@@ -89,9 +89,7 @@ impl Health {
             code if is_stalled => warning(format!("Stalled ({code})")),
             reason::WAITING_FOR_APPROVAL => warning("Waiting for approval".to_owned()),
             reason::PAUSED => warning("Paused".to_owned()),
-            reason::CHANGE_IN_PROGRESS | reason::WAITING_FOR_HOST | reason::KEYS_NOT_SHARED => {
-                Self::new(Level::Changing, "Change in progress")
-            }
+            code if is_progress(code) => Self::new(Level::Changing, "Change in progress"),
             code => warning(format!("Not ready ({code})")),
         }
     }
@@ -103,6 +101,11 @@ impl Health {
         }
         Self::new(Level::Healthy, "Ready")
     }
+}
+
+/// Whether this reason of `Ready` is a normal step of a change.
+pub fn is_progress(code: &str) -> bool {
+    [reason::CHANGE_IN_PROGRESS, reason::WAITING_FOR_HOST, reason::KEYS_NOT_SHARED].contains(&code)
 }
 
 /// The condition of this type.

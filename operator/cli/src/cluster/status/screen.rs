@@ -3,9 +3,9 @@
 use kube::ResourceExt as _;
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::{Drifted, LinkFault, NodeStatus, PveClusterStatus, QuorumStatus};
-use pvecm_crds::condition::{kind, reason};
+use pvecm_crds::condition::kind;
 
-use super::health::{Health, condition, offline_members};
+use super::health::{self, Health, condition, offline_members};
 use crate::cluster::{absence, explain};
 use crate::output::{Text, Tone};
 
@@ -76,7 +76,7 @@ fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static st
         facts.push(("Change", position));
     }
     if let Some(ready) = condition(status, kind::READY).filter(|ready| ready.status != "True") {
-        let is_running = ready.reason == reason::CHANGE_IN_PROGRESS;
+        let is_running = health::is_progress(&ready.reason);
         facts.push((if is_running { "Now" } else { "Reason" }, ready.message.clone()));
         if !is_running {
             let namespace = cluster.namespace().unwrap_or_default();
@@ -200,13 +200,12 @@ n3     3    1       yes      0=10.0.0.3
 
     #[test]
     fn a_change_in_progress_is_not_shown_as_a_failure() {
-        let mut cluster = fake::reported("ChangeInProgress", "Quorate");
+        let mut cluster = fake::reported("WaitingForHost", "Quorate");
         cluster["status"]["change"] =
             json!({"name": "prod-7", "stage": 1, "stages": 2, "sentence": "the message"});
         let (tone, _) = verdict(&serde_json::from_value(cluster.clone()).unwrap());
         assert_eq!(tone, Tone::Progress);
-        let start =
-            "prod: Change in progress\n\nChange   prod-7, stage 1 of 2\nNow      the message\n";
+        let start = "prod: Change in progress\n\nChange   prod-7, stage 1 of 2\nNow      the message\nQuorum";
         let screen = shown(cluster, None);
         assert!(screen.starts_with(start), "{screen}");
     }
