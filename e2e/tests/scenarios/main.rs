@@ -2,6 +2,7 @@
 //! corosync. One module per capability.
 
 mod adoption;
+mod apply;
 mod approval;
 mod authkey_rotation;
 mod away_nodes;

@@ -66,14 +66,25 @@ pub(super) async fn approve(
         say(format!("{name} is already approved: {summary}"))?;
         return Ok(Verdict::Fine);
     }
+    grant(client, namespace, &change).await?;
+    say(format!("{name} approved: {summary}"))?;
+    Ok(Verdict::Fine)
+}
+
+/// Sets `spec.approved` on exactly this object.
+pub(super) async fn grant(
+    client: &Client,
+    namespace: &str,
+    change: &PveChange,
+) -> anyhow::Result<()> {
+    let name = change.name_any();
     let api: Api<PveChange> = Api::namespaced(client.clone(), namespace);
     // The operator owns the field only because it created the object, so the apply is forced.
     let forced = PatchParams::apply(FIELD_MANAGER).force();
-    api.patch(&name, &forced, &Patch::Apply(&approval(&change)))
+    api.patch(&name, &forced, &Patch::Apply(&approval(change)))
         .await
         .with_context(|| format!("cannot approve {name}"))?;
-    say(format!("{name} approved: {summary}"))?;
-    Ok(Verdict::Fine)
+    Ok(())
 }
 
 /// The UID ties the approval to this plan, and not to a later change of the same name.

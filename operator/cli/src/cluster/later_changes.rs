@@ -7,7 +7,7 @@ use pvecm_core::observed::ObservedCluster;
 use pvecm_core::plan::{Forecast, forecast};
 use serde::Serialize;
 
-use super::plan_output::{Found, PlanView, shown_stages};
+use super::plan_output::{PlanSource, PlanView};
 
 /// Everything that remains to be done after the next change.
 #[derive(Debug, Serialize)]
@@ -29,7 +29,7 @@ pub struct RemainingWork {
 /// A change that has no `PveChange` yet.
 #[derive(Debug, Serialize)]
 pub struct LaterChange {
-    /// What it does.
+    /// Its description in one line.
     pub summary: String,
     /// Its risk and stages.
     #[serde(flatten)]
@@ -52,7 +52,8 @@ impl RemainingWork {
         let highest_risk = all.iter().map(|stages| Stage::worst(stages)).max()?;
         let riskiest = all.iter().position(|stages| Stage::worst(stages) == highest_risk)?;
         let later_changes = changes.iter().zip(&all).map(|(change, before)| {
-            let found = Found {
+            let found = PlanSource {
+                summary: &change.summary,
                 change: None,
                 approved: false,
                 held: None,
@@ -70,48 +71,5 @@ impl RemainingWork {
             later_changes: later_changes.collect(),
             blocked_by: blocked.map(|report| report.sentence),
         })
-    }
-
-    /// The first line of `plan`.
-    pub fn head(&self) -> String {
-        let Self { highest_risk, riskiest_change, interruption, .. } = self;
-        let count = match (self.later_changes.len() + 1, &self.blocked_by) {
-            (count, None) => format!("{count} changes"),
-            (1, Some(_)) => "1 change, and more that cannot be planned yet".to_owned(),
-            (count, Some(_)) => format!("{count} changes, and more that cannot be planned yet"),
-        };
-        match highest_risk {
-            Risk::Live => format!("{count}; highest risk Live"),
-            risk => format!(
-                "{count}; highest risk {risk:?} in change {riskiest_change}: {interruption}"
-            ),
-        }
-    }
-
-    /// Whether a later change is already listed under this description.
-    pub fn lists(&self, description: &str) -> bool {
-        self.later_changes.iter().any(|change| change.summary.contains(description))
-    }
-
-    /// The later changes as text. Their stages are only listed with the diffs.
-    pub fn text(&self, diffs: bool) -> String {
-        let mut out = String::new();
-        for (number, LaterChange { summary, plan }) in (2..).zip(&self.later_changes) {
-            let starts = match &plan.waits {
-                Some(why) => format!("waits for approval: {why}"),
-                None => "begins by itself".to_owned(),
-            };
-            let PlanView { risk, interruption, .. } = plan;
-            out.push_str(&format!(
-                "\nChange {number}: {summary}\nrisk {risk:?}, {starts}; {interruption}\n"
-            ));
-            if diffs {
-                out.push_str(&shown_stages(plan, diffs));
-            }
-        }
-        if let Some(why) = &self.blocked_by {
-            out.push_str(&format!("\nThe next change cannot be planned yet: {why}\n"));
-        }
-        out + "\n"
     }
 }

@@ -4,6 +4,7 @@
 //! `pvecm-core`, as they do in the operator.
 
 mod absence;
+mod apply;
 mod approve;
 mod explain;
 mod history;
@@ -15,6 +16,9 @@ mod offline;
 mod pause;
 mod plan;
 mod plan_output;
+mod plan_text;
+mod preview;
+mod prompt;
 pub mod read;
 mod recover;
 mod report;
@@ -39,10 +43,16 @@ pub enum ClusterCommand {
     Status(status::Args),
     /// Explain what blocks a cluster, and what to do about it.
     Explain(explain::Args),
-    /// Show the next change: its stages, its risk, its interruptions and its diff.
+    /// Show the changes that a spec leads to: their stages, risks, interruptions and diffs.
     ///
-    /// Writes nothing. With --file and no cluster name, it works offline.
+    /// Writes nothing. With a cluster name and --file, it plans the file against the live hosts.
+    /// With --file alone, it works offline. The exit code is 1 if the plan is blocked.
     Plan(plan::Args),
+    /// Show the plan for a file, ask, apply it, and wait until the cluster is Ready.
+    ///
+    /// Approves the changes that it has shown, and no others. The exit code is 1 if the file was
+    /// not applied, or if the cluster is Stalled or not Ready within the timeout.
+    Apply(apply::Args),
     /// Approve a waiting change, so that it starts.
     Approve(approve::Args),
     /// List the changes of a cluster, newest first.
@@ -95,6 +105,7 @@ impl ClusterCommand {
             Self::Status(args) => online(status::run(&args, connection)),
             Self::Explain(args) => explain::run(&args, connection),
             Self::Plan(args) => plan::run(&args, connection),
+            Self::Apply(args) => online(apply::run(&args, connection)),
             Self::Approve(args) => online(approve::run(&args, connection)),
             Self::History(args) => online(history::run(&args, connection)),
             Self::Pause(cluster) => online(pause::run(cluster.name(), true, connection)),

@@ -1,7 +1,7 @@
-//! Planning from files: no API server, no hosts.
+//! Plans from files, without an API server.
 //!
-//! The world is taken to be well: the given corosync.conf is in force on every node that it lists, all
-//! of them quorate and connected. What was taken for granted, and what nobody could know, is said.
+//! The cluster is assumed to be healthy: every listed node runs the given corosync.conf, is quorate
+//! and has all links connected. The output lists these assumptions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -18,26 +18,27 @@ use pvecm_core::ha::HaState;
 use pvecm_core::ids::{Fingerprint, HostName, NodeId};
 use pvecm_core::inventory::InventoryState;
 use pvecm_core::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
+use pvecm_core::plan::Blocker;
 use pvecm_core::qdevice::WitnessView;
 use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{PveCluster, PveHost, convert};
 
-use super::plan_output::{PlanOutput, ask};
+use super::plan_output::{PlanOutput, plan_spec};
 use crate::input::{Input, Invalid, Manifests};
 
 /// The files to plan from.
 #[derive(Debug, Clone, Copy)]
 pub struct Files<'a> {
-    /// The `PveCluster` that is wanted.
+    /// The desired `PveCluster`.
     pub spec: &'a Input,
-    /// The file in force; `None`: there is no cluster yet.
+    /// The current corosync.conf; `None` if there is no cluster yet.
     pub conf: Option<&'a Input>,
-    /// The datacenter.cfg beside it, which may hold any bytes.
+    /// The current datacenter.cfg, which need not be UTF-8.
     pub datacenter: Option<&'a Input>,
 }
 
-/// Plans from files. `hosts` are `PveHost`s, from which names, addresses, guests and keys are taken.
+/// Plans from files. The `PveHost`s in `hosts` provide names, addresses, guests and keys.
 pub fn answer(files: Files<'_>, hosts: Option<&Input>) -> anyhow::Result<PlanOutput> {
     let manifests = match Manifests::read(files.spec) {
         Ok(manifests) => manifests,
@@ -64,19 +65,19 @@ fn invalid_spec(invalid: &Invalid) -> Option<PlanOutput> {
         .then(|| PlanOutput::invalid(name.clone(), invalid))
 }
 
-/// What is known of hosts, by name.
+/// The reports of the hosts, by name.
 pub type Facts = BTreeMap<HostName, HostView>;
 
-/// What a file knows of hosts.
+/// Reads the reports of the hosts from a file.
 pub fn known(file: &Input) -> anyhow::Result<Facts> {
     facts(&Manifests::read_hosts(file)?)
 }
 
-/// The members of a file, all well, each with what is known of the host that calls itself so; `None`: the
-/// file is not understood.
+/// The nodes of a corosync.conf as healthy members, each with the report of the host of that name.
+/// `None` if the file cannot be parsed.
 pub fn members(text: &str, facts: &Facts) -> Option<Facts> {
     let config = Config::read(&Document::parse(text.as_bytes())).ok()?;
-    let in_force = CurrentConfig::of(&config, text, facts);
+    let current = CurrentConfig::of(&config, text, facts);
     let member = |listed: &Node| {
         let name = listed.name.as_str();
         let known = facts.iter().find(|(_, facts)| facts.hostname == name);
@@ -86,7 +87,7 @@ pub fn members(text: &str, facts: &Facts) -> Option<Facts> {
         };
         let node = unmanaged(listed, host.clone());
         let view =
-            HostView { claim: Claim::Free, ..view(&node, Some(&in_force), known.map(|k| k.1)) };
+            HostView { claim: Claim::Free, ..view(&node, Some(&current), known.map(|k| k.1)) };
         Some((host, view))
     };
     config.nodes.iter().map(member).collect()
@@ -99,14 +100,20 @@ fn unmanaged(listed: &Node, host: HostName) -> DesiredNode {
 
 fn facts(hosts: &[PveHost]) -> anyhow::Result<Facts> {
     let view = |host: &PveHost| {
-        let view = convert::host_view(host, (true, Timestamp::now()), "", None)?;
+        let view =
+            convert::host_view(host, (true, Timestamp::now()), "", None).with_context(|| {
+                let name = host.name_any();
+                format!(
+                    "cannot read the status of PveHost {name}; correct or remove it in the file"
+                )
+            })?;
         Ok((host.name_any().parse()?, view))
     };
     hosts.iter().map(view).collect()
 }
 
-/// The host that the spec names as witness. It is taken to be heard, and a name that it has to be the cluster's own
-/// where the object of that one is called the same.
+/// The witness of the spec, assumed to be connected. A registration there belongs to this cluster
+/// if it has the name of this object.
 fn witness(
     cluster: &PveCluster,
     hosts: &[PveHost],
@@ -127,41 +134,58 @@ fn plan(
     (conf, datacenter): (Option<&str>, Option<&[u8]>),
     (facts, witness): (&Facts, Option<WitnessView>),
 ) -> anyhow::Result<PlanOutput> {
+    if let Some(refusal) = refuse_to_form(desired, facts).filter(|_| conf.is_none()) {
+        return Ok(refusal);
+    }
     let config = conf.map(|text| Config::read(&Document::parse(text.as_bytes()))).transpose();
-    let config = config.context("corosync.conf is not understood")?;
-    let in_force = config.as_ref().zip(conf);
-    let mut in_force = in_force.map(|(config, text)| CurrentConfig::of(config, text, facts));
-    let known = datacenter.is_some() || in_force.as_ref().is_some_and(|f| f.datacenter.is_some());
-    if let Some(in_force) = &mut in_force {
-        let given = datacenter.map(DatacenterView::of).or_else(|| in_force.datacenter.take());
-        in_force.datacenter = Some(given.unwrap_or_else(|| DatacenterView::of(b"")));
+    let config = config.context("cannot use the corosync.conf")?;
+    let current = config.as_ref().zip(conf);
+    let mut current = current.map(|(config, text)| CurrentConfig::of(config, text, facts));
+    let known = datacenter.is_some() || current.as_ref().is_some_and(|f| f.datacenter.is_some());
+    if let Some(current) = &mut current {
+        let given = datacenter.map(DatacenterView::of).or_else(|| current.datacenter.take());
+        current.datacenter = Some(given.unwrap_or_else(|| DatacenterView::of(b"")));
     }
     let view = |node: &DesiredNode| {
-        let view = view(node, in_force.as_ref(), facts.get(&node.host));
+        let view = view(node, current.as_ref(), facts.get(&node.host));
         (node.host.clone(), view)
     };
-    let gone = in_force.iter().flat_map(|in_force| unnamed(desired, in_force.config));
+    let gone = current.iter().flat_map(|current| unnamed(desired, current.config));
     let gone: Vec<DesiredNode> = gone.collect();
     let hosts = desired.nodes.iter().chain(&gone).map(view).collect();
     let mut answer =
-        ask(desired, &ObservedCluster { hosts, witness, ..ObservedCluster::default() });
-    answer.not_known.extend(not_known(desired, in_force.as_ref(), facts));
-    if !desired.datacenter.is_empty() && in_force.is_some() && !known {
-        answer.not_known.push(
-            "what datacenter.cfg says: without --datacenter it is taken to be empty".to_owned(),
-        );
+        plan_spec(desired, &ObservedCluster { hosts, witness, ..ObservedCluster::default() });
+    answer.not_known.extend(not_known(desired, current.as_ref(), facts));
+    if !desired.datacenter.is_empty() && current.is_some() && !known {
+        answer
+            .not_known
+            .push("the content of datacenter.cfg (assumed empty; see --datacenter)".to_owned());
     }
     Ok(answer)
 }
 
-/// The file in force.
+/// Without `--conf` a new cluster is planned, which is wrong for hosts that already run one.
+fn refuse_to_form(desired: &DesiredCluster, facts: &Facts) -> Option<PlanOutput> {
+    let hosts = desired.nodes.iter().map(|node| &node.host);
+    let members = hosts.filter(|host| facts.get(*host).is_some_and(|view| !view.is_empty()));
+    let members = members.map(HostName::as_str).collect::<Vec<_>>().join(", ");
+    let name = &desired.name;
+    let message = format!(
+        "a cluster already exists on {members}, so none can be formed; pass its corosync.conf with \
+         --conf, or plan against the live hosts with `kubectl pvecm plan {name} -f FILE`"
+    );
+    let reason = Blocker::HostNotEmpty.reason();
+    (!members.is_empty()).then(|| PlanOutput::blocked(name.to_string(), reason, message))
+}
+
+/// The current corosync.conf, and the facts that all its members share.
 struct CurrentConfig<'a> {
     config: &'a Config,
     conf: ConfText,
     members: BTreeSet<NodeId>,
-    /// The authkey that a member has of whom nothing is known.
+    /// The authkey that is assumed for a member without a report.
     key: KeyView,
-    /// What datacenter.cfg says, where anybody told.
+    /// The content of datacenter.cfg, if it is known.
     datacenter: Option<DatacenterView>,
 }
 
@@ -176,8 +200,8 @@ impl<'a> CurrentConfig<'a> {
     }
 }
 
-/// The nodes that the file has and the spec does not, under the names that their hosts have by default. That
-/// the operator has claimed them is assumed.
+/// The nodes that are in corosync.conf but not in the spec. Their hosts are assumed to have the
+/// default names and to be claimed by this cluster.
 fn unnamed(desired: &DesiredCluster, config: &Config) -> impl Iterator<Item = DesiredNode> {
     let named = |node: &&Node| desired.nodes.iter().any(|wanted| wanted.name == node.name);
     config
@@ -187,33 +211,33 @@ fn unnamed(desired: &DesiredCluster, config: &Config) -> impl Iterator<Item = De
         .filter_map(|node| Some(unmanaged(node, node.name.as_str().to_lowercase().parse().ok()?)))
 }
 
-/// A host that is well: its facts where there are some, else what the spec and the file say of it.
+/// A healthy host. Its details come from its report, or else from the spec and corosync.conf.
 fn view(
     node: &DesiredNode,
-    in_force: Option<&CurrentConfig<'_>>,
+    current: Option<&CurrentConfig<'_>>,
     facts: Option<&HostView>,
 ) -> HostView {
-    let listed = |in_force: &CurrentConfig<'_>| listed(in_force.config, node).is_some();
-    let member = in_force.filter(|in_force| listed(in_force));
-    let file = member.map(|in_force| FileView::from(&in_force.conf));
-    let stated = in_force.and_then(|in_force| listed_addresses(in_force.config, node));
+    let listed = |current: &CurrentConfig<'_>| listed(current.config, node).is_some();
+    let member = current.filter(|current| listed(current));
+    let file = member.map(|current| FileView::from(&current.conf));
+    let stated = current.and_then(|current| listed_addresses(current.config, node));
     let stated = stated.into_iter().flatten().chain(node.addresses.values());
     let assumed = stated.filter_map(|address| Some(IpNet::from(address.parse::<IpAddr>().ok()?)));
-    let said = facts.map(|facts| facts.hostname.clone()).filter(|name| !name.is_empty());
+    let reported = facts.map(|facts| facts.hostname.clone()).filter(|name| !name.is_empty());
     HostView {
         connected: true,
         unreadable: None,
         claim: Claim::Ours,
         paused: facts.is_some_and(|facts| facts.paused),
         witness: facts.is_some_and(|facts| facts.witness),
-        hostname: said.unwrap_or_else(|| node.name.to_string()),
+        hostname: reported.unwrap_or_else(|| node.name.to_string()),
         machine_id: facts.and_then(|facts| facts.machine_id.clone()),
         sealing_key: facts
             .and_then(|facts| facts.sealing_key.clone())
             .or_else(|| Some("(the host's own key)".to_owned())),
         authkey: facts
             .and_then(|facts| facts.authkey)
-            .or_else(|| member.map(|in_force| in_force.key)),
+            .or_else(|| member.map(|current| current.key)),
         addresses: facts.map_or_else(|| assumed.collect(), |facts| facts.addresses.clone()),
         inventory_state: InventoryState::Read,
         guests: facts.map(|facts| facts.guests.clone()).unwrap_or_default(),
@@ -226,14 +250,14 @@ fn view(
         may_share: facts.map(|facts| facts.may_share.clone()).unwrap_or_default(),
         pmxcfs_file: file.clone(),
         disk_file: file,
-        datacenter: in_force.and_then(|in_force| in_force.datacenter.clone()),
+        datacenter: current.and_then(|current| current.datacenter.clone()),
         idle: None,
-        running_version: member.map(|in_force| in_force.conf.version),
+        running_version: member.map(|current| current.conf.version),
         started_with: facts.map(|facts| facts.started_with.clone()).unwrap_or_default(),
         pmxcfs_writable: true,
         quorate: member.is_some(),
         ring: member.map(|_| "assumed".to_owned()),
-        members: member.map(|in_force| in_force.members.clone()).unwrap_or_default(),
+        members: member.map(|current| current.members.clone()).unwrap_or_default(),
         link_faults: BTreeSet::new(),
         cards: BTreeMap::new(),
         storage_servers: BTreeMap::new(),
@@ -257,10 +281,10 @@ fn listed_addresses<'a>(
     Some(listed(config, node)?.addresses.values())
 }
 
-/// What was taken for granted, in sentences.
+/// The assumptions of an offline plan.
 fn not_known(
     desired: &DesiredCluster,
-    in_force: Option<&CurrentConfig<'_>>,
+    current: Option<&CurrentConfig<'_>>,
     facts: &Facts,
 ) -> Vec<String> {
     let names = |nodes: Vec<&DesiredNode>| -> String {
@@ -268,32 +292,22 @@ fn not_known(
     };
     let without = desired.nodes.iter().filter(|node| !facts.contains_key(&node.host));
     let without: Vec<_> = without.collect();
-    let mut said = Vec::new();
+    let mut notes = Vec::new();
     if !without.is_empty() {
-        said.push(format!(
-            "the addresses, guests and keys of {}: only those of the spec and of corosync.conf count",
-            names(without)
-        ));
+        notes.push(format!("the addresses, guests and keys of {} (see --hosts)", names(without)));
     }
-    said.push(match in_force {
+    notes.push(match current {
         Some(_) => {
-            "whether every member runs this corosync.conf, is quorate and has all its links \
-                    connected: it is taken for granted"
+            "whether all members run this corosync.conf, with quorum and working links (assumed)"
                 .to_owned()
         }
-        None => "whether a cluster runs on these hosts: without --conf it is taken that none does"
-            .to_owned(),
+        None => "whether these hosts already run a cluster (assumed not; see --conf)".to_owned(),
     });
-    if in_force.is_some_and(|in_force| in_force.key.generation == 0) && desired.key_generation > 0 {
-        said.push(
-            "which generation of the authkey is in force: it is taken that none was exchanged yet"
-                .to_owned(),
-        );
+    if current.is_some_and(|current| current.key.generation == 0) && desired.key_generation > 0 {
+        notes.push("the generation of the authkey (assumed never rotated)".to_owned());
     }
-    said.push(
-        "config_versions that earlier changes reserved: the numbers may be higher".to_owned(),
-    );
-    said
+    notes.push("the config_version numbers that earlier changes have used up".to_owned());
+    notes
 }
 
 #[cfg(test)]
@@ -302,7 +316,7 @@ mod tests {
 
     use super::*;
     use crate::cluster::fake;
-    use crate::cluster::plan_output::shown;
+    use crate::cluster::plan_text::render;
 
     const CONF: &str = "\
 totem {
@@ -360,7 +374,7 @@ quorum {
     #[test]
     fn a_plan_from_files_is_that_of_the_operator() {
         let answer = plan(&spec(|_| ()), (Some(CONF), None), (&hosts(), None)).unwrap();
-        insta::assert_snapshot!(shown(&answer, true));
+        insta::assert_snapshot!(render(&answer, true).to_string());
     }
 
     #[test]
@@ -369,17 +383,18 @@ quorum {
             cluster["spec"]["totem"] = json!({"ipVersion": "IPv4", "linkMode": "Active"});
         });
         let answer = plan(&wanted, (Some(CONF), None), (&hosts(), None)).unwrap();
-        let text = shown(&answer, false);
-        assert!(text.starts_with("prod: 3 changes; highest risk Outage in change 3"), "{text}");
+        let text = render(&answer, false).to_string();
+        assert!(text.starts_with("prod: 3 changes, highest risk Outage (change 3)"), "{text}");
+        assert!(text.lines().all(|line| line.len() <= 100), "{text}");
         insta::assert_snapshot!(text);
-        assert!(shown(&answer, true).contains("+  ip_version: ipv4"));
+        assert!(render(&answer, true).to_string().contains("+  ip_version: ipv4"));
         let outlook = &json!(answer)["outlook"];
         assert_eq!(outlook["highestRisk"], "Outage");
         assert_eq!(outlook["laterChanges"][0]["risk"], "NodeRestart");
     }
 
     #[test]
-    fn a_line_of_datacenter_cfg_is_shown_as_it_is_and_as_it_will_be() {
+    fn a_change_of_datacenter_cfg_has_a_diff() {
         let wanted = spec(|cluster| {
             cluster["spec"]["links"] = json!([]);
             cluster["spec"]["migration"] = json!({"type": "Secure", "network": "10.0.1.0/24"});
@@ -390,11 +405,11 @@ quorum {
                            +migration: secure,network=10.0.1.0/24\n replication: secure\n";
         assert_eq!(answer.plan.unwrap().stages[0].diff, wanted_diff);
         let blind = plan(&wanted, (Some(CONF), None), (&hosts(), None)).unwrap();
-        assert!(blind.not_known.iter().any(|said| said.contains("--datacenter")));
+        assert!(blind.not_known.iter().any(|note| note.contains("--datacenter")));
     }
 
     #[test]
-    fn without_facts_a_network_gives_no_address_and_the_answer_says_what_it_does_not_know() {
+    fn a_network_needs_host_reports_and_the_plan_says_so() {
         let answer = plan(&spec(|_| ()), (Some(CONF), None), (&Facts::new(), None)).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("AddressMissing", true));
         assert!(answer.not_known[0].contains("n1, n2, n3"), "{:?}", answer.not_known);
@@ -414,7 +429,7 @@ quorum {
     }
 
     #[test]
-    fn the_witness_of_a_spec_is_found_among_the_hosts_and_a_secret_is_taken_to_be_right() {
+    fn the_witness_is_found_among_the_hosts_and_a_secret_is_assumed_valid() {
         let even = |device: Value| {
             move |cluster: &mut Value| {
                 cluster["spec"]["links"] = json!([]);
@@ -441,11 +456,11 @@ quorum {
             "certificatesSecretRef": {"name": "qnetd"}});
         let answer = plan(&spec(even(lent)), (Some(CONF), None), (&hosts(), None)).unwrap();
         assert!(answer.plan.unwrap().stages[0].summary.contains("from the Secret qnetd"));
-        assert!(answer.not_known[0].contains("what the Secret qnetd holds"));
+        assert!(answer.not_known[0].contains("whether the Secret qnetd has"));
     }
 
     #[test]
-    fn without_a_file_in_force_a_cluster_is_formed() {
+    fn without_a_corosync_conf_a_cluster_is_formed() {
         let answer = plan(&spec(|_| ()), (None, None), (&hosts(), None)).unwrap();
         let plan = answer.plan.unwrap();
         assert!(plan.stages[0].diff.starts_with("--- /dev/null\n"), "{}", plan.stages[0].diff);
@@ -453,7 +468,15 @@ quorum {
     }
 
     #[test]
-    fn a_pause_is_looked_past_and_approval_is_told() {
+    fn hosts_that_already_run_a_cluster_are_not_formed_again() {
+        let running = members(CONF, &hosts()).unwrap();
+        let answer = plan(&spec(|_| ()), (None, None), (&running, None)).unwrap();
+        assert_eq!((answer.reason.as_str(), answer.stopped), ("HostNotEmpty", true));
+        assert!(answer.sentence.contains("exists on n1, n2, n3"), "{}", answer.sentence);
+    }
+
+    #[test]
+    fn a_paused_cluster_is_planned_with_its_need_for_approval() {
         let careful = spec(|cluster| {
             cluster["spec"]["rollout"] = json!({"paused": true, "approval": "Manual"});
         });
@@ -463,7 +486,7 @@ quorum {
     }
 
     #[test]
-    fn who_is_not_in_the_spec_leaves_and_what_the_planner_refuses_has_no_plan_and_its_reason() {
+    fn a_node_outside_the_spec_leaves_unless_no_member_would_stay() {
         let fewer = spec(|cluster| {
             cluster["spec"]["nodes"].as_array_mut().unwrap().pop();
             cluster["spec"]["links"].as_array_mut().unwrap().pop();
@@ -471,7 +494,7 @@ quorum {
         let answer = plan(&fewer, (Some(CONF), None), (&Facts::new(), None)).unwrap();
         let plan = answer.plan.unwrap();
         assert_eq!(plan.stages[0].summary, "Stop corosync and pmxcfs on n3");
-        assert!(plan.waits.is_some(), "who is removed is asked for");
+        assert!(plan.waits.is_some(), "a removal needs approval");
         let nobody = spec(|cluster| {
             cluster["spec"]["nodes"] = json!([{"name": "n9"}]);
         });

@@ -1,6 +1,5 @@
-//! `kubectl pvecm plan`: what the operator does next, on a cluster or on files.
+//! `kubectl pvecm plan`: the changes that a spec leads to, for a live cluster or from files.
 
-use clap::ArgGroup;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use pvecm_core::approval::need_of_past;
@@ -11,61 +10,73 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveChange, PveCluster, convert};
 
 use super::later_changes::RemainingWork;
-use super::plan_output::{Found, PlanOutput, PlanView, ask, shown, with_secret};
-use super::read::ClusterSnapshot;
-use super::{approve, offline};
-use crate::completion;
+use super::plan_output::{PAUSE, PlanOutput, PlanSource, PlanView, plan_spec, with_secret};
+use super::plan_text::render;
+use super::preview::Target;
+use super::read::{self, ClusterSnapshot};
+use super::{approve, liveness, offline};
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
-use crate::input::Input;
+use crate::input::{Input, Manifests};
 use crate::output::{Format, print};
+use crate::{completion, object_name};
 
-/// What `plan` is told.
+/// The arguments of `plan`.
 #[derive(Debug, clap::Args)]
-#[command(group = ArgGroup::new("of").required(true).args(["cluster", "file"]))]
 pub struct Args {
-    /// The `PveCluster`.
-    #[arg(add = completion::clusters())]
+    /// The PveCluster [default: the only one in the namespace, or offline with --file].
+    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
     cluster: Option<String>,
-    /// Work offline: a file with the `PveCluster` that is wanted.
+    /// Plan the spec in this file: against the live hosts if CLUSTER is given, otherwise offline.
     #[arg(short, long, value_name = "SPEC")]
     file: Option<Input>,
-    /// Offline: the corosync.conf in force; without it there is no cluster yet.
-    #[arg(long, value_name = "FILE", requires = "file")]
+    /// Offline: the current corosync.conf. Without it, a new cluster is planned.
+    #[arg(long, value_name = "FILE", requires = "file", conflicts_with = "cluster")]
     conf: Option<Input>,
-    /// Offline: the datacenter.cfg in force; without it none is taken to be there.
-    #[arg(long, value_name = "FILE", requires = "conf")]
+    /// Offline: the current datacenter.cfg. Without it, that file is assumed to be empty.
+    #[arg(long, value_name = "FILE", requires = "conf", conflicts_with = "cluster")]
     datacenter: Option<Input>,
-    /// Offline: what is known of the hosts, the witness among them, as `kubectl get pvehosts -o yaml` prints it.
-    #[arg(long, value_name = "FILE", requires = "file")]
+    /// Offline: the output of `kubectl get pvehosts -o yaml`, including the witness.
+    #[arg(long, value_name = "FILE", requires = "file", conflicts_with = "cluster")]
     hosts: Option<Input>,
-    /// Show what each stage changes in corosync.conf, or in datacenter.cfg.
+    /// Show the lines that each stage changes in corosync.conf or datacenter.cfg.
     #[arg(long)]
     diff: bool,
-    /// Print data instead of text; differences are always in it.
+    /// The output format. JSON and YAML always include the diffs.
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
 }
 
-/// Plans and prints. Not fine when something stops the operator.
+/// Prints the plan. The verdict is not fine if the plan is blocked.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let answer = match (&args.cluster, &args.file) {
-        (Some(cluster), _) => of_cluster(&online(async {
+        (name, None) => of_cluster(&online(async {
             let (client, namespace) = connection.connect().await?;
-            super::liveness::checked_snapshot(&client, &namespace, cluster, args.output).await
+            let name = read::cluster_name(&client, &namespace, name.as_deref()).await?;
+            liveness::checked_snapshot(&client, &namespace, &name, args.output).await
         })?)?,
+        (Some(name), Some(file)) => {
+            let manifests = Manifests::read(file)?;
+            let file = manifests.cluster(Some(name.as_str()))?;
+            online(async {
+                let target = Target::connect(connection, file).await?;
+                let preview = target.preview().await?;
+                let outage = liveness::outage_if_known(&target.client, preview.live.as_ref()).await;
+                liveness::warn(outage.as_deref(), args.output == Format::Text)?;
+                Ok(preview.answer)
+            })?
+        }
         (None, Some(file)) => {
             let (conf, datacenter) = (args.conf.as_ref(), args.datacenter.as_ref());
             let files = offline::Files { spec: file, conf, datacenter };
-            offline::answer(files, args.hosts.as_ref())?
+            PlanOutput { is_offline: true, ..offline::answer(files, args.hosts.as_ref())? }
         }
-        (None, None) => anyhow::bail!("name a cluster, or a file"),
     };
-    print(args.output, &answer, || shown(&answer, args.diff).into_bytes())?;
+    print(args.output, &answer, || render(&answer, args.diff))?;
     Ok(Verdict::when(!answer.stopped))
 }
 
-/// The open change if there is one, else what the planner says.
+/// The plan that starts with the open change, or a new plan if no change is open.
 pub(super) fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
     let desired = match convert::desired(&snapshot.cluster) {
         Ok(desired) => desired,
@@ -73,7 +84,7 @@ pub(super) fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutpu
             let mut answer = PlanOutput::invalid(snapshot.cluster.name_any(), &why);
             let begun = snapshot.open().filter(|change| released(change) > 0);
             let goes_on = |change: &PveChange| {
-                format!("{} to end, which had begun before", change.name_any())
+                format!("{} has already started and continues", change.name_any())
             };
             answer.waiting_for.extend(begun.map(goes_on));
             return Ok(answer);
@@ -82,11 +93,12 @@ pub(super) fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutpu
     let observed = snapshot.observed();
     match snapshot.open() {
         Some(change) => open(change, &desired, &observed),
-        None => Ok(held_back(ask(&desired, &observed), &snapshot.cluster)),
+        None => Ok(held_back(plan_spec(&desired, &observed), &snapshot.cluster)),
     }
 }
 
-/// The operator remembers what failed before and sees other clusters: where it has stopped, no plan begins.
+/// Marks the plan as blocked if the operator is stalled. It knows more than the planner, such as
+/// earlier failures and other clusters.
 fn held_back(answer: PlanOutput, cluster: &PveCluster) -> PlanOutput {
     let status = cluster.status.as_ref();
     let status = status.filter(|status| status.observed_generation == cluster.metadata.generation);
@@ -103,7 +115,8 @@ fn held_back(answer: PlanOutput, cluster: &PveCluster) -> PlanOutput {
     }
 }
 
-fn released(change: &PveChange) -> i32 {
+/// The number of the last stage that the operator has released; 0 before the change starts.
+pub(super) fn released(change: &PveChange) -> i32 {
     change.status.as_ref().map_or(0, |status| status.released_stage)
 }
 
@@ -115,7 +128,8 @@ fn open(
     let (parent, stages) = convert::plan_stages(&change.spec.plan)?;
     let released = released(change);
     let name = change.name_any();
-    let found = Found {
+    let found = PlanSource {
+        summary: &change.spec.plan.summary,
         change: Some((name, u32::try_from(released)?)),
         approved: change.spec.approved,
         held: need_of_past(change.spec.plan.generation, observed.obeyed_generation),
@@ -127,12 +141,12 @@ fn open(
     let waits = plan.waits.is_some();
     plan.approve_with = waits.then(|| approve::command(change));
     let outdated = change.spec.plan.generation != desired.generation && released == 0;
-    let gone = "this change is for an older spec: it ends unbegun and another one follows";
+    let gone = "this change is for an older spec; it will be superseded without starting";
     let rest = &stages[usize::try_from(released)?.saturating_sub(1).min(stages.len())..];
     let outlook =
         RemainingWork::after(rest, desired, &with_secret(desired, observed)).filter(|_| !outdated);
     let is_paused = desired.rollout.paused;
-    let pause = is_paused.then(|| "`rollout.paused` to end".to_owned());
+    let pause = is_paused.then(|| PAUSE.to_owned());
     Ok(PlanOutput {
         cluster: desired.name.to_string(),
         reason: reason(waits, is_paused).to_owned(),
@@ -147,6 +161,7 @@ fn open(
             .chain(pvecm_core::plan::name_warnings(desired, observed))
             .collect(),
         not_known: Vec::new(),
+        is_offline: false,
     })
 }
 
@@ -187,11 +202,11 @@ mod tests {
     #[test]
     fn a_change_that_waits_is_shown_with_its_risk_and_why_it_waits() {
         let answer = of_cluster(&snapshot(fake::cluster(), vec![fake::change(7, "NodeRestart")]));
-        insta::assert_snapshot!(shown(&answer.unwrap(), true));
+        insta::assert_snapshot!(render(&answer.unwrap(), true).to_string());
     }
 
     #[test]
-    fn a_change_for_an_older_spec_is_told_from_one_that_is_wanted() {
+    fn a_change_for_an_older_spec_is_marked() {
         let mut edited = fake::cluster();
         edited["metadata"]["generation"] = json!(2);
         let answer = of_cluster(&snapshot(edited, vec![fake::change(7, "Live")])).unwrap();
@@ -199,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_spec_that_cannot_be_carried_out_is_an_answer_with_its_reason() {
+    fn an_invalid_spec_blocks_the_plan() {
         let mut twice = fake::cluster();
         let address = json!([{"link": 0, "address": "10.0.0.1"}]);
         for n in 0..2 {
@@ -212,24 +227,24 @@ mod tests {
         let mut begun = fake::change(7, "Live");
         begun["status"] = json!({"releasedStage": 1});
         let answer = of_cluster(&snapshot(twice, vec![begun])).unwrap();
-        assert_eq!(answer.waiting_for, ["prod-7 to end, which had begun before"]);
+        assert_eq!(answer.waiting_for, ["prod-7 has already started and continues"]);
     }
 
     #[test]
-    fn a_paused_change_does_not_begin_by_itself() {
+    fn a_paused_change_does_not_start() {
         let mut paused = fake::cluster();
         paused["spec"]["rollout"] = json!({"paused": true});
         let answer = of_cluster(&snapshot(paused, vec![fake::change(7, "Live")])).unwrap();
-        let said = shown(&answer, false);
-        assert!(said.contains("begins when the pause ends"), "{said}");
+        let said = render(&answer, false).to_string();
+        assert!(said.contains("when the pause ends"), "{said}");
     }
 
     #[test]
-    fn what_the_operator_has_stopped_for_stops_the_plan() {
+    fn a_stalled_operator_blocks_the_plan() {
         let plan = |stalled: &str, generation: i64| {
             let mut cluster = fake::cluster();
             cluster["status"] = json!({"observedGeneration": generation, "conditions": [{
-                "type": "Stalled", "status": stalled, "reason": "RolledBack", "message": "undone 3 times",
+                "type": "Stalled", "status": stalled, "reason": "RolledBack", "message": "rolled back 3 times",
                 "lastTransitionTime": "2026-01-01T00:00:00Z",
             }]});
             let open = snapshot(fake::cluster(), vec![fake::change(7, "Live")]);
@@ -239,14 +254,14 @@ mod tests {
         let stopped = plan("True", 1);
         assert_eq!(
             (stopped.reason.as_str(), stopped.sentence.as_str()),
-            ("RolledBack", "undone 3 times")
+            ("RolledBack", "rolled back 3 times")
         );
-        assert!(shown(&stopped, false).contains("does not begin"));
+        assert!(render(&stopped, false).to_string().contains("not while the cluster is blocked"));
         assert!(!plan("False", 1).stopped && !plan("True", 0).stopped);
     }
 
     #[test]
-    fn hosts_that_nobody_hears_stop_the_plan_as_they_stop_the_operator() {
+    fn missing_hosts_block_the_plan() {
         let answer = of_cluster(&snapshot(fake::cluster(), Vec::new())).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("HostMissing", true));
     }

@@ -1,17 +1,15 @@
-//! What a plan is, for people and for programs.
-//!
-//! Owns the words of `plan`. Decides nothing: the planner, the guards and the rule about approval are
-//! those of the operator.
+//! The data that `plan` prints. It comes from the operator's own planner, guards and approval rules.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use pvecm_core::approval::{Interruption, Need, need_of_away, need_of_stages};
-use pvecm_core::change::{Parent, Risk, Stage};
+use pvecm_core::change::{Action, Parent, Risk, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::datacenter::{DatacenterWrite, Traffic, Transfer};
 use pvecm_core::desired::{DesiredCluster, Rollout};
 use pvecm_core::guard::guard;
-use pvecm_core::ids::Digest;
+use pvecm_core::ids::{Digest, Fingerprint, HostName};
 use pvecm_core::observed::{HostView, ObservedCluster};
 use pvecm_core::plan::{Planned, State, plan};
 use pvecm_core::qdevice::{Authority, DesiredDevice, DeviceWish, SecretView, Voter};
@@ -21,81 +19,98 @@ use serde::Serialize;
 use super::later_changes::RemainingWork;
 use crate::diff::unified;
 
-/// What the operator does next.
+/// The entry of `waiting_for` while the rollout is paused.
+pub const PAUSE: &str = "the end of the pause (`rollout.paused`)";
+
+/// The changes that a spec leads to.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PlanOutput {
-    /// The cluster.
+    /// The cluster's name.
     pub cluster: String,
-    /// The reason in one word, as in the conditions.
+    /// The reason, as in the cluster's conditions.
     pub reason: String,
-    /// The same in one sentence.
+    /// The message for that reason.
     pub sentence: String,
-    /// Nothing is done: a blocker, a guard or the spec itself stops it.
+    /// Whether a blocker, a guard or an invalid spec prevents every change.
     pub stopped: bool,
-    /// What is done.
+    /// The next change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plan: Option<PlanView>,
     /// The changes that follow `plan`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outlook: Option<RemainingWork>,
-    /// What has to come first, and what comes later.
+    /// Preconditions, later work and warnings.
     pub waiting_for: Vec<String>,
-    /// What this answer could not take into account.
+    /// Facts that the plan could not take into account.
     pub not_known: Vec<String>,
+    /// Whether the plan was made from files alone.
+    #[serde(skip)]
+    pub is_offline: bool,
 }
 
-/// A plan.
+/// One change.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PlanView {
-    /// The `PveChange`, if there is one already.
+    /// The name of the `PveChange`, if it exists already.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub change: Option<String>,
-    /// The worst that it may do.
+    /// The highest risk of its stages.
     pub risk: Risk,
-    /// Why it waits for approval; absent when it begins by itself.
+    /// Why it needs approval; absent if it starts automatically.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub waits: Option<String>,
-    /// The command that approves it, where it waits for that.
+    /// The command that approves it, if it exists and needs approval.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub approve_with: Option<String>,
-    /// Whom it interrupts.
+    /// The hosts that it interrupts.
     pub interruption: Interruption,
-    /// The stage that the hosts may work on, counted from 1; 0: none.
+    /// The last released stage, counted from 1; 0 before the change starts.
     pub released: u32,
     /// The stages.
     pub stages: Vec<StageView>,
+    /// Its description in one line.
+    #[serde(skip)]
+    pub summary: String,
+    /// The stages as the hosts execute them.
+    #[serde(skip)]
+    pub planned: Vec<Stage>,
 }
 
 /// One stage.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StageView {
-    /// What is done.
+    /// Its description in one line.
     pub summary: String,
-    /// The worst that it may do.
+    /// Its risk.
     pub risk: Risk,
-    /// Whom it interrupts.
+    /// The hosts that it interrupts.
     pub interruption: Interruption,
-    /// Seconds after which the hosts undo it unless it holds.
+    /// The seconds after which the hosts roll it back unless it is confirmed.
     pub confirm_timeout_secs: u32,
-    /// `config_version` at its end.
+    /// `config_version` after the stage.
     pub config_version: u64,
-    /// The difference that it makes to corosync.conf or datacenter.cfg; empty for a stage that writes nothing.
+    /// Its diff of corosync.conf or datacenter.cfg; empty if it writes neither.
     pub diff: String,
+    /// The fingerprint of the sealing key of each joining host that receives the authkey.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub sealing_keys: BTreeMap<HostName, Fingerprint>,
 }
 
-/// A plan before it is shown.
+/// The input for a [`PlanView`].
 #[derive(Debug)]
-pub struct Found<'a> {
-    /// The `PveChange` and its released stage, if there is one already.
+pub struct PlanSource<'a> {
+    /// The description of the change.
+    pub summary: &'a str,
+    /// The name of the `PveChange` and its released stage, if it exists already.
     pub change: Option<(String, u32)>,
-    /// Somebody approved it.
+    /// Whether it is approved.
     pub approved: bool,
-    /// Why it waits whatever the rollout allows.
+    /// A reason for approval that does not depend on the rollout settings.
     pub held: Option<Need>,
-    /// What it starts from.
+    /// The configuration that it starts from.
     pub parent: Option<Parent>,
     /// The content of `parent`, if it is the result of an earlier change that no host has yet.
     pub parent_text: Option<&'a str>,
@@ -103,14 +118,12 @@ pub struct Found<'a> {
     pub stages: &'a [Stage],
 }
 
-/// Asks the planner and the guards. A pause is looked past: what would be done is asked for. Into a Secret nobody
-/// looks here: it is taken to hold what the operator needs.
-pub fn ask(desired: &DesiredCluster, observed: &ObservedCluster) -> PlanOutput {
+/// Runs the planner and the guards, also during a pause. The plugin does not read Secrets, so a
+/// Secret in the spec is assumed to be usable.
+pub fn plan_spec(desired: &DesiredCluster, observed: &ObservedCluster) -> PlanOutput {
     let mut answer = plan_and_prove(desired, &with_secret(desired, observed));
     answer.not_known.extend(external(desired).map(|(secret, address)| {
-        format!(
-            "what the Secret {secret} holds: it is taken to have the certificates for the QNetd at {address}"
-        )
+        format!("whether the Secret {secret} has the certificates for the QNetd at {address}")
     }));
     answer
 }
@@ -121,7 +134,7 @@ pub fn with_secret(desired: &DesiredCluster, observed: &ObservedCluster) -> Obse
     ObservedCluster { secret: external(desired).map(usable), ..observed.clone() }
 }
 
-/// The Secret with certificates that a spec names, and where they let nodes in.
+/// The name of the Secret and the address of an external QNetd, if the spec has one.
 fn external(desired: &DesiredCluster) -> Option<(&str, IpAddr)> {
     let DeviceWish::Present(DesiredDevice { voter, .. }) = desired.device.as_ref()? else {
         return None;
@@ -132,7 +145,7 @@ fn external(desired: &DesiredCluster) -> Option<(&str, IpAddr)> {
     }
 }
 
-/// The certificate that the Secret is taken to hold: what nodes have already that vote with that QNetd.
+/// The CA that the Secret is assumed to contain: that of the nodes which already use this QNetd.
 fn authority_in_use(address: IpAddr, observed: &ObservedCluster) -> Authority {
     let votes_there = |host: &&HostView| {
         let text = host.pmxcfs_file.as_ref().and_then(|file| file.text.as_ref());
@@ -166,12 +179,14 @@ fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> PlanO
         outlook: None,
         waiting_for: report.waiting_for,
         not_known: Vec::new(),
+        is_offline: false,
     };
     let Some(proposed) = proposed else { return answer };
     match guard(proposed, &awake, observed) {
         Ok(proven) => {
             let (parent, stages) = (proven.parent, proven.stages.as_slice());
-            let found = Found {
+            let found = PlanSource {
+                summary: &proven.summary,
                 change: None,
                 approved: false,
                 held: None,
@@ -183,7 +198,7 @@ fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> PlanO
             answer.outlook = RemainingWork::after(stages, &awake, observed);
             if desired.rollout.paused {
                 reason::PAUSED.clone_into(&mut answer.reason);
-                answer.waiting_for.insert(0, "`rollout.paused` to end".to_owned());
+                answer.waiting_for.insert(0, PAUSE.to_owned());
             }
         }
         Err(refusal) => {
@@ -195,24 +210,36 @@ fn plan_and_prove(desired: &DesiredCluster, observed: &ObservedCluster) -> PlanO
 }
 
 impl PlanOutput {
-    /// The answer for a spec that cannot be carried out whatever the hosts say.
+    /// The output for a spec that is invalid regardless of the hosts.
     pub fn invalid(cluster: String, why: &impl ToString) -> Self {
+        Self::blocked(cluster, reason::INVALID_SPEC, why.to_string())
+    }
+
+    /// The output without any change, for this reason.
+    pub fn blocked(cluster: String, reason: &str, message: String) -> Self {
         Self {
             cluster,
-            reason: reason::INVALID_SPEC.to_owned(),
-            sentence: why.to_string(),
+            reason: reason.to_owned(),
+            sentence: message,
             stopped: true,
             plan: None,
             outlook: None,
             waiting_for: Vec::new(),
             not_known: Vec::new(),
+            is_offline: false,
         }
+    }
+
+    /// All changes, in order.
+    pub fn changes(&self) -> impl Iterator<Item = &PlanView> {
+        let later = self.outlook.iter().flat_map(|outlook| &outlook.later_changes);
+        self.plan.iter().chain(later.map(|change| &change.plan))
     }
 }
 
 impl PlanView {
-    /// Brings a plan into its form, with the differences from text to text.
-    pub fn of(found: &Found<'_>, rollout: &Rollout, observed: &ObservedCluster) -> Self {
+    /// Describes a change, with the diff of each stage against the stage before it.
+    pub fn of(found: &PlanSource<'_>, rollout: &Rollout, observed: &ObservedCluster) -> Self {
         let stages = found.stages;
         let risk = Stage::worst(stages);
         let begun = found.change.as_ref().is_some_and(|(_, released)| *released > 0);
@@ -235,6 +262,8 @@ impl PlanView {
             risk,
             waits: waits.map(|need| need.to_string()),
             approve_with: None,
+            summary: found.summary.to_owned(),
+            planned: stages.to_vec(),
             interruption: Interruption::of(stages),
             stages: befores
                 .zip(stages)
@@ -245,7 +274,7 @@ impl PlanView {
 }
 
 impl StageView {
-    fn of(before: Text<'_>, stage: &Stage, observed: &ObservedCluster) -> Self {
+    fn of(before: Revision<'_>, stage: &Stage, observed: &ObservedCluster) -> Self {
         Self {
             summary: stage.summary.clone(),
             risk: stage.risk,
@@ -256,27 +285,35 @@ impl StageView {
                 Some(write) => lines(write, observed),
                 None => difference(before, stage),
             },
+            sealing_keys: stage.actions.values().flatten().filter_map(sealing_key).collect(),
         }
     }
 }
 
-/// A text and its version: no version before there is a cluster, no text where nobody reported it.
-type Text<'a> = (Option<u64>, Option<&'a str>);
+/// The key is taken from the plan, because the sender uses that one. Offline plans have none.
+fn sealing_key(action: &Action) -> Option<(HostName, Fingerprint)> {
+    let Action::SealAuthkey { to, recipient } = action else { return None };
+    recipient.starts_with("age1").then(|| (to.clone(), Fingerprint::of(recipient.as_bytes())))
+}
 
-/// The text of a stage's end.
-fn end(stage: &Stage) -> Text<'_> {
+/// The version and content of a corosync.conf. A new cluster has no version, and the content is
+/// missing if no host has reported it.
+type Revision<'a> = (Option<u64>, Option<&'a str>);
+
+/// The configuration after a stage.
+fn end(stage: &Stage) -> Revision<'_> {
     (Some(stage.config.version.0), Some(&stage.config.text))
 }
 
-/// The text of this digest, as far as somebody reported it.
+/// The configuration with this digest, if a host has reported it.
 fn text(digest: Digest, observed: &ObservedCluster) -> Option<&str> {
     let views = observed.hosts.values();
     let mut files = views.flat_map(|view| view.pmxcfs_file.iter().chain(&view.disk_file));
     files.find(|file| file.digest == digest && file.text.is_some())?.text.as_deref()
 }
 
-/// What a stage changes in the file.
-fn difference((version, before): Text<'_>, stage: &Stage) -> String {
+/// A stage's diff of corosync.conf.
+fn difference((version, before): Revision<'_>, stage: &Stage) -> String {
     let named = |version: Option<u64>| match version {
         Some(version) => format!("corosync.conf (version {version})"),
         None => "/dev/null".to_owned(),
@@ -284,15 +321,15 @@ fn difference((version, before): Text<'_>, stage: &Stage) -> String {
     let after = named(Some(stage.config.version.0));
     match before {
         Some(before) => unified((&named(version), before), (&after, &stage.config.text)),
-        None => format!("the text of {} is not known here\n", named(version)),
+        None => format!("no host has reported the content of {}\n", named(version)),
     }
 }
 
-/// What a stage changes in datacenter.cfg, of which nobody tells but the lines that a spec manages.
+/// A stage's diff of datacenter.cfg. The hosts report only the lines that a spec manages.
 fn lines(write: &DatacenterWrite, observed: &ObservedCluster) -> String {
     let mut files = observed.hosts.values().filter_map(|view| view.datacenter.as_ref());
     let Some(before) = files.find(|file| file.digest == write.parent) else {
-        return "the datacenter.cfg that this starts from is no longer there\n".to_owned();
+        return "datacenter.cfg has changed since this stage was planned\n".to_owned();
     };
     let line = |(traffic, line): (Traffic, Option<Transfer>)| match line {
         Some(line) => format!("{}: {line}\n", traffic.key()),
@@ -303,64 +340,4 @@ fn lines(write: &DatacenterWrite, observed: &ObservedCluster) -> String {
     let old = Traffic::ALL.map(is).map(line).concat();
     let new = Traffic::ALL.map(will_be).map(line).concat();
     unified(("datacenter.cfg", &old), ("datacenter.cfg", &new))
-}
-
-/// The answer as text.
-pub fn shown(answer: &PlanOutput, diffs: bool) -> String {
-    let mut out = match answer.outlook.as_ref().map(RemainingWork::head) {
-        Some(head) => format!("{}: {head}\n\nChange 1: {}\n", answer.cluster, answer.sentence),
-        None => format!("{}: {}\n", answer.cluster, answer.sentence),
-    };
-    if answer.stopped {
-        let name = &answer.reason;
-        out.push_str(&format!("Nothing is done ({name}): kubectl pvecm explain --reason {name}\n"));
-    }
-    if let Some(plan) = &answer.plan {
-        out.push_str(&shown_plan(plan, answer, diffs));
-    }
-    if let Some(outlook) = &answer.outlook {
-        out.push_str(&outlook.text(diffs));
-    }
-    let is_listed = |text: &str| answer.outlook.as_ref().is_some_and(|later| later.lists(text));
-    let lists = [("Waits for, or later", &answer.waiting_for), ("Not known", &answer.not_known)];
-    for (title, sentences) in lists {
-        for sentence in sentences.iter().filter(|sentence| !is_listed(sentence)) {
-            out.push_str(&format!("{title}: {sentence}\n"));
-        }
-    }
-    out
-}
-
-fn shown_plan(plan: &PlanView, answer: &PlanOutput, diffs: bool) -> String {
-    let begins = match (&plan.waits, plan.released) {
-        (Some(why), _) => format!("waits for approval: {why}"),
-        (None, 0) if answer.stopped => "does not begin".to_owned(),
-        (None, 0) if answer.reason == reason::PAUSED => "begins when the pause ends".to_owned(),
-        (None, 0) => "begins by itself".to_owned(),
-        (None, stage) => format!("stage {stage} of {} is released", plan.stages.len()),
-    };
-    let name = plan.change.as_ref().map(|name| format!("{name}, ")).unwrap_or_default();
-    let mut out = format!("{name}risk {:?}, {begins}; {}\n", plan.risk, plan.interruption);
-    out.push_str(&shown_stages(plan, diffs));
-    if let Some(command) = &plan.approve_with {
-        out.push_str(&format!("\nApprove it with: {command}\n"));
-    }
-    out
-}
-
-/// The stages of a plan as text.
-pub fn shown_stages(plan: &PlanView, diffs: bool) -> String {
-    let mut out = String::new();
-    for (number, stage) in (1..).zip(&plan.stages) {
-        let total = plan.stages.len();
-        let StageView { summary, risk, interruption, confirm_timeout_secs, .. } = stage;
-        out.push_str(&format!(
-            "\nStage {number} of {total} ({risk:?}): {summary}\n  {interruption}\n  it holds on \
-             every host within {confirm_timeout_secs} s, or the hosts undo it\n"
-        ));
-        if diffs {
-            out.push_str(&stage.diff);
-        }
-    }
-    out
 }

@@ -119,7 +119,15 @@ pub async fn snapshot(
     namespace: &str,
     name: &str,
 ) -> anyhow::Result<ClusterSnapshot> {
-    let cluster = cluster(client, namespace, name).await?;
+    snapshot_of(client, namespace, cluster(client, namespace, name).await?).await
+}
+
+/// Reads the hosts and changes for a cluster object, which may differ from the stored one.
+pub async fn snapshot_of(
+    client: &Client,
+    namespace: &str,
+    cluster: PveCluster,
+) -> anyhow::Result<ClusterSnapshot> {
     let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
     let found = list(&api, &ListParams::default()).await?;
     let uid = cluster.uid();
@@ -139,7 +147,7 @@ pub async fn snapshot(
     let hosts = ours.map(|host| Ok((host.name_any().parse()?, host)));
     let hosts = hosts.collect::<anyhow::Result<BTreeMap<HostName, PveHost>>>()?;
     Ok(ClusterSnapshot {
-        changes: changes(client, namespace, name).await?,
+        changes: changes(client, namespace, &cluster.name_any()).await?,
         cluster,
         hosts,
         witness,

@@ -4,10 +4,8 @@
 //! can be done with `host dead`, `plan` and `approve`; whether it is safe is decided by the operator and the hosts.
 
 use std::collections::BTreeSet;
-use std::io::{IsTerminal as _, stdin};
 use std::time::Duration;
 
-use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
 use kube::{Client, ResourceExt as _};
 use pvecm_core::conf::{Config, Document, Quorum};
@@ -18,7 +16,8 @@ use pvecm_crds::host::AbsenceKind;
 use pvecm_crds::{PveChange, PveHost, change::Risk, convert};
 use tokio::time::{Instant, sleep};
 
-use super::plan_output::shown;
+use super::plan_text::render;
+use super::prompt::{self, Ask};
 use super::read::{self, ClusterSnapshot};
 use super::{approve, plan};
 use crate::connection::Connection;
@@ -55,23 +54,10 @@ pub struct Args {
     timeout: SignedDuration,
 }
 
-/// Asks a person and returns what was typed; `None` where there is no terminal.
-type Ask<'a> = &'a mut dyn FnMut(&str) -> anyhow::Result<Option<String>>;
-
 /// Recovers quorum.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
-    recover(&client, &namespace, args, &mut typed).await
-}
-
-fn typed(question: &str) -> anyhow::Result<Option<String>> {
-    if !stdin().is_terminal() {
-        return Ok(None);
-    }
-    output::prompt(format!("{question}: "))?;
-    let mut line = String::new();
-    stdin().read_line(&mut line).context("cannot read what is typed")?;
-    Ok(Some(line.trim().to_owned()))
+    recover(&client, &namespace, args, &mut prompt::ask).await
 }
 
 async fn recover(
@@ -107,7 +93,7 @@ async fn recover(
         let why = report.map_or("the operator has not answered", |plan| plan.sentence.as_str());
         return Ok(Verdict::refused(&format!("there is no plan of a recovery: {why}")));
     };
-    output::show(&shown(&plan::of_cluster(&snapshot)?, true).into_bytes().into())?;
+    output::show(&render(&plan::of_cluster(&snapshot)?, true))?;
     let is_agreed = args.yes_they_are_off.is_some()
         || ask(&format!("Type {} to approve it", args.cluster))?.as_ref() == Some(&args.cluster);
     if !is_agreed {

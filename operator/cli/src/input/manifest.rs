@@ -150,7 +150,6 @@ pub struct Object<T> {
     pub value: T,
     /// The object as it is written. Send this one to the API server, so that the field manager does
     /// not come to own the defaults.
-    #[expect(dead_code, reason = "no command applies objects yet")]
     pub json: Value,
 }
 

@@ -23,7 +23,7 @@ use kube::config::Kubeconfig;
 use pvecm_core::conf::Document;
 use pvecm_core::encoding::Encoding;
 
-pub use manifest::{Invalid, Manifests};
+pub use manifest::{Invalid, Manifests, Object};
 pub use validate::Validator;
 
 /// The limit for configuration files. pmxcfs does not store a larger file.

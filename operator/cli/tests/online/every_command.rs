@@ -10,7 +10,7 @@ use crate::server::{Server, failure, one_cluster};
 
 /// The arguments with which each command is run. Any other command is run without arguments.
 const ARGUMENTS: &[(&str, &[&str])] = &[
-    ("apply", &["-f prod.yaml"]),
+    ("apply", &["-f prod.yaml", "-f prod.yaml --yes --timeout 0s"]),
     ("approve", &["prod"]),
     ("conf convert", &["ring-pair.conf --to knet -o json", "trap.conf --to knet"]),
     ("conf diff", &["corosync.conf device.conf"]),
@@ -27,7 +27,7 @@ const ARGUMENTS: &[(&str, &[&str])] = &[
     ("hosts", &["", "-o wide", "-o json", "-o yaml"]),
     ("import", &["prod", "prod -o json", "prod --conf corosync.conf"]),
     ("pause", &["prod"]),
-    ("plan", &["prod --diff", "-f prod.yaml --conf corosync.conf --diff"]),
+    ("plan", &["prod --diff", "prod -f prod.yaml", "-f prod.yaml --conf corosync.conf --diff"]),
     ("recover", &["prod --survivors n1,n2 --dead n3 --because fire --timeout 0s"]),
     ("report", &["prod"]),
     ("resume", &["prod"]),
