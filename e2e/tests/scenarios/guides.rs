@@ -33,6 +33,7 @@ fn every_command_of_the_book_does_what_its_page_says() -> Result<()> {
         looks,
         adopts,
         approves,
+        applies,
         upgrades,
         loses_one,
         loses_two,
@@ -79,7 +80,7 @@ fn installs(reader: &mut Reader<'_>) -> Result<()> {
 fn forms(reader: &mut Reader<'_>) -> Result<()> {
     fs::write(reader.desk().join(format!("{CLUSTER}.yaml")), serde_yaml::to_string(&of(&HOSTS))?)?;
     reader.types("> hosts.yaml")?;
-    reader.sees("plan --file", "Stage 1 of")?;
+    reader.sees("plan --file", "Stage 1 ")?;
     reader.types("apply --namespace")?;
     reader.types("--for=condition=Ready")?;
     wait_votes(&reader.lab.host("n1")?, (3, 3))
@@ -105,7 +106,7 @@ fn adopts(reader: &mut Reader<'_>) -> Result<()> {
     let before = on_disk(reader.lab, "n1")?;
     reader.types("delete pvecluster")?;
     reader.types("import prod >")?;
-    reader.types("apply -f")?;
+    reader.types("kubectl apply -f")?;
     wait_ready(reader.lab, LONG)?;
     ensure!(on_disk(reader.lab, "n1")? == before, "the adoption changed corosync.conf");
     Ok(())
@@ -127,6 +128,16 @@ fn approves(reader: &mut Reader<'_>) -> Result<()> {
     ensure!(trace.len() == 32, "{trace} is no id of a trace");
     wants(lab, &json!({"spec": {"rollout": {"approval": "Automatic"}}}))?;
     wait_ready(lab, LONG).map(drop)
+}
+
+fn applies(reader: &mut Reader<'_>) -> Result<()> {
+    let mut edited = get(reader.lab, &["pvecluster", CLUSTER])?;
+    edited["spec"]["links"][0]["priority"] = json!(8);
+    fs::write(reader.desk().join(format!("{CLUSTER}.yaml")), serde_yaml::to_string(&edited)?)?;
+    reader.sees("plan prod -f", "1 change, risk Live")?;
+    reader.answers("pvecm apply -f", &["y"])?;
+    ensure!(on_disk(reader.lab, "n1")?.contains("knet_link_priority: 8"), "it was not applied");
+    Ok(())
 }
 
 fn upgrades(reader: &mut Reader<'_>) -> Result<()> {

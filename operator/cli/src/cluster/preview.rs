@@ -70,7 +70,7 @@ impl<'a> Target<'a> {
 
     /// Reads the object on the server.
     pub async fn live(&self) -> anyhow::Result<Option<PveCluster>> {
-        self.api().get_opt(&self.name()).await.context("cannot read the PveCluster")
+        read::get(&Api::namespaced(self.client.clone(), &self.namespace), &self.name()).await
     }
 
     /// Reads the cluster and its hosts, and plans the file's spec.
