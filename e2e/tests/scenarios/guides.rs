@@ -91,6 +91,7 @@ fn looks(reader: &mut Reader<'_>) -> Result<()> {
     reader.types_on("n1", "pvecm-agent doctor")?;
     let shown = [
         ("status prod --links", "Good"),
+        ("status prod -n pve --check", "PVECM OK - "),
         ("status CLUSTER", "n3"),
         ("whatif CLUSTER", "n3"),
         ("explain CLUSTER", CLUSTER),
