@@ -87,6 +87,10 @@ impl Checker {
             _ => format!("{path}.{}", shortened(name)),
         };
         fields.retain(|name, value| {
+            // `kubectl apply` treats a null field as absent, even an unknown one.
+            if value.is_null() {
+                return false;
+            }
             if let Some(message) = self.string(&schema["propertyNames"], name) {
                 self.report(&child(name), format!("the key {message}"));
             }
@@ -95,10 +99,8 @@ impl Checker {
                 self.report(&child(name), unknown_field(schema, name));
                 return false;
             };
-            if !value.is_null() {
-                self.value(field, value, &child(name));
-            }
-            !value.is_null()
+            self.value(field, value, &child(name));
+            true
         });
         for name in strings(&schema["required"]).filter(|name| !fields.contains_key(*name)) {
             self.report(&child(name), "is required".to_owned());

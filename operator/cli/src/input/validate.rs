@@ -44,8 +44,8 @@ impl Validator {
         let crd = crds.find(|crd| crd.spec.names.kind == kind);
         let schema = crd.and_then(|crd| crd.spec.versions.into_iter().next()?.schema);
         let schema = schema.with_context(|| format!("there is no schema for {kind}"))?;
-        let schema = serde_json::to_string(&schema.open_api_v3_schema)?;
-        let mut schema: Value = serde_json::from_str(&schema.replace("isCIDR(self)", STRICT_CIDR))?;
+        let mut schema = serde_json::to_value(schema.open_api_v3_schema)?;
+        tighten_cidr_rules(&mut schema);
         // A CRD leaves these fields to the API server.
         schema["properties"]["apiVersion"] = json!({"type": "string"});
         schema["properties"]["kind"] = json!({"type": "string"});
@@ -81,6 +81,15 @@ impl Validator {
         // kube visits the fields in random order.
         violations.sort_by(|a, b| a.path.cmp(&b.path));
         violations
+    }
+}
+
+fn tighten_cidr_rules(schema: &mut Value) {
+    match schema {
+        Value::String(text) => *text = text.replace("isCIDR(self)", STRICT_CIDR),
+        Value::Array(items) => items.iter_mut().for_each(tighten_cidr_rules),
+        Value::Object(fields) => fields.values_mut().for_each(tighten_cidr_rules),
+        Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }
 

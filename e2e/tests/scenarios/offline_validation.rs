@@ -62,7 +62,7 @@ const TIMES: &str = "2030-01-31T12:00:00Z 2030-01-31T12:00:00.5+02:00 2030-01-31
                      2030-02-30T12:00:00Z 2030-01-31T12:00:00 2030-01-31T24:00:00Z tomorrow";
 
 #[test]
-fn offline_validation_agrees_with_the_api_server() -> Result<()> {
+fn plan_and_the_api_server_give_the_same_verdicts() -> Result<()> {
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("validation") };
     let lab = Lab::up(options, &mut |_| ())?;
     let control_plane = lab.control_plane()?;
