@@ -7,9 +7,9 @@ use super::vote_model::VoteModel;
 use crate::ids::NodeId;
 
 /// Up to this number of nodes, every split is listed.
-const EXHAUSTIVE_NODES: usize = 16;
+const EXHAUSTIVE_NODES: usize = 8;
 /// The limit on the number of splits, which bounds the run time.
-const MAX_SPLITS: usize = 1 << (EXHAUSTIVE_NODES - 1);
+const MAX_SPLITS: usize = 1 << 15;
 
 /// The splits into two partitions; `None` if there are too many.
 ///
