@@ -81,7 +81,9 @@ pub(super) fn establish<'a>(
         return Ok(StartingState::Empty(connected.collect::<Result<_, _>>()?));
     }
     let mut configs = KnownConfigs::read(&known);
-    let (document, config, conf) = configs.reference(&desired.name, &known)?;
+    let (document, config, conf) = configs
+        .reference(&desired.name, &known)
+        .map_err(|missing| membership::first_unreadable(&known).unwrap_or(missing))?;
     let foreign_or_invalid = |member: &Member<'a>| {
         configs
             .foreign_or_invalid(&desired.name, member)

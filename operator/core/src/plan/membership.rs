@@ -14,6 +14,13 @@ pub(super) fn check_readable(host: &HostName, error: Option<&str>) -> Result<(),
     Obstacle::stop(Blocker::HostUnreadable, message)
 }
 
+/// An unreadable host shows no corosync.conf, which explains why none is known.
+pub(super) fn first_unreadable(known: &[Member<'_>]) -> Option<Obstacle> {
+    known.iter().find_map(|Member { node, view }| {
+        check_readable(&node.host, view.unreadable.as_deref()).err()
+    })
+}
+
 /// Stops if listed nodes have quorum in separate partitions. Nodes that were declared dead have a
 /// check of their own.
 pub(super) fn check_split_brain(config: &Config, known: &[Member<'_>]) -> Result<(), Obstacle> {

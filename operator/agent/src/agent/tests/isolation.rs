@@ -62,7 +62,8 @@ fn extreme_values_never_stop_the_agent_and_an_unreadable_object_is_named() {
         if let Err(error) = decode::check(&host).and(decode::check(&change)) {
             assert!(!is_started && answers.is_empty(), "seed {seed}: {error}");
             let is_named = status.conditions.iter().any(|c| c.message == error.to_string());
-            let is_running = change.outcome().is_none()
+            let is_running = objects[1]["spec"]["clusterRef"] == valid[1]["spec"]["clusterRef"]
+                && change.outcome().is_none()
                 && change.status.is_some_and(|status| status.released_stage > 0);
             assert!(is_named || !is_running, "seed {seed}: {error}");
             unreadable += 1;

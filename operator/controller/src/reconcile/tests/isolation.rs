@@ -159,3 +159,23 @@ async fn a_host_with_an_implausible_counter_is_named_and_no_change_is_created() 
         assert!(message.contains(&format!("n1 is invalid: {counter} is {huge}")), "{message}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_jump_of_one_host_is_refused_and_a_jump_of_all_hosts_is_not() {
+    let list = pvecm_compat::stored(pvecm_compat::PREVIOUS, "objects.yaml");
+    for (hosts, is_refused) in [(&["n2"][..], true), (&["n1", "n2", "n3"][..], false)] {
+        let mut objects = extreme::cluster_objects(&list).unwrap();
+        for object in &mut objects {
+            if hosts.contains(&object["metadata"]["name"].as_str().unwrap()) {
+                object["status"]["running"]["configVersion"] = json!(2_026_010_100);
+            }
+        }
+        let (status, _) = reconcile_with("prod", &objects, &listed(objects.clone()).await).await;
+        let conditions = status["conditions"].to_string();
+        assert_eq!(
+            conditions.contains("n2 is invalid: config_version"),
+            is_refused,
+            "{conditions}"
+        );
+    }
+}
