@@ -46,6 +46,7 @@ pub mod references;
 pub mod removed_nodes;
 pub mod root_keys;
 pub mod separation;
+pub mod stage_check;
 mod text;
 pub mod whatif;
 

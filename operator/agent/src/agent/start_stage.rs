@@ -9,10 +9,12 @@ use tracing::Instrument as _;
 use super::Agent;
 use crate::claim::ClaimFacts;
 use crate::ledger::{Admission, Pending};
+use crate::stage::ActionError;
 use crate::stage::action::{Task, run as run_actions};
 use crate::stage::authkey;
 use crate::stage::run::{GroupRun, Jobs};
 use crate::stage::select::Released;
+use crate::stage::verify::verify;
 
 impl Agent {
     /// Goes on with what was under way when the agent or the machine ended.
@@ -115,6 +117,7 @@ impl Agent {
         let (host, key, answers) = (self.host.clone(), self.key.clone(), self.locals.clone());
         let pinned = self.ledger_file.ledger().pinned.clone();
         let actions = pending.stage.actions.get(&self.name).cloned().unwrap_or_default();
+        let verified = verify(&pending.stage, &self.name, &self.observed);
         let carried_out = async move {
             let timeout_ms = u64::from(pending.stage.confirm_timeout_secs) * 1000;
             // Counted from the first try: a crash gives no new time, and after a reboot none is left.
@@ -129,7 +132,10 @@ impl Agent {
                 deadline_ms: begun,
                 turn: None,
             };
-            let result = run_actions(&host, &task, &actions).await;
+            let result = match verified {
+                Ok(()) => run_actions(&host, &task, &actions).await,
+                Err(reason) => Err(ActionError::NotStarted(reason)),
+            };
             let _ = answers.send((pending.attempt, result));
         };
         self.host.workers.spawn(carried_out.in_current_span().boxed());

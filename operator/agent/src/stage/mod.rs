@@ -23,6 +23,7 @@ pub mod refresh;
 pub mod run;
 pub mod select;
 pub mod separate;
+pub mod verify;
 pub mod write;
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ use super::ha::check_watchdog;
 use super::leave::{check_removed_nodes_not_needed, check_removed_nodes_stopped};
 use super::path_check::check_new_paths;
 use super::probe::{holds, links_are_connected, parent_is_active, running_config, which};
+use super::verify::verify;
 use super::write::{must_stay, restore_own_disk, take_cluster_file, write, write_back};
 use crate::agent::spans::{Step, step};
 use crate::encryption::SealingKey;
@@ -449,6 +450,8 @@ fn checks(host: &Host, pending: &Pending, me: NodeId) -> Result<(), String> {
     if found != expects.map(|parent| parent.digest) {
         return Err("/etc/pve/corosync.conf was changed just before the stage".to_owned());
     }
+    let name = stage.group.get(&me).or_else(|| stage.joining.get(&me));
+    verify(stage, name.ok_or("the stage does not include this host")?, &observed)?;
     match stage.course {
         Course::Write => {
             host.corosync.check(&stage.config.text)?;
