@@ -119,7 +119,9 @@ pub fn drive(change: &OpenChange, around: AdvanceContext<'_>) -> Next {
     if change.overtaken && change.released == 0 {
         return Next::Finish(Ending::Superseded, "a newer change was made meanwhile".to_owned());
     }
-    if was_released_further(change, around.hosts) {
+    // A host's report does not replace an approval, and the API server would refuse the release.
+    let lacks_approval = change.released == 0 && around.need.is_some() && !change.approved;
+    if !lacks_approval && was_released_further(change, around.hosts) {
         return Next::Release(change.released + 1);
     }
     match current_stage(change) {

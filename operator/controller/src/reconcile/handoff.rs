@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use pvecm_core::change::Stage;
+use pvecm_core::change::{Action, Stage};
 use pvecm_core::ids::HostName;
 use pvecm_core::qdevice::SecretView;
 use pvecm_crds::change::{CertificateFor, SealedFor};
@@ -89,9 +89,15 @@ fn sealed_by_hosts(
     hosts: &BTreeMap<HostName, Arc<PveHost>>,
 ) -> Vec<SealedFor> {
     let number = i64::try_from(change.number.0).unwrap_or(i64::MAX);
-    let statuses = hosts.values().filter_map(|host| host.status.as_ref());
-    let offered =
-        statuses.flat_map(|status| &status.sealed).filter(|sealed| sealed.change == number);
+    // Any other host could offer a key of its own choice, and the receiver would install it.
+    let actions = change.stages.iter().flat_map(|stage| &stage.actions);
+    let routes = actions.flat_map(|(sender, own)| {
+        own.iter().flat_map(Action::receivers).map(move |(receiver, _)| (sender, receiver))
+    });
+    let offered = routes.filter_map(|(sender, receiver)| {
+        let mut all = hosts.get(sender)?.status.as_ref()?.sealed.iter();
+        all.find(|sealed| sealed.change == number && sealed.to == receiver.as_str())
+    });
     let is_open = |to: &str| {
         let to = to.parse::<HostName>();
         to.is_ok_and(|to| !received(change, &to, hosts, Stage::receives_secret))

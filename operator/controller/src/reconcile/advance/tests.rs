@@ -160,6 +160,15 @@ fn a_release_that_a_restored_api_server_has_forgotten_is_made_again() {
 }
 
 #[test]
+fn a_host_that_reports_a_started_stage_does_not_replace_the_approval() {
+    let mut hosts = hosts(4, None);
+    hosts.get_mut(&host("n2")).unwrap().applied = Some(applied(1, StageResult::Acting));
+    let manual = AdvanceContext { need: Some(Need::Manual), ..usual(&hosts) };
+    assert_eq!(drive(&change(0), manual), Next::Ask(Need::Manual));
+    assert_eq!(drive(&OpenChange { approved: true, ..change(0) }, manual), Next::Release(1));
+}
+
+#[test]
 fn a_host_that_is_not_heard_holds_the_release_and_is_named() {
     let mut hosts = hosts(4, None);
     hosts.get_mut(&host("n2")).unwrap().connected = false;
