@@ -151,3 +151,20 @@ tests:
   - eval_time: 30m
     alertname: PvecmOperatorErrors
     exp_alerts: []
+
+- name: tokens last 24 hours, and one of two hosts does not renew its token
+  interval: 1m
+  input_series:
+  - {series: 'pvecm_operator_cluster_token_expiry_timestamp_seconds{namespace="pve", name="prod", host="n1"}', values: '86400+60x800'}
+  - {series: 'pvecm_operator_cluster_token_expiry_timestamp_seconds{namespace="pve", name="prod", host="n2"}', values: '86400x800'}
+  alert_rule_test:
+  - eval_time: 12h
+    alertname: PvecmHostTokenExpiring
+    exp_alerts: []
+  - eval_time: 13h
+    alertname: PvecmHostTokenExpiring
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: pve, name: prod, host: n2}
+      exp_annotations:
+        summary: The token of PveHost pve/n2 expires within 12 hours or has expired.
+        runbook_url: operator/docs/runbooks/PvecmHostTokenExpiring.md

@@ -38,6 +38,13 @@ groups:
     annotations:
       summary: 'Node {{ $labels.node }} of PveCluster {{ $labels.namespace }}/{{ $labels.name }} has not completed its join: {{ $labels.message }}'
       runbook_url: operator/docs/runbooks/PvecmNodeKeysNotShared.md
+  - alert: PvecmHostTokenExpiring
+    expr: max by (namespace, name, host) (pvecm_operator_cluster_token_expiry_timestamp_seconds) - time() < 12 * 3600
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The token of PveHost {{ $labels.namespace }}/{{ $labels.host }} expires within 12 hours or has expired.'
+      runbook_url: operator/docs/runbooks/PvecmHostTokenExpiring.md
   - alert: PvecmOperatorNoLeader
     expr: absent(pvecm_operator_leader == 1)
     for: 5m

@@ -1,6 +1,7 @@
-# The second lock on the accounts of hosts; the first is the Role that enrolment makes. Whatever such an account is
-# given besides, by mistake or by theft, it writes its own host's status, Lease and token, and nothing else.
-# Admission sees no reads, and no object of its own kind: there the Role is the only lock.
+# The second restriction on the accounts of hosts, after the Role that enrolment creates. Whatever
+# else such an account is granted, it can only write its own host's status, Lease and token, and
+# delete the Secret that its bootstrap token is bound to. Admission does not see reads or writes to
+# admission policies, so only the Role restricts those.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -36,7 +37,9 @@ spec:
   - expression: >-
       (variables.what == 'pvecm.io/pvehosts/status' && request.operation == 'UPDATE' && variables.host) ||
       (variables.what == 'coordination.k8s.io/leases' && request.operation in ['CREATE', 'UPDATE'] && variables.host) ||
-      (variables.what == '/serviceaccounts/token' && variables.name == variables.account[3])
+      (variables.what == '/serviceaccounts/token' && variables.name == variables.account[3]) ||
+      (variables.what == '/secrets' && request.operation == 'DELETE' &&
+      variables.name == variables.account[3])
     reason: Forbidden
     messageExpression: >-
       request.userInfo.username + ' is the account of a host: it writes status, Lease and token of that host, and not ' +

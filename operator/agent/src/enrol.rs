@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 
+use crate::STATE_FOLDER;
 use crate::adapters::{hostname, replace_file, run_within};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
 
@@ -40,7 +41,10 @@ impl Enrol {
             "only root may read the token of this host: run it as root"
         );
         let bootstrap = read(&text(&self.file)?, &hostname(), self.other_name)?;
-        let ConnectivityInfo { host: _, lacks } = reach(&bootstrap).await.map_err(unchanged)?;
+        // The agent revokes a file's token, so the same file works again only with the agent's own.
+        let token = api::usable_token(Path::new(STATE_FOLDER), &bootstrap);
+        let tried = Bootstrap { token, ..bootstrap.clone() };
+        let ConnectivityInfo { host: _, lacks } = reach(&tried).await.map_err(unchanged)?;
         if !lacks.is_empty() {
             bail!(unchanged(format!(
                 "the host's account may not {}: type `kubectl pvecm host enrol {}` again, which makes its Role anew",

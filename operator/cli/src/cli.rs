@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::{Args as ClapArgs, Parser, Subcommand};
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 use pvecm_crds::PveHost;
 use pvecm_crds::host::AbsenceKind;
 
@@ -12,9 +12,11 @@ use crate::cluster::ClusterCommand;
 use crate::conf::Conf;
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
-use crate::host::enrol::Form;
+use crate::host::authority::Authority;
+use crate::host::enrol::{Enrolment, Form};
 use crate::host::{absence, enrol, list, replace};
-use crate::output::{WIDTH, print_bytes};
+use crate::input::Input;
+use crate::output::{WIDTH, note, print_bytes};
 use crate::{completion, duration, help, object_name, version};
 
 /// Manage Proxmox VE clusters that are described by Kubernetes custom resources.
@@ -135,6 +137,10 @@ struct Enrol {
     /// kubeconfig's own server, what the kubeconfig says.
     #[arg(long, value_name = "NAME")]
     tls_server_name: Option<String>,
+    /// A PEM file with the CA certificates that the host trusts for the API server. Default: those
+    /// of the kubeconfig and the cluster's own.
+    #[arg(long, value_name = "FILE")]
+    certificate_authority: Option<Input>,
     /// Write the file here (mode 0600) instead of to standard output.
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
@@ -181,6 +187,11 @@ impl Absent {
 impl Enrol {
     async fn run(self, connection: &Connection) -> anyhow::Result<()> {
         let config = connection.config()?;
+        let authority = match &self.certificate_authority {
+            Some(file) => Authority::from_pem(&file.bytes()?)
+                .with_context(|| format!("cannot use {file} as --certificate-authority"))?,
+            None => Authority::Kubeconfig(config.root_cert.unwrap_or_default()),
+        };
         let same_server = self.server.is_none();
         let known_as = config.tls_server_name.filter(|_| same_server);
         let server = self.server.unwrap_or_else(|| config.cluster_url.to_string());
@@ -193,12 +204,15 @@ impl Enrol {
             arm_after_secs: self.arm_after,
             server: server.trim_end_matches('/').to_owned(),
             tls_server_name: self.tls_server_name.or(known_as),
+            authority,
         };
         let (client, _) = connection.connect().await?;
-        let bootstrap = enrol::enrol(&client, &request).await?;
+        let Enrolment { bootstrap, expiry } = enrol::enrol(&client, &request).await?;
         let is_line = self.one_line || (self.renew && self.output.is_none());
         let form = if is_line { Form::Line } else { Form::File };
-        enrol::hand_over(&bootstrap, form, self.output.as_deref())
+        enrol::hand_over(&bootstrap, form, self.output.as_deref())?;
+        enrol::expiry_notes(&request.host, expiry, Timestamp::now()).into_iter().for_each(note);
+        Ok(())
     }
 }
 

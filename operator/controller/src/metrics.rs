@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kube::ResourceExt as _;
 use parking_lot::Mutex;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue};
@@ -11,6 +12,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use pvecm_crds::cluster::PveClusterStatus;
+use pvecm_crds::host::{AbsenceKind, PveHost};
 
 use crate::object_key::ClusterKey;
 use crate::reconcile::{Ending, Unshared};
@@ -68,6 +70,13 @@ struct UnsharedLabels {
     message: String,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct HostLabels {
+    namespace: String,
+    name: String,
+    host: String,
+}
+
 /// A host's message as a label value. The encoder escapes nothing.
 fn label_value(message: &str) -> String {
     let safe = |c: char| match c {
@@ -112,6 +121,8 @@ struct ClusterMetrics {
     config_version: Option<i64>,
     /// Every node, with the message of its agent if its keys are not shared.
     unshared: Vec<(String, Option<String>)>,
+    /// The Unix time at which each host's token expires.
+    token_expiry: Vec<(String, i64)>,
 }
 
 /// Everything that is counted.
@@ -161,7 +172,21 @@ impl Metrics {
     /// Takes in what is so of a cluster.
     pub fn cluster(&self, key: &ClusterKey, status: &PveClusterStatus, unshared: &[Unshared]) {
         let mut clusters = self.clusters.lock();
-        clusters.insert(key.clone(), ClusterMetrics::of(status, unshared));
+        let token_expiry = clusters.remove(key).map(|old| old.token_expiry).unwrap_or_default();
+        let metrics = ClusterMetrics { token_expiry, ..ClusterMetrics::of(status, unshared) };
+        clusters.insert(key.clone(), metrics);
+    }
+
+    /// Records when the tokens of a cluster's hosts expire. A dead host needs no token.
+    pub fn tokens<'a>(&self, key: &ClusterKey, hosts: impl Iterator<Item = &'a PveHost>) {
+        let expiry = |host: &PveHost| {
+            let absence = host.spec.absence.as_ref().map(|absence| absence.kind);
+            let time = host.status.as_ref()?.token_expiry.as_ref()?;
+            (absence != Some(AbsenceKind::Dead)).then(|| (host.name_any(), time.0.as_second()))
+        };
+        if let Some(cluster) = self.clusters.lock().get_mut(key) {
+            cluster.token_expiry = hosts.filter_map(expiry).collect();
+        }
     }
 
     /// Forgets a cluster that is gone.
@@ -222,6 +247,7 @@ impl ClusterMetrics {
             nodes_online: count(status.nodes.iter().filter(|node| node.online).count()),
             link_faults: count(status.links.len()),
             config_version: status.config_version,
+            token_expiry: Vec::new(),
             unshared: status
                 .nodes
                 .iter()
@@ -242,6 +268,7 @@ struct Gauges {
     link_faults: Family<ClusterLabels, Gauge>,
     config_version: Family<ClusterLabels, Gauge>,
     keys_not_shared: Family<UnsharedLabels, Gauge>,
+    token_expiry: Family<HostLabels, Gauge>,
 }
 
 impl Gauges {
@@ -273,6 +300,11 @@ impl Gauges {
                 let labels = UnsharedLabels { namespace, name, node, message };
                 gauges.keys_not_shared.get_or_create(&labels).set(value);
             }
+            for (host, time) in &figures.token_expiry {
+                let ClusterLabels { namespace, name } = of.clone();
+                let labels = HostLabels { namespace, name, host: host.clone() };
+                gauges.token_expiry.get_or_create(&labels).set(*time);
+            }
             for (votes, value) in &figures.votes {
                 let ClusterLabels { namespace, name } = of.clone();
                 let labels = VotesLabels { namespace, name, votes: *votes };
@@ -298,6 +330,8 @@ impl Gauges {
         registry.register("cluster_config_version", version, self.config_version);
         let keys = "1: the certificate and SSH keys of this new member are not set up";
         registry.register("cluster_keys_not_shared", keys, self.keys_not_shared);
+        let expiry = "Unix time at which the token of a host's agent expires";
+        registry.register("cluster_token_expiry_timestamp_seconds", expiry, self.token_expiry);
     }
 }
 

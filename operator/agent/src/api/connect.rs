@@ -23,6 +23,7 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tower::{BoxError, ServiceBuilder};
 
+use super::bootstrap_token::usable_token;
 use crate::STATE_FOLDER;
 use crate::adapters::replace_file;
 
@@ -45,7 +46,7 @@ pub fn client(bootstrap: &Bootstrap, bootstrap_path: &Path) -> anyhow::Result<Cl
     let state = Path::new(STATE_FOLDER);
     let (authority, token) = (state.join(AUTHORITY), state.join(TOKEN));
     if is_newer(bootstrap_path) {
-        replace_file(&token, bootstrap.token.as_bytes(), 0o600)?;
+        replace_file(&token, usable_token(state, bootstrap).as_bytes(), 0o600)?;
         replace_file(&authority, bootstrap.certificate_authority.as_bytes(), 0o644)?;
     }
     let authority = fs::read_to_string(&authority)
@@ -64,7 +65,9 @@ fn is_newer(bootstrap_path: &Path) -> bool {
 pub fn renewed(bootstrap: &Bootstrap, bootstrap_path: &Path) -> Bootstrap {
     let mut now = bootstrap.clone();
     let kept = |name: &str| fs::read_to_string(Path::new(STATE_FOLDER).join(name)).ok();
-    if !is_newer(bootstrap_path) {
+    if is_newer(bootstrap_path) {
+        now.token = usable_token(Path::new(STATE_FOLDER), bootstrap);
+    } else {
         now.token = kept(TOKEN).unwrap_or(now.token);
         now.certificate_authority = kept(AUTHORITY).unwrap_or(now.certificate_authority);
     }
@@ -75,6 +78,11 @@ pub fn renewed(bootstrap: &Bootstrap, bootstrap_path: &Path) -> Bootstrap {
 pub(super) fn client_of(bootstrap: &Bootstrap) -> anyhow::Result<Client> {
     let token = bootstrap.token.clone();
     assemble(bootstrap, &bootstrap.certificate_authority, move || Ok(token.clone()))
+}
+
+/// A client with the agent's current token that trusts only these certificates.
+pub(super) fn client_trusting(bootstrap: &Bootstrap, authority: &str) -> anyhow::Result<Client> {
+    assemble(bootstrap, authority, || fs::read_to_string(Path::new(STATE_FOLDER).join(TOKEN)))
 }
 
 /// Where the API server is. No token travels in the clear.

@@ -3,8 +3,6 @@
 
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jiff::Timestamp;
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
@@ -17,6 +15,7 @@ use pvecm_crds::decode::Decoded;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use super::bootstrap_token::claims;
 use super::connect::{client_of, server};
 use super::in_time;
 
@@ -55,7 +54,8 @@ pub enum ConnectivityError {
     /// Another certificate than one that these vouch for.
     #[error(
         "the certificate of {server} is not accepted: {why}; if its CA was changed, paste on this host what `kubectl pvecm \
-         host enrol --renew {host}` prints; if it has another name, enrol with `--tls-server-name`"
+         host enrol --renew {host}` prints; if it has another name, enrol with `--tls-server-name`; \
+         if another CA signed it, enrol with `--certificate-authority`"
     )]
     Untrusted {
         /// The API server.
@@ -101,7 +101,10 @@ pub enum ConnectivityError {
 
 fn ended(end: Option<&Timestamp>) -> String {
     end.map_or_else(
-        || ", which was ended with the account or is another cluster's".to_owned(),
+        || {
+            ", which was ended with the account, was already used to enrol, or is another cluster's"
+                .to_owned()
+        },
         |end| format!(", which ended at {end}"),
     )
 }
@@ -165,9 +168,7 @@ fn unreached(bootstrap: &Bootstrap, error: &anyhow::Error) -> ConnectivityError 
 /// When a token of a `ServiceAccount` ends, by its own word.
 #[must_use]
 pub fn token_end(token: &str) -> Option<Timestamp> {
-    let claims = BASE64_URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?;
-    let claims: serde_json::Value = serde_json::from_slice(&claims).ok()?;
-    Timestamp::from_second(claims["exp"].as_i64()?).ok()
+    Timestamp::from_second(claims(token)?["exp"].as_i64()?).ok()
 }
 
 /// What an agent does: verb, group, resource, subresource.
@@ -216,6 +217,9 @@ async fn lacks(client: &Client, bootstrap: &Bootstrap) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine as _;
+    use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+
     use super::*;
 
     fn bootstrap(server: &str, token: &str) -> Bootstrap {

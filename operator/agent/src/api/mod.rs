@@ -1,6 +1,7 @@
 //! The API server: what is wanted comes in, what is so goes out. Everything here may fail for hours;
 //! the host is kept safe without it.
 
+mod bootstrap_token;
 mod change_history;
 mod connect;
 mod connectivity_check;
@@ -20,6 +21,7 @@ use pvecm_crds::{PveChange, PveHost};
 use tokio::sync::{mpsc, watch as latest};
 use tokio::task::JoinSet;
 
+pub use bootstrap_token::usable_token;
 pub use change_history::{left_by_changes, left_for};
 use connect::client;
 pub use connect::{read_bootstrap, renewed};

@@ -14,8 +14,8 @@ use pvecm_crds::bootstrap::{Bootstrap, account_name};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use super::connect::{AUTHORITY, TOKEN};
-use super::{Backoff, in_time};
+use super::connect::{AUTHORITY, TOKEN, client_trusting};
+use super::{Backoff, bootstrap_token, in_time};
 use crate::STATE_FOLDER;
 use crate::adapters::replace_file;
 
@@ -92,44 +92,65 @@ async fn renew(client: &kube::Client, bootstrap: &Bootstrap) -> anyhow::Result<R
     let status = granted.status.context("the API server granted no token")?;
     let path = Path::new(STATE_FOLDER).join(TOKEN);
     replace_file(&path, status.token.as_bytes(), 0o600).context("cannot keep the new token")?;
+    bootstrap_token::revoke(client, bootstrap, Path::new(STATE_FOLDER)).await?;
     Ok(Renewed::Token(status.expiration_timestamp.0))
 }
 
-/// Whether the certificates that Kubernetes publishes in every namespace are others than ours.
+/// Adopts the CA that Kubernetes publishes in every namespace. Returns whether the CA changed.
 async fn refresh_authority(client: &kube::Client, bootstrap: &Bootstrap) -> anyhow::Result<bool> {
-    let api: Api<ConfigMap> = Api::namespaced(client.clone(), &bootstrap.namespace);
-    let map = in_time(api.get("kube-root-ca.crt")).await.context("cannot read kube-root-ca.crt")?;
-    let published = map.data.and_then(|mut data| data.remove("ca.crt")).unwrap_or_default();
-    keep_authority(&Path::new(STATE_FOLDER).join(AUTHORITY), &published)
+    let published = read_published(client.clone(), bootstrap).await?;
+    let trial = async { read_published(client_trusting(bootstrap, &published)?, bootstrap).await };
+    let path = Path::new(STATE_FOLDER).join(AUTHORITY);
+    let changed = keep_authority(&path, &published, trial).await?;
+    if changed {
+        tracing::info!("the certificates of the API server were renewed");
+    }
+    Ok(changed)
 }
 
-/// Keeps other certificates than the known ones. Text without a certificate is never kept: with it
-/// the agent could not speak to any API server again.
-fn keep_authority(path: &Path, published: &str) -> anyhow::Result<bool> {
-    let known = std::fs::read_to_string(path).unwrap_or_default();
-    if published.trim() == known.trim() || !published.contains("BEGIN CERTIFICATE") {
+async fn read_published(client: kube::Client, bootstrap: &Bootstrap) -> anyhow::Result<String> {
+    let api: Api<ConfigMap> = Api::namespaced(client, &bootstrap.namespace);
+    let map = in_time(api.get("kube-root-ca.crt")).await.context("cannot read kube-root-ca.crt")?;
+    Ok(map.data.and_then(|mut data| data.remove("ca.crt")).unwrap_or_default())
+}
+
+/// Stores a new CA if `trial`, a request that trusts only that CA, succeeds. A proxy in front of the
+/// API server may have a certificate from another CA, and the agent would lock itself out.
+async fn keep_authority<T>(
+    path: &Path,
+    published: &str,
+    trial: impl Future<Output = anyhow::Result<T>>,
+) -> anyhow::Result<bool> {
+    if published.trim() == std::fs::read_to_string(path).unwrap_or_default().trim() {
         return Ok(false);
     }
-    replace_file(path, published.as_bytes(), 0o644).context("cannot keep the certificates")?;
-    tracing::info!("the certificates of the API server were renewed");
+    if let Err(error) = trial.await {
+        let error = format!("{error:#}");
+        tracing::info!(error, "the CA in kube-root-ca.crt does not work here and is not used");
+        return Ok(false);
+    }
+    replace_file(path, published.as_bytes(), 0o644).context("cannot store the CA")?;
     Ok(true)
 }
 
 #[cfg(test)]
 mod tests {
+    use std::future::ready;
+
     use super::*;
 
-    #[test]
-    fn only_other_certificates_replace_the_known_ones() {
+    #[tokio::test]
+    async fn only_a_new_ca_that_works_replaces_the_current_one() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("ca.crt");
         let first = "-----BEGIN CERTIFICATE-----\nfirst\n";
         let second = "-----BEGIN CERTIFICATE-----\nsecond\n";
         std::fs::write(&path, first).unwrap();
-        assert!(!keep_authority(&path, first).unwrap());
-        assert!(!keep_authority(&path, "").unwrap());
+        assert!(!keep_authority(&path, first, ready(Ok(()))).await.unwrap());
+        let untrusted = ready(Err::<(), _>(anyhow::anyhow!("UnknownIssuer")));
+        assert!(!keep_authority(&path, second, untrusted).await.unwrap());
         assert_eq!(std::fs::read_to_string(&path).unwrap(), first);
-        assert!(keep_authority(&path, second).unwrap());
+        assert!(keep_authority(&path, second, ready(Ok(()))).await.unwrap());
         assert_eq!(std::fs::read_to_string(&path).unwrap(), second);
     }
 }

@@ -16,13 +16,15 @@ use crate::conf_file::ConfFile;
 use crate::ports::InterfaceAddress;
 
 /// A token is renewed after a tenth of its life: with so little left, renewals fail.
-const ENDS_SOON: SignedDuration = SignedDuration::from_hours(24);
+/// Managed Kubernetes services grant as little as 24 hours.
+const ENDS_SOON: SignedDuration = SignedDuration::from_hours(12);
 
 /// All of them, the way that a packet takes first.
 pub fn all(facts: &Facts) -> Vec<Line> {
     let mut lines = vec![bootstrap(facts)];
     lines.extend(api_server(facts));
     lines.extend(token(facts));
+    lines.extend(facts.sealing_key.map(|key| Line::fine("sealing key", key.to_string())));
     lines.extend([clock(facts), name(facts)]);
     if is_witness(facts) {
         lines.push(witness(facts));

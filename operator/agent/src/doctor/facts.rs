@@ -10,11 +10,13 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use pvecm_core::boot_check::Idle;
+use pvecm_core::ids::Fingerprint;
 use pvecm_crds::bootstrap::Bootstrap;
 use tokio::sync::mpsc;
 
 use crate::adapters::{resolve, run_within, watch};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
+use crate::encryption::SealingKey;
 use crate::ledger::{Ledger, LedgerFile};
 use crate::observe::Observation;
 use crate::ports::Host;
@@ -87,6 +89,8 @@ pub struct Facts {
     pub serves: bool,
     /// What the agent remembers.
     pub held: StoredState,
+    /// The fingerprint of the public sealing key, once the agent has created it.
+    pub sealing_key: Option<Fingerprint>,
     /// /etc/machine-id.
     pub machine_id: Option<String>,
 }
@@ -124,6 +128,7 @@ impl Facts {
             units: units(),
             serves: host.issuer.serves(),
             held: held(Path::new(STATE_FOLDER)),
+            sealing_key: sealing_key(Path::new(STATE_FOLDER)),
             machine_id: host.machine.machine_id(),
         })
     }
@@ -192,6 +197,13 @@ fn units() -> Option<(bool, bool)> {
         holds("is-active", "pvecm-agent.service"),
         holds("is-enabled", "pvecm-agent-gate.service"),
     ))
+}
+
+fn sealing_key(state: &Path) -> Option<Fingerprint> {
+    // Opening a missing key would create it.
+    let path = Some(state.join("sealing.key")).filter(|path| path.exists())?;
+    let key = SealingKey::open(&FileStore(path)).ok()?;
+    Some(Fingerprint::of(key.public().as_bytes()))
 }
 
 fn held(state: &Path) -> StoredState {

@@ -49,6 +49,7 @@ fn healthy() -> Facts {
         },
         reach: Some(Ok(ConnectivityInfo { host: host(&json!({})), lacks: Vec::new() })),
         token_end: Timestamp::from_second(90 * 24 * 3600).ok(),
+        sealing_key: None,
         clock_held: Some(true),
         name_addresses: BTreeSet::from(["10.0.0.1".parse().unwrap()]),
         packages: packages.map(|(package, version)| (package, version.to_owned())).into(),
@@ -154,6 +155,13 @@ fn a_token_that_has_ended_is_wrong_and_one_that_ends_soon_is_noted() {
     one(Note, "token: it ends at 1970-01-01T01:00:00Z and was not renewed", |facts| {
         facts.token_end = Timestamp::from_second(3600).ok();
     });
+}
+
+#[test]
+fn a_token_that_the_api_server_limits_to_a_day_is_fine() {
+    let token_end = Timestamp::from_second(22 * 3600).ok();
+    let lines = checks::all(&Facts { token_end, ..healthy() });
+    assert!(format!("{lines:?}").contains("good until 1970-01-01T22:00:00Z"), "{lines:?}");
 }
 
 #[test]

@@ -12,9 +12,12 @@ use std::path::Path;
 use anyhow::{Context as _, bail};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use k8s_openapi::api::authentication::v1::TokenRequest;
+use jiff::Timestamp;
+use k8s_openapi::api::authentication::v1::{
+    BoundObjectReference, TokenRequest, TokenRequestStatus,
+};
 use k8s_openapi::api::coordination::v1::Lease;
-use k8s_openapi::api::core::v1::{ConfigMap, ServiceAccount};
+use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt as _};
@@ -24,6 +27,8 @@ use pvecm_crds::host::{AbsenceKind, PveHost, Role as HostRole};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+
+use super::authority::Authority;
 
 /// Asked for on enrolment and on every renewal; the API server may grant less.
 const TOKEN_SECONDS: i64 = 90 * 24 * 3600;
@@ -50,6 +55,17 @@ pub struct Request {
     pub server: String,
     /// The name that its certificate is made out to, where `server` says another.
     pub tls_server_name: Option<String>,
+    /// The CA certificates that the host is to trust.
+    pub authority: Authority,
+}
+
+/// The result of an enrolment.
+#[derive(Debug)]
+pub struct Enrolment {
+    /// The file for the agent.
+    pub bootstrap: Bootstrap,
+    /// When its token expires. The API server may grant less time than was requested.
+    pub expiry: Timestamp,
 }
 
 /// How the bootstrap leaves this program.
@@ -62,7 +78,7 @@ pub enum Form {
 }
 
 /// Makes the host's objects (or finds them as they should be) and a fresh token.
-pub async fn enrol(client: &Client, request: &Request) -> anyhow::Result<Bootstrap> {
+pub async fn enrol(client: &Client, request: &Request) -> anyhow::Result<Enrolment> {
     let host = ensure_host(client, request).await?;
     let account = account_name(&request.host);
     let owner = json!([host.controller_owner_ref(&()).context("the PveHost has no UID")?]);
@@ -70,7 +86,9 @@ pub async fn enrol(client: &Client, request: &Request) -> anyhow::Result<Bootstr
     let is_dead = host.spec.absence.as_ref().is_some_and(|said| said.kind == AbsenceKind::Dead);
     // Another machine takes the place of the dead one, whose disk still has a token.
     if request.renew || is_dead {
-        forget_account(client, namespace, &account).await?;
+        // New objects have other UIDs, so the API server rejects all earlier tokens.
+        delete::<ServiceAccount>(client, namespace, &account).await?;
+        delete::<Secret>(client, namespace, &account).await?;
     }
     // The agent renews this Lease and may not say whose it is; unowned it would outlive the host.
     let lease = json!({"metadata": {"ownerReferences": owner}});
@@ -79,17 +97,36 @@ pub async fn enrol(client: &Client, request: &Request) -> anyhow::Result<Bootstr
     apply::<Role>(client, namespace, &account, role_object(&owner, request, &account)).await?;
     apply::<RoleBinding>(client, namespace, &account, binding_object(&owner, request, &account))
         .await?;
-    Ok(Bootstrap {
+    // The token is bound to this empty Secret. The agent deletes it when it has its own token.
+    let secret = json!({"metadata": {"ownerReferences": owner}});
+    let secret = apply::<Secret>(client, namespace, &account, secret).await?;
+    let granted = token(client, namespace, &account, &secret).await?;
+    let bootstrap = Bootstrap {
         server: request.server.clone(),
         tls_server_name: request.tls_server_name.clone(),
-        certificate_authority: certificate_authority(client, namespace).await?,
+        certificate_authority: request.authority.bundle(client, namespace).await?,
         namespace: namespace.clone(),
         host: request.host.clone(),
-        token: token(client, namespace, &account).await?,
+        token: granted.token,
         heartbeat_seconds: request.heartbeat_secs,
         expiration_seconds: TOKEN_SECONDS,
         arm_after_seconds: request.arm_after_secs,
-    })
+    };
+    Ok(Enrolment { bootstrap, expiry: granted.expiration_timestamp.0 })
+}
+
+/// Tells the user how long the token lasts, and what a shortened lifetime means.
+pub fn expiry_notes(host: &HostName, expiry: Timestamp, now: Timestamp) -> Vec<String> {
+    let hours = (expiry.as_second() - now.as_second() + 1800) / 3600;
+    let mut notes = vec![format!("The token for {host} expires at {expiry}, or when it is used.")];
+    // The margin allows for a wrong clock on this machine.
+    if hours < TOKEN_SECONDS / 3600 - 24 {
+        notes.push(format!("The API server limits tokens to about {hours} h instead of 90 days."));
+        notes.push(format!(
+            "If {host} is offline for that long, run `kubectl pvecm host enrol --renew {host}`."
+        ));
+    }
+    notes
 }
 
 /// Prints the file or the line, or writes it so that only its owner can read it.
@@ -142,12 +179,16 @@ async fn ensure_host(client: &Client, request: &Request) -> anyhow::Result<PveHo
     apply(client, &request.namespace, name, json!({"spec": {"role": role}})).await
 }
 
-/// An account of the same name has another UID, so that no token of this one is good for it.
-async fn forget_account(client: &Client, namespace: &str, account: &str) -> anyhow::Result<()> {
-    let api: Api<ServiceAccount> = Api::namespaced(client.clone(), namespace);
-    match api.delete(account, &DeleteParams::default()).await {
+/// Deletes an object if it exists.
+async fn delete<K>(client: &Client, namespace: &str, name: &str) -> anyhow::Result<()>
+where
+    K: Resource<DynamicType = (), Scope = kube::core::NamespaceResourceScope>,
+    K: Clone + std::fmt::Debug + DeserializeOwned,
+{
+    let api: Api<K> = Api::namespaced(client.clone(), namespace);
+    match api.delete(name, &DeleteParams::default()).await {
         Err(kube::Error::Api(status)) if status.is_not_found() => Ok(()),
-        deleted => deleted.map(drop).context("cannot end the tokens that the host has"),
+        deleted => deleted.map(drop).context("cannot revoke the host's tokens"),
     }
 }
 
@@ -192,6 +233,8 @@ fn role_object(owner: &Value, request: &Request, account: &str) -> Value {
              "verbs": ["get", "create", "patch"]},
             {"apiGroups": [""], "resources": ["serviceaccounts/token"],
              "resourceNames": [account], "verbs": ["create"]},
+            {"apiGroups": [""], "resources": ["secrets"],
+             "resourceNames": [account], "verbs": ["delete"]},
             {"apiGroups": [""], "resources": ["configmaps"],
              "resourceNames": ["kube-root-ca.crt"], "verbs": ["get"]},
         ],
@@ -206,28 +249,27 @@ fn binding_object(owner: &Value, request: &Request, account: &str) -> Value {
     })
 }
 
-/// Every namespace holds the API server's CA in this config map.
-async fn certificate_authority(client: &Client, namespace: &str) -> anyhow::Result<String> {
-    let api: Api<ConfigMap> = Api::namespaced(client.clone(), namespace);
-    let map = api.get("kube-root-ca.crt").await.context("cannot read the cluster's CA")?;
-    map.data
-        .and_then(|mut data| data.remove("ca.crt"))
-        .context("config map kube-root-ca.crt holds no ca.crt")
-}
-
-async fn token(client: &Client, namespace: &str, account: &str) -> anyhow::Result<String> {
+async fn token(
+    client: &Client,
+    namespace: &str,
+    account: &str,
+    secret: &Secret,
+) -> anyhow::Result<TokenRequestStatus> {
     let api: Api<ServiceAccount> = Api::namespaced(client.clone(), namespace);
     let mut request = TokenRequest::default();
     request.spec.expiration_seconds = Some(TOKEN_SECONDS);
+    request.spec.bound_object_ref = Some(BoundObjectReference {
+        api_version: Some("v1".to_owned()),
+        kind: Some("Secret".to_owned()),
+        name: Some(secret.name_any()),
+        uid: secret.uid(),
+    });
     let granted = api
         .create_token_request(account, &PostParams::default(), &request)
         .await
         .context("cannot make a token for the host's account")?;
     let name = granted.name_any();
-    granted
-        .status
-        .map(|status| status.token)
-        .with_context(|| format!("the API server granted no token for {name}"))
+    granted.status.with_context(|| format!("the API server granted no token for {name}"))
 }
 
 #[cfg(test)]
@@ -245,6 +287,7 @@ mod tests {
             arm_after_secs: 300,
             server: "https://192.0.2.1:6443".to_owned(),
             tls_server_name: None,
+            authority: Authority::Kubeconfig(Vec::new()),
         }
     }
 
@@ -272,7 +315,7 @@ mod tests {
     /// Its disk still has a token, and whoever takes its place would be spoken for by both.
     #[tokio::test]
     async fn who_takes_the_place_of_a_dead_machine_gets_another_account() {
-        for (kind, deleted) in [("Dead", 1), ("Away", 0)] {
+        for (kind, deleted) in [("Dead", 2), ("Away", 0)] {
             let host = json!({
                 "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": {"name": "n1", "uid": "u"},
                 "spec": {"absence": {"kind": kind, "because": "burnt"}},
@@ -282,6 +325,18 @@ mod tests {
             enrol(&client(&server), &request(false)).await.unwrap_err();
             assert_eq!(server.lock().unwrap().deleted.len(), deleted, "{kind}");
         }
+    }
+
+    #[test]
+    fn the_real_expiry_is_shown_with_a_warning_if_the_server_shortened_it() {
+        let notes = |seconds| {
+            let expiry = Timestamp::from_second(seconds).unwrap();
+            expiry_notes(&"n1".parse().unwrap(), expiry, Timestamp::UNIX_EPOCH)
+        };
+        let full = "The token for n1 expires at 1970-04-01T00:00:00Z, or when it is used.";
+        assert_eq!(notes(TOKEN_SECONDS), [full]);
+        let short = notes(24 * 3600 - 1).join(" ");
+        assert!(short.contains("1970-01-01T23:59:59Z") && short.contains("about 24 h"), "{short}");
     }
 
     #[test]

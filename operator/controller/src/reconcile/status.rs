@@ -42,6 +42,8 @@ pub async fn report(
     }
     let status = status(cluster, seen, (verdict, (context.time)()), &context.margins);
     context.metrics.cluster(&seen.key, &status, &ssh_keys::unshared(&cluster.spec, seen));
+    let witnesses = seen.witnesses.values().map(|witness| &*witness.host);
+    context.metrics.tokens(&seen.key, seen.hosts.values().map(AsRef::as_ref).chain(witnesses));
     // The stored copy may be newer than what this pass observed.
     let stored = context.stores.cluster(&seen.key);
     let stored = stored.filter(|stored| stored.uid() == cluster.uid());

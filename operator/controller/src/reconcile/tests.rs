@@ -26,6 +26,7 @@ mod claims;
 mod dissolution;
 mod etcd_restore;
 mod freshness;
+mod handoff;
 mod isolation;
 mod links;
 mod quorum;
@@ -33,6 +34,7 @@ mod relay_outcome;
 mod secret;
 mod spec_recheck;
 mod ssh_keys;
+mod token_expiry;
 mod witness;
 
 const GROUP: &str = "/apis/pvecm.io/v1alpha1/namespaces/pve";

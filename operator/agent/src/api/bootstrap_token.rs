@@ -1,0 +1,97 @@
+//! Revokes the token of the bootstrap file once the agent has its own.
+//!
+//! That token is bound to an empty Secret, and the API server rejects it when the Secret is gone.
+//! Files from an older plugin have an unbound token, which stays valid until it expires.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::Context as _;
+use base64::Engine as _;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use k8s_openapi::api::core::v1::Secret;
+use kube::api::{DeleteParams, Preconditions};
+use kube::{Api, Client};
+use pvecm_crds::bootstrap::{Bootstrap, account_name};
+use serde_json::Value;
+
+use super::connect::TOKEN;
+use super::in_time;
+use crate::adapters::replace_file;
+
+/// The state file with the UID of the Secret that the agent deleted last.
+const REVOKED: &str = "revoked-bootstrap";
+
+/// The claims of a `ServiceAccount` token. The signature is not verified.
+pub(super) fn claims(token: &str) -> Option<Value> {
+    let claims = BASE64_URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?;
+    serde_json::from_slice(&claims).ok()
+}
+
+fn secret_uid(token: &str) -> Option<String> {
+    claims(token)?["kubernetes.io"]["secret"]["uid"].as_str().map(str::to_owned)
+}
+
+/// The token to use with a bootstrap file: the agent's own if it has revoked the file's.
+#[must_use]
+pub fn usable_token(state: &Path, bootstrap: &Bootstrap) -> String {
+    let read = |name: &str| fs::read_to_string(state.join(name)).ok();
+    let is_revoked = secret_uid(&bootstrap.token).is_some_and(|uid| read(REVOKED) == Some(uid));
+    read(TOKEN).filter(|_| is_revoked).unwrap_or_else(|| bootstrap.token.clone())
+}
+
+/// Revokes the file's token. The agent's own token must already be stored in `state`.
+pub(super) async fn revoke(
+    client: &Client,
+    bootstrap: &Bootstrap,
+    state: &Path,
+) -> anyhow::Result<()> {
+    let Some(uid) = secret_uid(&bootstrap.token) else { return Ok(()) };
+    // Recorded first: after a crash the agent must not go back to a revoked token.
+    replace_file(&state.join(REVOKED), uid.as_bytes(), 0o600)
+        .context("cannot record that the bootstrap token is revoked")?;
+    // With another UID the Secret belongs to a newer file, which has not been used yet.
+    let same = Preconditions { uid: Some(uid), resource_version: None };
+    let params = DeleteParams::default().preconditions(same);
+    let api: Api<Secret> = Api::namespaced(client.clone(), &bootstrap.namespace);
+    let name = account_name(&bootstrap.host);
+    let Err(error) = in_time(api.delete(&name, &params)).await else { return Ok(()) };
+    match error.downcast_ref() {
+        Some(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => Ok(()),
+        // An older chart's admission policy refuses it, and a retry would not help.
+        Some(kube::Error::Api(status)) if status.code == 403 => {
+            let reason = &status.message;
+            tracing::warn!(reason, "the bootstrap token stays valid; delete the Secret {name}");
+            Ok(())
+        }
+        _ => Err(error.context(format!("cannot delete the Secret {name} of the bootstrap token"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn bootstrap(claims: &Value) -> Bootstrap {
+        let token = format!("e30.{}.c2ln", BASE64_URL_SAFE_NO_PAD.encode(claims.to_string()));
+        let file = json!({"server": "https://api", "certificateAuthority": "", "namespace": "pve",
+            "host": "n1", "token": token, "heartbeatSeconds": 2, "expirationSeconds": 600});
+        serde_json::from_value(file).unwrap()
+    }
+
+    #[test]
+    fn only_the_revoked_token_is_replaced_by_the_agents_own() {
+        let bound = |uid: &str| bootstrap(&json!({"kubernetes.io": {"secret": {"uid": uid}}}));
+        let state = tempfile::tempdir().unwrap();
+        fs::write(state.path().join(TOKEN), "own").unwrap();
+        let unbound = bootstrap(&json!({}));
+        assert_eq!(usable_token(state.path(), &unbound), unbound.token);
+        fs::write(state.path().join(REVOKED), "u-1").unwrap();
+        assert_eq!(usable_token(state.path(), &bound("u-1")), "own");
+        for file in [bound("u-2"), unbound] {
+            assert_eq!(usable_token(state.path(), &file), file.token);
+        }
+    }
+}
