@@ -15,6 +15,7 @@ use crate::support::{
     CLUSTER, apply, assert_undisturbed, changes, condition, file_in_force, formed, kubectl, now_ms,
     wait_ready, with_links,
 };
+use crate::threat_model::{Account, denied};
 
 const SOON: Duration = Duration::from_secs(30);
 
@@ -45,6 +46,8 @@ fn a_change_waits_until_somebody_who_may_approves_it() -> Result<()> {
         ["patch", "pvechange", &change, "--type=merge", "-p", r#"{"spec":{"approved":true}}"#];
     let operator = lab.state().join("kube/operator.kubeconfig");
     may_not(&as_account(&lab, &operator, &patch)?)?;
+    let release = Account::operator(&lab).try_release(&format!("pvechange/{change}"))?;
+    denied(&release, "has rollout.approval Manual")?;
     let spec = r#"{"spec":{"deletionPolicy":"Dissolve"}}"#;
     let wish =
         as_account(&lab, &operator, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", spec])?;

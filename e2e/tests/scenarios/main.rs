@@ -53,6 +53,8 @@ mod rolling_restart;
 mod separation;
 mod stored_objects;
 mod support;
+mod threat_model;
+mod threat_model_host;
 mod totem;
 mod tour;
 mod transport;

@@ -331,6 +331,8 @@ fn of_others() -> Vec<Request> {
         post(&format!("{CORE}/secrets"), object("Secret", ("pve", "b"), &json!({}))),
         patch(secret()),
         delete(&format!("{CORE}/secrets")),
+        delete(&format!("{CORE}/secrets/pvecm-host-n2")),
+        patch(object("Secret", ("pve", "pvecm-host-n1"), &json!({"data": {"a": "Yg=="}}))),
         patch(object(
             "ConfigMap",
             ("pve", "kube-root-ca.crt"),
@@ -392,6 +394,7 @@ fn allowed() -> Vec<Request> {
         apply(&["--subresource=status"], object("PveHost", ("pve", "n1"), &says)),
         apply(&[], object("Lease", ("pve", "n1"), &beats)),
         token_for("pve", "pvecm-host-n1"),
+        delete(&format!("{CORE}/secrets/pvecm-host-n1")),
         get(&format!("{OURS}/pvehosts/n1")),
         get(&format!("{OURS}/pvehosts?fieldSelector=metadata.name%3Dn1")),
         get(&format!("{OURS}/pvechanges")),
