@@ -1,7 +1,8 @@
 //! Test support for the compatibility promise in `operator/docs/contributing.md`.
 //!
-//! `stored/` has files that earlier versions wrote, and `names/` has lists of the public names that they had. A test
-//! collects the names that the present code generates, with the functions of [`names`], and calls [`assert_kept`].
+//! `stored/` has files that earlier versions wrote, and `names/` has lists of the public names that
+//! they had. A test collects the names that the present code generates, with the functions of
+//! [`names`], and calls [`assert_kept`].
 
 pub mod names;
 
@@ -12,10 +13,12 @@ use std::path::{Path, PathBuf};
 /// The previous version, which is also the name of its directory in `stored/`.
 pub const PREVIOUS: &str = "c930d4d";
 
-/// Every version that has a directory in `stored/`, the oldest first. API objects outlive several upgrades.
+/// Every version that has a directory in `stored/`, the oldest first. API objects outlive several
+/// upgrades.
 pub const VERSIONS: [&str; 2] = ["8a54704", PREVIOUS];
 
-/// If this variable is set, [`assert_kept`] adds the present names to the list. It never removes one.
+/// If this variable is set, [`assert_kept`] adds the present names to the list. It never removes
+/// one.
 const RECORD: &str = "PVECM_RECORD_NAMES";
 
 /// The path of a file that a version wrote.
@@ -36,7 +39,8 @@ pub fn listed(list: &str) -> BTreeSet<String> {
     read(&list_path(list)).lines().map(str::to_owned).collect()
 }
 
-/// Asserts that every name in `names/LIST.txt` is among the present names. Additional names are allowed.
+/// Asserts that every name in `names/LIST.txt` is among the present names. Additional names are
+/// allowed.
 #[track_caller]
 pub fn assert_kept(list: &str, present: impl IntoIterator<Item = String>) {
     let present: BTreeSet<String> = present.into_iter().collect();
@@ -50,8 +54,8 @@ pub fn assert_kept(list: &str, present: impl IntoIterator<Item = String>) {
     let missing: Vec<&str> = promised.difference(&present).map(String::as_str).collect();
     assert!(
         missing.is_empty(),
-        "these entries of operator/compat/names/{list}.txt no longer exist. Users depend on them, so restore them in \
-         the code (operator/docs/contributing.md):\n{}",
+        "these entries of operator/compat/names/{list}.txt no longer exist. Users depend on them, \
+         so restore them in the code (operator/docs/contributing.md):\n{}",
         missing.join("\n")
     );
 }

@@ -1,4 +1,5 @@
-//! Turns schemas, command lines, metrics and JSON output into names, one for each thing that a user can depend on.
+//! Turns schemas, command lines, metrics and JSON output into names, one for each thing that a user
+//! can depend on.
 //!
 //! An addition to the input only adds names. It never changes an existing one.
 
@@ -104,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_schema_loses_a_name_with_a_field_value_or_type_and_none_with_an_addition() {
+    fn a_schema_loses_names_only_through_incompatible_changes() {
         let before = json!({"properties": {"a": {"type": "string", "enum": ["X", "Y"]}}});
         let lost = |after: Value| missing(&schema("K", &before), &schema("K", &after));
         let with = |a: Value| json!({"properties": {"a": a, "b": {"type": "integer"}}});

@@ -1,4 +1,4 @@
-//! The image itself: layer, configuration, manifest and index, packed as an OCI layout.
+//! Builds the image's layer, configuration, manifest and index, and packs them as an OCI layout.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -15,18 +15,18 @@ use tar::{Builder, EntryType, Header};
 
 use crate::PACKAGE;
 
-/// The user of no rights whom Kubernetes' restricted policy and our chart name.
+/// The unprivileged user that the chart sets for Kubernetes' restricted policy.
 const USER: &str = "65532:65532";
 
-/// What is said of an image.
+/// The metadata of an image.
 #[derive(Debug, Clone, Copy)]
 pub struct About<'a> {
     pub version: &'a str,
     /// The commit.
     pub revision: &'a str,
-    /// The commit's time, as RFC 3339 has it.
+    /// The commit's time in RFC 3339 format.
     pub created: &'a str,
-    /// As OCI names it.
+    /// The OCI name of the architecture.
     pub architecture: &'a str,
 }
 
@@ -35,11 +35,11 @@ pub struct About<'a> {
 pub struct Image {
     /// An archive with an OCI layout.
     pub archive: Vec<u8>,
-    /// The manifest's SHA-256, by which registries know the image.
+    /// The manifest's SHA-256, which identifies the image in registries.
     pub digest: String,
 }
 
-/// Makes the image of a program.
+/// Builds the image of a binary.
 pub fn image(program: &[u8], about: &About) -> Result<Image> {
     let layer = archive(&[(PACKAGE, program, 0o755)])?;
     let mut packed = Vec::new();
@@ -133,7 +133,7 @@ fn labels(about: &About) -> HashMap<String, String> {
     .into()
 }
 
-/// A tar archive of files that belong to root and were never touched: nothing of the machine that builds it.
+/// Builds a reproducible tar archive. All files belong to root and have a modification time of 0.
 fn archive(files: &[(&str, &[u8], u32)]) -> Result<Vec<u8>> {
     let mut archive = Builder::new(Vec::new());
     for (path, bytes, mode) in files {
@@ -149,7 +149,7 @@ fn archive(files: &[(&str, &[u8], u32)]) -> Result<Vec<u8>> {
     Ok(archive.into_inner()?)
 }
 
-/// JSON with its keys in order: the maps of these types have none.
+/// Serialises JSON with sorted keys, because the OCI types use unordered maps.
 fn json(value: &Value) -> Result<Vec<u8>> {
     fn ordered(value: &Value) -> Value {
         match value {
@@ -169,7 +169,7 @@ fn descriptor(kind: MediaType, bytes: &[u8]) -> Result<Descriptor> {
 }
 
 fn digest(bytes: &[u8]) -> Result<Sha256Digest> {
-    hex(bytes).parse().context("a digest is no digest")
+    hex(bytes).parse().context("invalid SHA-256 digest")
 }
 
 /// The SHA-256 of these bytes.
@@ -211,7 +211,7 @@ mod tests {
         serde_json::from_slice(blob(files, descriptor)).unwrap()
     }
 
-    /// Under its digest stands what has this digest, and the size is right.
+    /// Returns a blob, after checking its digest and size.
     fn blob<'a>(files: &'a BTreeMap<String, Vec<u8>>, descriptor: &Value) -> &'a [u8] {
         let digest = descriptor["digest"].as_str().unwrap().replace(':', "/");
         let bytes = &files[&format!("blobs/{digest}")];
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn the_layout_leads_from_the_index_to_the_program() {
+    fn the_layout_leads_from_the_index_to_the_binary() {
         let image = image(b"program", &ABOUT).unwrap();
         let blobs = files(&image.archive);
         let marker: Value = serde_json::from_slice(&blobs["oci-layout"]).unwrap();
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_program_gives_the_same_bytes() {
+    fn the_image_is_reproducible() {
         let first = image(b"program", &ABOUT).unwrap();
         assert_eq!(first, image(b"program", &ABOUT).unwrap());
         assert_ne!(first.digest, image(b"another", &ABOUT).unwrap().digest);

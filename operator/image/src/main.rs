@@ -1,8 +1,7 @@
-//! Makes the operator's image from a program that is already built: an archive with an OCI layout, a list
-//! of everything that is linked into the program, and where it all comes from.
+//! Packs a prebuilt operator binary into an OCI archive, and writes its SBOM and provenance.
 //!
-//! No container runtime takes part and nothing is downloaded: one file in one layer on nothing. The same
-//! tree and the same program give the same bytes. It builds nothing itself: `cargo xtask image` does.
+//! It needs no container runtime and downloads nothing, because the image has one file and no base
+//! image. The output is reproducible. `cargo xtask image` builds the binary.
 
 mod layout;
 mod origin;
@@ -18,20 +17,20 @@ use clap::Parser;
 /// The package that is put into the image.
 const PACKAGE: &str = "pvecm-operator";
 
-/// Puts a statically linked operator into an image.
+/// Pack a statically linked operator into a container image.
 #[derive(Debug, Parser)]
 #[command(name = "pvecm-image")]
 struct Arguments {
-    /// The program.
+    /// The operator's binary.
     #[arg(long)]
     program: PathBuf,
-    /// What it was built for, as Rust names it.
+    /// The Rust target triple that it was built for.
     #[arg(long)]
     target: String,
-    /// With which profile of cargo.
+    /// The cargo profile that it was built with.
     #[arg(long)]
     profile: String,
-    /// The folder of the archive and of what belongs to it.
+    /// The directory for the archive, the SBOM and the provenance.
     #[arg(long)]
     out: PathBuf,
 }
@@ -67,24 +66,28 @@ fn main() -> Result<()> {
     Ok(())
 }
 
-/// The name by which images know an architecture.
+/// The OCI name of a target's architecture.
 fn architecture(target: &str) -> Result<&'static str> {
     match target.split('-').next() {
         Some("x86_64") => Ok("amd64"),
         Some("aarch64") => Ok("arm64"),
         _ => {
-            bail!("images are made for x86_64 and aarch64, not for {target}: add its OCI name here")
+            bail!(
+                "images can be built for x86_64 and aarch64, not for {target}; add its OCI name \
+                 to operator/image/src/main.rs"
+            )
         }
     }
 }
 
-/// In an image from nothing there is no loader and no library.
+/// Rejects a dynamically linked binary, because the image has no loader and no libraries.
 fn ensure_static(program: &Path) -> Result<()> {
-    let headers = said("readelf", &["--program-headers", "--dynamic", &program.to_string_lossy()])?;
+    let headers =
+        stdout_of("readelf", &["--program-headers", "--dynamic", &program.to_string_lossy()])?;
     let needs = headers.lines().rfind(|line| line.contains("INTERP") || line.contains("(NEEDED)"));
     if let Some(line) = needs {
         bail!(
-            "{} is not statically linked ({}), and an image from nothing has no libraries: build it with \
+            "{} is not statically linked ({}), and the image has no libraries; build it with \
              `cargo xtask image`",
             program.display(),
             line.trim()
@@ -93,13 +96,14 @@ fn ensure_static(program: &Path) -> Result<()> {
     Ok(())
 }
 
-/// What a command prints, without the newline at its end.
-fn said(program: &str, arguments: &[&str]) -> Result<String> {
+/// Runs a command and returns its output without trailing whitespace.
+fn stdout_of(program: &str, arguments: &[&str]) -> Result<String> {
     let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
     let done = Command::new(program).args(arguments).current_dir(root).output();
-    let done = done.with_context(|| format!("{program} does not start; is it installed?"))?;
-    let complaint = String::from_utf8_lossy(&done.stderr);
-    ensure!(done.status.success(), "{program} {}: {}", arguments.join(" "), complaint.trim());
+    let done =
+        done.with_context(|| format!("cannot start {program}; check that it is installed"))?;
+    let errors = String::from_utf8_lossy(&done.stderr);
+    ensure!(done.status.success(), "{program} {}: {}", arguments.join(" "), errors.trim());
     Ok(String::from_utf8(done.stdout)?.trim_end().to_owned())
 }
 
@@ -108,14 +112,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_program_that_needs_libraries_is_refused() {
+    fn rejects_a_dynamically_linked_binary() {
         let own = std::env::current_exe().unwrap();
         let error = ensure_static(&own).unwrap_err().to_string();
         assert!(error.contains("is not statically linked"), "{error}");
     }
 
     #[test]
-    fn an_architecture_that_nobody_named_is_refused() {
+    fn rejects_an_unknown_architecture() {
         assert_eq!(architecture("aarch64-unknown-linux-gnu").unwrap(), "arm64");
         let error = architecture("riscv64gc-unknown-linux-gnu").unwrap_err().to_string();
         assert!(error.contains("not for riscv64gc"), "{error}");

@@ -1,40 +1,41 @@
-//! Where an image comes from: a statement in the form of in-toto with a predicate of SLSA.
+//! The image's provenance, as an in-toto statement with an SLSA predicate.
 
 use anyhow::Result;
 use serde_json::{Value, json};
 
 use crate::layout::hex;
-use crate::{PACKAGE, said};
+use crate::{PACKAGE, stdout_of};
 
-/// The tree that the program was built from.
+/// The source tree that the binary was built from.
 #[derive(Debug)]
 pub struct Tree {
     /// The commit.
     pub revision: String,
-    /// When it was made, as RFC 3339 has it, in the zone of who made it.
+    /// The commit's time in RFC 3339 format, in the committer's time zone.
     pub committed: String,
-    /// What git knows and has other content than in the commit: then the commit alone does not say what was built.
+    /// The tracked files with uncommitted changes. If there are any, the commit does not identify
+    /// the source.
     changed: Vec<String>,
     lock: Vec<u8>,
     compiler: String,
 }
 
 impl Tree {
-    /// Asks git and the compiler.
+    /// Queries git and rustc.
     pub fn read() -> Result<Self> {
-        let log = |format| said("git", &["log", "-1", format]);
-        let changed = said("git", &["diff", "HEAD", "--name-only"])?;
+        let log = |format| stdout_of("git", &["log", "-1", format]);
+        let changed = stdout_of("git", &["diff", "HEAD", "--name-only"])?;
         Ok(Self {
             revision: log("--format=%H")?,
             committed: log("--format=%cI")?,
             changed: changed.lines().map(str::to_owned).collect(),
             lock: std::fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/../../Cargo.lock"))?,
-            compiler: said("rustc", &["--version"])?,
+            compiler: stdout_of("rustc", &["--version"])?,
         })
     }
 }
 
-/// The statement about an image.
+/// Builds the provenance statement of an image.
 pub fn statement(digest: &str, target: &str, profile: &str, tree: &Tree) -> Value {
     json!({
         "_type": "https://in-toto.io/Statement/v1",
@@ -52,7 +53,10 @@ pub fn statement(digest: &str, target: &str, profile: &str, tree: &Tree) -> Valu
                 ],
             },
             "runDetails": {
-                "builder": {"id": "https://pvecm.io/build/local", "version": {PACKAGE: env!("CARGO_PKG_VERSION")}},
+                "builder": {
+                    "id": "https://pvecm.io/build/local",
+                    "version": {PACKAGE: env!("CARGO_PKG_VERSION")},
+                },
             },
         },
     })
@@ -63,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_statement_names_commit_lock_file_and_what_is_not_committed() {
+    fn the_statement_lists_commit_lock_file_and_uncommitted_files() {
         let tree = Tree {
             revision: "abc".to_owned(),
             committed: "2026-01-02T03:04:05Z".to_owned(),
@@ -71,9 +75,9 @@ mod tests {
             lock: b"lock".to_vec(),
             compiler: "rustc 1".to_owned(),
         };
-        let said = statement("12", "x86_64-unknown-linux-gnu", "release", &tree);
-        assert_eq!(said["subject"][0]["digest"]["sha256"], "12");
-        let build = &said["predicate"]["buildDefinition"];
+        let result = statement("12", "x86_64-unknown-linux-gnu", "release", &tree);
+        assert_eq!(result["subject"][0]["digest"]["sha256"], "12");
+        let build = &result["predicate"]["buildDefinition"];
         assert_eq!(build["resolvedDependencies"][0]["digest"]["gitCommit"], "abc");
         assert_eq!(build["resolvedDependencies"][1]["digest"]["sha256"], hex(b"lock"));
         assert_eq!(build["internalParameters"]["changedSinceCommit"], json!(["README.md"]));

@@ -1,4 +1,4 @@
-//! What is linked into the program, as `CycloneDX` lists it: crates, Rust's standard library, the C library.
+//! The `CycloneDX` SBOM of the binary: its crates, Rust's standard library and the C library.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,38 +11,39 @@ use cyclonedx_bom::prelude::{
     Bom, Component, Components, Metadata as About, Purl, SpdxExpression, SpecVersion, Validate as _,
 };
 
-use crate::{PACKAGE, said};
+use crate::{PACKAGE, stdout_of};
 
-/// What cargo builds the program from: name and version of each crate whose code is in it, which leaves out
-/// macros and what only builds or tests. Metadata would also have what other programs of this tree ask of the same crates.
+/// Returns the name and version of each linked crate, without macros and build or test
+/// dependencies. It uses `cargo tree`, because `cargo metadata` includes the features that other
+/// workspace members enable.
 pub fn built(target: &str) -> Result<BTreeSet<String>> {
     let of = ["tree", "--locked", "--package", PACKAGE, "--edges=normal,no-proc-macro"];
     let as_list = ["--prefix=none", "--no-dedupe", "--format={p}", "--target", target];
-    let lines = said("cargo", &[of, as_list].concat())?;
+    let lines = stdout_of("cargo", &[of, as_list].concat())?;
     let crate_of = |line: &str| {
         let mut words = line.split(' ');
         let (name, version) = (words.next()?, words.next()?.strip_prefix('v')?);
         Some(format!("{name} {version}"))
     };
     let crates =
-        lines.lines().map(|line| crate_of(line).context("cargo tree prints something else"));
+        lines.lines().map(|line| crate_of(line).context("unexpected output from cargo tree"));
     crates.collect()
 }
 
-/// What cargo knows of those crates, for one target.
+/// Returns cargo's metadata for one target.
 pub fn metadata(target: &str) -> Result<Metadata> {
     let mut cargo = MetadataCommand::new();
     cargo.manifest_path(concat!(env!("CARGO_MANIFEST_DIR"), "/../controller/Cargo.toml"));
     cargo.other_options(["--locked", "--filter-platform", target].map(str::to_owned));
-    cargo.exec().context("cargo does not say what the operator depends on")
+    cargo.exec().context("cannot read the operator's dependencies from cargo metadata")
 }
 
-/// The list, as JSON.
+/// Builds the SBOM as JSON.
 pub fn bom(built: &BTreeSet<String>, metadata: &Metadata) -> Result<Vec<u8>> {
     let linked = linked(built, metadata)?;
     let package = |id: &PackageId| &metadata[id];
     let own = linked.keys().copied().find(|id| package(id).name == PACKAGE);
-    let own = own.context("the operator is not among its own packages")?;
+    let own = own.context("the operator is missing from the linked packages")?;
     let others = linked.keys().filter(|id| **id != own);
     let mut components: Vec<Component> =
         others.map(|id| component(package(id), Classification::Library)).collect::<Result<_>>()?;
@@ -52,7 +53,7 @@ pub fn bom(built: &BTreeSet<String>, metadata: &Metadata) -> Result<Vec<u8>> {
         dependencies: needed.iter().map(|id| reference(package(id))).collect(),
     });
     let bom = Bom {
-        // A random number here would make the same list another one each time.
+        // A random serial number would make the SBOM irreproducible.
         serial_number: None,
         metadata: Some(About {
             timestamp: None,
@@ -64,21 +65,21 @@ pub fn bom(built: &BTreeSet<String>, metadata: &Metadata) -> Result<Vec<u8>> {
         ..Bom::default()
     };
     let valid = bom.validate_version(SpecVersion::V1_5);
-    ensure!(valid.passed(), "the list of components is not as CycloneDX wants it: {valid:?}");
+    ensure!(valid.passed(), "the SBOM is not valid CycloneDX: {valid:?}");
     let mut json = Vec::new();
     bom.output_as_json(&mut json, SpecVersion::V1_5)?;
     Ok(json)
 }
 
-/// The packages whose code is in the program, each with those that it needs itself.
+/// Returns the linked packages, each with its direct dependencies.
 fn linked<'a>(
     built: &BTreeSet<String>,
     metadata: &'a Metadata,
 ) -> Result<BTreeMap<&'a PackageId, BTreeSet<&'a PackageId>>> {
-    let resolve = metadata.resolve.as_ref().context("cargo resolved nothing")?;
+    let resolve = metadata.resolve.as_ref().context("cargo metadata has no dependency graph")?;
     let nodes: BTreeMap<_, _> = resolve.nodes.iter().map(|node| (&node.id, node)).collect();
     let own = metadata.packages.iter().find(|package| package.name == PACKAGE);
-    let mut open = vec![&own.context("there is no package of the operator")?.id];
+    let mut open = vec![&own.context("the operator is missing from cargo metadata")?.id];
     let mut linked = BTreeMap::new();
     while let Some(id) = open.pop() {
         if linked.contains_key(id) {
@@ -93,15 +94,15 @@ fn linked<'a>(
         open.extend(&needed);
         linked.insert(id, needed);
     }
-    ensure!(linked.len() == built.len(), "cargo's metadata and its tree name different crates");
+    ensure!(linked.len() == built.len(), "cargo metadata and cargo tree list different crates");
     Ok(linked)
 }
 
-/// What is linked in and is no crate.
+/// Returns the linked components that are not crates.
 fn runtime() -> Result<[Component; 2]> {
-    let compiler = said("rustc", &["--version"])?;
-    let rust = compiler.split(' ').nth(1).context("rustc has no version")?;
-    let libc = said("dpkg-query", &["--show", "--showformat=${Version}", "libc6-dev"])?;
+    let compiler = stdout_of("rustc", &["--version"])?;
+    let rust = compiler.split(' ').nth(1).context("rustc --version printed no version")?;
+    let libc = stdout_of("dpkg-query", &["--show", "--showformat=${Version}", "libc6-dev"])?;
     let part = |name: &str, version: &str, purl: Option<Purl>, license: &str| {
         let reference = Some(format!("{name} {version}"));
         let mut part = Component::new(Classification::Library, name, version, reference);
@@ -139,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_list_has_what_is_linked_in_and_nothing_else_and_is_the_same_each_time() {
+    fn the_sbom_is_reproducible_and_lists_only_linked_components() {
         let target = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
         let (built, metadata) = (built(&target).unwrap(), metadata(&target).unwrap());
         let first = bom(&built, &metadata).unwrap();
@@ -155,9 +156,9 @@ mod tests {
         for there in ["pvecm-core", "kube-client", "ring", "glibc", "rust-std"] {
             assert!(names.contains(there), "{there} is missing");
         }
-        // A macro, a tool of tests, a library of the agent, and one of the lab.
+        // A macro, a test dependency, a dependency of the agent and one of the lab.
         for elsewhere in ["serde_derive", "proptest", "rust-corosync", "etcd-client", PACKAGE] {
-            assert!(!names.contains(elsewhere), "{elsewhere} is not linked in");
+            assert!(!names.contains(elsewhere), "{elsewhere} is listed although it is not linked");
         }
     }
 }

@@ -1,8 +1,10 @@
-//! Machines that a person takes off their power, what is stated of them, and how they come back: the courses of
-//! ADR 0006 and 0008 to 0011. One in five seeds has such a tale, beside its wishes and faults.
+//! Scenarios in which the administrator powers hosts off, declares them away or dead, and powers
+//! them on again (ADR 0006 and 0008 to 0011). About one seed in five has a scenario, in addition to
+//! its spec edits and faults.
 //!
-//! The person is honest about machines that are off, now and then wrong about one that runs, and switches on what
-//! was given up only where somebody can be asked: what runs together with nobody in reach no gate can hold.
+//! The administrator sometimes declares a host absent that is still running. A removed host is
+//! powered on only while it can reach a member or the API server, because the boot check cannot
+//! block hosts that reach neither.
 
 use std::time::Duration;
 
@@ -15,35 +17,35 @@ use crate::separation;
 use crate::spec_edits::DesiredSpec;
 use crate::world::{Host, Shared, World};
 
-/// What a seed tells besides its wishes.
+/// The scenario that a seed runs in addition to its spec edits.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum Scenario {
-    /// Nobody is absent.
+    /// No host is absent.
     #[default]
     None,
-    /// A machine dies and is removed; its disk boots again.
+    /// A host dies and is removed. Later it boots again from its old disk.
     Dead,
-    /// A machine is off for a while and remains a member.
+    /// A host is off for a while and remains a member.
     Away,
-    /// So many die that quorum is lost, and the others go on without them.
+    /// So many hosts die that quorum is lost, and the survivors recover without them.
     Recovery,
-    /// Who is removed goes on alone.
+    /// Removed hosts become standalone.
     Separation,
-    /// The cluster's object is deleted, and every host goes on alone.
+    /// The PveCluster is deleted, and every host becomes standalone.
     Dissolution,
 }
 
-/// What a person says of a machine.
+/// The administrator's declaration that a host is absent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Declaration {
-    /// It does not come back; else it does.
+    /// Whether the host is dead, rather than temporarily away.
     pub dead: bool,
-    /// When the permission to act on it ends.
+    /// The time at which the declaration expires.
     pub until: Option<u64>,
 }
 
 impl Declaration {
-    /// Whether it says at a moment that the machine is dead.
+    /// Whether the host counts as dead at the time `now`.
     #[must_use]
     pub fn is_dead_at(self, now: u64) -> bool {
         self.dead && self.until.is_none_or(|until| now < until)
@@ -51,7 +53,7 @@ impl Declaration {
 }
 
 impl Scenario {
-    /// One seed in five has one.
+    /// Draws a scenario. About one seed in five has one.
     pub fn drawn(rng: &mut Rng) -> Self {
         match rng.below(24) {
             0 => Self::Dead,
@@ -63,7 +65,8 @@ impl Scenario {
         }
     }
 
-    /// Few hosts: what is absent of many changes nothing, and each that comes back joins by itself.
+    /// Limits the number of hosts. In a large cluster an absent host has no effect, and returning
+    /// hosts join one at a time.
     #[must_use]
     pub fn hosts(self, drawn: usize) -> usize {
         match self {
@@ -74,15 +77,15 @@ impl Scenario {
         }
     }
 
-    /// Whether hosts go on alone in it.
+    /// Whether hosts become standalone in this scenario.
     #[must_use]
     pub const fn separates(self) -> bool {
         matches!(self, Self::Separation | Self::Dissolution)
     }
 }
 
-/// Tells it to its end: every machine has its power again, or is dead for good.
-pub async fn tell(shared: Shared, scenario: Scenario) {
+/// Runs a scenario until every host is powered on again or permanently dead.
+pub async fn play(shared: Shared, scenario: Scenario) {
     if scenario == Scenario::Dissolution {
         return separation::dissolve(shared).await;
     }
@@ -91,11 +94,11 @@ pub async fn tell(shared: Shared, scenario: Scenario) {
     if absent.is_empty() {
         return;
     }
-    // Somebody states it of a machine that runs: nothing may come of it as long as it does.
+    // The host is declared absent while it still runs. That must have no effect until it is off.
     let too_early = shared.with(|world| world.rng.chance(300));
     if too_early {
-        state(&shared, &absent, Some(dead));
-        // Its agent may be silent meanwhile: the others hear its corosync.
+        declare(&shared, &absent, Some(dead));
+        // Its agent may be disconnected meanwhile, while the other nodes still reach its corosync.
         shared.with(|world| {
             let cut = world.rng.chance(700);
             world.cut_api(&absent, cut);
@@ -106,13 +109,13 @@ pub async fn tell(shared: Shared, scenario: Scenario) {
     die(&shared, &absent).await;
     if !too_early {
         wait(&shared, (0, 30_000)).await;
-        state(&shared, &absent, Some(dead));
+        declare(&shared, &absent, Some(dead));
     }
-    go_on(&shared, (scenario, &absent)).await;
+    run_without(&shared, (scenario, &absent)).await;
     come_back(&shared, (scenario, &absent)).await;
 }
 
-/// At once, or in the middle of what the user wants first.
+/// Powers the hosts off, either at once or during the first change.
 async fn die(shared: &Shared, absent: &[usize]) {
     if shared.with(|world| world.rng.chance(500)) {
         wait(shared, (500, 12_000)).await;
@@ -123,26 +126,27 @@ async fn die(shared: &Shared, absent: &[usize]) {
     }
 }
 
-fn state(shared: &Shared, absent: &[usize], dead: Option<bool>) {
+fn declare(shared: &Shared, absent: &[usize], dead: Option<bool>) {
     for at in absent {
-        shared.with(|world| world.state(*at, dead));
+        shared.with(|world| world.declare(*at, dead));
     }
 }
 
-/// Somebody takes his time.
+/// Sleeps for a random number of milliseconds in a range.
 pub async fn wait(shared: &Shared, (from, to): (u64, u64)) {
     let millis = shared.with(|world| world.rng.between(from, to));
     tokio::time::sleep(Duration::from_millis(millis)).await;
 }
 
-/// The others go on without them, mostly for long enough that something comes of it. A person approves a recovery.
-async fn go_on(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
-    const LOOKS_EACH_MS: u64 = 3_000;
+/// Lets the cluster run without the absent hosts, usually for long enough to finish a change. The
+/// administrator approves a recovery.
+async fn run_without(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
+    const POLL_MS: u64 = 3_000;
     let most = shared.with(|world| {
         let in_the_middle = world.rng.chance(250);
         if in_the_middle { world.rng.between(2_000, 40_000) } else { 100_000 }
     });
-    for _ in 0..most / LOOKS_EACH_MS {
+    for _ in 0..most / POLL_MS {
         let (is_over, changes_mind) = shared.with(|world| {
             let may = scenario == Scenario::Recovery && world.rng.chance(600);
             let approved = may && world.approve("Recovery");
@@ -153,35 +157,36 @@ async fn go_on(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
             (is_over, approved && world.rng.chance(200))
         });
         if changes_mind {
-            // Between its stages perhaps: what was lowered for it is put back.
+            // This may fall between two stages of the recovery, which must then restore the
+            // expected votes.
             wait(shared, (60, 600)).await;
-            return state(shared, absent, None);
+            return declare(shared, absent, None);
         }
         if is_over {
             return;
         }
-        tokio::time::sleep(Duration::from_millis(LOOKS_EACH_MS)).await;
+        tokio::time::sleep(Duration::from_millis(POLL_MS)).await;
     }
 }
 
-/// They are switched on, together or one by one, before or after the statement is taken back. Some of the dead
-/// never are, whatever the others were at when they died.
+/// Powers the hosts on, before or after the declaration is withdrawn. Some dead hosts stay off,
+/// whichever stage the cluster was in when they died.
 async fn come_back(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
-    let (first, for_good) = shared.with(|world| {
-        let are_dead = absent.iter().all(|at| world.is_dead_for_good(*at));
+    let (first, permanently) = shared.with(|world| {
+        let are_dead = absent.iter().all(|at| world.is_permanently_dead(*at));
         let (first, may_stay_off) = (world.rng.chance(200), scenario != Scenario::Away && are_dead);
         // With HA, the removal needs minutes for the recovery of the guests.
-        let is_slow = world.features.has(Feature::Ha) && world.feature_dice.chance(500);
+        let is_slow = world.features.has(Feature::Ha) && world.feature_rng.chance(500);
         (first, may_stay_off && (world.rng.chance(250) || is_slow))
     });
     // The last survivor may have stopped to leave the cluster just before the others died. No spec
     // can be reached without them.
     let runs_corosync = |host: &Host| host.daemon.is_some();
-    if for_good && shared.with(|world| world.hosts.iter().any(runs_corosync)) {
+    if permanently && shared.with(|world| world.hosts.iter().any(runs_corosync)) {
         return;
     }
     if first {
-        state(shared, absent, None);
+        declare(shared, absent, None);
         wait(shared, (0, 20_000)).await;
     }
     reachable(shared, absent).await;
@@ -200,25 +205,25 @@ async fn come_back(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
     }
     wait(shared, (6_000, 40_000)).await;
     shared.with(|world| {
-        // Too late: they are seen by now.
+        // This approval comes too late, because the hosts are reachable again.
         if scenario == Scenario::Recovery && world.rates.hosts == 0 {
             world.approve("Recovery");
         }
     });
     if !first {
-        state(shared, absent, None);
+        declare(shared, absent, None);
     }
 }
 
-/// Those that the others' word holds are booted once more, with nobody but each other in reach: what they know from
-/// before holds them.
+/// Reboots the hosts that the boot check has blocked, isolated from all other hosts. The block from
+/// the previous boot must persist.
 async fn boot_again(shared: &Shared, absent: &[usize]) {
-    const GATE_MS: u64 = 10_000;
-    tokio::time::sleep(Duration::from_millis(GATE_MS)).await;
+    const BOOT_CHECK_MS: u64 = 10_000;
+    tokio::time::sleep(Duration::from_millis(BOOT_CHECK_MS)).await;
     let held = shared.with(|world| {
-        let held = absent.iter().all(|at| world.hosts[*at].is_held());
+        let held = absent.iter().all(|at| world.hosts[*at].is_blocked());
         if held {
-            world.part(absent);
+            world.isolate_group(absent);
             for at in absent {
                 world.power_off(*at);
             }
@@ -229,22 +234,22 @@ async fn boot_again(shared: &Shared, absent: &[usize]) {
         for at in absent {
             shared.with(|world| world.power_on(*at));
         }
-        wait(shared, (GATE_MS, 3 * GATE_MS)).await;
+        wait(shared, (BOOT_CHECK_MS, 3 * BOOT_CHECK_MS)).await;
     }
     shared.with(|world| {
-        world.network.mend();
+        world.network.reconnect_all();
         world.settle();
         world.cut_api(absent, false);
     });
 }
 
-/// Waits until who is switched on finds somebody who tells it that it was given up. While a recovery goes on
-/// nobody does it: no look can exclude what comes of that (ADR 0011).
+/// Waits until a booting host can learn that it was removed. It also waits for a recovery to end,
+/// because no check can make a boot during a recovery safe (ADR 0011).
 async fn reachable(shared: &Shared, absent: &[usize]) {
     for tries in 0.. {
         let done = shared.with(|world| {
             if tries > 20 {
-                world.network.mend();
+                world.network.reconnect_all();
                 world.settle();
                 world.cut_api(absent, false);
             }
@@ -259,29 +264,31 @@ async fn reachable(shared: &Shared, absent: &[usize]) {
 }
 
 impl World {
-    /// Who is dead for good is no longer wanted: as long as the spec names it, all is not as wanted.
-    pub fn remove_dead_from_spec(&mut self, wish: &mut DesiredSpec) {
-        let before = wish.nodes.len();
-        wish.nodes.retain(|at, _| !self.hosts[*at].off);
-        if wish.nodes.len() < before {
-            self.name_a_member(wish);
-            self.want(wish);
+    /// Removes permanently dead hosts from the spec, which cannot be reached while it lists them.
+    pub fn remove_dead_from_spec(&mut self, desired: &mut DesiredSpec) {
+        let before = desired.nodes.len();
+        desired.nodes.retain(|at, _| !self.hosts[*at].off);
+        if desired.nodes.len() < before {
+            self.name_a_member(desired);
+            self.apply_spec(desired);
         }
     }
 
-    /// A spec that names nobody who runs the cluster is refused for good: whoever reads that names one again. It takes a
-    /// recovery, after which only those are named who were given up.
-    pub fn name_a_member(&self, wish: &mut DesiredSpec) {
+    /// Adds a member to a spec that lists no running node, because the operator rejects such a
+    /// spec. This happens when a recovery has removed all listed nodes.
+    pub fn name_a_member(&self, desired: &mut DesiredSpec) {
         let runs = |at: &usize| self.hosts[*at].daemon.is_some();
-        // One that had stopped to leave may be the only one that is left.
+        // The only remaining host may have stopped corosync in order to leave.
         let is_on = |at: &usize| !self.hosts[*at].off;
-        if !wish.nodes.keys().any(runs) {
+        if !desired.nodes.keys().any(runs) {
             let all = || 0..self.hosts.len();
-            wish.nodes.extend(all().find(runs).or_else(|| all().find(is_on)).map(|at| (at, None)));
+            desired
+                .nodes
+                .extend(all().find(runs).or_else(|| all().find(is_on)).map(|at| (at, None)));
         }
     }
 
-    /// Members that are to be off: one, or so many that the others have no quorum.
+    /// Chooses the members to power off: one, or enough to break quorum.
     fn chosen(&mut self, scenario: Scenario) -> Vec<usize> {
         let members = self.hosts.iter().enumerate().filter(|(_, host)| host.daemon.is_some());
         let mut members: Vec<usize> = members.map(|(at, _)| at).collect();
@@ -300,23 +307,23 @@ impl World {
         chosen
     }
 
-    /// A person states something of a machine, or takes it back.
-    pub fn state(&mut self, at: usize, dead: Option<bool>) {
+    /// Declares a host dead or away. `None` withdraws the declaration.
+    pub fn declare(&mut self, at: usize, dead: Option<bool>) {
         let now = self.now();
         if dead.is_none() {
-            // Votes that were lowered for it are put back.
-            self.outside("a person takes back", at);
+            // The withdrawal restores the expected votes, which may cost quorum.
+            self.disturb("a person takes back", at);
         }
         self.note("a person states", at, || format!("dead: {dead:?}"));
         let until = self.rng.chance(300).then(|| now + self.rng.between(15_000, 60_000));
-        if let Some(before) = self.hosts[at].stated.filter(|before| before.dead) {
+        if let Some(before) = self.hosts[at].declaration.filter(|before| before.dead) {
             self.hosts[at].dead_until = before.until.unwrap_or(now).min(now);
         }
-        self.hosts[at].stated = dead.map(|dead| Declaration { dead, until });
+        self.hosts[at].declaration = dead.map(|dead| Declaration { dead, until });
         let (name, body) = (self.hosts[at].name.clone(), self.host_object(at));
         let key = (Kind::Host, name.as_str());
-        let stated = self.api.apply(Write { key, manager: "user", status: false, body });
-        debug_assert!(stated.is_ok(), "the object of a host is there from the beginning");
+        let declaration = self.api.apply(Write { key, manager: "user", status: false, body });
+        debug_assert!(declaration.is_ok(), "every PveHost exists from the start");
     }
 
     fn cut_api(&mut self, absent: &[usize], cut: bool) {
@@ -325,20 +332,22 @@ impl World {
         }
     }
 
-    /// Cuts machines off from all others, and not from each other.
-    fn part(&mut self, absent: &[usize]) {
+    /// Isolates the hosts from all others, but not from each other.
+    fn isolate_group(&mut self, absent: &[usize]) {
         let others = (0..self.hosts.len()).filter(|other| !absent.contains(other));
         for (other, at) in others.flat_map(|other| absent.iter().map(move |at| (other, *at))) {
-            for network in self.hosts[at].cards.keys() {
+            for network in self.hosts[at].addresses.keys() {
                 self.network.set(*network, (other, at), false);
             }
         }
-        self.outside("machines cut off", absent.first().copied().unwrap_or(0));
+        self.disturb("machines cut off", absent.first().copied().unwrap_or(0));
         self.settle();
     }
 
-    fn is_dead_for_good(&self, at: usize) -> bool {
-        self.hosts[at].stated.is_some_and(|stated| stated.dead && stated.until.is_none())
+    fn is_permanently_dead(&self, at: usize) -> bool {
+        self.hosts[at]
+            .declaration
+            .is_some_and(|declaration| declaration.dead && declaration.until.is_none())
     }
 
     fn open(&self, risk: &str, approved: bool) -> Option<String> {
@@ -351,13 +360,13 @@ impl World {
         all.find(|(_, change)| is_it(&change.value)).map(|(name, _)| name.clone())
     }
 
-    /// Whether votes are being taken from the dead, or are not given back yet.
+    /// Whether a recovery is in progress, or the expected votes are still lowered.
     fn recovers(&self) -> bool {
         let lowered = |host: &Host| host.daemon.as_ref().is_some_and(|d| d.lowered.is_some());
         self.open("Recovery", true).is_some() || self.hosts.iter().any(lowered)
     }
 
-    /// What has such a risk always waits for a person; whether something waited.
+    /// Approves an open change with this risk. Returns whether one was waiting.
     pub fn approve(&mut self, risk: &str) -> bool {
         let Some(name) = self.open(risk, false) else { return false };
         self.note("a person approves", 0, || name.clone());
@@ -365,7 +374,7 @@ impl World {
         self.api.apply(Write { key, manager: "user", status: false, body }).is_ok()
     }
 
-    /// Whether the list in force has none of them any more.
+    /// Whether the current nodelist contains none of the hosts.
     fn are_gone(&mut self, absent: &[usize]) -> bool {
         let quorate = self.hosts.iter().find(|host| host.quorate());
         let Some(conf) = quorate.and_then(|host| host.db.conf.clone()) else { return false };
@@ -375,7 +384,8 @@ impl World {
         !absent.iter().any(|at| config.nodes.iter().any(|node| node.name.as_str() == is(at)))
     }
 
-    /// Whether the gate of a machine that boots now finds a quorate member that lets it in, or the API server.
+    /// Whether a host's boot check can reach the API server, or a quorate member that accepts its
+    /// SSH key.
     fn can_ask(&self, at: usize) -> bool {
         let by_api = self.rates.api == 0 && self.rates.api_slow == 0;
         by_api && !self.hosts[at].api_cut || self.can_ask_peers(at)
@@ -384,7 +394,7 @@ impl World {
     fn can_ask_peers(&self, at: usize) -> bool {
         let asks = &self.hosts[at];
         self.hosts.iter().enumerate().any(|(other, host)| {
-            let reached = asks.cards.keys().all(|net| self.network.connects(*net, at, other));
+            let reached = asks.addresses.keys().all(|net| self.network.connects(*net, at, other));
             host.quorate() && reached && host.db.answers(&asks.name)
         })
     }
@@ -397,7 +407,8 @@ mod tests {
     use crate::trace::Trace;
     use crate::world::runtime;
 
-    /// Whether n1 and n2, which are declared dead, stay off. n3 is either a member or has left the cluster.
+    /// Whether n1 and n2, which are declared dead, stay off. n3 is either a member or has left the
+    /// cluster.
     fn stay_off(seed: u64, n3_has_left: bool) -> bool {
         runtime().block_on(async {
             let shared = Shared::new(seed, Rates::default(), Trace::new(false));
@@ -405,7 +416,7 @@ mod tests {
                 world.set_up(3, if n3_has_left { 2 } else { 3 });
                 for at in [0, 1] {
                     world.power_off(at);
-                    world.hosts[at].stated = Some(Declaration { dead: true, until: None });
+                    world.hosts[at].declaration = Some(Declaration { dead: true, until: None });
                 }
             });
             come_back(&shared, (Scenario::Recovery, &[0, 1])).await;

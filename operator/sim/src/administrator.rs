@@ -1,5 +1,5 @@
-//! What the administrator does in stories with optional features: events during the story, and
-//! the manual steps that a reachable spec needs afterwards.
+//! The administrator's actions in runs with optional features: events during the run, and the
+//! manual steps that are needed afterwards to reach the spec.
 
 use std::collections::BTreeSet;
 
@@ -15,46 +15,46 @@ use crate::world::{HaCommand, Host, Mode, World};
 
 impl World {
     /// Starts HA and creates the first guests.
-    pub fn set_up_features(&mut self, wish: &mut DesiredSpec) {
+    pub fn set_up_features(&mut self, desired: &mut DesiredSpec) {
         if self.features.has(Feature::Ha) {
-            wish.options.disarm = self.feature_dice.chance(600);
+            desired.options.disarm = self.feature_rng.chance(600);
             self.start_ha();
         }
-        for at in 0..wish.hosts {
-            if self.features.has(Feature::Guests) && self.feature_dice.chance(500) {
+        for at in 0..desired.hosts {
+            if self.features.has(Feature::Guests) && self.feature_rng.chance(500) {
                 self.create_guest(at);
             }
         }
         if self.features.has(Feature::Ha) {
             self.warm_up_ha();
-            self.want(wish);
+            self.apply_spec(desired);
         }
     }
 
     /// Adds the QDevice to the spec, or changes it.
-    pub fn edit_device(&mut self, wish: &mut DesiredSpec) {
+    pub fn edit_device(&mut self, desired: &mut DesiredSpec) {
         let Some(witness) = self.witness() else { return };
         // With `lms`, some dead nodes cannot be removed at all (ADR 0015).
         let may_use_lms = !matches!(self.scenario, Scenario::Dead | Scenario::Recovery);
-        let rng = &mut self.feature_dice;
+        let rng = &mut self.feature_rng;
         let mode = match rng.below(10) {
-            0 if wish.options.device.is_some() => DeviceMode::Off,
+            0 if desired.options.device.is_some() => DeviceMode::Off,
             1..5 if may_use_lms => DeviceMode::Lms,
             _ => DeviceMode::Auto,
         };
-        let generation = wish.options.device.map_or(0, |device| device.generation);
+        let generation = desired.options.device.map_or(0, |device| device.generation);
         let generation = generation + u32::from(rng.chance(300));
-        wish.options.device = Some(DeviceSpec { witness, mode, generation });
-        self.note("the user edits the QDevice", 0, || format!("{:?}", wish.options));
-        self.want(wish);
+        desired.options.device = Some(DeviceSpec { witness, mode, generation });
+        self.note("the user edits the QDevice", 0, || format!("{:?}", desired.options));
+        self.apply_spec(desired);
     }
 
-    /// Lets the story's features act, alongside one step of the story.
-    pub fn feature_step(&mut self, wish: &mut DesiredSpec) {
+    /// Triggers random events of the enabled features, once per step of the run.
+    pub fn feature_step(&mut self, desired: &mut DesiredSpec) {
         let features = self.features;
-        let at = self.feature_dice.index(wish.hosts);
+        let at = self.feature_rng.index(desired.hosts);
         let mut happens = |feature: Feature, chance: u64| {
-            features.has(feature) && self.feature_dice.chance(chance)
+            features.has(feature) && self.feature_rng.chance(chance)
         };
         let guest = happens(Feature::Guests, 200);
         let evacuation = happens(Feature::Guests, 400);
@@ -68,7 +68,7 @@ impl World {
             self.create_guest(at);
         }
         if evacuation {
-            self.evacuate_guests(wish);
+            self.evacuate_guests(desired);
         }
         if lrm_restart {
             self.soon(move |world| world.restart_lrm(at));
@@ -80,13 +80,13 @@ impl World {
             self.soon(move |world| world.witness_fault(at));
         }
         if device_edit && !self.ends {
-            self.edit_device(wish);
+            self.edit_device(desired);
         }
         if typo {
-            self.toggle_typo(wish, at);
+            self.toggle_typo(desired, at);
         }
         if delnode {
-            self.delnode(wish);
+            self.delnode(desired);
         }
     }
 
@@ -94,23 +94,23 @@ impl World {
     /// the duration of the outage.
     pub fn long_outage(&mut self) -> u64 {
         let has_faults = self.features.has(Feature::Ha) && self.rates.hosts > 0;
-        if !has_faults || !self.feature_dice.chance(120) {
+        if !has_faults || !self.feature_rng.chance(120) {
             return 0;
         }
-        let at = self.feature_dice.index(self.hosts.len());
-        for network in self.hosts[at].cards.keys() {
+        let at = self.feature_rng.index(self.hosts.len());
+        for network in self.hosts[at].addresses.keys() {
             for other in (0..self.hosts.len()).filter(|other| *other != at) {
                 self.network.set(*network, (at, other), false);
             }
         }
-        self.outside("host cut off", at);
+        self.disturb("host cut off", at);
         self.settle();
-        self.feature_dice.between(50_000, 150_000)
+        self.feature_rng.between(50_000, 150_000)
     }
 
     /// Schedules a fault within the next seconds, unless the faults have stopped by then.
     fn soon(&mut self, fault: impl FnOnce(&mut Self) + Send + 'static) {
-        let wait = self.feature_dice.below(6_000);
+        let wait = self.feature_rng.below(6_000);
         self.later(wait, move |world| {
             if !world.healed {
                 fault(world);
@@ -125,24 +125,24 @@ impl World {
                 host.ledger.as_ref().and_then(|l| serde_json::from_slice::<Ledger>(l).ok());
             ledger.is_some_and(|ledger| ledger.pending.is_some())
         };
-        !self.is_at_work() && !self.hosts.iter().any(has_stage)
+        !self.has_open_change() && !self.hosts.iter().any(has_stage)
     }
 
-    fn toggle_typo(&mut self, wish: &mut DesiredSpec, at: usize) {
-        if wish.options.typo.take().is_none() {
-            if !wish.nodes.contains_key(&at) || !self.hosts[at].quorate() {
+    fn toggle_typo(&mut self, desired: &mut DesiredSpec, at: usize) {
+        if desired.options.typo.take().is_none() {
+            if !desired.nodes.contains_key(&at) || !self.hosts[at].quorate() {
                 return;
             }
-            wish.options.typo = Some(at);
+            desired.options.typo = Some(at);
             self.record("node name mistyped", at);
         }
-        self.want(wish);
+        self.apply_spec(desired);
     }
 
     /// `pvecm delnode` for the last node of a healthy cluster, which then leaves the spec too.
-    fn delnode(&mut self, wish: &mut DesiredSpec) {
-        let Some(&at) = wish.nodes.keys().next_back() else { return };
-        let members: BTreeSet<usize> = wish.nodes.keys().copied().collect();
+    fn delnode(&mut self, desired: &mut DesiredSpec) {
+        let Some(&at) = desired.nodes.keys().next_back() else { return };
+        let members: BTreeSet<usize> = desired.nodes.keys().copied().collect();
         let is_healthy = |at: &usize| {
             self.can_commit(*at)
                 && self.hosts[*at].daemon.as_ref().is_some_and(|d| d.members == members)
@@ -155,20 +155,20 @@ impl World {
         }
         let Some(conf) = self.conf_without(at) else { return };
         self.create_guest(at);
-        self.outside("pvecm delnode", at);
+        self.disturb("pvecm delnode", at);
         self.record("node removed manually", at);
         self.deleted_node = Some(at);
         // A node that still runs receives the new file before its corosync is killed.
-        if self.feature_dice.chance(500) {
+        if self.feature_rng.chance(500) {
             self.end_corosync(at);
         }
         self.land(0, Some(&conf));
         self.end_corosync(at);
         self.later(1_000, |world| _ = world.reload(0));
-        wish.nodes.remove(&at);
+        desired.nodes.remove(&at);
         // It would have to be reinstalled before it could join again.
-        wish.hosts = at;
-        self.want(wish);
+        desired.hosts = at;
+        self.apply_spec(desired);
         self.soon(move |world| world.restart_pve_cluster(at));
     }
 
@@ -183,24 +183,24 @@ impl World {
     }
 
     /// Takes the manual steps that the documentation asks for. `round` counts the calls.
-    pub fn unblock(&mut self, wish: &mut DesiredSpec, round: u32) {
+    pub fn unblock(&mut self, desired: &mut DesiredSpec, round: u32) {
         // The first round leaves the operator time to do harm.
         if round == 0 {
             if let Some(at) = self.deleted_node {
                 self.restart_pve_cluster(at);
             }
-            if self.waits_for_idle_ha(wish) {
+            if self.waits_for_idle_ha(desired) {
                 (0..self.hosts.len()).for_each(|at| self.restart_lrm(at));
             }
             return;
         }
-        if wish.options.typo.take().is_some() {
-            self.want(wish);
+        if desired.options.typo.take().is_some() {
+            self.apply_spec(desired);
         }
-        self.evacuate_guests(wish);
+        self.evacuate_guests(desired);
         let member =
             (0..self.hosts.len()).find(|at| self.hosts[*at].quorate() && self.can_commit(*at));
-        if let Some(at) = member.filter(|_| self.waits_for_idle_ha(wish)) {
+        if let Some(at) = member.filter(|_| self.waits_for_idle_ha(desired)) {
             self.checks.disarmed_manually = self.queue_ha_command(at, HaCommand::Disarm).is_ok();
         }
         if let Some(at) = self.deleted_node {
@@ -211,15 +211,15 @@ impl World {
         }
     }
 
-    fn waits_for_idle_ha(&self, wish: &DesiredSpec) -> bool {
-        let said = self.said();
-        !wish.options.disarm && said.contains("set `rollout.highAvailability: Disarm`")
+    fn waits_for_idle_ha(&self, desired: &DesiredSpec) -> bool {
+        let summary = self.ready_summary();
+        !desired.options.disarm && summary.contains("set `rollout.highAvailability: Disarm`")
     }
 
-    /// Approves a change that waits only because of its risk. The tales approve recoveries and
+    /// Approves a change that waits only because of its risk. The scenarios approve recoveries and
     /// dissolutions themselves.
     pub fn approve_waiting_change(&mut self) {
-        if self.said().contains("WaitingForApproval") {
+        if self.ready_summary().contains("WaitingForApproval") {
             for risk in ["Live", "NodeRestart", "Outage"] {
                 self.approve(risk);
             }
@@ -234,7 +234,7 @@ impl World {
         if is_claimed || host.db.conf.is_none() || host.db.guests.values().any(|of| *of == at) {
             return;
         }
-        self.outside("host reinstalled", at);
+        self.disturb("host reinstalled", at);
         self.end_corosync(at);
         let host = &mut self.hosts[at];
         host.disk.clear();

@@ -1,4 +1,4 @@
-//! The production agent on a simulated host: its process, its way to the API server, its heartbeat.
+//! Runs the production agent on a simulated host, with its API connection and its heartbeat.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::api::{Kind, Watch, Write};
 use crate::ports::Port;
 use crate::world::{AgentProcess, Crash, Host, Shared, World};
 
-/// Between two heartbeats.
+/// The interval between heartbeats.
 const HEARTBEAT_SECS: u64 = 5;
 
 /// Keeps the agents of all hosts running, as systemd does.
@@ -28,7 +28,7 @@ pub async fn keep_running(shared: Shared, keys: Arc<Vec<Vec<u8>>>) {
         let missing = shared.with(|world| {
             let hosts = world.hosts.iter().enumerate();
             let is_missing = |host: &Host| {
-                host.up && host.gate.is_none() && host.agent.is_none() && !host.renames
+                host.up && host.boot_check.is_none() && host.agent.is_none() && !host.renames
             };
             hosts.filter(|(_, host)| is_missing(host)).map(|(at, _)| at).collect::<Vec<_>>()
         });
@@ -39,7 +39,7 @@ pub async fn keep_running(shared: Shared, keys: Arc<Vec<Vec<u8>>>) {
     }
 }
 
-/// A sealing key that lies on the host's disk already.
+/// A sealing key that is already on the host's disk.
 struct KeyFile(Vec<u8>);
 
 impl LedgerStore for KeyFile {
@@ -53,25 +53,25 @@ impl LedgerStore for KeyFile {
 
 fn start(shared: &Shared, at: usize, key: &[u8]) {
     let (events_in, events) = mpsc::unbounded_channel();
-    let (wanted_in, wanted) = mpsc::unbounded_channel();
+    let (updates_in, updates) = mpsc::unbounded_channel();
     let (status_in, status) = watch::channel(None);
     let (_, token_expiry) = watch::channel(None);
-    let (life, name) = shared.with(|world| {
-        let life = world.next_number();
-        world.hosts[at].agent = Some(AgentProcess::new(life, events_in));
-        world.note("agent starts", at, || life.to_string());
+    let (pid, name) = shared.with(|world| {
+        let pid = world.next_number();
+        world.hosts[at].agent = Some(AgentProcess::new(pid, events_in));
+        world.note("agent starts", at, || pid.to_string());
         world.connect_agent(at);
-        (life, world.hosts[at].name.clone())
+        (pid, world.hosts[at].name.clone())
     });
-    let port = Port::new(shared.clone(), at, life);
-    let inputs = Inputs::new(events, wanted, token_expiry);
+    let port = Port::new(shared.clone(), at, pid);
+    let inputs = Inputs::new(events, updates, token_expiry);
     let work = run(port, (name.clone(), key.to_vec()), inputs, status_in);
-    let (held_in, held) = watch::channel(false);
+    let (stored_in, stored) = watch::channel(false);
     let tasks = [
-        tokio::spawn(supervise(shared.clone(), (at, life), work)),
-        tokio::spawn(publish(shared.clone(), (name.clone(), at), status, held_in)),
-        tokio::spawn(listen(shared.clone(), name.clone(), (at, wanted_in))),
-        tokio::spawn(beat(shared.clone(), (name, at), held)),
+        tokio::spawn(supervise(shared.clone(), (at, pid), work)),
+        tokio::spawn(publish(shared.clone(), (name.clone(), at), status, stored_in)),
+        tokio::spawn(listen(shared.clone(), name.clone(), (at, updates_in))),
+        tokio::spawn(heartbeat(shared.clone(), (name, at), stored)),
     ];
     shared.with(|world| {
         if let Some(agent) = &mut world.hosts[at].agent {
@@ -96,10 +96,10 @@ async fn run(
     Agent::new(host, name.parse()?, (identity, key), ledger_file).work(inputs, &status).await
 }
 
-/// An agent ends by being killed, or it is a defect of ours.
+/// Runs the agent. Invariant: it exits only when it is killed.
 async fn supervise(
     shared: Shared,
-    (at, life): (usize, u64),
+    (at, pid): (usize, u64),
     work: impl Future<Output = anyhow::Result<()>> + Send + 'static,
 ) {
     let ended = tokio::spawn(work);
@@ -109,7 +109,7 @@ async fn supervise(
         }
     });
     let why = match ended.await {
-        Ok(Ok(())) => "it ended".to_owned(),
+        Ok(Ok(())) => "it returned".to_owned(),
         Ok(Err(error)) => format!("{error:#}"),
         Err(error) if error.is_cancelled() => return,
         Err(error) => match error.try_into_panic() {
@@ -118,43 +118,43 @@ async fn supervise(
         },
     };
     shared.with(|world| {
-        if world.lives(at, life) {
-            world.broken(format!("the agent of n{} ended by itself: {why}", at + 1));
+        if world.is_running(at, pid) {
+            world.broken(format!("the agent on n{} exited unexpectedly: {why}", at + 1));
         }
     });
 }
 
-/// How a request of an agent fares: so long under way, and whether it arrives.
-pub(crate) fn way(world: &mut World, at: usize) -> (u64, bool) {
+/// Draws the latency of an agent's API request, and whether the request arrives.
+pub(crate) fn draw_request(world: &mut World, at: usize) -> (u64, bool) {
     let slow = world.rng.chance(world.rates.api_slow);
     let wait = if slow { world.rng.below(9_000) } else { world.rng.between(2, 40) };
     let fails = world.rates.api > 0 && world.rng.chance(world.rates.api);
     (wait, !fails && !world.hosts[at].api_cut)
 }
 
-/// Sends what is told, each time that it is, and always the newest, and says whether it is held.
+/// Sends the newest status after each update, and signals whether the API server has stored it.
 async fn publish(
     shared: Shared,
     (name, at): (String, usize),
     mut status: watch::Receiver<Option<PveHostStatus>>,
-    held: watch::Sender<bool>,
+    stored: watch::Sender<bool>,
 ) {
     while status.changed().await.is_ok() {
         while !send(&shared, &name, (at, &mut status)).await {
-            held.send_replace(false);
+            stored.send_replace(false);
         }
-        held.send_replace(true);
+        stored.send_replace(true);
     }
 }
 
-/// Whether the API server took it.
+/// Sends the status once. Returns whether the API server accepted it.
 async fn send(
     shared: &Shared,
     name: &str,
     (at, status): (usize, &mut watch::Receiver<Option<PveHostStatus>>),
 ) -> bool {
     let body = json!({"status": *status.borrow_and_update()});
-    let (wait, arrives) = shared.with(|world| way(world, at));
+    let (wait, arrives) = shared.with(|world| draw_request(world, at));
     tokio::time::sleep(Duration::from_millis(wait)).await;
     if !arrives {
         tokio::time::sleep(Duration::from_millis(500)).await;
@@ -170,16 +170,17 @@ async fn send(
     })
 }
 
-/// Hands on what the API server holds for this host, as a watch does: late, and the newest at last.
+/// Imitates the agent's watches. Updates arrive late and may be skipped, but the newest one always
+/// arrives.
 async fn listen(
     shared: Shared,
     name: String,
-    (at, wanted): (usize, mpsc::UnboundedSender<ApiUpdate>),
+    (at, updates): (usize, mpsc::UnboundedSender<ApiUpdate>),
 ) {
-    let news = shared.with(|world| world.api.news(Watch::Host(name.clone())));
+    let notifier = shared.with(|world| world.api.notifier(Watch::Host(name.clone())));
     let (mut host_known, mut changes_known): (_, Option<Changes>) = (None, None);
     loop {
-        let (wait, arrives) = shared.with(|world| way(world, at));
+        let (wait, arrives) = shared.with(|world| draw_request(world, at));
         tokio::time::sleep(Duration::from_millis(wait)).await;
         if !arrives {
             tokio::time::sleep(Duration::from_secs(1)).await;
@@ -187,18 +188,19 @@ async fn listen(
         }
         let (host, changes) = shared.with(|world| (world.api.host(&name), world.api.changes()));
         if let Some(host) = host.filter(|host| !host_known.iter().any(|h| Arc::ptr_eq(h, host))) {
-            let _ = wanted.send(ApiUpdate::Host(Box::new((*host).clone())));
+            let _ = updates.send(ApiUpdate::Host(Box::new((*host).clone())));
             host_known = Some(host);
         }
         if !changes_known.as_ref().is_some_and(|known| are_same(known, &changes)) {
-            let _ = wanted.send(ApiUpdate::Changes(changes.clone()));
+            let _ = updates.send(ApiUpdate::Changes(changes.clone()));
             changes_known = Some(changes);
         }
-        news.notified().await;
+        notifier.notified().await;
     }
 }
 
-/// Whether nothing moved: an object is read once per version.
+/// Whether no change was updated. Comparing pointers is enough, because each version is parsed
+/// once.
 fn are_same(known: &Changes, now: &Changes) -> bool {
     let same = |((name, one), (other_name, other)): ((&String, &_), (&String, &_))| {
         name == other_name && Arc::ptr_eq(one, other)
@@ -208,14 +210,14 @@ fn are_same(known: &Changes, now: &Changes) -> bool {
 
 type Changes = BTreeMap<String, Arc<PveChange>>;
 
-/// Whose word is not held is not heard either.
-async fn beat(shared: Shared, (name, at): (String, usize), mut held: watch::Receiver<bool>) {
-    while held.wait_for(|held| *held).await.is_ok() {
-        let (wait, arrives) = shared.with(|world| way(world, at));
+/// Renews the host's Lease, but only while its status is stored.
+async fn heartbeat(shared: Shared, (name, at): (String, usize), mut stored: watch::Receiver<bool>) {
+    while stored.wait_for(|stored| *stored).await.is_ok() {
+        let (wait, arrives) = shared.with(|world| draw_request(world, at));
         tokio::time::sleep(Duration::from_millis(wait)).await;
         if arrives {
             shared.with(|world| {
-                world.heard(at);
+                world.record_heartbeat(at);
                 // The same clock as `World::time`, which the agent reads.
                 let second = world.now() / 1_000;
                 let micros = world.next_number() % 1_000_000;
@@ -228,7 +230,7 @@ async fn beat(shared: Shared, (name, at): (String, usize), mut held: watch::Rece
                 let body = json!({"spec": {"holderIdentity": name, "renewTime": time,
                     "leaseDurationSeconds": 4 * HEARTBEAT_SECS}});
                 let key = (Kind::Lease, name.as_str());
-                // A Lease is made by the first heartbeat.
+                // The first heartbeat creates the Lease.
                 let _ = world.api.apply(Write { key, manager: "pvecm-agent", status: false, body });
             });
         }

@@ -1,5 +1,5 @@
-//! What comes before corosync when a simulated machine boots: the production gate, with the API server and the
-//! other machines to ask, and what is held against its answer.
+//! Runs the production boot check before corosync starts on a simulated host, and verifies its
+//! verdict.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -11,32 +11,32 @@ use pvecm_agent::ports::DiskFile;
 use pvecm_core::boot_check::{Peer, Said, Weight};
 use pvecm_core::conf::Node;
 
-use crate::agent::way;
+use crate::agent::draw_request;
 use crate::ports::Port;
 use crate::world::{Crash, Host, Mode, Shared, World};
 
-/// So long nobody answers at an address that is not reached.
+/// The timeout for an unreachable address.
 const UNREACHED_MS: u64 = 3_000;
 
-/// Runs the gate of every machine that boots.
+/// Runs the boot check on every host that boots.
 pub async fn keep_running(shared: Shared) {
-    let booted = shared.with(|world| world.gates.1.clone());
+    let booted = shared.with(|world| world.pending_boot_checks.1.clone());
     loop {
         booted.notified().await;
-        for (at, life) in shared.with(|world| std::mem::take(&mut world.gates.0)) {
-            tokio::spawn(run(shared.clone(), (at, life)));
+        for (at, pid) in shared.with(|world| std::mem::take(&mut world.pending_boot_checks.0)) {
+            tokio::spawn(run(shared.clone(), (at, pid)));
         }
     }
 }
 
-/// Asks, judges and acts, and lets corosync start: also when it was killed (ADR 0009).
-async fn run(shared: Shared, (at, life): (usize, u64)) {
+/// Runs the boot check and then starts corosync, even if the check was killed (ADR 0009).
+async fn run(shared: Shared, (at, pid): (usize, u64)) {
     let (boot, own) = shared.with(|world| (world.hosts[at].boot, world.newest_copy(at)));
-    let port = Port::new(shared.clone(), at, life).of_gate();
+    let port = Port::new(shared.clone(), at, pid).for_boot_check();
     let world = shared.clone();
     let pass = tokio::spawn(async move {
         let host = port.host();
-        boot_check::pass(&host, &port, |peers| words(world, at, peers)).await
+        boot_check::pass(&host, &port, |peers| ask_peers(world, at, peers)).await
     });
     let killed = match pass.await {
         Ok(Ok(outcome)) => {
@@ -44,24 +44,27 @@ async fn run(shared: Shared, (at, life): (usize, u64)) {
             false
         }
         Ok(Err(error)) => {
-            shared.with(|world| world.broken(format!("the gate of n{}: {error:#}", at + 1)));
+            shared.with(|world| {
+                world.broken(format!("the boot check on n{} failed: {error:#}", at + 1))
+            });
             false
         }
         Err(error) => {
             let crash = error.try_into_panic().is_ok_and(|why| why.is::<Crash>());
             if !crash {
-                shared.with(|world| world.broken(format!("the gate of n{} panicked", at + 1)));
+                shared
+                    .with(|world| world.broken(format!("the boot check on n{} panicked", at + 1)));
             }
             true
         }
     };
     shared.with(|world| {
         if world.hosts[at].up && world.hosts[at].boot == boot {
-            world.hosts[at].gate = None;
+            world.hosts[at].boot_check = None;
             if killed {
-                world.hosts[at].told.clear();
+                world.hosts[at].boot_answers.clear();
             } else if let Some(own) = &own {
-                world.judge_gate(at, own);
+                world.verify_boot_check(at, own);
             }
             let _refused = world.start_corosync(at);
             world.start_enabled_qdevice_units(at);
@@ -70,20 +73,20 @@ async fn run(shared: Shared, (at, life): (usize, u64)) {
     });
 }
 
-/// The same once more on a machine that runs, for its agent.
+/// Repeats the boot check on a running host, at the agent's request.
 pub async fn ask_again(shared: Shared, (port, at): (Port, usize)) -> Result<(), String> {
-    let (world, port) = (shared.clone(), port.of_gate());
-    let pass = boot_check::pass(&port.host(), &port, |peers| words(world, at, peers)).await;
+    let (world, port) = (shared.clone(), port.for_boot_check());
+    let pass = boot_check::pass(&port.host(), &port, |peers| ask_peers(world, at, peers)).await;
     let outcome = pass.map_err(|error| format!("{error:#}"))?;
     shared.with(|world| world.note("gate", at, || outcome));
     Ok(())
 }
 
-fn words(shared: Shared, at: usize, peers: Vec<Peer>) -> impl Stream<Item = Said> {
+fn ask_peers(shared: Shared, at: usize, peers: Vec<Peer>) -> impl Stream<Item = Said> {
     boot_check::answers(Remote { shared, at }, peers)
 }
 
-/// The API server and the other machines, as one machine reaches them.
+/// The API server and the peers, as seen from one host.
 #[derive(Clone)]
 struct Remote {
     shared: Shared,
@@ -92,7 +95,7 @@ struct Remote {
 
 impl Sources for Remote {
     async fn api_server(&self) -> Option<Vec<Said>> {
-        let (wait, arrives) = self.shared.with(|world| way(world, self.at));
+        let (wait, arrives) = self.shared.with(|world| draw_request(world, self.at));
         tokio::time::sleep(Duration::from_millis(wait)).await;
         if !arrives {
             return None;
@@ -101,9 +104,9 @@ impl Sources for Remote {
             let name = world.hosts[self.at].name.clone();
             let host = world.api.host(&name)?;
             let changes = world.api.changes();
-            let said = left_for(&host, changes.values().map(AsRef::as_ref).collect());
-            world.hosts[self.at].told.extend(said.iter().cloned());
-            Some(said)
+            let answer = left_for(&host, changes.values().map(AsRef::as_ref).collect());
+            world.hosts[self.at].boot_answers.extend(answer.iter().cloned());
+            Some(answer)
         })
     }
 
@@ -117,14 +120,14 @@ impl Sources for Remote {
             if !world.is_reached(self.at, address) {
                 return Err(NoAnswer::Unreachable("no route to host".to_owned()));
             }
-            let said = world.answers(self.at, peer, address);
-            said.ok_or_else(|| NoAnswer::Refused("permission denied".to_owned()))
+            let answer = world.answers(self.at, peer, address);
+            answer.ok_or_else(|| NoAnswer::Refused("permission denied".to_owned()))
         })
     }
 }
 
 impl World {
-    /// The machine that has an address, if packets of this one get there.
+    /// Whether a host can reach an address.
     fn is_reached(&self, at: usize, address: &str) -> bool {
         self.at_address(at, address).is_some()
     }
@@ -140,7 +143,8 @@ impl World {
         there.then_some(other)
     }
 
-    /// What is said there to somebody who has the keys of a member. The name is that of the host key.
+    /// Returns the peer's answer over SSH. The peer's name must match its host key, and it must
+    /// accept the caller's key.
     fn answers(&mut self, at: usize, peer: &Peer, address: &str) -> Option<Said> {
         let (name, other) = (self.hosts[at].name.clone(), self.at_address(at, address)?);
         let host = &self.hosts[other];
@@ -152,28 +156,34 @@ impl World {
         let files =
             (text(host.db.conf.as_ref()?)?, host.disk.get(&DiskFile::Conf).and_then(|b| text(b)));
         let weight = if host.quorate() { Weight::Quorate } else { Weight::Alone };
-        let said = Said::by_node(peer.name.to_string(), weight, files);
-        self.hosts[at].told.push(said.clone());
-        Some(said)
+        let answer = Said::by_node(peer.name.to_string(), weight, files);
+        self.hosts[at].boot_answers.push(answer.clone());
+        Some(answer)
     }
 
-    /// A gate brings a file: nobody starts with a text that was never written anywhere, its number would have all
-    /// others outrun.
+    /// Invariant: the boot check never installs a configuration that was planned but not written.
+    /// Its `config_version` would make all other nodes outdated.
     pub(crate) fn watch_refresh(&mut self, at: usize, bytes: &[u8]) {
-        // What a person wrote is a text of the change that puts it back on a disk.
-        let lies = self.hosts.iter().any(|host| host.db.conf.as_deref() == Some(bytes));
-        if self.checks.is_planned_alone(bytes) && !lies {
+        // A manual edit also counts as planned, once a change copies it to a disk.
+        let is_in_pmxcfs = self.hosts.iter().any(|host| host.db.conf.as_deref() == Some(bytes));
+        if self.checks.was_never_written(bytes) && !is_in_pmxcfs {
             let version = self.parse(bytes).version;
-            self.broken(format!("n{} gets version {version} at boot, which never was", at + 1));
+            self.broken(format!(
+                "n{} installs version {version} at boot, which was never written",
+                at + 1
+            ));
         }
     }
 
-    /// What quorate members told, all of them the same and newer than what lies here, is what comes of it: a host
-    /// that they do not list stays down, and one that they list starts with their file.
-    fn judge_gate(&mut self, at: usize, own: &[u8]) {
-        let told = self.hosts[at].told.iter().filter(|said| said.weight == Weight::Quorate);
-        let told: Vec<Vec<u8>> = told.map(|said| said.text.clone().into_bytes()).collect();
-        let Some(first) = told.first().filter(|first| told.iter().all(|text| text == *first))
+    /// Invariant: if all quorate peers report the same newer configuration, the boot check follows
+    /// it. An unlisted host stays down, and a listed host starts with that configuration.
+    fn verify_boot_check(&mut self, at: usize, own: &[u8]) {
+        let reported =
+            self.hosts[at].boot_answers.iter().filter(|answer| answer.weight == Weight::Quorate);
+        let reported: Vec<Vec<u8>> =
+            reported.map(|answer| answer.text.clone().into_bytes()).collect();
+        let Some(first) =
+            reported.first().filter(|first| reported.iter().all(|text| text == *first))
         else {
             return;
         };
@@ -182,21 +192,27 @@ impl World {
         let host = &self.hosts[at];
         let me = before.nodes.iter().find(|node| node.name.as_str() == host.name);
         let Some(me) = me.filter(|_| theirs.version > mine.version) else { return };
-        // A cluster that has none of the nodes of before is another one.
+        // A configuration that shares no other node with the old one belongs to another cluster.
         let has_it = |node: &Node| config.node(node.id).is_some_and(|same| same.name == node.name);
         if !before.nodes.iter().any(|node| node.id != me.id && has_it(node)) {
             return;
         }
         let listed = has_it(me);
         let has = host.disk.get(&DiskFile::Conf) == Some(first);
-        if !listed && !host.is_held() {
-            self.broken(format!("n{} was told that it is no member, and starts", at + 1));
+        if !listed && !host.is_blocked() {
+            self.broken(format!(
+                "n{} starts corosync although its peers report that it was removed",
+                at + 1
+            ));
         } else if listed && !has {
-            self.broken(format!("n{} was told of a newer file, and starts without it", at + 1));
+            self.broken(format!(
+                "n{} starts corosync without the newer configuration of its peers",
+                at + 1
+            ));
         }
     }
 
-    /// The newest of the files that a machine has when it boots.
+    /// The newer of the host's two copies of corosync.conf, on disk and in pmxcfs.
     fn newest_copy(&mut self, at: usize) -> Option<Vec<u8>> {
         let Host { disk, db, .. } = &self.hosts[at];
         let copies: Vec<Vec<u8>> =

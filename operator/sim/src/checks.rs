@@ -1,4 +1,5 @@
-//! The rules, checked where the world changes. Owns the first that was broken; never stops anything.
+//! The invariants, checked whenever the world changes. This module records the first violation and
+//! does not stop the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,23 +10,23 @@ use crate::removed_nodes::Tombstones;
 use crate::status_check::StatusCheck;
 use crate::world::Parsed;
 
-/// What was seen, as far as a rule needs it.
+/// The history that the invariants need.
 #[derive(Debug, Default)]
 pub struct Checks {
-    /// The first rule that was broken.
+    /// The first violation.
     pub broken: Option<String>,
-    /// When something from outside disturbed the cluster last.
-    pub outside_at: u64,
-    /// When the API server came back from a backup last.
+    /// The time of the last external disturbance.
+    pub disturbed_at: u64,
+    /// The time of the last restore of the API server.
     pub restored_at: Option<u64>,
-    /// When requests that take seconds ended: what they brought is late for a while yet.
+    /// The time at which slow requests stopped. Their updates stay late for a while.
     pub slow_until: Option<u64>,
-    /// Who was taken off the list.
-    pub graves: Tombstones,
-    /// What a person has approved, as number and plan: an API server that is restored forgets it.
+    /// The nodes that were removed from the nodelist.
+    pub tombstones: Tombstones,
+    /// The approved changes, by number and plan. A restored API server forgets approvals.
     pub approved: BTreeSet<(i64, String)>,
-    /// No text may be written: the cluster is adopted, or at rest.
-    pub at_rest: bool,
+    /// Whether writes are forbidden, during adoption or in the steady state.
+    pub in_steady_state: bool,
     /// The hosts that were removed as dead at some time.
     pub removed_as_dead: BTreeSet<usize>,
     /// The generations of the spec that name a node without a PveHost.
@@ -34,44 +35,46 @@ pub struct Checks {
     pub disarmed_manually: bool,
     /// The comparison of the status with the cluster.
     pub status: StatusCheck,
-    /// The highest change of which a text has landed.
+    /// The highest change whose configuration was written.
     newest: i64,
-    /// The text under each number that we wrote.
+    /// The configuration that agents wrote under each `config_version`.
     numbers: BTreeMap<u64, Digest>,
-    /// Every text of ours that was written somewhere.
+    /// Every configuration that an agent wrote.
     landed: BTreeSet<Digest>,
-    /// The change whose stage has this text.
-    texts: BTreeMap<Digest, i64>,
-    /// Changes that have their outcome.
+    /// The change that planned each configuration.
+    planned_by: BTreeMap<Digest, i64>,
+    /// The changes that have an outcome.
     ended: BTreeSet<String>,
-    /// What hosts said of a stage: whether it is confirmed.
+    /// Whether each host reported a stage as confirmed.
     outcomes: BTreeMap<StageOf, BTreeMap<usize, bool>>,
 }
 
-/// A change, the digest of its plan and a stage. An API server that was restored gives a number once more.
+/// A change number, a plan digest and a stage. The digest is needed because a restored API server
+/// reuses numbers.
 pub type StageOf = (i64, String, i32);
 
 impl Checks {
-    /// A rule was broken; the first one counts.
+    /// Records a violation, unless there is an earlier one.
     pub fn fail(&mut self, why: String) {
         self.broken.get_or_insert(why);
     }
 
-    /// A host wrote something to its own disk.
+    /// Invariant: no host writes to its disk in the steady state.
     pub fn host_wrote(&mut self, at: usize) {
-        if self.at_rest {
-            self.fail(format!("n{} writes to its disk at rest", at + 1));
+        if self.in_steady_state {
+            self.fail(format!("n{} writes to its disk in the steady state", at + 1));
         }
     }
 
-    /// Texts of a change that was created.
+    /// Records the configurations of a new change.
     pub fn planned(&mut self, change: i64, digests: impl Iterator<Item = Digest>) {
         for digest in digests {
-            self.texts.entry(digest).or_insert(change);
+            self.planned_by.entry(digest).or_insert(change);
         }
     }
 
-    /// A text of ours is about to be in `place`. `over` is the version that is in /etc/pve there.
+    /// Checks a configuration that an agent is about to write to `place`. `over` is the version in
+    /// that host's /etc/pve.
     pub fn written(
         &mut self,
         at: usize,
@@ -83,61 +86,68 @@ impl Checks {
         let version = parsed.version;
         let known = *self.numbers.entry(version).or_insert(digest);
         if known != digest {
-            return Err(format!("two texts of ours under version {version}"));
+            return Err(format!("agents wrote two configurations with version {version}"));
         }
-        let Some(change) = self.texts.get(&digest).copied() else {
-            return Err(format!("n{} writes a text of no change to {place}", at + 1));
+        let Some(change) = self.planned_by.get(&digest).copied() else {
+            return Err(format!(
+                "n{} writes a configuration to {place} that no change planned",
+                at + 1
+            ));
         };
         if change < self.newest {
             let newest = self.newest;
-            return Err(format!("a text of change {change} lands after one of {newest}"));
+            return Err(format!(
+                "a configuration of change {change} is written after one of change {newest}"
+            ));
         }
         self.newest = change;
         if version < over && place == "/etc/pve" {
-            return Err(format!("version {version} is written over {over}"));
+            return Err(format!("version {version} overwrites the newer version {over}"));
         }
         self.landed.insert(digest);
         Ok(())
     }
 
-    /// A text of a change that was never written.
+    /// Whether a configuration was planned but never written.
     #[must_use]
-    pub fn is_planned_alone(&self, bytes: &[u8]) -> bool {
+    pub fn was_never_written(&self, bytes: &[u8]) -> bool {
         let digest = Digest::of(bytes);
-        self.texts.contains_key(&digest) && !self.landed.contains(&digest)
+        self.planned_by.contains_key(&digest) && !self.landed.contains(&digest)
     }
 
-    /// A change counts as in force: its last text was written.
+    /// Invariant: a change succeeds only after its last configuration was written.
     pub fn succeeded(&mut self, name: &str, last: Option<Digest>) {
         if last.is_some_and(|digest| !self.landed.contains(&digest)) {
-            self.fail(format!("{name} succeeded, and its last text was never written"));
+            self.fail(format!("{name} succeeded, but its last configuration was never written"));
         }
     }
 
-    /// A change has its outcome; true: that is news.
+    /// Records that a change has an outcome. Returns `true` the first time.
     pub fn ended(&mut self, name: &str) -> bool {
         !self.ended.contains(name) && self.ended.insert(name.to_owned())
     }
 
-    /// Whether a machine that is off the list ended a stage with this sentence because it is, or was taken for dead. Nobody
-    /// tells it any more how the others ended that, and it calls it failed. The same applies to the survivors of a dead
-    /// majority, which cannot know how that majority voted. The protocol's test
-    /// `the_survivor_of_a_dead_majority_cannot_know_whether_the_stage_was_kept` shows why.
+    /// Whether a host may report a stage as failed with this message, whatever the other hosts
+    /// report.
+    ///
+    /// A host that was removed or declared dead no longer learns how the stage ended. The survivors
+    /// of a dead majority cannot know how that majority voted.
     #[must_use]
-    pub fn is_let_go(&self, at: usize, sentence: &str) -> bool {
-        let is_told = sentence == LET_GO || sentence.contains("was declared dead meanwhile");
-        let lost_majority = sentence.ends_with("the others are too few to decide");
-        lost_majority || is_told && self.graves.keys().any(|(place, _)| *place == at)
+    pub fn may_report_failure(&self, at: usize, message: &str) -> bool {
+        let was_removed = message == LET_GO || message.contains("was declared dead meanwhile");
+        let lost_majority = message.ends_with("the others are too few to decide");
+        lost_majority || was_removed && self.tombstones.keys().any(|(place, _)| *place == at)
     }
 
-    /// A host says what became of a stage for good. What each does for itself may end differently (`together`).
+    /// Invariant: a host never changes its outcome of a stage. If `together` is set, all hosts also
+    /// have the same outcome.
     pub fn outcome(&mut self, at: usize, stage: &StageOf, (confirmed, together): (bool, bool)) {
-        let told = self.outcomes.entry(stage.clone()).or_default();
-        if told.insert(at, confirmed).is_some_and(|before| before != confirmed) {
-            return self.fail(format!("n{} changes the outcome of {stage:?}", at + 1));
+        let outcomes = self.outcomes.entry(stage.clone()).or_default();
+        if outcomes.insert(at, confirmed).is_some_and(|before| before != confirmed) {
+            return self.fail(format!("n{} changed its outcome of stage {stage:?}", at + 1));
         }
-        if together && told.values().any(|other| *other != confirmed) {
-            self.fail(format!("stage {stage:?} is confirmed here and not there"));
+        if together && outcomes.values().any(|other| *other != confirmed) {
+            self.fail(format!("stage {stage:?} is confirmed on only some hosts"));
         }
     }
 }
@@ -150,7 +160,9 @@ mod tests {
     fn a_member_may_report_a_kept_stage_as_failed_only_after_the_majority_has_died() {
         let dead = "stage 1 of 1: n2 was declared dead meanwhile (power supply)";
         let checks = Checks::default();
-        assert!(checks.is_let_go(0, &format!("{dead}, and the others are too few to decide")));
-        assert!(!checks.is_let_go(0, dead));
+        assert!(
+            checks.may_report_failure(0, &format!("{dead}, and the others are too few to decide"))
+        );
+        assert!(!checks.may_report_failure(0, dead));
     }
 }

@@ -1,4 +1,4 @@
-//! What counts as an end: all is as wanted, and the operator says so.
+//! The convergence check: the cluster matches the spec, and the status says so.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,108 +11,110 @@ use crate::spec_edits::DesiredSpec;
 use crate::world::{Host, World};
 
 impl World {
-    /// Whether every wanted host runs what is wanted, and the operator says so.
-    pub fn stands(&mut self, wish: &DesiredSpec) -> Result<(), String> {
+    /// Checks that every host in the spec runs the desired configuration, and that the status says
+    /// so.
+    pub fn check_converged(&mut self, desired: &DesiredSpec) -> Result<(), String> {
         self.all_run()?;
-        for at in wish.nodes.keys() {
+        for at in desired.nodes.keys() {
             let db = self.hosts[*at].db.conf.clone();
             let number = db.as_ref().map(|bytes| self.parse(bytes).version);
             let host = &self.hosts[*at];
             let Some(daemon) = &host.daemon else {
-                return Err(format!("corosync does not run on {}", host.name));
+                return Err(format!("corosync is not running on {}", host.name));
             };
             if !daemon.quorate || !host.writable() {
                 return Err(format!("{} is not quorate and writable", host.name));
             }
-            // A person's write may be under way as well.
+            // A manual edit may be in progress too.
             if self.owes_lock(*at) || self.is_locked(*at) {
-                return Err(format!("the lock is not given back on {}", host.name));
+                return Err(format!("the lock on corosync.conf is not released on {}", host.name));
             }
-            let config = daemon.config().ok_or("a text is not understood")?;
-            wish.holds(config).map_err(|why| format!("on {}: {why}", host.name))?;
-            // The operator may have said its last word before this: nobody leads for a moment.
+            let config = daemon.config().ok_or("the running configuration is invalid")?;
+            desired.check(config).map_err(|why| format!("on {}: {why}", host.name))?;
+            // The status may be stale, because there can be no leader for a moment.
             if host.disk.get(&DiskFile::Conf) != db.as_ref() || number != Some(daemon.version()) {
-                return Err(format!("{} differs from /etc/pve", host.name));
+                return Err(format!("the configuration on {} differs from /etc/pve", host.name));
             }
         }
         if self.features.has(Feature::Ha) {
-            wish.nodes.keys().try_for_each(|at| self.ha_converged(*at))?;
+            desired.nodes.keys().try_for_each(|at| self.ha_converged(*at))?;
         }
         self.qdevice_converged()?;
-        self.are_alone(|at| wish.nodes.contains_key(&at))?;
-        self.keys_stand(wish)?;
-        self.marks_stand()?;
-        self.keys_are_let_in()?;
+        self.check_standalone(|at| desired.nodes.contains_key(&at))?;
+        self.check_authkeys(desired)?;
+        self.check_comments()?;
+        self.check_ssh_keys()?;
         if let Some(name) = self.unconnected() {
             return Err(format!("the operator does not see {name} as connected"));
         }
         let cluster = &self.api.get(Kind::Cluster, CLUSTER).ok_or("there is no cluster")?.value;
         if cluster["status"]["observedGeneration"] != cluster["metadata"]["generation"] {
-            return Err("the operator has not answered the newest spec".to_owned());
+            return Err("the operator has not observed the newest generation".to_owned());
         }
         let ready = self.condition("Ready");
         if ready.0 == "True" { Ok(()) } else { Err(format!("Ready is {}", ready.0)) }
     }
 
-    /// Whether every machine that has power runs, and nothing that ended is still held.
+    /// Checks that every powered host is running, and that no finished change keeps its finalizer.
     pub(crate) fn all_run(&self) -> Result<(), String> {
         let runs = |host: &Host| {
             host.off || host.up && host.agent.is_some() && host.pmxcfs_restart.is_none()
         };
         if let Some(host) = self.hosts.iter().find(|host| !runs(host)) {
-            return Err(format!("{} does not run", host.name));
+            return Err(format!("{} is not running", host.name));
         }
-        // A successor may find something left to tidy up.
+        // The next leader may still have something to clean up.
         if self.leader().is_none() {
-            return Err("no operator leads".to_owned());
+            return Err("no operator is the leader".to_owned());
         }
-        match self.held() {
-            Some(name) => Err(format!("{name} has its outcome and is still held")),
+        match self.unreleased() {
+            Some(name) => Err(format!("{name} has an outcome but still has its finalizer")),
             None => Ok(()),
         }
     }
 
-    /// The same key on every disk and in every daemon, nothing beside it, and the generation that is wanted.
-    fn keys_stand(&self, wish: &DesiredSpec) -> Result<(), String> {
+    /// Checks that all disks and daemons have the same authkey, of the desired generation, and that
+    /// no spare key remains.
+    fn check_authkeys(&self, desired: &DesiredSpec) -> Result<(), String> {
         let mut keys = BTreeSet::new();
-        for host in wish.nodes.keys().map(|at| &self.hosts[*at]) {
+        for host in desired.nodes.keys().map(|at| &self.hosts[*at]) {
             keys.insert(host.disk.get(&DiskFile::Authkey));
             keys.insert(host.daemon.as_ref().map(|daemon| &daemon.key));
             let beside = [DiskFile::NewAuthkey, DiskFile::OldAuthkey];
             if beside.iter().any(|file| host.disk.contains_key(file)) {
-                return Err(format!("a key lies beside the one in force on {}", host.name));
+                return Err(format!("a staged or old authkey remains on {}", host.name));
             }
         }
         if keys.len() != 1 {
-            return Err(format!("there are {} keys", keys.len()));
+            return Err(format!("the members have {} different authkeys", keys.len()));
         }
         let mut dead = self.hosts.iter().filter(|host| host.off);
         if let Some(host) = dead.find(|host| keys.contains(&host.disk.get(&DiskFile::Authkey))) {
-            return Err(format!("{}, which is dead, has the key in force", host.name));
+            return Err(format!("dead host {} has the current authkey", host.name));
         }
         let object = self.api.get(Kind::Cluster, CLUSTER);
-        let told = object.and_then(|o| o.value["status"]["authkey"]["generation"].as_u64());
-        if told < Some(u64::from(wish.key)) {
-            return Err(format!("the authkey is of generation {told:?}, not {}", wish.key));
+        let reported = object.and_then(|o| o.value["status"]["authkey"]["generation"].as_u64());
+        if reported < Some(u64::from(desired.key)) {
+            return Err(format!("the authkey has generation {reported:?}, not {}", desired.key));
         }
         Ok(())
     }
 
-    /// What a person wrote and nobody manages is still there.
-    fn marks_stand(&self) -> Result<(), String> {
+    /// Checks that the comments from manual edits are preserved.
+    fn check_comments(&self) -> Result<(), String> {
         let texts =
             self.hosts.iter().filter(|host| host.quorate()).filter_map(|h| h.db.conf.as_ref());
         for text in texts {
             let text = String::from_utf8_lossy(text);
             if let Some(mark) = self.marks.iter().find(|mark| !text.contains(mark.as_str())) {
-                return Err(format!("`{mark}`, which a person wrote, is gone"));
+                return Err(format!("the manually added comment `{mark}` was lost"));
             }
         }
         Ok(())
     }
 
-    /// A member is let in by the others, and its agent knows it.
-    fn keys_are_let_in(&self) -> Result<(), String> {
+    /// Checks that no host reports `KeysShared=False`.
+    fn check_ssh_keys(&self) -> Result<(), String> {
         let is_out = |value: &serde_json::Value| {
             let conditions = value["status"]["conditions"].as_array();
             let mut shared = conditions.into_iter().flatten().filter(|c| c["type"] == "KeysShared");
@@ -120,12 +122,12 @@ impl World {
         };
         let mut hosts = self.api.all(Kind::Host);
         match hosts.find(|(_, host)| is_out(&host.value)) {
-            Some((name, _)) => Err(format!("{name} has not handed over its keys")),
+            Some((name, _)) => Err(format!("{name} has not shared its SSH keys")),
             None => Ok(()),
         }
     }
 
-    /// A host whose return the operator has yet to tell, also one that is no member.
+    /// Returns a powered host, member or not, that the operator still reports as disconnected.
     fn unconnected(&self) -> Option<String> {
         let connected = |value: &serde_json::Value| {
             let conditions = value["status"]["conditions"].as_array();
@@ -134,17 +136,17 @@ impl World {
         };
         let hosts = self.api.all(Kind::Host);
         let is_off = |name: &String| self.hosts.iter().any(|host| host.off && host.name == *name);
-        let mut silent = hosts.filter(|(_, host)| !connected(&host.value));
-        silent.find(|(name, _)| !is_off(name)).map(|(name, _)| name.clone())
+        let mut disconnected = hosts.filter(|(_, host)| !connected(&host.value));
+        disconnected.find(|(name, _)| !is_off(name)).map(|(name, _)| name.clone())
     }
 
-    /// A change that ended and keeps its finalizer.
-    fn held(&self) -> Option<String> {
-        let held = |value: &serde_json::Value| {
+    /// Returns a finished change that still has its finalizer.
+    fn unreleased(&self) -> Option<String> {
+        let unreleased = |value: &serde_json::Value| {
             !value["status"]["outcome"].is_null()
                 && value["metadata"]["finalizers"].as_array().is_some_and(|list| !list.is_empty())
         };
-        self.api.all(Kind::Change).find(|(_, o)| held(&o.value)).map(|(name, _)| name.clone())
+        self.api.all(Kind::Change).find(|(_, o)| unreleased(&o.value)).map(|(name, _)| name.clone())
     }
 
     /// The reason of `Stalled`, while it is true.
@@ -163,7 +165,7 @@ impl World {
         (text("status"), format!("{}: {}", text("reason"), text("message")))
     }
 
-    /// How often changes ended how.
+    /// The number of changes with each outcome.
     #[must_use]
     pub fn outcomes(&self) -> BTreeMap<String, usize> {
         let mut outcomes = BTreeMap::new();
@@ -174,9 +176,9 @@ impl World {
         outcomes
     }
 
-    /// What the operator says of the cluster.
+    /// The `Ready` condition as one line.
     #[must_use]
-    pub fn said(&self) -> String {
+    pub fn ready_summary(&self) -> String {
         let (ready, why) = self.condition("Ready");
         format!("{NAMESPACE}/{CLUSTER} Ready={ready} {why}")
     }

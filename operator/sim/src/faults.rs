@@ -1,12 +1,12 @@
-//! What goes wrong, how often, and one fault at a time.
+//! Fault injection: the kinds of faults and their rates.
 
 use crate::rng::Rng;
 use crate::world::{Mode, World};
 
-/// Chances in a thousand.
+/// Fault probabilities, in thousandths.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Rates {
-    /// A request to the API server does not simply arrive.
+    /// An API request fails, is lost or is duplicated.
     pub api: u64,
     /// A request takes seconds.
     pub api_slow: u64,
@@ -14,23 +14,23 @@ pub struct Rates {
     pub agent_crash: u64,
     /// The operator is killed before or after a write.
     pub operator_crash: u64,
-    /// A step of the story is a fault of the hosts or the network.
+    /// A step of the run is a host or network fault.
     pub hosts: u64,
-    /// A step of the story is a person's edit.
-    pub person: u64,
-    /// There are two operators.
+    /// A step of the run is a manual edit.
+    pub manual_edit: u64,
+    /// If not zero, two operators run.
     pub rivals: u64,
 }
 
 impl Rates {
-    /// Everything goes wrong.
+    /// All faults at once.
     pub const ALL: Self = Self {
         api: 40,
         api_slow: 15,
         agent_crash: 4,
         operator_crash: 15,
         hosts: 500,
-        person: 150,
+        manual_edit: 150,
         rivals: 1,
     };
     const NONE: Self = Self {
@@ -39,37 +39,38 @@ impl Rates {
         agent_crash: 0,
         operator_crash: 0,
         hosts: 0,
-        person: 0,
+        manual_edit: 0,
         rivals: 0,
     };
-    /// One kind at a time, by its name on the command line.
+    /// The presets, by their command-line names.
     pub const KINDS: [(&str, Self); 7] = [
         ("none", Self::NONE),
         ("api", Self { api: Self::ALL.api, api_slow: Self::ALL.api_slow, ..Self::NONE }),
         ("agents", Self { agent_crash: Self::ALL.agent_crash, ..Self::NONE }),
         ("operators", Self { operator_crash: Self::ALL.operator_crash, rivals: 1, ..Self::NONE }),
         ("hosts", Self { hosts: Self::ALL.hosts, ..Self::NONE }),
-        ("persons", Self { person: 400, ..Self::NONE }),
+        ("persons", Self { manual_edit: 400, ..Self::NONE }),
         ("all", Self::ALL),
     ];
 
-    /// A third of all seeds has no faults, half has one kind, the rest has all.
+    /// Draws a preset. A quarter of the seeds have no faults, five in twelve have one kind, and the
+    /// rest have all.
     pub fn drawn(rng: &mut Rng) -> Self {
         let place = rng.below(12);
         let kind = if place < 3 { 0 } else { usize::try_from(place - 2).unwrap_or(0) };
         Self::KINDS.get(kind).map_or(Self::ALL, |(_, rates)| *rates)
     }
 
-    /// The kind of this name.
+    /// Returns the preset with this name.
     pub fn named(name: &str) -> Result<Self, String> {
         let known = Self::KINDS.iter().find(|(kind, _)| *kind == name);
         let names = Self::KINDS.map(|(kind, _)| kind).join(", ");
-        known.map(|(_, rates)| *rates).ok_or_else(|| format!("one of {names}"))
+        known.map(|(_, rates)| *rates).ok_or_else(|| format!("expected one of {names}"))
     }
 }
 
 impl World {
-    /// One thing goes wrong.
+    /// Injects one random fault.
     pub fn fault(&mut self) {
         let at = self.rng.index(self.hosts.len());
         let other = self.rng.index(self.hosts.len());
@@ -77,22 +78,22 @@ impl World {
             0 => self.cut_link(at, other),
             1 => self.isolate(at),
             2 | 3 => {
-                self.network.mend();
-                self.outside("network mended", at);
+                self.network.reconnect_all();
+                self.disturb("network mended", at);
                 self.settle();
             }
             4 => {
-                self.outside("agent killed", at);
+                self.disturb("agent killed", at);
                 self.kill_agent(at);
             }
             5 => self.power_cut(at),
             6 => {
                 self.hosts[at].read_only = !self.hosts[at].read_only;
-                self.outside("read-only turned", at);
+                self.disturb("read-only turned", at);
             }
             7 => {
                 self.hosts[at].slow = !self.hosts[at].slow;
-                self.outside("slow turned", at);
+                self.disturb("slow turned", at);
             }
             8 => self.hosts[at].api_cut = !self.hosts[at].api_cut,
             9 => self.restart_pmxcfs(at),
@@ -104,7 +105,8 @@ impl World {
         }
     }
 
-    /// One thing goes wrong on a host that joins just now: nothing else is so often in between.
+    /// Injects a fault on a joining host, which passes through more intermediate states than any
+    /// other.
     pub fn fault_of_joiner(&mut self, at: usize) {
         match self.rng.below(4) {
             0 => self.isolate(at),
@@ -114,18 +116,18 @@ impl World {
         }
     }
 
-    /// Every agent is started anew, as by a new package: what none of them has in its ledger, nobody knows any more.
+    /// Restarts all agents, as a package upgrade does. Only the state in their ledgers survives.
     fn upgrade_agents(&mut self) {
-        self.outside("all agents restarted", 0);
+        self.disturb("all agents restarted", 0);
         (0..self.hosts.len()).for_each(|at| self.kill_agent(at));
     }
 
     fn crash_corosync(&mut self, at: usize) {
-        // One that was stopped is not started by its end.
+        // systemd does not restart a corosync that was stopped.
         if self.hosts[at].daemon.is_none() {
             return;
         }
-        self.outside("corosync killed", at);
+        self.disturb("corosync killed", at);
         self.end_corosync(at);
         self.later(4_000, move |world| {
             let _refused = world.start_corosync(at);
@@ -136,16 +138,16 @@ impl World {
         if a == b {
             return;
         }
-        let networks: Vec<u8> = self.hosts[a].cards.keys().copied().collect();
+        let networks: Vec<u8> = self.hosts[a].addresses.keys().copied().collect();
         if let Some(network) = self.rng.pick(&networks).copied() {
             self.network.set(network, (a, b), false);
-            self.outside("link cut", a);
+            self.disturb("link cut", a);
             self.settle();
         }
     }
 
     fn isolate(&mut self, at: usize) {
-        let networks: Vec<u8> = self.hosts[at].cards.keys().copied().collect();
+        let networks: Vec<u8> = self.hosts[at].addresses.keys().copied().collect();
         let only_one = self.rng.chance(600);
         let chosen = self.rng.index(networks.len());
         for (index, network) in networks.into_iter().enumerate() {
@@ -155,7 +157,7 @@ impl World {
                 }
             }
         }
-        self.outside("host cut off", at);
+        self.disturb("host cut off", at);
         self.settle();
     }
 
@@ -163,17 +165,17 @@ impl World {
         if self.hosts[at].mode != Mode::Cluster {
             return;
         }
-        self.outside("pmxcfs killed", at);
+        self.disturb("pmxcfs killed", at);
         self.end_pmxcfs(at);
         self.later(1_500, move |world| world.start_pmxcfs(at));
     }
 
-    /// A backup of the API server is made.
+    /// Takes a backup of the API server.
     pub fn keep_history(&mut self) {
         self.backup = Some(self.api.backup());
     }
 
-    /// The API server comes back from its last backup.
+    /// Restores the API server from its last backup.
     fn lose_history(&mut self) {
         if let Some(backup) = self.backup.take() {
             self.note("API server restored from a backup", 0, String::new);
@@ -183,31 +185,32 @@ impl World {
         }
     }
 
-    /// Somebody removes a lock that is not his own.
+    /// Removes the lock on corosync.conf while another process holds it.
     fn forget_lock(&mut self, at: usize) {
         if self.hosts[at].db.lock.is_some() {
-            self.outside("lock taken away", at);
+            self.disturb("lock taken away", at);
             self.drop_lock(at);
         }
     }
 
-    /// The end of everything that goes wrong.
+    /// Ends all faults.
     pub fn heal(&mut self) {
-        // Who was cut off until now finds other agents than it left.
+        // A host that was isolated then meets restarted agents.
         if self.rates.hosts > 0 && self.rng.chance(300) {
             self.upgrade_agents();
         }
-        // No backup is worse: it asks the hosts for a stage of their past. By chance it would be used once in thousands of seeds.
+        // This is the worst backup, because it asks the hosts to repeat an old stage. By chance
+        // alone it would be restored once in thousands of seeds.
         if self.backup.as_ref().is_some_and(|backup| self.api.has_overtaken(backup)) {
             self.lose_history();
         }
-        self.outside("healed", 0);
+        self.disturb("healed", 0);
         if self.rates.api_slow > 0 {
             self.checks.slow_until = Some(self.now());
         }
         self.rates = Rates::default();
         self.healed = true;
-        self.network.mend();
+        self.network.reconnect_all();
         for host in &mut self.hosts {
             host.read_only = false;
             host.slow = false;

@@ -1,6 +1,6 @@
-//! The optional parts of a story: HA, a QDevice, guests and more.
+//! The optional features of a run: HA, a QDevice, guests and more.
 //!
-//! They draw from [`World::feature_dice`], so a seed without them runs as if they did not exist.
+//! They draw from [`World::feature_rng`], so a seed without them runs as if they did not exist.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use crate::absence::Scenario;
 use crate::rng::Rng;
 use crate::world::World;
 
-/// One optional part of a story.
+/// One optional feature of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Feature {
     /// HA manages guests. Implies [`Self::Guests`].
@@ -76,7 +76,7 @@ impl Features {
         drawn.fold(Self::NONE, |set, (feature, ..)| set.with(*feature))
     }
 
-    /// Adds the implied features and drops those that do not fit the tale.
+    /// Adds the implied features and drops those that conflict with the scenario.
     fn fitted(mut self, scenario: Scenario) -> Self {
         // After `pvecm delnode`, a running LRM fences its host and a QDevice has the wrong votes.
         if scenario != Scenario::None || self.has(Feature::Ha) || self.has(Feature::Qdevice) {
@@ -88,7 +88,7 @@ impl Features {
         if self.has(Feature::Ha) {
             self = self.with(Feature::Guests);
         }
-        // These tales create and check their own guests.
+        // These scenarios create and check their own guests.
         if scenario.separates() {
             self = self.without(Feature::Ha).without(Feature::Guests);
         }
@@ -104,27 +104,27 @@ impl fmt::Debug for Features {
 }
 
 impl World {
-    /// Chooses the features of the story, unless they are given. May also choose a tale, unless
-    /// `keep_tale` is set: HA and a QDevice matter most when a node dies.
-    pub fn choose_features(&mut self, given: Option<Features>, keep_tale: bool) {
-        let drawn = Features::drawn(&mut self.feature_dice);
+    /// Chooses the features of the run, unless they are given. May also choose a scenario, unless
+    /// `keep_scenario` is set, because HA and a QDevice matter most when a node dies.
+    pub fn choose_features(&mut self, given: Option<Features>, keep_scenario: bool) {
+        let drawn = Features::drawn(&mut self.feature_rng);
         let features = given.unwrap_or(drawn);
         let fails_over = features.has(Feature::Ha) || features.has(Feature::Qdevice);
         if fails_over
-            && !keep_tale
+            && !keep_scenario
             && self.scenario == Scenario::None
-            && self.feature_dice.chance(200)
+            && self.feature_rng.chance(200)
         {
             self.scenario =
-                if self.feature_dice.chance(700) { Scenario::Dead } else { Scenario::Recovery };
+                if self.feature_rng.chance(700) { Scenario::Dead } else { Scenario::Recovery };
         }
         self.features = features.fitted(self.scenario);
     }
 
-    /// The number of nodes. Stories with HA or a QDevice run for longer, so they have few nodes.
+    /// The number of nodes. Runs with HA or a QDevice take longer, so they have few nodes.
     pub fn node_count(&mut self, drawn: usize) -> usize {
         if self.features.has(Feature::Qdevice) {
-            2 + self.feature_dice.index(3)
+            2 + self.feature_rng.index(3)
         } else if self.features.has(Feature::Ha) {
             3 + drawn % 3
         } else {

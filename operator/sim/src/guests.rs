@@ -25,7 +25,7 @@ impl World {
         let is_member = self.hosts[at].mode == Mode::Cluster;
         // A renamed host keeps its guests in the directory of its old name. The first host is
         // exempt, because it forms the cluster with its own database.
-        let is_renamed = !is_member && at > 0 && self.feature_dice.chance(300);
+        let is_renamed = !is_member && at > 0 && self.feature_rng.chance(300);
         let directory = if is_renamed { 0 } else { at };
         let id = 200 + self.guests.created;
         if self.edit_db(at, |db| _ = db.guests.insert(id, directory)).is_err() {
@@ -34,7 +34,7 @@ impl World {
         self.guests.created += 1;
         self.guests.hosts.insert(id, at);
         self.record(if is_member { "guest created on a member" } else { "standalone guest" }, at);
-        if is_member && self.features.has(Feature::Ha) && self.feature_dice.chance(700) {
+        if is_member && self.features.has(Feature::Ha) && self.feature_rng.chance(700) {
             self.add_ha_resource(at, id);
         }
     }
@@ -50,8 +50,9 @@ impl World {
     }
 
     /// The administrator clears the guests from the hosts that must join or leave.
-    pub fn evacuate_guests(&mut self, wish: &DesiredSpec) {
-        let stays = |at: &usize| wish.nodes.contains_key(at) && !self.hosts[*at].is_declared_dead();
+    pub fn evacuate_guests(&mut self, desired: &DesiredSpec) {
+        let stays =
+            |at: &usize| desired.nodes.contains_key(at) && !self.hosts[*at].is_declared_dead();
         let staying: BTreeSet<usize> = (0..self.hosts.len()).filter(stays).collect();
         let is_target = |at: &usize| self.hosts[*at].quorate() && self.can_commit(*at);
         let target = staying.iter().copied().find(is_target);

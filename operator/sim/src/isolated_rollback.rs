@@ -1,4 +1,4 @@
-//! A host without quorum has to put the old text on its own disk by itself, in its time.
+//! Invariant: a host without quorum writes the rollback configuration to its own disk in time.
 
 use pvecm_agent::ledger::Ledger;
 use pvecm_agent::ports::DiskFile;
@@ -6,24 +6,24 @@ use pvecm_core::protocol::Phase;
 
 use crate::world::World;
 
-/// So long after the deadline a host is alone before it acts, and so much more it gets here.
+/// The agent's delay after the deadline, plus a tolerance.
 const ALONE_MS: u64 = 10_000 + 10_000;
 
 impl World {
-    /// Looks at the hosts that have been without quorum for long.
+    /// Checks the hosts that have been without quorum for a long time.
     pub fn watch_isolated_rollback(&mut self) {
         let now = self.now();
         for at in 0..self.hosts.len() {
             let host = &mut self.hosts[at];
             let alone = host.daemon.is_some() && !host.quorate();
-            let life = host.agent.as_ref().map(|agent| agent.life);
+            let pid = host.agent.as_ref().map(|agent| agent.pid);
             match (alone, host.alone) {
-                (true, Some((known, since))) if Some(known) == life => {
+                (true, Some((known, since))) if Some(known) == pid => {
                     if now > since + ALONE_MS {
                         self.check_alone(at, since);
                     }
                 }
-                (true, _) => host.alone = life.map(|life| (life, now)),
+                (true, _) => host.alone = pid.map(|pid| (pid, now)),
                 (false, _) => host.alone = None,
             }
         }
@@ -49,11 +49,14 @@ impl World {
         let deadline = if same_boot { pending.recorded_at.millis + left } else { since };
         let member = pending.stage.group.values().any(|name| name.as_str() == host.name);
         let late = self.now() > deadline.max(since) + ALONE_MS;
-        // What a person wrote over it since then is a person's.
+        // If the agent has restored the file, a later manual edit does not count.
         let is_back = host.disk.get(&DiskFile::Conf).is_some_and(|d| d == back.text.as_bytes());
         let restored = is_back || record.restored;
         if waits && member && late && !restored {
-            self.broken(format!("n{} is alone for long and has not gone back", at + 1));
+            self.broken(format!(
+                "n{} is isolated past its deadline and has not rolled back",
+                at + 1
+            ));
         }
     }
 }

@@ -1,12 +1,18 @@
-//! The real operator and real agents on simulated hosts, network, pmxcfs and API server: one thread,
-//! one clock that only moves while everybody waits, and one seed that decides the rest.
+//! A deterministic simulation: the production operator and agents run on simulated hosts, network,
+//! pmxcfs and API server. It uses one thread, a virtual clock that advances only when all tasks
+//! wait, and one seed for all random choices.
 //!
-//! Owns what is around the production code, and the rules that it is held against. Never a copy of
-//! that code: operator and agents are the crates themselves. Where to read next: [`run`] (how a seed goes), [`world`]
-//! (what is simulated), [`ports`] and [`api`] (where production code plugs in), [`checks`] (the rules),
-//! [`spec_edits`] (what users want), [`faults`], [`absence`] (machines that are off),
-//! [`separation`] (who goes on alone) and [`boot_check`] (before they start again).
-//! [`features`] adds HA, a QDevice, guests and mistyped specs to some of the seeds.
+//! This crate contains the environment and the invariants. It never copies production code.
+//!
+//! - [`run`]: the phases of one seed.
+//! - [`world`]: the simulated hosts and network.
+//! - [`ports`] and [`api`]: the interfaces that the production code uses.
+//! - [`checks`]: the invariants.
+//! - [`spec_edits`] and [`faults`]: the random inputs.
+//! - [`absence`]: hosts that are powered off.
+//! - [`separation`]: hosts that become standalone.
+//! - [`boot_check`]: the check before corosync starts.
+//! - [`features`]: HA, a QDevice, guests and mistyped specs, in some of the seeds.
 
 pub mod absence;
 pub mod administrator;

@@ -1,4 +1,4 @@
-//! Runs seeds, several at once, and says what they showed.
+//! Runs seeds in parallel and prints the results.
 
 use std::collections::BTreeMap;
 use std::io::{IsTerminal as _, Write as _, stderr};
@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use clap::Parser;
-// Takes the place of `malloc`: a seed is millions of small allocations, all by one thread.
+// Replaces `malloc`, because each seed makes millions of small allocations on one thread.
 use mimalloc as _;
 use pvecm_sim::absence::Scenario;
 use pvecm_sim::faults::Rates;
@@ -17,34 +17,36 @@ use pvecm_sim::features::Features;
 use pvecm_sim::protocol_sim::simulate;
 use pvecm_sim::run::{Options, Report, run};
 
-/// The simulation: production operator and agents on simulated hosts.
+/// Run the production operator and agents on simulated hosts.
 #[derive(Debug, Parser)]
 struct Args {
-    /// Run this seed alone, and print every step.
+    /// Run only this seed, and print every step.
     #[arg(long)]
     seed: Option<u64>,
-    /// Run so many seeds.
+    /// The number of seeds to run.
     #[arg(long, default_value_t = 1_000)]
     seeds: u64,
-    /// The first of them.
+    /// The first seed.
     #[arg(long, default_value_t = 0)]
     from: u64,
-    /// So many hosts in each; without it each seed has its own number, 3 to 16.
+    /// The number of hosts. By default each seed chooses 3 to 16.
     #[arg(long)]
     hosts: Option<usize>,
-    /// What goes wrong: none, api, agents, operators, hosts, persons, all; else the seed decides.
+    /// The faults to inject: none, api, agents, operators, hosts, persons (manual edits) or all. By
+    /// default the seed chooses.
     #[arg(long, value_parser = Rates::named)]
     faults: Option<Rates>,
-    /// What is told besides; else the seed decides.
+    /// The scenario to run in addition to spec edits and faults. By default the seed chooses.
     #[arg(long, value_enum)]
     tale: Option<Scenario>,
-    /// Optional parts: none, or some of ha,qdevice,guests,restarts,typos,delnode; else the seed decides.
+    /// The optional features: none, or some of ha,qdevice,guests,restarts,typos,delnode. By default
+    /// the seed chooses.
     #[arg(long, value_parser = Features::named)]
     features: Option<Features>,
-    /// End at the first seed that breaks a rule.
+    /// Stop at the first seed that violates an invariant.
     #[arg(long)]
     first: bool,
-    /// Run the agreement of the hosts on a stage alone: quicker, and more hostile.
+    /// Simulate only the agents' voting protocol, which is faster and injects more faults.
     #[arg(long)]
     agreement: bool,
 }
@@ -57,14 +59,14 @@ fn main() -> ExitCode {
     if let Some(seed) = args.seed {
         let options = options(&args, true);
         let report = run(seed, options);
-        report.words.iter().for_each(|line| println!("{line}"));
+        report.log.iter().for_each(|line| println!("{line}"));
         println!("{}", summary(seed, &report));
         return if report.broken.is_some() { ExitCode::FAILURE } else { ExitCode::SUCCESS };
     }
     many(&args)
 }
 
-/// Seeds of the agreement alone, one after the other: they take a millisecond each.
+/// Runs seeds of the protocol-only simulation sequentially. Each takes about a millisecond.
 fn agreement(args: &Args) -> ExitCode {
     let seeds = match args.seed {
         Some(seed) => seed..seed + 1,
@@ -75,37 +77,38 @@ fn agreement(args: &Args) -> ExitCode {
         let report = simulate(seed, args.seed.is_some());
         report.trace.iter().for_each(|line| println!("{line}"));
         if let Some(why) = report.broken {
-            println!("seed {seed} of the agreement: {why}");
+            println!("seed {seed} (protocol only): {why}");
             broken += 1;
             if args.first {
                 break;
             }
         }
     }
-    println!("{} seeds of the agreement, {broken} broken", seeds.end - seeds.start);
+    println!("{} seeds (protocol only), {broken} failed", seeds.end - seeds.start);
     if broken == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn options(args: &Args, words: bool) -> Options {
+fn options(args: &Args, log: bool) -> Options {
     Options {
         hosts: args.hosts,
         rates: args.faults,
         scenario: args.tale,
         features: args.features,
-        words,
+        log,
     }
 }
 
 fn summary(seed: u64, report: &Report) -> String {
-    let Report { broken, hash, steps, words: _, hosts, changes, counts: _, end, millis } = report;
+    let Report { broken, hash, steps, log: _, hosts, changes, counts: _, end, millis } = report;
     let verdict = broken.as_deref().unwrap_or("ok");
     format!(
-        "seed {seed}: {hosts} hosts, {changes:?}, {steps} steps, {} s, {hash:016x}: {verdict} ({end})",
+        "seed {seed}: {hosts} hosts, {changes:?}, {steps} steps, {} s, {hash:016x}: {verdict} \
+         ({end})",
         millis / 1000
     )
 }
 
-/// What all seeds together came to.
+/// The totals of all seeds.
 #[derive(Debug, Default)]
 struct Tally {
     seeds: u64,
@@ -130,12 +133,12 @@ impl Tally {
         }
     }
 
-    /// One line that is written over, for whoever waits at a terminal.
+    /// Updates the progress line on a terminal.
     fn show_progress(&self, of: u64) {
         let mut out = stderr();
         if out.is_terminal() {
-            // A terminal that has gone needs no progress.
-            let _ = write!(out, "\r{} of {of} seeds, {} broken", self.seeds, self.broken.len());
+            // Write errors do not matter for a progress line.
+            let _ = write!(out, "\r{} of {of} seeds, {} failed", self.seeds, self.broken.len());
         }
     }
 }
@@ -170,7 +173,7 @@ fn many(args: &Args) -> ExitCode {
     conclude(args, tally, begun)
 }
 
-/// Tells what was broken, the first of it step by step, and the figures.
+/// Prints the failed seeds, the last steps of the first one, and the totals.
 fn conclude(args: &Args, tally: Tally, begun: Instant) -> ExitCode {
     if stderr().is_terminal() {
         eprintln!();
@@ -182,13 +185,13 @@ fn conclude(args: &Args, tally: Tally, begun: Instant) -> ExitCode {
     }
     if let Some((seed, _)) = broken.first() {
         let again = run(*seed, options(args, true));
-        again.words.iter().rev().take(200).rev().for_each(|line| println!("{line}"));
-        println!("again, with every step: --seed {seed} in place of --seeds, all else as it was");
+        again.log.iter().rev().take(200).rev().for_each(|line| println!("{line}"));
+        println!("to see every step, repeat the command with --seed {seed} instead of --seeds");
     }
     println!("changes: {changes:?}");
     println!("events: {counts:?}");
     println!(
-        "{seeds} seeds, {steps} steps, {} broken, {:.1} s",
+        "{seeds} seeds, {steps} steps, {} failed, {:.1} s",
         broken.len(),
         begun.elapsed().as_secs_f64()
     );

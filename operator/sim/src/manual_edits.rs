@@ -1,4 +1,5 @@
-//! A person at the keyboard: edits by Proxmox VE's own manners or without them, and repairs.
+//! The administrator's manual edits of corosync.conf, with or without Proxmox VE's locking, and
+//! manual repairs.
 
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use pvecm_agent::ports::DiskFile;
 use crate::ports::rename;
 use crate::world::{Mode, Shared, World};
 
-/// One edit somewhere.
+/// Makes one random edit on a random host.
 pub async fn edit(shared: Shared) {
     let (at, kind) = shared.with(|world| {
         let at = world.rng.index(world.hosts.len());
@@ -20,18 +21,18 @@ pub async fn edit(shared: Shared) {
     }
 }
 
-/// As `pvecm` does it: under the lock, over what is in force, with the next number.
+/// Edits as `pvecm` does: takes the lock, changes the current file and increments the version.
 async fn under_lock(shared: Shared, at: usize) {
     let inode = shared.with(|world| {
         let cluster = world.hosts[at].mode == Mode::Cluster && world.hosts[at].local_lock.is_none();
         if cluster { world.take_lock(at).ok().flatten() } else { None }
     });
     let Some(inode) = inode else { return };
-    let Some((text, mark)) = shared.with(|world| next_text(world, at)) else { return };
-    // A person looks at it once more.
+    let Some((text, mark)) = shared.with(|world| next_config(world, at)) else { return };
+    // The administrator reviews the edit.
     tokio::time::sleep(Duration::from_millis(300)).await;
     let still = shared.with(|world| {
-        world.outside("a person writes", at);
+        world.disturb("a person writes", at);
         world.renew_lock(at, inode)
     });
     if still && rename(shared.clone(), at, Some(text.clone()), false).await.is_ok() {
@@ -48,7 +49,7 @@ async fn under_lock(shared: Shared, at: usize) {
     });
 }
 
-fn next_text(world: &mut World, at: usize) -> Option<(Vec<u8>, String)> {
+fn next_config(world: &mut World, at: usize) -> Option<(Vec<u8>, String)> {
     let text = String::from_utf8(world.hosts[at].db.conf.clone()?).ok()?;
     let version = world.parse(text.as_bytes()).version;
     let mark = format!("# by hand {}", world.next_number());
@@ -57,14 +58,14 @@ fn next_text(world: &mut World, at: usize) -> Option<(Vec<u8>, String)> {
     Some((format!("{}{mark}\n", text.replace(&old, &new)).into_bytes(), mark))
 }
 
-/// Past pmxcfs, on one host's disk: read by whoever reloads next, or torn.
+/// Edits or truncates the file on one host's disk, bypassing pmxcfs. The next reload reads it.
 fn disk_edit(world: &mut World, at: usize, torn: bool) {
-    // Nobody writes to what is off, and another file lifts the hold of the gate.
-    if !world.hosts[at].up || world.hosts[at].is_held() {
+    // A host that is off cannot be edited, and an edit would lift the boot check's block.
+    if !world.hosts[at].up || world.hosts[at].is_blocked() {
         return;
     }
     let Some(mut bytes) = world.hosts[at].disk.get(&DiskFile::Conf).cloned() else { return };
-    world.outside("a person edits the disk", at);
+    world.disturb("a person edits the disk", at);
     if torn {
         bytes.truncate(bytes.len() / 2);
     } else {
@@ -75,9 +76,9 @@ fn disk_edit(world: &mut World, at: usize, torn: bool) {
 }
 
 impl World {
-    /// A person puts right what only a person may, with the file of the quorate part, or the newest where
-    /// there is none: a disk that differs, a corosync that ended (nothing else starts it again,
-    /// facts/corosync.md 9.2), or a pmxcfs that was stopped.
+    /// Makes the repairs that only an administrator may make: an edited file on disk, a stopped
+    /// pmxcfs, or a corosync that exited and that nothing else restarts (facts/corosync.md 9.2).
+    /// Uses the quorate partition's configuration, or else the newest one.
     pub fn repair(&mut self) {
         let members = self.hosts.iter().filter(|host| host.mode == Mode::Cluster);
         let newest = members.max_by_key(|host| (host.writable(), host.db.version));
@@ -87,16 +88,16 @@ impl World {
         for at in 0..self.hosts.len() {
             let host = &self.hosts[at];
             let listed = config.nodes.iter().any(|node| node.name.as_str() == host.name);
-            // A host without a file has never been a member: a join is not a person's repair.
+            // A host without corosync.conf was never a member, and joining it is not a repair.
             if host.edited && host.up && !listed {
-                // It has left, and can say so only with a file that is understood.
+                // The host has left, but its agent can report that only if the file is valid.
                 if let Some(own) = host.db.conf.clone() {
                     self.hosts[at].disk.insert(DiskFile::Conf, own);
                 }
                 self.hosts[at].edited = false;
                 continue;
             }
-            let is_up = host.up && host.gate.is_none();
+            let is_up = host.up && host.boot_check.is_none();
             let Some(disk) = host.disk.get(&DiskFile::Conf).filter(|_| listed && is_up) else {
                 continue;
             };
@@ -105,11 +106,12 @@ impl World {
             if !edited && !stopped && !lost && host.mode != Mode::Down {
                 continue;
             }
-            // What hosts without quorum agreed on is on their disks first, and nobody puts an older file over it.
+            // Hosts without quorum write an agreed configuration to their disks first. Do not
+            // overwrite it with an older one.
             let disk = disk.clone();
             let is_ahead = !edited && self.parse(&disk).version > parsed.version;
             self.hosts[at].edited = false;
-            self.outside("a person repairs", at);
+            self.disturb("a person repairs", at);
             if !is_ahead {
                 self.hosts[at].disk.insert(DiskFile::Conf, conf.clone());
             }
@@ -117,7 +119,8 @@ impl World {
                 self.end_corosync(at);
             }
             let _refused = if stopped || lost { self.start_corosync(at) } else { self.reload(at) };
-            // One that stopped to leave, and that the list still has.
+            // The host may have stopped these in order to leave, but the nodelist still contains
+            // it.
             self.start_pmxcfs(at);
             self.start_ha_daemons(at);
         }

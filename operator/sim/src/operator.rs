@@ -1,5 +1,5 @@
-//! The production operator: leader lease, stores, reconcile, as [`pvecm_operator::run`] puts them
-//! together, on the simulated API server and in an order that repeats.
+//! Runs the production operator on the simulated API server. The leader lease, stores and
+//! reconcilers are wired as in [`pvecm_operator::run`], but run in a deterministic order.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -26,14 +26,14 @@ use tokio::time::Instant;
 use crate::api::{Kind, Typed, Watch, service};
 use crate::world::{Crash, OperatorProcess, Shared, World};
 
-/// The lease's times, as the flags have them by default.
+/// The default lease times of the operator's flags.
 const TIMES: LeaseTimes = LeaseTimes {
     duration: Duration::from_secs(15),
     renew_deadline: Duration::from_secs(10),
     retry_period: Duration::from_secs(2),
 };
 
-/// Keeps so many operators running, as a Deployment does.
+/// Restarts operators that have exited, as a Deployment does.
 pub async fn keep_running(shared: Shared) {
     loop {
         let missing = shared.with(|world| {
@@ -47,23 +47,23 @@ pub async fn keep_running(shared: Shared) {
     }
 }
 
-/// Whose requests die with it.
+/// An operator process as a client of the API server.
 #[derive(Debug, Clone)]
 struct Caller {
     shared: Shared,
     index: usize,
-    life: u64,
+    pid: u64,
 }
 
 impl crate::api::Caller for Caller {
     fn may_die(&self) {
-        let Self { shared, index, life } = self;
+        let Self { shared, index, pid } = self;
         let dead = shared.with(|world| {
             let chance = world.rates.operator_crash;
-            if world.operates(*index, *life) && chance > 0 && world.rng.chance(chance) {
+            if world.operates(*index, *pid) && chance > 0 && world.rng.chance(chance) {
                 world.kill_operator(*index);
             }
-            !world.operates(*index, *life)
+            !world.operates(*index, *pid)
         });
         if dead {
             std::panic::resume_unwind(Box::new(Crash));
@@ -71,31 +71,32 @@ impl crate::api::Caller for Caller {
     }
 
     fn writes(&self) {
-        let identity = identity(self.life);
+        let identity = identity(self.pid);
         self.shared.with(|world| world.watch_leader(&identity));
     }
 }
 
-fn identity(life: u64) -> String {
-    format!("operator-{life}")
+fn identity(pid: u64) -> String {
+    format!("operator-{pid}")
 }
 
 fn start(shared: &Shared, index: usize) {
-    let life = shared.with(|world| {
-        let life = world.next_number();
-        world.note("operator starts", index, || life.to_string());
-        world.operators[index] = Some(OperatorProcess { life, tasks: Vec::new() });
-        life
+    let pid = shared.with(|world| {
+        let pid = world.next_number();
+        world.note("operator starts", index, || pid.to_string());
+        world.operators[index] = Some(OperatorProcess { pid, tasks: Vec::new() });
+        pid
     });
-    let caller = Caller { shared: shared.clone(), index, life };
+    let caller = Caller { shared: shared.clone(), index, pid };
     let client = Client::new(service(shared.clone(), caller), crate::api::NAMESPACE);
-    let identity = identity(life);
+    let identity = identity(pid);
     let (mut claim, leadership) = Claim::new(client.clone(), "pve", identity.clone(), TIMES);
     let (cluster_queue, clusters) = Queue::new();
     let (host_queue, host_triggers) = Queue::new();
     let beats = Arc::new(Heartbeats::default());
-    let news = Notifiers { clusters: clusters.clone(), hosts: host_triggers, beats: beats.clone() };
-    let (stores, intakes) = intakes(1, &news);
+    let notifiers =
+        Notifiers { clusters: clusters.clone(), hosts: host_triggers, beats: beats.clone() };
+    let (stores, intakes) = intakes(1, &notifiers);
     let reporter = Reporter { controller: MANAGER.to_owned(), instance: Some(identity) };
     let world = shared.clone();
     let time = Box::new(move || world.with(|world| world.time()));
@@ -103,14 +104,14 @@ fn start(shared: &Shared, index: usize) {
     let context = Context::new(own, (reporter, time), stores, (beats, clusters));
     let (of_clusters, of_hosts) = (context.clone(), context.clone());
     let own = || (shared.clone(), index);
-    let passes = cluster_passes(own(), cluster_queue, of_clusters);
+    let reconciles = reconcile_clusters(own(), cluster_queue, of_clusters);
     let of = |part: &'static str| (shared.clone(), index, part);
     let tasks = [
         spawn(of("lease"), async move { claim.keep(std::future::pending()).await }),
         spawn(of("watches"), feed(shared.clone(), intakes)),
-        spawn(of("silence"), host_controller::mark_unreachable(news.clone())),
-        spawn(of("start over"), start_over(leadership, news, context)),
-        spawn(of("clusters"), passes),
+        spawn(of("silence"), host_controller::mark_unreachable(notifiers.clone())),
+        spawn(of("start over"), start_over(leadership, notifiers, context)),
+        spawn(of("clusters"), reconciles),
         spawn(
             of("hosts"),
             serve(own(), host_queue, move |key| host_controller::pass(key, of_hosts.clone())),
@@ -123,7 +124,7 @@ fn start(shared: &Shared, index: usize) {
     });
 }
 
-/// Runs one part; one that panics is a defect of ours.
+/// Spawns one of the operator's tasks. A panic in it is a violation.
 fn spawn(
     (shared, index, part): (Shared, usize, &'static str),
     work: impl Future<Output = ()> + Send + 'static,
@@ -139,11 +140,11 @@ fn spawn(
     handle
 }
 
-async fn cluster_passes(of: (Shared, usize), queue: Queue<ClusterKey>, context: Arc<Context>) {
+async fn reconcile_clusters(of: (Shared, usize), queue: Queue<ClusterKey>, context: Arc<Context>) {
     serve(of, queue, move |key| reconcile::reconcile(key, context.clone())).await;
 }
 
-/// Runs passes one after the other, the object with the lowest name first of those that are due.
+/// Runs reconciles sequentially. Objects that are due run in the order of their names.
 async fn serve<K, W, F>((shared, index): (Shared, usize), mut queue: Queue<K>, work: W)
 where
     K: Ord + Clone + Debug + std::hash::Hash + std::fmt::Display + Send + Unpin + 'static,
@@ -181,10 +182,10 @@ where
     }
 }
 
-/// Hands what changed to the stores, as the watches do: late, and everything at last. Now and then a
-/// watch breaks and begins with a list again.
+/// Imitates the operator's watches. Updates reach the stores late, but all of them arrive.
+/// Sometimes a watch breaks and lists again.
 async fn feed(shared: Shared, mut intakes: Vec<Intake>) {
-    let news = shared.with(|world| world.api.news(Watch::All));
+    let notifier = shared.with(|world| world.api.notifier(Watch::All));
     let mut known = 0;
     let Some(intake) = intakes.first_mut() else { return };
     loop {
@@ -204,7 +205,7 @@ async fn feed(shared: Shared, mut intakes: Vec<Intake>) {
                 pass_on(&shared, intake, (kind, name));
             }
         }
-        news.notified().await;
+        notifier.notified().await;
     }
 }
 
@@ -245,19 +246,19 @@ fn pass_on(shared: &Shared, intake: &mut Intake, (kind, name): (Kind, String)) {
             }
         }
         None if kind == Kind::Change => {
-            if let Some(change) = shared.with(|world| world.api.grave(&name)) {
+            if let Some(change) = shared.with(|world| world.api.last_deleted(&name)) {
                 intake.changes.take(Event::Delete(change));
             }
         }
         None => {
-            if let Some(cluster) = shared.with(|world| world.api.grave(&name)) {
+            if let Some(cluster) = shared.with(|world| world.api.last_deleted(&name)) {
                 intake.clusters.take(Event::Delete(cluster));
             }
         }
     }
 }
 
-/// A host's heartbeat; the leader's lease is none.
+/// Returns a host's heartbeat Lease, but never the leader's Lease.
 fn lease(shared: &Shared, name: &str) -> Option<Lease> {
     if name == LEASE {
         return None;
@@ -269,10 +270,10 @@ fn lease(shared: &Shared, name: &str) -> Option<Lease> {
 }
 
 impl World {
-    /// The identity of the running operator that the lease names.
+    /// The identity of the lease holder, if that operator is running.
     pub(crate) fn leader(&self) -> Option<String> {
         let holder = &self.api.get(Kind::Lease, LEASE)?.value["spec"]["holderIdentity"];
-        let mut running = self.operators.iter().flatten().map(|process| identity(process.life));
+        let mut running = self.operators.iter().flatten().map(|process| identity(process.pid));
         running.find(|identity| holder == identity)
     }
 }

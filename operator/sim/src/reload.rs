@@ -1,5 +1,5 @@
-//! One reload by itself: how running hosts stand before it and after it, for whoever holds the simulated
-//! corosync against a real one.
+//! Simulates a single reload, so that the end-to-end tests can compare the corosync model with the
+//! real daemon.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,50 +10,50 @@ use crate::faults::Rates;
 use crate::trace::Trace;
 use crate::world::{Host, Shared, World, runtime};
 
-/// Longer than a lost member takes to be given up and a link to connect.
+/// Long enough to detect a lost member and to connect a link.
 const SETTLES: Duration = Duration::from_secs(20);
 
-/// How a host stands.
+/// The state of corosync on one host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostState {
-    /// What cmap shows.
+    /// The keys and values in cmap.
     pub values: BTreeMap<String, String>,
-    /// The hosts of its ring, by their place in the list of hosts.
+    /// The indexes of the hosts in its ring.
     pub members: BTreeSet<usize>,
-    /// It has quorum.
+    /// Whether it has quorum.
     pub quorate: bool,
-    /// The numbers of the links that are connected to every other host that runs.
+    /// The numbers of the links that are connected to every other running host.
     pub connected: BTreeSet<u8>,
     /// The ports of its links' sockets.
     pub ports: BTreeSet<String>,
 }
 
-/// What a reload made of the hosts. A host whose corosync ended has no standing.
+/// The result of a reload. The state of a host is `None` if its corosync has exited.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outcome {
-    /// What the host that asked for the reload was told.
+    /// The result that the requesting host received.
     pub answer: Result<(), String>,
-    /// The hosts before it.
+    /// The hosts before the reload.
     pub before: Vec<Option<HostState>>,
     /// The hosts when everything has settled.
     pub after: Vec<Option<HostState>>,
 }
 
-/// Hosts with these cards, by network, run the first text together; then each has the second one on its
-/// disk and the first host asks for a reload.
+/// Starts hosts with these addresses (by network) and the `old` configuration. Then writes `new` to
+/// every disk and requests a reload on the first host.
 #[must_use]
-pub fn reload(cards: &[BTreeMap<u8, String>], (old, new): (&str, &str)) -> Outcome {
+pub fn reload(addresses: &[BTreeMap<u8, String>], (old, new): (&str, &str)) -> Outcome {
     runtime().block_on(async {
         let shared = Shared::new(0, Rates::default(), Trace::new(false));
-        shared.with(|world| begin(world, cards, old));
+        shared.with(|world| begin(world, addresses, old));
         tokio::time::sleep(SETTLES).await;
-        let before = shared.with(|world| standings(world));
+        let before = shared.with(|world| states(world));
         let answer = shared.with(|world| {
             write(world, new);
             world.reload(0)
         });
         tokio::time::sleep(SETTLES).await;
-        Outcome { answer, before, after: shared.with(|world| standings(world)) }
+        Outcome { answer, before, after: shared.with(|world| states(world)) }
     })
 }
 
@@ -63,26 +63,26 @@ fn write(world: &mut World, text: &str) {
     }
 }
 
-fn begin(world: &mut World, cards: &[BTreeMap<u8, String>], text: &str) {
-    let host = |(at, cards): (usize, &BTreeMap<u8, String>)| {
-        let mut host = Host { cards: cards.clone(), ..Host::new(at, 0) };
+fn begin(world: &mut World, addresses: &[BTreeMap<u8, String>], text: &str) {
+    let host = |(at, addresses): (usize, &BTreeMap<u8, String>)| {
+        let mut host = Host { addresses: addresses.clone(), ..Host::new(at, 0) };
         host.disk.insert(DiskFile::Authkey, b"the cluster's key".to_vec());
         host
     };
-    world.hosts = cards.iter().enumerate().map(host).collect();
+    world.hosts = addresses.iter().enumerate().map(host).collect();
     write(world, text);
-    for at in 0..cards.len() {
+    for at in 0..addresses.len() {
         if let Err(why) = world.start_corosync(at) {
             world.broken(why);
         }
     }
 }
 
-fn standings(world: &World) -> Vec<Option<HostState>> {
-    (0..world.hosts.len()).map(|at| standing(world, at)).collect()
+fn states(world: &World) -> Vec<Option<HostState>> {
+    (0..world.hosts.len()).map(|at| state_of(world, at)).collect()
 }
 
-fn standing(world: &World, at: usize) -> Option<HostState> {
+fn state_of(world: &World, at: usize) -> Option<HostState> {
     let daemon = world.hosts[at].daemon.as_ref()?;
     let others = || (0..world.hosts.len()).filter(|other| *other != at);
     let runs = |other: &usize| world.hosts[*other].daemon.is_some();

@@ -1,5 +1,5 @@
-//! Rules about those who are gone: who was taken off the list, whom a person declared dead, and whose votes others
-//! were told not to expect.
+//! Invariants for nodes that were removed from the nodelist, declared dead, or excluded from the
+//! expected votes.
 
 use std::collections::BTreeMap;
 
@@ -7,40 +7,41 @@ use pvecm_core::ids::{Digest, NodeId};
 
 use crate::world::{Host, Link, World};
 
-/// Nodes that were taken off the list, by the place of their machine and their number, and since when.
+/// The time at which each node was removed from the nodelist, by host index and node ID.
 pub type Tombstones = BTreeMap<(usize, NodeId), u64>;
 
-/// A node that a stage takes off the list.
+/// A node that a stage removes from the nodelist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RemovedNode {
-    /// The place of its machine.
+    /// The index of its host.
     pub at: usize,
-    /// Its number.
+    /// Its node ID.
     pub id: NodeId,
-    /// A person declared it dead.
+    /// Whether the administrator declared it dead.
     pub dead: bool,
 }
 
-/// What an agent or the operator saw may be so old.
+/// The maximum age of an observation by an agent or the operator.
 const JUST_NOW_MS: u64 = 1_500;
-/// One that comes as it is taken off the list is a member until the others have read that and it loses the token
-/// (facts/corosync.md 5.1).
+/// A node that joins during its removal stays a member until the others have reloaded and it loses
+/// the token (facts/corosync.md 5.1).
 const LEAVES_MS: u64 = 8_000;
-/// A host that is heard for so long is known to be.
+/// After this long, a host's heartbeats or a disturbance must have been noticed.
 const KNOWN_MS: u64 = 20_000;
 
 impl World {
-    /// A heartbeat arrives.
-    pub fn heard(&mut self, at: usize) {
+    /// Records a heartbeat of a host.
+    pub fn record_heartbeat(&mut self, at: usize) {
         let now = self.now();
         let host = &mut self.hosts[at];
-        if now > host.heard_at + KNOWN_MS {
-            host.heard_since = now;
+        if now > host.last_heartbeat + KNOWN_MS {
+            host.connected_since = now;
         }
-        host.heard_at = now;
+        host.last_heartbeat = now;
     }
 
-    /// Looks once a second at who has quorum.
+    /// Invariant: at most one partition is quorate, and it has no removed node. Called once per
+    /// second.
     pub fn watch_removed_nodes(&mut self) {
         let mut parts: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
         for (at, host) in self.hosts.iter().enumerate() {
@@ -48,72 +49,82 @@ impl World {
                 parts.entry(daemon.ring).or_default().push(at);
             }
         }
-        // Whom nobody told that it was removed no gate can hold (ADR 0009).
-        let untold = |at: &usize| self.is_removed(*at) && self.hosts[*at].told.is_empty();
-        parts.retain(|_, part| !part.iter().any(untold));
+        // The boot check cannot block a host that never learned of its removal (ADR 0009).
+        let uninformed =
+            |at: &usize| self.is_removed(*at) && self.hosts[*at].boot_answers.is_empty();
+        parts.retain(|_, part| !part.iter().any(uninformed));
         if let Some(at) = parts.values().flatten().find(|at| self.is_removed(**at)) {
-            return self.broken(format!("n{} was removed, and has quorum", at + 1));
+            return self.broken(format!("n{} has quorum although it was removed", at + 1));
         }
         if parts.len() > 1 {
             let parts: Vec<_> = parts.values().collect();
-            return self.broken(format!("several parts have quorum: {parts:?}"));
+            return self.broken(format!("several partitions have quorum: {parts:?}"));
         }
         self.watch_lowered();
     }
 
     fn is_removed(&self, at: usize) -> bool {
         let id = self.hosts[at].daemon.as_ref().map(|daemon| daemon.id);
-        let since = id.and_then(|id| self.checks.graves.get(&(at, id)));
+        let since = id.and_then(|id| self.checks.tombstones.get(&(at, id)));
         since.is_some_and(|since| self.now() > since + LEAVES_MS)
     }
 
-    /// Votes that are expected no more while the dead are on the list: two of these that start would be quorate.
+    /// Invariant: the expected votes do not stay lowered while dead nodes are in the nodelist. Two
+    /// of those nodes could otherwise start and be quorate.
     fn watch_lowered(&mut self) {
         const GRACE_MS: u64 = 60_000 + 20_000;
         let now = self.now();
         let is_late = |at: &usize| {
             let host = &self.hosts[*at];
             let lowered = host.daemon.as_ref().and_then(|daemon| daemon.lowered);
-            // Nobody writes the list before the lock of one that ended with it in its hand is old.
+            // The nodelist cannot be written until a dead holder's lock expires.
             let is_locked = host.db.lock.is_some();
             let watches =
-                host.agent.is_some() && !is_locked && now > self.checks.outside_at + KNOWN_MS;
-            // A ring counts by the highest number in it: a daemon that refused the reload is overruled by one that took it.
-            let counts = |told| self.votes(*at).is_some_and(|(_, expected, _)| expected <= told);
-            watches && lowered.is_some_and(|(told, since)| now > since + GRACE_MS && counts(told))
+                host.agent.is_some() && !is_locked && now > self.checks.disturbed_at + KNOWN_MS;
+            // A ring uses the highest expected votes of its members, so a daemon that accepted the
+            // reload overrules one that rejected it.
+            let counts =
+                |lowered_to| self.votes(*at).is_some_and(|(_, expected, _)| expected <= lowered_to);
+            watches
+                && lowered
+                    .is_some_and(|(lowered_to, since)| now > since + GRACE_MS && counts(lowered_to))
         };
         if let Some(at) = (0..self.hosts.len()).find(is_late) {
-            self.broken(format!("n{} expects fewer votes than its list has, for long", at + 1));
+            self.broken(format!(
+                "n{} has expected fewer votes than its nodelist has for too long",
+                at + 1
+            ));
         }
     }
 
-    /// A rename of ours begins: none of the dead that it takes off the list may be seen.
+    /// Invariant: when an agent starts to write a configuration, no dead node that it removes is
+    /// reachable.
     pub(crate) fn watch_dead_left_out(&mut self, at: usize, bytes: &[u8]) {
-        let gone = self.stages.buried(Digest::of(bytes));
+        let gone = self.stages.removed_nodes(Digest::of(bytes));
         if let Some(seen) = gone.iter().find(|gone| gone.dead && self.is_seen_from(at, gone.at)) {
             let dead = seen.at + 1;
-            self.broken(format!("n{dead}, declared dead, is taken off the list and seen"));
+            self.broken(format!("n{dead} is removed as dead although it is reachable"));
         }
     }
 
-    /// A text of ours is about to lie in /etc/pve, or on a disk where that takes none: whom it takes off the list, and whom it
-    /// has there again.
+    /// Records the nodes that a configuration removes or adds again. Called before an agent writes
+    /// it to /etc/pve or to a disk.
     pub(crate) fn watch_tombstones(&mut self, bytes: &[u8]) {
-        let (gone, now) = (self.stages.buried(Digest::of(bytes)), self.now());
+        let (gone, now) = (self.stages.removed_nodes(Digest::of(bytes)), self.now());
         self.checks.removed_as_dead.extend(gone.iter().filter(|g| g.dead).map(|gone| gone.at));
-        self.checks.graves.extend(gone.iter().map(|gone| ((gone.at, gone.id), now)));
+        self.checks.tombstones.extend(gone.iter().map(|gone| ((gone.at, gone.id), now)));
         let parsed = self.parse(bytes);
         let Some(config) = parsed.config() else { return };
-        let (hosts, graves) = (&self.hosts, &mut self.checks.graves);
-        graves.retain(|(at, id), _| {
+        let (hosts, tombstones) = (&self.hosts, &mut self.checks.tombstones);
+        tombstones.retain(|(at, id), _| {
             config.node(*id).is_none_or(|node| node.name.as_str() != hosts[*at].name)
         });
     }
 
-    /// A stage's text is about to be in /etc/pve: every member that runs and stays on the list has a part in it, or
-    /// it gets a file that it was never asked about.
+    /// Invariant: every running member that stays in the nodelist takes part in the stage.
+    /// Otherwise it would receive a configuration that it never checked.
     pub(crate) fn watch_left_out(&mut self, at: usize, bytes: &[u8]) {
-        if self.now() < self.checks.outside_at + KNOWN_MS {
+        if self.now() < self.checks.disturbed_at + KNOWN_MS {
             return;
         }
         let parsed = self.parse(bytes);
@@ -129,11 +140,11 @@ impl World {
         };
         let mut left_out = daemon.members.iter().filter(|other| stays(other) && !takes_part(other));
         if let Some(other) = left_out.next().copied() {
-            self.broken(format!("n{} is a member, and a stage leaves it out", other + 1));
+            self.broken(format!("a stage leaves out the running member n{}", other + 1));
         }
     }
 
-    /// Whether any member of a host's ring has a connected link to a machine, and has had it for a moment.
+    /// Whether any member of a host's ring has had a connected link to `gone` for a moment.
     fn is_seen_from(&self, at: usize, gone: usize) -> bool {
         let now = self.now();
         let members = self.hosts[at].daemon.iter().flat_map(|daemon| &daemon.members);
@@ -141,48 +152,59 @@ impl World {
         members.filter(|member| **member != gone).any(|at| self.between(*at, gone).any(is_old))
     }
 
-    /// The expected votes of a ring are lowered: nobody outside of it may be seen from it.
+    /// Invariant: when a ring's expected votes are lowered, no host outside the ring is reachable
+    /// from it.
     pub(crate) fn watch_lowering(&mut self, at: usize) {
         let members = self.hosts[at].daemon.as_ref().map(|daemon| daemon.members.clone());
         let members = members.unwrap_or_default();
-        let strangers = (0..self.hosts.len()).filter(|other| !members.contains(other));
-        let seen: Vec<usize> = strangers.filter(|other| self.is_seen_from(at, *other)).collect();
+        let outsiders = (0..self.hosts.len()).filter(|other| !members.contains(other));
+        let seen: Vec<usize> = outsiders.filter(|other| self.is_seen_from(at, *other)).collect();
         if let Some(other) = seen.first() {
-            self.broken(format!("n{} takes the vote of n{}, which is seen", at + 1, other + 1));
+            self.broken(format!(
+                "n{} lowers the expected votes although n{} is reachable",
+                at + 1,
+                other + 1
+            ));
         }
     }
 
-    /// A change was made that takes the dead off the list: somebody has to have said so.
+    /// Invariant: a change removes a node as dead only if the administrator declared it dead.
     pub(crate) fn watch_dead_planned(&mut self, gone: &[RemovedNode]) {
         const LATE_MS: u64 = 3_000;
         let now = self.now();
-        // Read a moment ago, and perhaps long under way.
+        // With API faults, the operator may plan from an outdated declaration.
         if self.rates.api > 0 || self.rates.api_slow > 0 {
             return;
         }
-        let said = |gone: &RemovedNode| {
-            let Host { stated, dead_until, .. } = &self.hosts[gone.at];
-            let ended = stated.and_then(|stated| stated.until).unwrap_or(0).max(*dead_until);
-            stated.is_some_and(|stated| stated.is_dead_at(now)) || now < ended + LATE_MS
+        let is_declared = |gone: &RemovedNode| {
+            let Host { declaration, dead_until, .. } = &self.hosts[gone.at];
+            let ended =
+                declaration.and_then(|declaration| declaration.until).unwrap_or(0).max(*dead_until);
+            declaration.is_some_and(|declaration| declaration.is_dead_at(now))
+                || now < ended + LATE_MS
         };
-        if let Some(gone) = gone.iter().find(|gone| gone.dead && !said(gone)) {
+        if let Some(gone) = gone.iter().find(|gone| gone.dead && !is_declared(gone)) {
             let at = gone.at + 1;
-            self.broken(format!("n{at} is to be removed as dead, and nobody says that it is"));
+            self.broken(format!("a change removes n{at} as dead without a declaration"));
         }
     }
 
-    /// A stage is released that takes the dead off the list: none of them may be heard.
+    /// Invariant: no stage that removes a dead node is released while that node sends heartbeats.
     pub(crate) fn watch_dead_released(&mut self, gone: &[RemovedNode]) {
         const FRESH_MS: u64 = 8_000;
         let now = self.now();
         let is_late = self.rates.api > 0 || self.rates.api_slow > 0;
-        let heard = |gone: &&RemovedNode| {
+        let is_alive = |gone: &&RemovedNode| {
             let host = &self.hosts[gone.at];
-            gone.dead && now < host.heard_at + FRESH_MS && now > host.heard_since + KNOWN_MS
+            gone.dead
+                && now < host.last_heartbeat + FRESH_MS
+                && now > host.connected_since + KNOWN_MS
         };
-        if let Some(gone) = gone.iter().find(heard).filter(|_| !is_late) {
+        if let Some(gone) = gone.iter().find(is_alive).filter(|_| !is_late) {
             let at = gone.at + 1;
-            self.broken(format!("n{at}, declared dead, is heard, and its removal begins"));
+            self.broken(format!(
+                "the removal of n{at} as dead starts although it sends heartbeats"
+            ));
         }
     }
 }

@@ -1,12 +1,12 @@
-//! Random choices that a seed repeats exactly.
+//! Deterministic random numbers.
 
-/// A small generator of our own (splitmix64): its sequence must never change with a dependency, or
-/// the number of a failing seed would mean nothing next year.
+/// A splitmix64 generator. It is implemented here so that no dependency update can change the
+/// sequence of a recorded seed.
 #[derive(Debug, Clone)]
 pub struct Rng(u64);
 
 impl Rng {
-    /// The dice of a seed.
+    /// Creates the generator of a seed.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ 0x5851_f42d_4c95_7f2d)
@@ -26,27 +26,27 @@ impl Rng {
         z ^ (z >> 31)
     }
 
-    /// From 0 up to, not including, `end`.
+    /// Returns a number in `0..end`.
     pub fn below(&mut self, end: u64) -> u64 {
         self.next() % end.max(1)
     }
 
-    /// From `start` up to, not including, `end`.
+    /// Returns a number in `start..end`.
     pub fn between(&mut self, start: u64, end: u64) -> u64 {
         start + self.below(end.saturating_sub(start))
     }
 
-    /// True `of_thousand` times of a thousand.
+    /// Returns `true` with a probability of `of_thousand` in 1000.
     pub fn chance(&mut self, of_thousand: u64) -> bool {
         self.below(1000) < of_thousand
     }
 
-    /// A place in a list of this length.
+    /// Returns an index into a list of this length.
     pub fn index(&mut self, len: usize) -> usize {
         usize::try_from(self.below(len as u64)).unwrap_or(0)
     }
 
-    /// One of these; `None`: there are none.
+    /// Returns a random element, or `None` if the slice is empty.
     pub fn pick<'a, T>(&mut self, of: &'a [T]) -> Option<&'a T> {
         if of.is_empty() { None } else { of.get(self.index(of.len())) }
     }

@@ -1,4 +1,4 @@
-//! One seed from its beginning to its end: a quiet start, wishes and faults, and the time after.
+//! Runs one seed: a quiet start, then spec edits and faults, then convergence and the steady state.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -18,41 +18,41 @@ use crate::trace::Trace;
 use crate::world::{Shared, World, runtime};
 use crate::{agent, boot_check, manual_edits, operator};
 
-/// What is asked of a run.
+/// The options of a run.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Options {
-    /// So many hosts; `None`: the seed decides.
+    /// The number of hosts. `None` lets the seed choose.
     pub hosts: Option<usize>,
-    /// What goes wrong; `None`: the seed decides.
+    /// The fault rates. `None` lets the seed choose.
     pub rates: Option<Rates>,
-    /// What is told besides; `None`: the seed decides.
+    /// The scenario. `None` lets the seed choose.
     pub scenario: Option<Scenario>,
-    /// The optional parts; `None`: the seed decides.
+    /// The optional features. `None` lets the seed choose.
     pub features: Option<Features>,
-    /// Keep every step in words.
-    pub words: bool,
+    /// Whether to log every step.
+    pub log: bool,
 }
 
-/// What became of a seed.
+/// The result of a seed.
 #[derive(Debug, Clone)]
 pub struct Report {
-    /// The first rule that was broken.
+    /// The first violation.
     pub broken: Option<String>,
-    /// The number that all runs of this seed share.
+    /// The trace hash, which is equal for all runs of this seed.
     pub hash: u64,
-    /// How many steps there were.
+    /// The number of steps.
     pub steps: u64,
-    /// The steps in words, if they were kept.
-    pub words: Vec<String>,
-    /// How many hosts.
+    /// One line per step, if logging was requested.
+    pub log: Vec<String>,
+    /// The number of hosts.
     pub hosts: usize,
-    /// How the changes ended.
+    /// The number of changes with each outcome.
     pub changes: BTreeMap<String, usize>,
-    /// How often each event of the optional parts happened.
+    /// How often each event of the optional features happened.
     pub counts: BTreeMap<&'static str, u64>,
-    /// How the cluster stood at the end.
+    /// The final `Ready` condition.
     pub end: String,
-    /// Milliseconds of the virtual clock.
+    /// The elapsed virtual time in milliseconds.
     pub millis: u64,
 }
 
@@ -61,13 +61,13 @@ pub struct Report {
 pub fn run(seed: u64, options: Options) -> Report {
     fastrand::seed(seed);
     let runtime = runtime();
-    let report = runtime.block_on(tell(seed, options));
+    let report = runtime.block_on(play(seed, options));
     drop(runtime);
     report
 }
 
-/// Sealing keys, made once for the process: making them is the slowest thing here, and nothing
-/// depends on what they are.
+/// Returns sealing keys that all seeds share. Generating them is slow, and their values do not
+/// affect a run.
 fn keys() -> Arc<Vec<Vec<u8>>> {
     static KEYS: OnceLock<Arc<Vec<Vec<u8>>>> = OnceLock::new();
     KEYS.get_or_init(|| Arc::new((0..64).map(|_| new_key()).collect())).clone()
@@ -87,42 +87,42 @@ fn new_key() -> Vec<u8> {
     }
     let kept = Kept::default();
     let made = SealingKey::open(&kept);
-    debug_assert!(made.is_ok(), "a key is made without asking anybody");
+    debug_assert!(made.is_ok(), "generating a key in memory cannot fail");
     kept.0.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner)
 }
 
-async fn tell(seed: u64, options: Options) -> Report {
-    let shared = Shared::new(seed, Rates::default(), Trace::new(options.words));
-    let (mut wish, rates) = shared.with(|world| begin(world, options));
+async fn play(seed: u64, options: Options) -> Report {
+    let shared = Shared::new(seed, Rates::default(), Trace::new(options.log));
+    let (mut desired, rates) = shared.with(|world| begin(world, options));
     let tasks = keep_all_running(&shared);
     let adopted = shared.with(|world| world.hosts.iter().any(|host| host.daemon.is_some()));
     if adopted {
-        shared.with(|world| world.checks.at_rest = true);
+        shared.with(|world| world.checks.in_steady_state = true);
     }
     pause(&shared, 20_000).await;
-    shared.with(|world| world.checks.at_rest = false);
+    shared.with(|world| world.checks.in_steady_state = false);
     if shared.with(|world| world.witness().is_some()) {
-        shared.with(|world| world.edit_device(&mut wish));
-        // Most stories go on with a QDevice that already votes.
-        pause(&shared, shared.with(|world| world.feature_dice.below(20_000))).await;
+        shared.with(|world| world.edit_device(&mut desired));
+        // Most runs continue with a QDevice that already votes.
+        pause(&shared, shared.with(|world| world.feature_rng.below(20_000))).await;
     }
     shared.with(|world| world.rates = rates);
-    let scenario = tokio::spawn(absence::tell(shared.clone(), shared.with(|world| world.scenario)));
-    act(&shared, &mut wish).await;
+    let scenario = tokio::spawn(absence::play(shared.clone(), shared.with(|world| world.scenario)));
+    act(&shared, &mut desired).await;
     while !scenario.is_finished() && shared.with(|world| world.checks.broken.is_none()) {
         pause(&shared, 1_000).await;
     }
     scenario.abort();
     shared.with(|world| {
         world.heal();
-        world.remove_dead_from_spec(&mut wish);
+        world.remove_dead_from_spec(&mut desired);
     });
-    settle(&shared, &mut wish).await;
+    settle(&shared, &mut desired).await;
     tasks.iter().for_each(JoinHandle::abort);
     shared.with(report)
 }
 
-/// Keeps agents, operators and gates running.
+/// Spawns the tasks that start agents, operators and boot checks.
 pub(crate) fn keep_all_running(shared: &Shared) -> [JoinHandle<()>; 3] {
     [
         tokio::spawn(agent::keep_running(shared.clone(), keys())),
@@ -133,8 +133,8 @@ pub(crate) fn keep_all_running(shared: &Shared) -> [JoinHandle<()>; 3] {
 
 fn begin(world: &mut World, options: Options) -> (DesiredSpec, Rates) {
     let drawn = hosts(world);
-    let told = Scenario::drawn(&mut world.rng);
-    world.scenario = options.scenario.unwrap_or(told);
+    let drawn_scenario = Scenario::drawn(&mut world.rng);
+    world.scenario = options.scenario.unwrap_or(drawn_scenario);
     world.choose_features(options.features, options.scenario.is_some());
     let count = options.hosts.unwrap_or_else(|| world.node_count(world.scenario.hosts(drawn)));
     let drawn = Rates::drawn(&mut world.rng);
@@ -146,19 +146,19 @@ fn begin(world: &mut World, options: Options) -> (DesiredSpec, Rates) {
         (false, true) => 0,
         (false, false) => count - world.rng.index(2),
     };
-    world.shares = world.scenario.separates() && world.rng.chance(300);
+    world.has_shared_storage = world.scenario.separates() && world.rng.chance(300);
     let operators = if rates.rivals > 0 { 2 } else { 1 };
     world.operators = (0..operators).map(|_| None).collect();
-    let mut wish = world.set_up(count, formed.min(count));
+    let mut desired = world.set_up(count, formed.min(count));
     let (scenario, features) = (world.scenario, world.features);
     world.note("begins", 0, || {
         format!("{count} hosts, {formed} formed, {scenario:?}, {features:?}, {rates:?}")
     });
-    world.set_up_features(&mut wish);
-    (wish, rates)
+    world.set_up_features(&mut desired);
+    (desired, rates)
 }
 
-/// Lets the clock go on, with an eye on the rules.
+/// Advances the clock, and checks the periodic invariants once per second.
 pub(crate) async fn pause(shared: &Shared, millis: u64) {
     let mut left = millis;
     while left > 0 && shared.with(|world| world.checks.broken.is_none()) {
@@ -174,15 +174,15 @@ pub(crate) async fn pause(shared: &Shared, millis: u64) {
     }
 }
 
-/// The user wants one thing after the other, and things go wrong.
-async fn act(shared: &Shared, wish: &mut DesiredSpec) {
+/// Runs the phase of spec edits and faults.
+async fn act(shared: &Shared, desired: &mut DesiredSpec) {
     let steps = shared.with(|world| world.rng.between(2, 7));
     for _ in 0..steps {
-        happen(shared, wish);
-        shared.with(|world| world.feature_step(wish));
+        random_event(shared, desired);
+        shared.with(|world| world.feature_step(desired));
         let wait = shared.with(|world| {
             let long = world.rates.hosts > 0 && world.rng.chance(80);
-            // What follows at once meets what nobody has noticed yet.
+            // A short wait lets the next event happen before the previous one is noticed.
             let soon = world.rng.chance(250);
             match (long, soon) {
                 (true, _) => world.rng.between(100_000, 250_000),
@@ -197,59 +197,59 @@ async fn act(shared: &Shared, wish: &mut DesiredSpec) {
     }
 }
 
-/// One fault, one person's edit or one wish.
-fn happen(shared: &Shared, wish: &mut DesiredSpec) {
-    let (fault, person) = shared.with(|world| {
+/// Triggers one fault, manual edit or spec edit.
+fn random_event(shared: &Shared, desired: &mut DesiredSpec) {
+    let (fault, manual_edit) = shared.with(|world| {
         if world.rates.hosts > 0 && world.rng.chance(300) {
             let wait = world.rng.below(10_000);
             world.later(wait, World::keep_history);
         }
-        let chances = (world.rates.hosts, world.rates.person);
+        let chances = (world.rates.hosts, world.rates.manual_edit);
         (world.rng.chance(chances.0), world.rng.chance(chances.1))
     });
     if fault {
         shared.with(World::fault);
-    } else if person {
+    } else if manual_edit {
         tokio::spawn(manual_edits::edit(shared.clone()));
     } else if !shared.with(|world| world.ends) {
-        shared.with(|world| wants(world, wish));
+        shared.with(|world| edit_spec(world, desired));
     }
 }
 
-/// The user does what the cluster's condition asks for, where that is to name a node.
-fn lists_who_is_missed(world: &mut World, wish: &mut DesiredSpec) {
+/// Adds nodes to the spec if the `Stalled` condition asks for that.
+fn add_missing_nodes(world: &mut World, desired: &mut DesiredSpec) {
     match world.stalled().as_deref() {
-        Some("NobodyStays") => world.name_a_member(wish),
-        // To an API server from before its join, a node has joined by hand.
+        Some("NobodyStays") => world.name_a_member(desired),
+        // After a restore from before its join, a node appears to have joined manually.
         Some("MemberNotManaged") if world.checks.restored_at.is_some() => {
             for at in (0..world.hosts.len()).filter(|at| world.hosts[*at].daemon.is_some()) {
-                wish.nodes.entry(at).or_default();
+                desired.nodes.entry(at).or_default();
             }
         }
         _ => return,
     }
-    world.want(wish);
+    world.apply_spec(desired);
 }
 
-fn wants(world: &mut World, wish: &mut DesiredSpec) {
+fn edit_spec(world: &mut World, desired: &mut DesiredSpec) {
     let separates = world.scenario == Scenario::Separation;
     let turns = separates && world.rng.chance(500);
-    let kind = if turns { wish.turn(&mut world.rng) } else { wish.walk(&mut world.rng) };
-    if wish.options.device.is_some() {
+    let kind = if turns { desired.turn(&mut world.rng) } else { desired.walk(&mut world.rng) };
+    if desired.options.device.is_some() {
         // With a QDevice the spec gives every node one vote.
-        wish.nodes.values_mut().for_each(|votes| *votes = None);
+        desired.nodes.values_mut().for_each(|votes| *votes = None);
     }
-    world.name_a_member(wish);
-    world.note("the user wants", 0, || format!("{kind}: {wish:?}"));
+    world.name_a_member(desired);
+    world.note("the user wants", 0, || format!("{kind}: {desired:?}"));
     if separates {
-        world.move_guests(wish);
+        world.move_guests(desired);
     }
-    world.want(wish);
-    let joiner = wish.nodes.len() - 1;
+    world.apply_spec(desired);
+    let joiner = desired.nodes.len() - 1;
     if kind == JOIN && world.rates.hosts > 0 && world.rng.chance(400) {
         let wait = world.rng.between(500, 8_000);
         world.later(wait, move |world| {
-            // Not after the end of all faults.
+            // Skip the fault if all faults have ended meanwhile.
             if world.rates.hosts > 0 {
                 world.fault_of_joiner(joiner);
             }
@@ -257,9 +257,9 @@ fn wants(world: &mut World, wish: &mut DesiredSpec) {
     }
 }
 
-/// After the faults everything comes to what is wanted, and then nobody writes anything. A person gives
-/// what was undone too often another try.
-async fn settle(shared: &Shared, wish: &mut DesiredSpec) {
+/// Waits for convergence after the faults, and then checks the steady state. The administrator
+/// retries a change that was rolled back too often.
+async fn settle(shared: &Shared, desired: &mut DesiredSpec) {
     const BOUND_MS: u64 = 900_000;
     let begun = shared.with(|world| world.now());
     let (mut stalled, mut round) = (0, 0);
@@ -268,72 +268,76 @@ async fn settle(shared: &Shared, wish: &mut DesiredSpec) {
         let (state, reason, now) = shared.with(|world| {
             let state = match world.checks.broken {
                 Some(_) => Ok(()),
-                None if world.ends => world.has_ended(),
-                None => world.stands(wish),
+                None if world.ends => world.check_dissolved(),
+                None => world.check_converged(desired),
             };
             (state, world.stalled(), world.now())
         });
         let Err(why) = state else { break };
         if now > begun + BOUND_MS {
             return shared.with(|world| {
-                let said = world.said();
-                world.broken(format!("not as wanted after {} s: {why}; {said}", BOUND_MS / 1000));
+                let summary = world.ready_summary();
+                world.broken(format!(
+                    "the cluster did not converge in {} s: {why}; {summary}",
+                    BOUND_MS / 1000
+                ));
             });
         }
         round += 1;
         if round % 6 == 2 {
             shared.with(|world| {
                 world.repair();
-                lists_who_is_missed(world, wish);
-                world.unblock(wish, round / 6);
+                add_missing_nodes(world, desired);
+                world.unblock(desired, round / 6);
                 if world.scenario == Scenario::Separation {
-                    world.move_guests(wish);
+                    world.move_guests(desired);
                 }
             });
         }
         shared.with(|world| {
             world.approve_waiting_change();
             if world.scenario.separates() {
-                world.agree_to_part();
+                world.approve_separation();
             }
-            // A single death takes quorum as well, where another node has just left.
+            // A single death also breaks quorum if another node has just left.
             if matches!(world.scenario, Scenario::Recovery | Scenario::Dead) {
                 world.approve("Recovery");
             }
         });
-        stalled = if reason.is_some_and(|r| AGAIN.contains(&r.as_str())) { stalled + 1 } else { 0 };
+        stalled =
+            if reason.is_some_and(|r| RETRYABLE.contains(&r.as_str())) { stalled + 1 } else { 0 };
         if stalled == 4 {
             // A longer timeout is refused while HA is armed.
-            wish.confirm_timeout_secs =
-                (wish.confirm_timeout_secs % MAX_CONFIRM_TIMEOUT_SECS + 1).max(10);
+            desired.confirm_timeout_secs =
+                (desired.confirm_timeout_secs % MAX_CONFIRM_TIMEOUT_SECS + 1).max(10);
             shared.with(|world| {
                 world.note("the user tries again", 0, String::new);
-                world.want(wish);
+                world.apply_spec(desired);
             });
         }
     }
-    silence(shared).await;
+    check_steady_state(shared).await;
 }
 
-/// What a person lets go on by touching the spec.
-const AGAIN: [&str; 2] = ["RolledBack", "Failed"];
+/// The `Stalled` reasons that any edit of the spec clears.
+const RETRYABLE: [&str; 2] = ["RolledBack", "Failed"];
 
-/// At rest nobody writes anything but heartbeats.
-async fn silence(shared: &Shared) {
-    const SILENT_MS: u64 = 30_000;
-    // What was just reached is still being reported. An agent looks only after a while whether the API
-    // server still holds what it was told.
+/// Invariant: only heartbeats are written in the steady state.
+async fn check_steady_state(shared: &Shared) {
+    const QUIET_MS: u64 = 30_000;
+    // Wait for the last status updates. After a restore, agents take longer to notice that their
+    // stored status is outdated.
     let restored = shared.with(|world| world.checks.restored_at.is_some());
     pause(shared, if restored { 20_000 } else { 10_000 }).await;
     let before = shared.with(|world| {
-        world.checks.at_rest = true;
+        world.checks.in_steady_state = true;
         world.api.writes
     });
-    pause(shared, SILENT_MS).await;
+    pause(shared, QUIET_MS).await;
     shared.with(|world| {
         let written = world.api.writes - before;
         if written > 0 {
-            world.broken(format!("{written} writes to the API server at rest"));
+            world.broken(format!("{written} writes to the API server in the steady state"));
         }
     });
 }
@@ -343,11 +347,11 @@ fn report(world: &mut World) -> Report {
         broken: world.checks.broken.clone(),
         hash: world.trace.hash(),
         steps: world.trace.steps(),
-        words: world.trace.words().to_vec(),
+        log: world.trace.log().to_vec(),
         hosts: world.hosts.len(),
         changes: world.outcomes(),
         counts: world.counts.clone(),
-        end: world.said(),
+        end: world.ready_summary(),
         millis: world.now(),
     }
 }

@@ -1,4 +1,4 @@
-//! How a seed begins: hosts, perhaps a cluster that runs already, and the user's objects.
+//! The initial state of a seed: hosts, optionally a running cluster, and the user's objects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ use crate::world::{Host, Mode, Qnetd, World};
 /// The cluster's name.
 pub const CLUSTER: &str = "prod";
 
-/// How many hosts a seed has: 3 to 16, half of them 5 or fewer.
+/// Draws the number of hosts: 3 to 16, and at most 5 in about half of the seeds.
 pub fn hosts(world: &mut World) -> usize {
     let few = world.rng.chance(550);
     let range = if few { 3..6 } else { 6..17 };
@@ -28,7 +28,7 @@ pub fn hosts(world: &mut World) -> usize {
 }
 
 impl World {
-    /// Makes hosts and the user's first wish. With `formed` hosts in a running cluster; 0: none runs.
+    /// Creates the hosts and the first spec. The first `formed` hosts already run a cluster.
     pub fn set_up(&mut self, hosts: usize, formed: usize) -> DesiredSpec {
         let networks = 4;
         self.hosts = (0..hosts).map(|at| Host::new(at, networks)).collect();
@@ -36,7 +36,7 @@ impl World {
             self.hosts.push(Host { qnetd: Some(Qnetd::default()), ..Host::new(hosts, networks) });
         }
         let members = formed.max(1);
-        let mut wish = DesiredSpec {
+        let mut desired = DesiredSpec {
             nodes: (0..members).map(|at| (at, None)).collect(),
             links: BTreeMap::from([(0, LinkSpec { network: 0, priority: None, port: None })]),
             hosts,
@@ -49,24 +49,24 @@ impl World {
             options: SpecOptions::default(),
         };
         if self.rng.chance(500) {
-            wish.links.insert(1, LinkSpec { network: 1, priority: Some(5), port: None });
+            desired.links.insert(1, LinkSpec { network: 1, priority: Some(5), port: None });
         }
         if formed > 0 {
-            self.install(&wish);
+            self.install(&desired);
         }
         for at in 0..self.hosts.len() {
             let (name, body) = (self.hosts[at].name.clone(), self.host_object(at));
             let key = (Kind::Host, name.as_str());
             let _ = self.api.create(Write { key, manager: "user", status: false, body });
         }
-        self.want(&wish);
-        wish
+        self.apply_spec(&desired);
+        desired
     }
 
-    /// What a person writes of a machine.
+    /// The PveHost as the administrator applies it.
     #[must_use]
     pub fn host_object(&self, at: usize) -> Value {
-        let Host { name, stated, may_share, qnetd, .. } = &self.hosts[at];
+        let Host { name, declaration, may_share, qnetd, .. } = &self.hosts[at];
         let mut spec = json!({});
         if qnetd.is_some() {
             spec["role"] = json!("Witness");
@@ -76,7 +76,7 @@ impl World {
         if *may_share {
             spec["sharedStorages"] = json!([STORAGE]);
         }
-        if let Some(Declaration { dead, until }) = stated {
+        if let Some(Declaration { dead, until }) = declaration {
             let kind = if *dead { "Dead" } else { "Away" };
             spec["absence"] = json!({"kind": kind, "because": "seen by itself"});
             let time = |millis: u64| Timestamp::from_millisecond(i64::try_from(millis).ok()?).ok();
@@ -89,23 +89,23 @@ impl World {
     }
 
     /// Writes the user's spec.
-    pub fn want(&mut self, wish: &DesiredSpec) {
+    pub fn apply_spec(&mut self, desired: &DesiredSpec) {
         let body = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
-            "metadata": {"name": CLUSTER}, "spec": wish.spec()});
+            "metadata": {"name": CLUSTER}, "spec": desired.spec()});
         let key = (Kind::Cluster, CLUSTER);
         let write = || Write { key, manager: "user", status: false, body: body.clone() };
         if self.api.apply(write()).is_err() && !self.ends {
             let _ = self.api.create(write());
         }
-        self.watch_spec(wish);
+        self.watch_spec(desired);
     }
 
-    /// A cluster that somebody made by hand: files, daemons, one ring.
-    fn install(&mut self, wish: &DesiredSpec) {
-        let Some(text) = text(wish) else {
-            return self.broken("the first text cannot be formed".to_owned());
+    /// Installs a cluster that was created without the operator: files, daemons and one ring.
+    fn install(&mut self, desired: &DesiredSpec) {
+        let Some(text) = text(desired) else {
+            return self.broken("cannot generate the initial corosync.conf".to_owned());
         };
-        for at in wish.nodes.keys().copied() {
+        for at in desired.nodes.keys().copied() {
             let host = &mut self.hosts[at];
             host.disk.insert(DiskFile::Conf, text.clone());
             host.disk.insert(DiskFile::Authkey, b"the cluster's key".to_vec());
@@ -116,11 +116,11 @@ impl World {
                 self.broken(why);
             }
         }
-        self.formed(&wish.nodes.keys().copied().collect());
+        self.formed(&desired.nodes.keys().copied().collect());
     }
 }
 
-fn text(wish: &DesiredSpec) -> Option<Vec<u8>> {
+fn text(desired: &DesiredSpec) -> Option<Vec<u8>> {
     let link = |number: &u8| LinkNumber::try_from(u32::from(*number)).ok();
     let node = |at: usize| {
         let address = |(number, wanted): (&u8, &LinkSpec)| {
@@ -130,7 +130,7 @@ fn text(wish: &DesiredSpec) -> Option<Vec<u8>> {
             name: format!("n{}", at + 1).parse().ok()?,
             id: NodeId::try_from(u32::try_from(at + 1).ok()?).ok()?,
             votes: 1,
-            addresses: wish.links.iter().map(address).collect::<Option<_>>()?,
+            addresses: desired.links.iter().map(address).collect::<Option<_>>()?,
         })
     };
     let options = |(number, wanted): (&u8, &LinkSpec)| {
@@ -140,8 +140,8 @@ fn text(wish: &DesiredSpec) -> Option<Vec<u8>> {
     let formation = Formation {
         cluster_name: CLUSTER.parse().ok()?,
         version: ConfigVersion(7),
-        nodes: wish.nodes.keys().map(|at| node(*at)).collect::<Option<_>>()?,
-        links: wish.links.iter().map(options).collect::<Option<_>>()?,
+        nodes: desired.nodes.keys().map(|at| node(*at)).collect::<Option<_>>()?,
+        links: desired.links.iter().map(options).collect::<Option<_>>()?,
         totem: TotemOptions { token_coefficient_millis: Some(125), ..TotemOptions::default() },
         logging: LoggingOptions::default(),
     };
@@ -149,7 +149,7 @@ fn text(wish: &DesiredSpec) -> Option<Vec<u8>> {
 }
 
 impl World {
-    /// Puts running daemons into one ring with all links up, as if that had been so for long.
+    /// Puts the running daemons into one ring with all links up, without the usual delays.
     fn formed(&mut self, members: &BTreeSet<usize>) {
         self.settle();
         self.links.values_mut().for_each(|link| link.up = link.wanted);

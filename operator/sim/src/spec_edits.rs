@@ -1,5 +1,5 @@
-//! What the user wants, and how that walks: one random edit of the spec at a time. A new kind of edit
-//! is one function and one line in [`KINDS`].
+//! The desired spec and its random edits. To add a kind of edit, write one function and add it to
+//! [`KINDS`].
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::rng::Rng;
 use crate::spec_options::SpecOptions;
 
-/// One wanted link.
+/// A link in the spec.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LinkSpec {
     /// Its network: 10.0.N.0/24.
@@ -21,32 +21,32 @@ pub struct LinkSpec {
     pub port: Option<u16>,
 }
 
-/// The spec of the one cluster.
+/// The spec of the simulated cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DesiredSpec {
-    /// Hosts by place, and their votes where they are managed.
+    /// The nodes by host index, with their votes if the spec sets them.
     pub nodes: BTreeMap<usize, Option<u32>>,
     /// Links by number.
     pub links: BTreeMap<u8, LinkSpec>,
-    /// Hosts that there are.
+    /// The number of available hosts.
     pub hosts: usize,
-    /// Networks that there are.
+    /// The number of available networks.
     pub networks: u8,
     /// The token timeout for two nodes, in milliseconds.
     pub token: Option<u32>,
-    /// Cipher and hash, by their places in [`CRYPTO`].
+    /// The cipher and hash, as an index into [`CRYPTO`].
     pub crypto: Option<usize>,
     /// The generation of the authkey.
     pub key: u32,
-    /// How long the hosts wait for what must still come.
+    /// `rollout.confirmTimeoutSeconds`.
     pub confirm_timeout_secs: u32,
-    /// With its object the cluster is to end.
+    /// Whether `deletionPolicy` is `Dissolve`.
     pub dissolves: bool,
-    /// What the optional parts of the story add.
+    /// The settings of the optional features.
     pub options: SpecOptions,
 }
 
-/// One kind of edit; false: it does not fit.
+/// One kind of edit. It returns `false` if it does not apply to the spec.
 pub type Edit = fn(&mut DesiredSpec, &mut Rng) -> bool;
 
 /// The kind of edit after which a host joins.
@@ -71,7 +71,7 @@ pub const KINDS: [(&str, u64, Edit); 12] = [
     ("exchange the authkey", 3, exchange_key),
 ];
 
-/// Cipher and hash as the spec and as the file call them.
+/// Each cipher and hash, as spelled in the spec and then in corosync.conf.
 pub const CRYPTO: [[&str; 4]; 3] = [
     ["AES256", "SHA256", "aes256", "sha256"],
     ["AES128", "SHA512", "aes128", "sha512"],
@@ -79,7 +79,7 @@ pub const CRYPTO: [[&str; 4]; 3] = [
 ];
 
 impl DesiredSpec {
-    /// One edit that fits; its kind.
+    /// Makes one random edit and returns its kind.
     pub fn walk(&mut self, rng: &mut Rng) -> &'static str {
         loop {
             let mut at = rng.below(KINDS.iter().map(|(_, weight, _)| weight).sum());
@@ -95,7 +95,7 @@ impl DesiredSpec {
         }
     }
 
-    /// A host leaves, or one joins.
+    /// Makes a host leave or join, if possible. Otherwise makes another edit.
     pub fn turn(&mut self, rng: &mut Rng) -> &'static str {
         let leaves = self.nodes.len() == self.hosts || rng.chance(500);
         if leaves && leave(self, rng) || !leaves && join(self, rng) {
@@ -104,7 +104,7 @@ impl DesiredSpec {
         self.walk(rng)
     }
 
-    /// The spec as a person writes it.
+    /// The spec as JSON.
     #[must_use]
     pub fn spec(&self) -> Value {
         let nodes: Vec<Value> = self
@@ -144,25 +144,26 @@ impl DesiredSpec {
             totem["keyGeneration"] = json!(self.key);
         }
         let policy = if self.dissolves { "Dissolve" } else { "Orphan" };
-        let mut spec = json!({"nodes": nodes, "links": links, "totem": totem, "deletionPolicy": policy,
+        let mut spec = json!({"nodes": nodes, "links": links, "totem": totem,
+            "deletionPolicy": policy,
                "rollout": {"confirmTimeoutSeconds": self.confirm_timeout_secs,
                            "maxRisk": "NodeRestart"}});
         self.options.apply(&mut spec);
         spec
     }
 
-    /// Whether a text gives what is wanted; else what it does not.
-    pub fn holds(&self, config: &Config) -> Result<(), String> {
+    /// Checks that a configuration matches the spec. The error names the first difference.
+    pub fn check(&self, config: &Config) -> Result<(), String> {
         let names: Vec<String> = config.nodes.iter().map(|node| node.name.to_string()).collect();
         if names.len() != self.nodes.len() {
-            return Err(format!("the list is {names:?}"));
+            return Err(format!("the nodelist is {names:?}"));
         }
         for (at, votes) in &self.nodes {
             let name = format!("n{}", at + 1);
             let Some(node) = config.nodes.iter().find(|node| node.name.as_str() == name) else {
-                return Err(format!("{name} is not in the list of {names:?}"));
+                return Err(format!("{name} is not in the nodelist {names:?}"));
             };
-            // Nothing is taken from a node that is alone.
+            // The votes of a single node are never reduced.
             let kept = |votes: u32| self.nodes.len() == 1 && node.votes() > votes;
             if votes.is_some_and(|votes| node.votes() != votes && !kept(votes)) {
                 return Err(format!("{name} has {} votes, not {votes:?}", node.votes()));
@@ -180,10 +181,10 @@ impl DesiredSpec {
             return Err(format!("link {link} is still there"));
         }
         self.options.check(config)?;
-        self.options_hold(config)
+        self.check_options(config)
     }
 
-    fn options_hold(&self, config: &Config) -> Result<(), String> {
+    fn check_options(&self, config: &Config) -> Result<(), String> {
         for (number, link) in &self.links {
             let interface = config.interfaces.iter().find(|(known, _)| known.get() == *number);
             let options = interface.map(|(_, interface)| interface.options).unwrap_or_default();
@@ -199,16 +200,20 @@ impl DesiredSpec {
                 return Err(format!("link {number} has port {port}, not {link:?}"));
             }
         }
-        self.totem_holds(config)
+        self.check_totem(config)
     }
 
-    fn totem_holds(&self, config: &Config) -> Result<(), String> {
-        // Without link 0 the file says the whole of it (facts/corosync.md 6.2).
+    fn check_totem(&self, config: &Config) -> Result<(), String> {
+        // Without link 0, the file contains the token timeout including its growth
+        // (facts/corosync.md 6.2).
         let coefficient = config.totem.token_coefficient_millis;
         let grown = |base| base + token_growth_millis(coefficient, config.nodes.len());
         let token = config.token_in_force_millis();
         if self.token.is_some_and(|base| grown(base) != token) {
-            return Err(format!("token is {token}, not {:?} and its growth", self.token));
+            return Err(format!(
+                "the token timeout is {token}, not {:?} plus its growth",
+                self.token
+            ));
         }
         let found = config.crypto();
         let found = [found.cipher.to_string(), found.hash.to_string()];
@@ -221,86 +226,86 @@ impl DesiredSpec {
     }
 }
 
-fn add_link(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
-    let used = |network: &u8| wish.links.values().any(|link| link.network == *network);
-    let free: Vec<u8> = (0..wish.networks).filter(|network| !used(network)).collect();
-    let numbers: Vec<u8> = (0..8).filter(|number| !wish.links.contains_key(number)).collect();
+fn add_link(desired: &mut DesiredSpec, rng: &mut Rng) -> bool {
+    let used = |network: &u8| desired.links.values().any(|link| link.network == *network);
+    let free: Vec<u8> = (0..desired.networks).filter(|network| !used(network)).collect();
+    let numbers: Vec<u8> = (0..8).filter(|number| !desired.links.contains_key(number)).collect();
     let (Some(network), Some(number)) = (rng.pick(&free), rng.pick(&numbers)) else {
         return false;
     };
     let priority = rng.chance(400).then(|| 1 + u8::try_from(rng.below(9)).unwrap_or(0));
-    wish.links.insert(*number, LinkSpec { network: *network, priority, port: None });
+    desired.links.insert(*number, LinkSpec { network: *network, priority, port: None });
     true
 }
 
-fn remove_link(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
-    let numbers: Vec<u8> = wish.links.keys().copied().collect();
+fn remove_link(desired: &mut DesiredSpec, rng: &mut Rng) -> bool {
+    let numbers: Vec<u8> = desired.links.keys().copied().collect();
     if numbers.len() < 2 {
         return false;
     }
-    rng.pick(&numbers).is_some_and(|number| wish.links.remove(number).is_some())
+    rng.pick(&numbers).is_some_and(|number| desired.links.remove(number).is_some())
 }
 
-fn change_priority(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
-    let numbers: Vec<u8> = wish.links.keys().copied().collect();
-    let link = rng.pick(&numbers).and_then(|number| wish.links.get_mut(number));
+fn change_priority(desired: &mut DesiredSpec, rng: &mut Rng) -> bool {
+    let numbers: Vec<u8> = desired.links.keys().copied().collect();
+    let link = rng.pick(&numbers).and_then(|number| desired.links.get_mut(number));
     let priority = Some(1 + u8::try_from(rng.below(30)).unwrap_or(0));
     link.is_some_and(|link| std::mem::replace(&mut link.priority, priority) != priority)
 }
 
-fn change_votes(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
-    let nodes: Vec<usize> = wish.nodes.keys().copied().collect();
+fn change_votes(desired: &mut DesiredSpec, rng: &mut Rng) -> bool {
+    let nodes: Vec<usize> = desired.nodes.keys().copied().collect();
     let votes = Some(1 + u32::try_from(rng.below(3)).unwrap_or(0));
-    let node = rng.pick(&nodes).and_then(|at| wish.nodes.get_mut(at));
+    let node = rng.pick(&nodes).and_then(|at| desired.nodes.get_mut(at));
     node.is_some_and(|known| std::mem::replace(known, votes) != votes)
 }
 
-fn join(wish: &mut DesiredSpec, _: &mut Rng) -> bool {
-    let at = wish.nodes.len();
-    at < wish.hosts && wish.nodes.insert(at, None).is_none()
+fn join(desired: &mut DesiredSpec, _: &mut Rng) -> bool {
+    let at = desired.nodes.len();
+    at < desired.hosts && desired.nodes.insert(at, None).is_none()
 }
 
-/// The one that came last: its number is that of its place, and a later host of that place gets another.
-fn leave(wish: &mut DesiredSpec, _: &mut Rng) -> bool {
-    wish.nodes.len() > 1 && wish.nodes.pop_last().is_some()
+/// Removes the node that joined last. If the same host joins again, it gets a new node ID.
+fn leave(desired: &mut DesiredSpec, _: &mut Rng) -> bool {
+    desired.nodes.len() > 1 && desired.nodes.pop_last().is_some()
 }
 
-fn change_timeout(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
+fn change_timeout(desired: &mut DesiredSpec, rng: &mut Rng) -> bool {
     let secs = 10 + u32::try_from(rng.below(20)).unwrap_or(0);
-    std::mem::replace(&mut wish.confirm_timeout_secs, secs) != secs
+    std::mem::replace(&mut desired.confirm_timeout_secs, secs) != secs
 }
 
-fn move_link(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
-    let used = |network: &u8| wish.links.values().any(|link| link.network == *network);
-    let free: Vec<u8> = (0..wish.networks).filter(|network| !used(network)).collect();
-    let numbers: Vec<u8> = wish.links.keys().copied().collect();
+fn move_link(desired: &mut DesiredSpec, rng: &mut Rng) -> bool {
+    let used = |network: &u8| desired.links.values().any(|link| link.network == *network);
+    let free: Vec<u8> = (0..desired.networks).filter(|network| !used(network)).collect();
+    let numbers: Vec<u8> = desired.links.keys().copied().collect();
     let (Some(network), Some(number)) = (rng.pick(&free), rng.pick(&numbers)) else {
         return false;
     };
-    wish.links.get_mut(number).is_some_and(|link| {
+    desired.links.get_mut(number).is_some_and(|link| {
         link.network = *network;
         true
     })
 }
 
-fn change_port(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
-    let numbers: Vec<u8> = wish.links.keys().copied().collect();
+fn change_port(desired: &mut DesiredSpec, rng: &mut Rng) -> bool {
+    let numbers: Vec<u8> = desired.links.keys().copied().collect();
     let port = Some(5_500 + u16::try_from(rng.below(100)).unwrap_or(0));
-    let link = rng.pick(&numbers).and_then(|number| wish.links.get_mut(number));
+    let link = rng.pick(&numbers).and_then(|number| desired.links.get_mut(number));
     link.is_some_and(|link| std::mem::replace(&mut link.port, port) != port)
 }
 
-fn change_token(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
+fn change_token(desired: &mut DesiredSpec, rng: &mut Rng) -> bool {
     let token = Some(1_000 + 100 * u32::try_from(rng.below(40)).unwrap_or(0));
-    std::mem::replace(&mut wish.token, token) != token
+    std::mem::replace(&mut desired.token, token) != token
 }
 
-fn change_crypto(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
+fn change_crypto(desired: &mut DesiredSpec, rng: &mut Rng) -> bool {
     let crypto = Some(rng.index(CRYPTO.len()));
-    std::mem::replace(&mut wish.crypto, crypto) != crypto
+    std::mem::replace(&mut desired.crypto, crypto) != crypto
 }
 
-fn exchange_key(wish: &mut DesiredSpec, rng: &mut Rng) -> bool {
-    wish.key += 1 + u32::from(rng.chance(200));
+fn exchange_key(desired: &mut DesiredSpec, rng: &mut Rng) -> bool {
+    desired.key += 1 + u32::from(rng.chance(200));
     true
 }

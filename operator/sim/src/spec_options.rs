@@ -87,8 +87,8 @@ impl SpecOptions {
 
 impl World {
     /// Remembers the generation of a spec that was just written, if it cannot be reached.
-    pub(crate) fn watch_spec(&mut self, wish: &DesiredSpec) {
-        if wish.options.typo.is_some_and(|at| wish.nodes.contains_key(&at)) {
+    pub(crate) fn watch_spec(&mut self, desired: &DesiredSpec) {
+        if desired.options.typo.is_some_and(|at| desired.nodes.contains_key(&at)) {
             let cluster = self.api.get(Kind::Cluster, CLUSTER);
             let generation = cluster.and_then(|c| c.value["metadata"]["generation"].as_i64());
             self.checks.unreachable_specs.extend(generation);

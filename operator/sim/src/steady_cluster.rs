@@ -1,4 +1,5 @@
-//! A cluster at rest, as the production operator and agents leave its objects: for whoever needs many like it.
+//! Generates the API objects of a cluster in the steady state, as the production operator and
+//! agents leave them. The fleet benchmark copies them.
 
 use std::time::Duration;
 
@@ -12,14 +13,14 @@ use crate::spec_edits::{DesiredSpec, LinkSpec};
 use crate::trace::Trace;
 use crate::world::{Shared, World, runtime};
 
-/// Any will do: nothing goes wrong.
+/// Any seed works, because no faults are injected.
 const SEED: u64 = 1;
 
-/// How long the simulated hosts may take for a change, in milliseconds of their clock.
-const PATIENCE: u64 = 600_000;
+/// The timeout for a change, in virtual milliseconds.
+const TIMEOUT_MS: u64 = 600_000;
 
-/// Without a write for so long everybody has said everything.
-const SILENCE: Duration = Duration::from_secs(30);
+/// The cluster is in the steady state after this long without a write.
+const QUIET_PERIOD: Duration = Duration::from_secs(30);
 
 /// The objects of one cluster.
 #[derive(Debug, Clone)]
@@ -28,11 +29,12 @@ pub struct SteadyCluster {
     pub cluster: Value,
     /// The `PveHost` of each member.
     pub hosts: Vec<Value>,
-    /// Its `PveChange`s, all ended.
+    /// Its `PveChange`s, all finished.
     pub changes: Vec<Value>,
 }
 
-/// Lets so many hosts form a cluster with two links and go through so many changes, one after the other.
+/// Runs a cluster of `hosts` nodes through `changes` consecutive changes. The first change gives it
+/// two links.
 pub fn settled(hosts: usize, changes: u8) -> Result<SteadyCluster, String> {
     let runtime = runtime();
     runtime.block_on(live(hosts, changes))
@@ -40,17 +42,17 @@ pub fn settled(hosts: usize, changes: u8) -> Result<SteadyCluster, String> {
 
 async fn live(hosts: usize, changes: u8) -> Result<SteadyCluster, String> {
     let shared = Shared::new(SEED, Rates::default(), Trace::new(false));
-    let mut wish = shared.with(|world| {
+    let mut desired = shared.with(|world| {
         world.operators = vec![None];
         world.set_up(hosts, hosts)
     });
     let tasks = keep_all_running(&shared);
-    wait(&shared, &wish).await?;
+    wait(&shared, &desired).await?;
     for priority in 1..=changes {
         let link = LinkSpec { network: 1, priority: Some(priority), port: None };
-        wish.links.insert(1, link);
-        shared.with(|world| world.want(&wish));
-        wait(&shared, &wish).await?;
+        desired.links.insert(1, link);
+        shared.with(|world| world.apply_spec(&desired));
+        wait(&shared, &desired).await?;
     }
     tasks.iter().for_each(JoinHandle::abort);
     Ok(shared.with(|world| SteadyCluster {
@@ -60,18 +62,18 @@ async fn live(hosts: usize, changes: u8) -> Result<SteadyCluster, String> {
     }))
 }
 
-/// Until all is as wanted and nobody has anything more to say.
-async fn wait(shared: &Shared, wish: &DesiredSpec) -> Result<(), String> {
-    let end = shared.with(|world| world.now()) + PATIENCE;
+/// Waits until the cluster has converged and the writes have stopped.
+async fn wait(shared: &Shared, desired: &DesiredSpec) -> Result<(), String> {
+    let end = shared.with(|world| world.now()) + TIMEOUT_MS;
     loop {
         let before = shared.with(|world| world.api.writes);
-        pause(shared, u64::try_from(SILENCE.as_millis()).unwrap_or(u64::MAX)).await;
+        pause(shared, u64::try_from(QUIET_PERIOD.as_millis()).unwrap_or(u64::MAX)).await;
         if let Some(why) = shared.with(|world| world.checks.broken.clone()) {
             return Err(why);
         }
-        let (stands, writes, now) =
-            shared.with(|world| (world.stands(wish), world.api.writes, world.now()));
-        match stands {
+        let (check_converged, writes, now) =
+            shared.with(|world| (world.check_converged(desired), world.api.writes, world.now()));
+        match check_converged {
             Ok(()) if writes == before => return Ok(()),
             Err(why) if now > end => return Err(why),
             Ok(()) | Err(_) => {}
@@ -88,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_settled_cluster_has_what_it_wants_and_the_changes_that_led_there() {
+    fn a_steady_cluster_is_ready_and_keeps_its_changes() {
         let SteadyCluster { cluster, hosts, changes } = settled(3, 2).unwrap();
         assert_eq!(cluster["status"]["nodesReady"], "3/3");
         assert_eq!((hosts.len(), changes.len()), (3, 2));

@@ -1,51 +1,51 @@
-//! What happened, as one number that two runs of a seed share, and in words when somebody reads.
+//! The trace of a run: a hash that is equal for all runs of a seed, and optionally a readable log.
 
 /// The steps of a run.
 #[derive(Debug, Clone)]
 pub struct Trace {
     hash: u64,
     steps: u64,
-    words: Option<Vec<String>>,
+    log: Option<Vec<String>>,
 }
 
 impl Trace {
-    /// An empty trace; with words only when asked for, because they cost more than the run.
+    /// Creates an empty trace. The log is optional, because it costs more than the run itself.
     #[must_use]
-    pub fn new(words: bool) -> Self {
-        Self { hash: 0xcbf2_9ce4_8422_2325, steps: 0, words: words.then(Vec::new) }
+    pub fn new(log: bool) -> Self {
+        Self { hash: 0xcbf2_9ce4_8422_2325, steps: 0, log: log.then(Vec::new) }
     }
 
-    /// Notes a step: when, what, where.
+    /// Records a step. Its time, label and host enter the hash, but its details do not.
     pub fn note(
         &mut self,
         (now, what, at): (u64, &'static str, u64),
-        words: impl FnOnce() -> String,
+        details: impl FnOnce() -> String,
     ) {
         self.steps += 1;
         let bytes = now.to_le_bytes().into_iter().chain(at.to_le_bytes()).chain(what.bytes());
         for byte in bytes {
             self.hash = (self.hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
         }
-        if let Some(lines) = &mut self.words {
-            lines.push(format!("{now:>8} {:>3} {what} {}", at + 1, words()));
+        if let Some(lines) = &mut self.log {
+            lines.push(format!("{now:>8} {:>3} {what} {}", at + 1, details()));
         }
     }
 
-    /// The number of the whole run.
+    /// The hash of all steps.
     #[must_use]
     pub const fn hash(&self) -> u64 {
         self.hash
     }
 
-    /// How many steps there were.
+    /// The number of steps.
     #[must_use]
     pub const fn steps(&self) -> u64 {
         self.steps
     }
 
-    /// The words, if they were kept.
+    /// The log, which is empty unless it was requested.
     #[must_use]
-    pub fn words(&self) -> &[String] {
-        self.words.as_deref().unwrap_or_default()
+    pub fn log(&self) -> &[String] {
+        self.log.as_deref().unwrap_or_default()
     }
 }

@@ -1,23 +1,23 @@
-//! The two questions of a stage, "does it begin?" and "does it stay?", as the voters' ledgers answer
-//! them (`pvecm_core::protocol`). Counts what was persisted, never what a host believes.
+//! Counts a stage's two votes, to start and to commit (`pvecm_core::protocol`). It counts the
+//! voters' ledgers, never their state in memory.
 
 use std::collections::BTreeMap;
 
 use pvecm_core::protocol::Phase;
 
-/// The votes of one attempt, by the voters' places.
+/// The votes of one attempt, by host index.
 #[derive(Debug, Clone)]
 pub struct Votes {
     voters: usize,
-    /// The first vote of each host on each question.
+    /// Each host's first vote to start. `stay` has its first vote to commit.
     begin: BTreeMap<usize, bool>,
     stay: BTreeMap<usize, bool>,
-    /// A host that never voted to begin said that it never begins.
+    /// Whether a host rejected the stage without ever voting.
     refused: bool,
 }
 
 impl Votes {
-    /// Nobody has voted yet.
+    /// Creates an empty count.
     #[must_use]
     pub const fn new(voters: usize) -> Self {
         Self { voters, begin: BTreeMap::new(), stay: BTreeMap::new(), refused: false }
@@ -27,36 +27,37 @@ impl Votes {
         votes.values().filter(|cast| **cast == vote).count()
     }
 
-    /// It is decided that the stage begins.
+    /// Whether the vote to start is won.
     #[must_use]
     pub fn begins(&self) -> bool {
         2 * Self::count(&self.begin, true) > self.voters
     }
 
-    /// It is decided that it never begins.
+    /// Whether the stage is aborted.
     #[must_use]
     pub fn never_begins(&self) -> bool {
         self.refused || 2 * Self::count(&self.begin, false) >= self.voters
     }
 
-    /// It is decided that it stays.
+    /// Whether the vote to commit is won.
     #[must_use]
     pub fn stays(&self) -> bool {
         2 * Self::count(&self.stay, true) > self.voters
     }
 
-    /// It is decided that it is undone.
+    /// Whether the vote to commit is lost, so that the stage is rolled back.
     #[must_use]
-    pub fn undone(&self) -> bool {
+    pub fn rolls_back(&self) -> bool {
         2 * Self::count(&self.stay, false) >= self.voters
     }
 
-    /// A host without a vote that all wait for was never prepared.
+    /// Records that a required non-voting host rejected the stage.
     pub fn refuse(&mut self) {
         self.refused = true;
     }
 
-    /// A ledger entry of a voter: votes may not change before the count is over.
+    /// Counts a voter's ledger record. Invariant: a vote does not change before the result is
+    /// decided.
     pub fn cast(
         &mut self,
         at: usize,
@@ -74,31 +75,33 @@ impl Votes {
             Phase::RollingBack { .. } => self.vote_stay(at, false)?,
             Phase::Unwritten { .. } => {
                 self.refused |= !self.begin.contains_key(&at) && before.is_none();
-                require(self.never_begins(), "unwritten before that was decided")?;
+                require(self.never_begins(), "aborted before the vote was decided")?;
             }
-            Phase::Confirmed => require(self.stays(), "confirmed before that was decided")?,
+            Phase::Confirmed => require(self.stays(), "confirmed before the vote was decided")?,
             Phase::RolledBack { .. } => {
-                require(self.undone(), "rolled back before that was decided")?;
+                require(self.rolls_back(), "rolled back before the vote was decided")?;
             }
-            Phase::Failed { .. } => require(!self.stays(), "failed, but it stays")?,
+            Phase::Failed { .. } => {
+                require(!self.stays(), "failed although the vote to commit was won")?
+            }
         }
-        let both = (self.begins() && self.never_begins()) || (self.stays() && self.undone());
-        require(!both, "yes and no are both decided")
+        let both = (self.begins() && self.never_begins()) || (self.stays() && self.rolls_back());
+        require(!both, "a vote is both won and lost")
     }
 
     fn vote_begin(&mut self, at: usize, vote: bool) -> Result<(), &'static str> {
         let first = *self.begin.entry(at).or_insert(vote);
         let over = if vote { self.begins() } else { self.never_begins() };
-        require(first == vote || over, "a vote to begin changed before the end")
+        require(first == vote || over, "a vote to start changed before the result was decided")
     }
 
     fn vote_stay(&mut self, at: usize, vote: bool) -> Result<(), &'static str> {
         let first = *self.stay.entry(at).or_insert(vote);
-        let over = if vote { self.stays() } else { self.undone() };
-        require(first == vote || over, "a vote to stay changed before the end")
+        let over = if vote { self.stays() } else { self.rolls_back() };
+        require(first == vote || over, "a vote to commit changed before the result was decided")
     }
 }
 
-fn require(holds: bool, why: &'static str) -> Result<(), &'static str> {
-    if holds { Ok(()) } else { Err(why) }
+fn require(condition: bool, why: &'static str) -> Result<(), &'static str> {
+    if condition { Ok(()) } else { Err(why) }
 }

@@ -1,4 +1,5 @@
-//! The stories use every optional part of the model. A story in which nothing happens proves nothing.
+//! Checks that the runs exercise every optional feature, because a run without events proves
+//! nothing.
 
 use std::collections::BTreeSet;
 
@@ -10,14 +11,14 @@ use pvecm_sim::run::{Options, run};
 /// The number of seeds within which all events of a test must happen.
 const MAX_SEEDS: u64 = 80;
 
-/// Stories with these features and this many hosts, without a tale or other faults.
-fn stories(features: &str, hosts: usize) -> Options {
+/// Options with these features and this many hosts, without a scenario or other faults.
+fn with_features(features: &str, hosts: usize) -> Options {
     Options {
         features: Some(Features::named(features).expect("known features")),
         scenario: Some(Scenario::None),
         hosts: Some(hosts),
         rates: Some(Rates::default()),
-        words: false,
+        log: false,
     }
 }
 
@@ -38,41 +39,41 @@ fn assert_events(options: Options, events: &[&str]) {
 #[test]
 fn ha_is_disarmed_and_armed_and_recovers_the_guests_of_a_dead_node() {
     let events = ["HA disarmed", "HA armed", "active LRM restarted", "HA service recovered"];
-    assert_events(Options { scenario: Some(Scenario::Dead), ..stories("ha", 4) }, &events);
+    assert_events(Options { scenario: Some(Scenario::Dead), ..with_features("ha", 4) }, &events);
 }
 
 #[test]
 fn the_watchdog_fences_a_host_that_is_cut_off() {
     let rates = Rates::named("hosts").ok();
-    assert_events(Options { rates, ..stories("ha", 3) }, &["host fenced"]);
+    assert_events(Options { rates, ..with_features("ha", 3) }, &["host fenced"]);
 }
 
 #[test]
 fn the_qdevice_votes_and_its_witness_fails() {
     let events = ["QDevice vote given", "voting witness fails", "QDevice vote withdrawn"];
-    assert_events(stories("qdevice", 4), &events);
+    assert_events(with_features("qdevice", 4), &events);
 }
 
 #[test]
 fn the_witness_rejects_a_node_that_was_removed_as_dead() {
-    let options = Options { scenario: Some(Scenario::Recovery), ..stories("qdevice", 2) };
+    let options = Options { scenario: Some(Scenario::Recovery), ..with_features("qdevice", 2) };
     assert_events(options, &["QDevice certificate revoked"]);
 }
 
 #[test]
 fn a_node_with_guests_is_removed_manually() {
     let events = ["node removed manually", "pmxcfs restarted", "guest migrated"];
-    assert_events(stories("delnode", 4), &events);
+    assert_events(with_features("delnode", 4), &events);
 }
 
 #[test]
 fn a_host_with_guests_is_to_join() {
-    assert_events(stories("guests", 3), &["standalone guest", "guest cleared from a joiner"]);
+    assert_events(with_features("guests", 3), &["standalone guest", "guest cleared from a joiner"]);
 }
 
 #[test]
 fn a_node_name_is_mistyped() {
-    assert_events(stories("typos", 4), &["node name mistyped"]);
+    assert_events(with_features("typos", 4), &["node name mistyped"]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Seeds of the protocol alone.
+//! Runs seeds of the protocol-only simulation.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -6,16 +6,16 @@ use std::ops::Range;
 use pvecm_core::protocol::Outcome;
 use pvecm_sim::protocol_sim::simulate;
 
-/// What a run of many seeds showed.
+/// The totals of many seeds.
 #[derive(Default)]
 struct Tally {
-    /// How often which outcomes were seen side by side.
+    /// The number of seeds with each combination of outcomes.
     endings: BTreeMap<Vec<&'static str>, u64>,
-    /// Seeds that broke a rule.
+    /// The seeds that violated an invariant.
     broken: Vec<(u64, String)>,
 }
 
-/// The seeds to run: `PVECM_SEEDS=FROM..TO` for more, or for the one that failed.
+/// The seeds to run. Set `PVECM_SEEDS=FROM..TO` to run more, or to repeat a failed one.
 fn seeds() -> Range<u64> {
     let given = std::env::var("PVECM_SEEDS").ok();
     let parse = |text: &str| {
@@ -25,7 +25,7 @@ fn seeds() -> Range<u64> {
     given.map_or(0..3_000, |text| parse(&text).expect("PVECM_SEEDS=FROM..TO"))
 }
 
-const fn word(outcome: &Outcome) -> &'static str {
+const fn outcome_name(outcome: &Outcome) -> &'static str {
     match outcome {
         Outcome::Confirmed => "confirmed",
         Outcome::RolledBack(_) => "rolled back",
@@ -39,15 +39,15 @@ fn run(seeds: impl Iterator<Item = u64>) -> Tally {
     for seed in seeds {
         let report = simulate(seed, false);
         tally.broken.extend(report.broken.map(|rule| (seed, rule)));
-        let mut words: Vec<&str> = report.outcomes.values().map(word).collect();
-        words.sort_unstable();
-        words.dedup();
-        *tally.endings.entry(words).or_default() += 1;
+        let mut names: Vec<&str> = report.outcomes.values().map(outcome_name).collect();
+        names.sort_unstable();
+        names.dedup();
+        *tally.endings.entry(names).or_default() += 1;
     }
     tally
 }
 
-/// Seeds do not know of each other, so they are shared out over the processors.
+/// Runs the seeds on all processors, since they are independent.
 fn run_all(seeds: &Range<u64>) -> Tally {
     let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let mut all = Tally::default();
@@ -58,8 +58,8 @@ fn run_all(seeds: &Range<u64>) -> Tally {
         for thread in started {
             let Tally { endings, broken } = thread.join().expect("a seed panicked");
             all.broken.extend(broken);
-            for (words, count) in endings {
-                *all.endings.entry(words).or_default() += count;
+            for (names, count) in endings {
+                *all.endings.entry(names).or_default() += count;
             }
         }
     });
@@ -68,19 +68,22 @@ fn run_all(seeds: &Range<u64>) -> Tally {
 }
 
 #[test]
-fn no_seed_breaks_a_rule_and_every_seed_ends() {
+fn every_seed_finishes_without_a_violation() {
     let seeds = seeds();
     let Tally { endings, broken } = run_all(&seeds);
     println!("{endings:?}");
     if let Some((seed, rule)) = broken.first() {
         println!("{}", simulate(*seed, true).trace.join("\n"));
         let more: Vec<_> = broken.iter().take(20).collect();
-        panic!("{} of {seeds:?} broke a rule; seed {seed}: {rule}\n{more:#?}", broken.len());
+        panic!(
+            "{} seeds of {seeds:?} violated an invariant; seed {seed}: {rule}\n{more:#?}",
+            broken.len()
+        );
     }
     // A simulation in which nothing ever succeeds, or nothing ever fails, would prove nothing.
     if seeds.end - seeds.start >= 1_000 {
-        for words in [vec!["confirmed"], vec!["failed"], vec!["refused"], vec!["rolled back"]] {
-            assert!(endings.contains_key(&words), "no seed ended with {words:?}: {endings:?}");
+        for names in [vec!["confirmed"], vec!["failed"], vec!["refused"], vec!["rolled back"]] {
+            assert!(endings.contains_key(&names), "no seed ended with {names:?}: {endings:?}");
         }
     }
 }

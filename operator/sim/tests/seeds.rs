@@ -1,4 +1,4 @@
-//! Seeds of the whole: production operator and agents on simulated hosts.
+//! Runs seeds of the full simulation, with the production operator and agents.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +7,10 @@ use pvecm_sim::faults::Rates;
 use pvecm_sim::features::Features;
 use pvecm_sim::run::{Options, Report, run};
 
-/// The seeds that every run of the tests goes through. Thousands more: `cargo xtask sim`.
+/// The number of seeds in a normal test run. `cargo xtask sim` runs more.
 const SEEDS: u64 = 60;
 
-/// Stories without optional parts.
+/// Options without optional features.
 fn plain() -> Options {
     Options { features: Some(Features::NONE), ..Options::default() }
 }
@@ -25,7 +25,7 @@ fn a_seed_repeats_exactly() {
 }
 
 #[test]
-fn without_faults_every_wish_comes_true_on_three_hosts() {
+fn no_change_fails_on_three_hosts_without_faults() {
     let options = Options { hosts: Some(3), rates: Some(Rates::default()), ..plain() };
     for seed in 1_000..1_010 {
         let report = run(seed, options);
@@ -37,7 +37,7 @@ fn without_faults_every_wish_comes_true_on_three_hosts() {
 }
 
 #[test]
-fn no_seed_breaks_a_rule() {
+fn no_seed_violates_an_invariant() {
     let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get) as u64;
     let reports: Vec<(u64, Report)> = std::thread::scope(|scope| {
         let share = |first: u64| (first..SEEDS).step_by(usize::try_from(threads).unwrap_or(1));
@@ -58,40 +58,43 @@ fn no_seed_breaks_a_rule() {
         }
     }
     for outcome in ["Succeeded", "RolledBack", "Superseded"] {
-        assert!(outcomes.contains_key(outcome), "no change ended so: {outcome} {outcomes:?}");
+        assert!(
+            outcomes.contains_key(outcome),
+            "no change had the outcome {outcome}: {outcomes:?}"
+        );
     }
 }
 
-/// A tale in which nothing happens proves nothing.
+/// A scenario in which nothing happens proves nothing.
 #[test]
-fn the_dead_are_held_who_was_away_follows_and_quorum_is_recovered() {
-    let told = [
+fn every_scenario_triggers_its_main_event() {
+    let cases = [
         (Scenario::Dead, "gate corosync is held"),
         (Scenario::Away, "gate corosync.conf is refreshed"),
         (Scenario::Recovery, "gate corosync is held"),
         (Scenario::Separation, "goes on alone"),
         (Scenario::Dissolution, "goes on alone"),
     ];
-    for (scenario, words) in told {
+    for (scenario, event) in cases {
         let options = Options {
             rates: Some(Rates::default()),
             scenario: Some(scenario),
-            words: true,
+            log: true,
             ..plain()
         };
         let mut happened = 0;
         for seed in 2_000..2_006 {
             let report = run(seed, options);
             assert_eq!(report.broken, None, "{scenario:?}, seed {seed}");
-            happened += usize::from(report.words.iter().any(|line| line.contains(words)));
+            happened += usize::from(report.log.iter().any(|line| line.contains(event)));
         }
-        assert!(happened > 0, "{scenario:?}: `{words}` in none of the seeds");
+        assert!(happened > 0, "{scenario:?}: no seed logged `{event}`");
     }
 }
 
-/// Rare ones, each of which has shown a defect: of the agent, or of the simulation itself.
+/// Each of these rare seeds once revealed a bug in the agent or in the simulation.
 #[test]
-fn the_seeds_that_broke_a_rule_once_do_not_any_more() {
+fn regression_seeds_pass() {
     for seed in [3_748, 6_551, 42_731, 76_462, 88_159, 97_699] {
         assert_eq!(
             run(seed, plain()).broken,

@@ -1,6 +1,7 @@
-//! What operator and agents tell of themselves: their log, and [`traces`]. In JSON a line of the log is one flat
-//! object: what the spans around an event know (`cluster`, `change`, `stage`) stands beside the event's own fields, under
-//! the same names in every program.
+//! Logging and [`traces`] for the operator and the agent.
+//!
+//! A JSON log line is one flat object. It has the event's fields and those of the enclosing spans
+//! (`cluster`, `change`, `stage`), with the same names in every binary.
 
 pub mod traces;
 
@@ -18,17 +19,17 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::registry::{LookupSpan, Scope};
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-/// How lines are written.
+/// The log format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Format {
-    /// One JSON object each.
+    /// One JSON object per line.
     Json,
-    /// For people.
+    /// Human-readable text.
     Text,
 }
 
-/// Starts the log of this program. What is logged follows from `RUST_LOG`; `host` stands in each line of JSON.
-/// Text has colours only on a terminal.
+/// Initialises logging. `RUST_LOG` selects the levels, and `host` is added to each JSON line. Text
+/// has colours only on a terminal.
 pub fn start<F, W>(format: Format, host: Option<String>, writer: F)
 where
     F: Fn() -> W + Send + Sync + 'static,
@@ -48,7 +49,8 @@ where
     }
 }
 
-/// Levels by module, or `info` for all. Filters by the fields of spans would bring regular expressions onto every host.
+/// Parses levels by module, with `info` as the default. Span filters are unsupported, because they
+/// would link a regex engine into the agent.
 fn levels(wanted: Option<&str>) -> Targets {
     let wanted = wanted.filter(|wanted| !wanted.is_empty()).and_then(|wanted| wanted.parse().ok());
     wanted.unwrap_or_else(|| Targets::new().with_default(LevelFilter::INFO))
@@ -82,7 +84,7 @@ where
         add(&mut fields, &own);
         let (level, target) = (event.metadata().level(), event.metadata().target());
         fields.insert("target".to_owned(), target.into());
-        // What people look for comes first.
+        // The timestamp and the level come first, for readability.
         writer.write_str(r#"{"timestamp":""#)?;
         SystemTime.format_time(&mut writer)?;
         let rest = Value::Object(fields).to_string();
@@ -90,7 +92,7 @@ where
     }
 }
 
-/// Adds fields as the library has written them; what is nearer to the event counts.
+/// Adds fields that `tracing` has formatted as JSON. Later fields override earlier ones.
 fn add(fields: &mut Map<String, Value>, written: &str) {
     if let Ok(Value::Object(more)) = serde_json::from_str(written) {
         fields.extend(more);
@@ -120,10 +122,10 @@ mod tests {
     }
 
     #[test]
-    fn a_module_has_a_level_of_its_own_and_nonsense_silences_nobody() {
-        let told = levels(Some("warn,pvecm_operator::leader=debug"));
-        assert!(told.would_enable("pvecm_operator::leader", &Level::DEBUG));
-        assert!(!told.would_enable("pvecm_operator::host_controller", &Level::INFO));
+    fn levels_are_per_module_and_invalid_filters_fall_back_to_info() {
+        let filter = levels(Some("warn,pvecm_operator::leader=debug"));
+        assert!(filter.would_enable("pvecm_operator::leader", &Level::DEBUG));
+        assert!(!filter.would_enable("pvecm_operator::host_controller", &Level::INFO));
         for wanted in [None, Some(""), Some("kube=loud")] {
             assert_eq!(levels(wanted).default_level(), Some(LevelFilter::INFO), "{wanted:?}");
         }
@@ -135,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_of_json_has_what_the_spans_around_it_know_beside_its_own_fields() {
+    fn a_json_line_includes_the_fields_of_enclosing_spans() {
         let written = Written::default();
         let to = written.clone();
         let log = lines().with_writer(move || to.clone()).fmt_fields(JsonFields::new());
@@ -152,7 +154,8 @@ mod tests {
         line.as_object_mut().unwrap().remove("timestamp");
         let wanted = serde_json::json!({
             "level": "INFO", "target": "pvecm_telemetry::tests", "host": "pve/n1",
-            "cluster": "pve/prod", "change": 7, "stage": 2, "why": "a \"word\"", "message": "goes on",
+            "cluster": "pve/prod", "change": 7, "stage": 2,
+            "why": "a \"word\"", "message": "goes on",
         });
         assert_eq!(line, wanted);
     }

@@ -1,8 +1,9 @@
-//! One trace per change, across operator and agents, and nothing travels between them for it: the trace has the UID of
-//! the `PveChange`, and the ids of spans that several programs speak of follow from that.
+//! One trace per change, across the operator and the agents. No context is propagated: the trace ID
+//! is the UID of the `PveChange`, and the shared span IDs are derived from it.
 //!
-//! Off unless [`start`] is given a collector: then one task sends what [`tell`] is told. Spans are made when they are
-//! over, because a stage may outlive the program that began it.
+//! Tracing is off unless [`start`] is given a collector. One task then exports the spans that are
+//! passed to [`tell`]. A span is created only when it has ended, because a stage may outlive the
+//! process that started it.
 
 use std::borrow::Cow;
 use std::iter;
@@ -22,102 +23,108 @@ use opentelemetry_sdk::error::OTelSdkError;
 use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanExporter as _, SpanLinks};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 
-/// So many spans wait for a collector that is slow; what comes then is lost.
-const WAITING: usize = 512;
-const PATIENCE: Duration = Duration::from_secs(5);
+/// The number of spans that are queued for a slow collector. Further spans are dropped.
+const QUEUE_SIZE: usize = 512;
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 static SPANS: OnceLock<Sender<SpanData>> = OnceLock::new();
 
-/// Where in a change's trace a span stands.
+/// The position of a span in the trace of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
-    /// It is the whole change.
+    /// The root span, which covers the whole change.
     Change,
-    /// It is this stage of it.
+    /// The span of this stage.
     Stage(u32),
-    /// It is a part of this stage, on one host.
+    /// A part of this stage on one host.
     Within(u32),
 }
 
-/// A piece of a change that is over.
+/// A finished span of a change.
 #[derive(Debug, Clone)]
 pub struct Span<'a> {
     /// `metadata.uid` of the `PveChange`.
     pub change: &'a str,
-    /// Where it stands.
+    /// Its position in the trace.
     pub place: Place,
-    /// What was done.
+    /// The name of the operation.
     pub name: Cow<'static, str>,
-    /// When it began and ended.
+    /// The start and end time.
     pub time: (SystemTime, SystemTime),
-    /// What else is to be known, under the names that the log has.
+    /// Its attributes, with the same names as in the log.
     pub fields: Vec<(&'static str, Value)>,
-    /// Why it did not end well.
+    /// The error message, if the operation failed.
     pub error: Option<String>,
 }
 
-/// Sends spans to the collector at this address from now on, as this program; needs a runtime. Who cannot be traced
-/// works all the same.
+/// Starts exporting spans to `collector`, with `program` as the service name. Needs a Tokio
+/// runtime. A failure is only logged.
 pub fn start(collector: Option<&str>, program: &'static str, host: Option<String>) {
     let Some(collector) = collector.filter(|collector| !collector.is_empty()) else { return };
     if let Err(error) = connect(collector, program, host) {
-        tracing::warn!(error = format!("{error:#}"), "no traces are sent");
+        tracing::warn!(error = format!("{error:#}"), "tracing is disabled");
     }
 }
 
 fn connect(collector: &str, program: &'static str, host: Option<String>) -> anyhow::Result<()> {
-    anyhow::ensure!(collector.starts_with("http://"), "{collector} is no http address");
+    anyhow::ensure!(
+        collector.starts_with("http://"),
+        "the collector address {collector} must start with http://"
+    );
     let mut exporter = SpanExporter::builder()
         .with_http()
-        .with_http_client(HyperClient::with_default_connector(PATIENCE, None))
+        .with_http_client(HyperClient::with_default_connector(TIMEOUT, None))
         .with_endpoint(format!("{}/v1/traces", collector.trim_end_matches('/')))
         .build()
-        .context("traces cannot be sent")?;
+        .context("cannot create the OTLP exporter")?;
     let own = [("service.name", program.to_owned())].into_iter();
     let own = own.chain(host.map(|host| ("host", host)));
     let own = own.map(|(key, value)| KeyValue::new(key, value));
     exporter.set_resource(&Resource::builder_empty().with_attributes(own).build());
-    let (spans, told) = channel(WAITING);
-    tokio::spawn(send(exporter, told));
-    SPANS.set(spans).map_err(|_| anyhow::anyhow!("traces are sent already"))
+    let (spans, queue) = channel(QUEUE_SIZE);
+    tokio::spawn(send(exporter, queue));
+    SPANS.set(spans).map_err(|_| anyhow::anyhow!("tracing is already started"))
 }
 
-/// Whether anybody wants spans.
+/// Whether tracing is enabled.
 #[must_use]
 pub fn are_wanted() -> bool {
     SPANS.get().is_some()
 }
 
-/// Has a span sent, if anybody wants it.
+/// Queues a span for export, if tracing is enabled.
 pub fn tell(span: Span<'_>) {
     if let Some((spans, data)) = SPANS.get().zip(data(span)) {
-        // A full queue means that the collector does not answer, which the task has said.
+        // A full queue means that the collector is not responding, which the export task has
+        // logged.
         let _ = spans.try_send(data);
     }
 }
 
-async fn send(exporter: SpanExporter, mut told: Receiver<SpanData>) {
-    let mut is_well = true;
-    while let Some(first) = told.recv().await {
-        let more = iter::from_fn(|| told.try_recv().ok());
+async fn send(exporter: SpanExporter, mut queue: Receiver<SpanData>) {
+    let mut is_healthy = true;
+    while let Some(first) = queue.recv().await {
+        let more = iter::from_fn(|| queue.try_recv().ok());
         let sent = exporter.export(iter::once(first).chain(more).collect()).await;
-        if is_well {
-            sent.as_ref().err().into_iter().for_each(complain);
+        if is_healthy {
+            sent.as_ref().err().into_iter().for_each(log_failure);
         }
-        is_well = sent.is_ok();
+        is_healthy = sent.is_ok();
     }
 }
 
-fn complain(error: &OTelSdkError) {
-    tracing::warn!(%error, "the collector takes no traces");
+fn log_failure(error: &OTelSdkError) {
+    tracing::warn!(%error, "cannot export traces to the collector");
 }
 
-/// `None`: that is no UID, which no API server gives.
+/// Converts a span. Returns `None` if the UID is not a UUID, which never happens with a real API
+/// server.
 fn data(span: Span<'_>) -> Option<SpanData> {
     let Span { change, place, name, time: (start_time, end_time), fields, error } = span;
     let digits = change.replace('-', "");
     let trace = TraceId::from_hex(&digits).ok()?;
-    // The first bit of a UID's second half is always set: none of these is 0, and no two are equal.
+    // The first bit of a UUID's second half is always set, so the derived IDs are distinct and
+    // never 0.
     let half = u64::from_str_radix(digits.get(16..)?, 16).ok()?;
     let shared = |stage: u32| SpanId::from(half ^ u64::from(stage));
     let (id, parent_span_id) = match place {

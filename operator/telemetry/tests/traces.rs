@@ -1,4 +1,4 @@
-//! What a collector gets to see.
+//! Tests the spans that a collector receives.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
@@ -17,8 +17,8 @@ use tokio::time::timeout;
 const UID: &str = "0f8fad5b-d9cb-469f-a165-70867728950e";
 
 #[tokio::test]
-async fn who_knows_the_uid_of_a_change_adds_to_its_trace_in_the_right_place() {
-    let (requests, mut came) = mpsc::unbounded_channel();
+async fn spans_with_the_same_change_uid_form_one_trace() {
+    let (requests, mut inbox) = mpsc::unbounded_channel();
     let take = async move |body: Bytes| {
         requests.send(ExportTraceServiceRequest::decode(body).unwrap()).unwrap();
         StatusCode::OK
@@ -34,18 +34,18 @@ async fn who_knows_the_uid_of_a_change_adds_to_its_trace_in_the_right_place() {
     for (name, place) in places {
         let now = SystemTime::now();
         let fields = vec![("change", 7.into())];
-        let error = (name == "act").then(|| "it did not hold".to_owned());
+        let error = (name == "act").then(|| "the probes failed".to_owned());
         let time = (now, now);
         traces::tell(Span { change: UID, place, name: name.into(), time, fields, error });
     }
 
     let mut spans = BTreeMap::new();
     while spans.len() < places.len() {
-        let request = timeout(Duration::from_secs(10), came.recv()).await.unwrap().unwrap();
+        let request = timeout(Duration::from_secs(10), inbox.recv()).await.unwrap().unwrap();
         for of in request.resource_spans {
             assert_eq!(of.resource.unwrap().attributes.len(), 2, "program and host");
-            let told = of.scope_spans.into_iter().flat_map(|scope| scope.spans);
-            spans.extend(told.map(|span| (span.name.clone(), span)));
+            let received = of.scope_spans.into_iter().flat_map(|scope| scope.spans);
+            spans.extend(received.map(|span| (span.name.clone(), span)));
         }
     }
     let trace = u128::from_str_radix(&UID.replace('-', ""), 16).unwrap().to_be_bytes();
@@ -54,5 +54,5 @@ async fn who_knows_the_uid_of_a_change_adds_to_its_trace_in_the_right_place() {
     assert!(change.parent_span_id.is_empty());
     assert_eq!(stage.parent_span_id, change.span_id);
     assert_eq!(act.parent_span_id, stage.span_id);
-    assert_eq!(act.status.as_ref().unwrap().message, "it did not hold");
+    assert_eq!(act.status.as_ref().unwrap().message, "the probes failed");
 }

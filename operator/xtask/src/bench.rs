@@ -1,7 +1,9 @@
-//! `cargo xtask bench conf`: our model of corosync.conf beside the libraries of pcs and crmsh, on the
-//! same files in the same run, and the cold start of `kubectl-pvecm conf lint`. `cargo xtask bench plan`:
-//! the planner and the guards, by the size of the cluster and what changes. `cargo xtask bench fleet`: operator and
-//! agent on the lab.
+//! `cargo xtask bench`.
+//!
+//! - `conf` compares our corosync.conf model with the libraries of pcs and crmsh on the same files,
+//!   and measures the cold start of `kubectl-pvecm conf lint`.
+//! - `plan` measures the planner and the guards by cluster size and kind of change.
+//! - `fleet` measures the operator and the agent in the lab.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,35 +16,34 @@ use anyhow::{Context as _, Result, bail, ensure};
 use crate::step::step;
 use crate::{cargo, image, package, packages};
 
-/// Nodes and links of the files, as both programs name them.
+/// The test files, named by their numbers of nodes and links.
 const SIZES: [&str; 5] = ["3x2", "16x2", "32x2", "64x2", "64x8"];
-/// Starts of `conf lint`, of which the median is told.
+/// The number of runs of `conf lint`, of which the median is reported.
 const STARTS: usize = 100;
-/// How much faster than the fastest peer is wanted.
-const WANTED: f64 = 10.0;
+/// The target speed-up over the fastest other library.
+const TARGET_SPEEDUP: f64 = 10.0;
 
-/// How long a plan may take, the slowest of a hundred included: in a cluster of so many nodes, so many
-/// microseconds.
+/// The target p99 planning time in microseconds, by number of nodes.
 const PLAN_LIMITS: [(u32, f64); 2] = [(16, 300.0), (64, 2_000.0)];
 
 /// Microseconds by size.
 type Times = BTreeMap<String, f64>;
 
-/// Measures and prints. Installs pcs and crmsh from Debian when they are missing.
+/// Runs the `conf` benchmark. Installs pcs and crmsh from Debian if they are missing.
 pub fn conf() -> Result<()> {
     packages::install(&["pcs", "crmsh", "time"])?;
-    let folder = cargo::target().join("bench");
-    fs::create_dir_all(&folder)?;
-    let ours = step("parse, add a link, bump and render: ours", || ours(&folder))?;
-    let peers = step("the same: pcs and crmsh", || peers(&folder))?;
+    let directory = cargo::target().join("bench");
+    fs::create_dir_all(&directory)?;
+    let ours = step("parse, add a link, bump and render: ours", || ours(&directory))?;
+    let peers = step("the same: pcs and crmsh", || peers(&directory))?;
     table(&ours, &peers)?;
     step("building kubectl-pvecm", || {
         cargo::run(&["build", "--quiet", "--locked", "--release", "--package", "kubectl-pvecm"])
     })?;
-    cold_start(&folder.join("16x2.conf"))
+    cold_start(&directory.join("16x2.conf"))
 }
 
-/// Measures and prints.
+/// Runs the `plan` benchmark.
 pub fn plan() -> Result<()> {
     let text = step("planning and proving", || output(&mut core("plan")))?;
     println!("{:>42} {:>21}", "planning, us", "proving, us");
@@ -53,30 +54,32 @@ pub fn plan() -> Result<()> {
     for line in text.lines() {
         let words: Vec<&str> = line.split(' ').collect();
         let [nodes, change, stages, p50, p99, proved_p50, proved_p99] = words[..] else {
-            bail!("the benchmark prints something else: {line}");
+            bail!("unexpected output from the benchmark: {line}");
         };
         let (size, slowest): (u32, f64) = (nodes.parse()?, p99.parse()?);
         let limit = PLAN_LIMITS.iter().find(|(limited, _)| *limited == size);
         let late = limit.filter(|(_, limit)| slowest > *limit);
-        let late = late.map(|(_, limit)| format!("  ({limit} are wanted)")).unwrap_or_default();
+        let late = late.map(|(_, limit)| format!("  (target: {limit})")).unwrap_or_default();
         println!(
-            "{nodes:>6} {change:>12} {stages:>7} {p50:>7} {p99:>7} {proved_p50:>13} {proved_p99:>7}{late}"
+            "{nodes:>6} {change:>12} {stages:>7} {p50:>7} {p99:>7} {proved_p50:>13} \
+             {proved_p99:>7}{late}"
         );
     }
     Ok(())
 }
 
-/// Builds operator and agent as they are shipped, and has the lab measure them.
+/// Builds the release operator and agent, and measures them in the lab.
 pub fn fleet(arguments: &[String]) -> Result<ExitCode> {
     cargo::build_what_hosts_run()?;
     image::program(true)?;
     package::build_shipped()?;
     let program = cargo::target().join("debug/pvecm-fleet");
-    let done = Command::new(program).args(arguments).status().context("it does not start")?;
+    let done =
+        Command::new(program).args(arguments).status().context("cannot start pvecm-fleet")?;
     Ok(if done.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// A benchmark of `operator/core`, built and started.
+/// The command that builds and runs a benchmark of `operator/core`.
 fn core(bench: &str) -> Command {
     cargo::command(&[
         "bench",
@@ -90,20 +93,20 @@ fn core(bench: &str) -> Command {
     ])
 }
 
-fn ours(folder: &Path) -> Result<Times> {
-    let text = output(core("conf").arg(folder))?;
-    text.lines().map(|line| entry(line).context("the benchmark prints something else")).collect()
+fn ours(directory: &Path) -> Result<Times> {
+    let text = output(core("conf").arg(directory))?;
+    text.lines().map(|line| entry(line).context("unexpected output from the benchmark")).collect()
 }
 
-/// By the name of the peer.
-fn peers(folder: &Path) -> Result<BTreeMap<String, Times>> {
+/// Returns the times of the other libraries, by name.
+fn peers(directory: &Path) -> Result<BTreeMap<String, Times>> {
     let script = cargo::root().join("operator/core/benches/peers.py");
-    // Debian's own interpreter: the libraries are installed for no other.
-    let text = output(Command::new("/usr/bin/python3").arg(script).arg(folder))?;
+    // The libraries are installed only for Debian's own interpreter.
+    let text = output(Command::new("/usr/bin/python3").arg(script).arg(directory))?;
     let mut peers: BTreeMap<String, Times> = BTreeMap::new();
     for line in text.lines() {
-        let (peer, rest) = line.split_once(' ').context("peers.py prints something else")?;
-        let (size, time) = entry(rest).context("peers.py prints something else")?;
+        let (peer, rest) = line.split_once(' ').context("unexpected output from peers.py")?;
+        let (size, time) = entry(rest).context("unexpected output from peers.py")?;
         peers.entry(peer.to_owned()).or_default().insert(size, time);
     }
     Ok(peers)
@@ -122,12 +125,12 @@ fn table(ours: &Times, peers: &BTreeMap<String, Times>) -> Result<()> {
     }
     println!(" {:>16}", "fastest / ours");
     for size in SIZES {
-        let missing = || format!("nobody measured {size}");
+        let missing = || format!("a measurement for {size} is missing");
         let own = ours.get(size).with_context(missing)?;
         let times: Vec<f64> = peers.values().filter_map(|times| times.get(size).copied()).collect();
         ensure!(times.len() == peers.len() && !times.is_empty(), missing());
         let ratio = times.iter().copied().fold(f64::INFINITY, f64::min) / own;
-        let short = if ratio < WANTED { " (10 are wanted)" } else { "" };
+        let short = if ratio < TARGET_SPEEDUP { " (target: 10)" } else { "" };
         print!("{size:>8} {own:>10.1}");
         for time in &times {
             print!(" {time:>10.1}");
@@ -137,7 +140,7 @@ fn table(ours: &Times, peers: &BTreeMap<String, Times>) -> Result<()> {
     Ok(())
 }
 
-/// How long `conf lint` takes from start to end, and how much memory.
+/// Measures the run time and peak memory of `conf lint`.
 fn cold_start(file: &Path) -> Result<()> {
     let program = cargo::target().join("release/kubectl-pvecm");
     let mut lint = Command::new(&program);
@@ -145,7 +148,7 @@ fn cold_start(file: &Path) -> Result<()> {
     let mut times = Vec::new();
     for _ in 0..STARTS {
         let began = Instant::now();
-        ensure!(lint.status().context("kubectl-pvecm does not start")?.success(), "lint failed");
+        ensure!(lint.status().context("cannot start kubectl-pvecm")?.success(), "lint failed");
         times.push(began.elapsed().as_secs_f64() * 1e3);
     }
     times.sort_by(f64::total_cmp);
@@ -156,7 +159,7 @@ fn cold_start(file: &Path) -> Result<()> {
         .arg(file)
         .stdout(Stdio::null())
         .output()
-        .context("/usr/bin/time does not start")?;
+        .context("cannot start /usr/bin/time")?;
     let kib: f64 = String::from_utf8_lossy(&measured.stderr).trim().parse()?;
     let (median, worst) = (times[STARTS / 2], times[STARTS - 1]);
     println!("conf lint 16x2, cold: median {median:.1} ms, worst of {STARTS} {worst:.1} ms");
@@ -165,7 +168,7 @@ fn cold_start(file: &Path) -> Result<()> {
 }
 
 fn output(command: &mut Command) -> Result<String> {
-    let done = command.stderr(Stdio::inherit()).output().context("it does not start")?;
+    let done = command.stderr(Stdio::inherit()).output().context("cannot start the benchmark")?;
     ensure!(done.status.success(), "{command:?} failed");
-    String::from_utf8(done.stdout).context("it does not speak UTF-8")
+    String::from_utf8(done.stdout).context("the benchmark's output is not UTF-8")
 }

@@ -1,4 +1,4 @@
-//! Calls of cargo: what is built, and what is run from it.
+//! Runs cargo, and the binaries that it builds.
 
 use std::ffi::OsStr;
 use std::path::PathBuf;
@@ -16,8 +16,9 @@ pub fn command(arguments: &[&str]) -> Command {
     cargo
 }
 
-/// A command without the variables in which `cargo run` describes xtask's own package. ring's build script watches
-/// them, so a cargo that inherits them rebuilds ring and all its dependents, and the next plain cargo does so again.
+/// A command without the variables in which `cargo run` describes xtask's own package. ring's build
+/// script watches them, so a cargo that inherits them rebuilds ring and all its dependents, and the
+/// next plain cargo does so again.
 fn child(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
     for (name, _) in std::env::vars_os() {
@@ -29,14 +30,14 @@ fn child(program: impl AsRef<OsStr>) -> Command {
     command
 }
 
-/// Runs cargo to its end.
+/// Runs cargo and waits for it to succeed.
 pub fn run(arguments: &[&str]) -> Result<()> {
-    let done = command(arguments).status().context("cargo does not start")?;
+    let done = command(arguments).status().context("cannot start cargo")?;
     ensure!(done.success(), "cargo {} failed", arguments.join(" "));
     Ok(())
 }
 
-/// Installs a program from its crate, with these arguments, where it is missing.
+/// Runs `cargo install` with these arguments if a binary is missing.
 pub fn ensure_installed(program: &str, arguments: &[&str]) -> Result<()> {
     let mut version = Command::new(program);
     version.arg("--version").stdout(Stdio::null()).stderr(Stdio::null());
@@ -50,37 +51,37 @@ pub fn ensure_installed(program: &str, arguments: &[&str]) -> Result<()> {
 
 /// Builds everything that runs in a lab: binaries and the agent's package.
 ///
-/// As one workspace, and with the scenarios: a package built by itself has other features in its
-/// dependencies, and so have programs built without tests. All of them would be compiled anew.
+/// It builds the whole workspace with the scenarios. A single package, or a build without tests,
+/// selects other features and would recompile the dependencies.
 pub fn build_what_hosts_run() -> Result<()> {
-    step("building operator, agent, plugin and what the lab needs", || {
+    step("building the operator, agent, plugin and lab", || {
         run(&["build", "--quiet", "--locked", "--workspace", "--bins", "--test=scenarios"])
     })?;
     step("packing the agent", || package::pack("debug"))
 }
 
-/// Runs the lab with these arguments; its exit code is ours. A lab that is up is spoken to by the
-/// program that brought it up, so nothing is built here.
+/// Runs `pvecm-lab` and returns its exit code. An existing binary is not rebuilt, because a running
+/// lab must be controlled by the binary that started it.
 pub fn lab(arguments: &[String]) -> Result<ExitCode> {
     let program = target().join("debug/pvecm-lab");
     if !program.is_file() {
         build_what_hosts_run()?;
     }
-    let done = child(program).args(arguments).status().context("the lab does not start")?;
+    let done = child(program).args(arguments).status().context("cannot start pvecm-lab")?;
     Ok(u8::try_from(done.code().unwrap_or(1)).map_or(ExitCode::FAILURE, ExitCode::from))
 }
 
-/// Runs the simulation, built to be fast, with these arguments.
+/// Builds the optimised simulation and runs it with these arguments.
 pub fn simulate(arguments: &[String]) -> Result<ExitCode> {
     step("building the simulation", || {
         run(&["build", "--quiet", "--locked", "--profile", "sim", "--package", "pvecm-sim"])
     })?;
     let program = target().join("sim/pvecm-sim");
-    let done = Command::new(program).args(arguments).status().context("it does not start")?;
+    let done = Command::new(program).args(arguments).status().context("cannot start pvecm-sim")?;
     Ok(if done.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Writes all that is generated: first the definitions, then what is made from the chart.
+/// Regenerates all generated files: first the CRDs, then the files derived from the chart.
 pub fn generate() -> Result<ExitCode> {
     run(&["run", "--quiet", "--package", "pvecm-crds", "--example", "generate"])?;
     chart::write_readme()?;

@@ -1,4 +1,4 @@
-//! The chart's README, from the comments of its values.
+//! Generates the chart's README from the comments in `values.yaml`.
 
 use std::fs;
 use std::path::PathBuf;
@@ -10,8 +10,8 @@ use crate::cargo;
 const INTRODUCTION: &str = "\
 # pvecm-operator
 
-Proxmox VE clusters described by custom resources: the operator's Helm chart, for Kubernetes 1.33 and later.
-This page is generated from `values.yaml`: `cargo xtask crds`.
+The Helm chart of pvecm-operator, which manages Proxmox VE clusters through custom resources.
+It needs Kubernetes 1.33 or later. `cargo xtask crds` generates this page from `values.yaml`.
 
 ```console
 $ helm install pvecm-operator charts/pvecm-operator --namespace pvecm-system --create-namespace
@@ -19,29 +19,30 @@ $ helm upgrade pvecm-operator charts/pvecm-operator --namespace pvecm-system
 $ helm uninstall pvecm-operator --namespace pvecm-system
 ```
 
-Definitions come with the chart and are upgraded with it. Uninstalling leaves them and every PveCluster in the API (`crds.keep`), and
-the Proxmox VE clusters run on as they are; the next installation goes on with them. The names of cluster-wide objects
-begin with the release's name.
+The chart installs and upgrades the CRDs. Uninstalling keeps the CRDs and every PveCluster
+(`crds.keep`). The Proxmox VE clusters keep running unchanged, and the next installation manages
+them again. The names of cluster-scoped objects start with the release name.
 
-`--wait` waits for the operator's Deployment. For a cluster: `kubectl wait pvecluster/NAME --for=condition=Ready`.
+`--wait` waits only for the operator's Deployment. To wait for a cluster, run
+`kubectl wait pvecluster/NAME --for=condition=Ready`.
 
-| value | default | what it is |
+| Value | Default | Description |
 |---|---|---|
 ";
 
-/// Writes it.
+/// Writes the README.
 pub fn write_readme() -> Result<()> {
-    let path = folder().join("README.md");
+    let path = directory().join("README.md");
     let text = readme(&values()?)?;
     fs::write(&path, text).with_context(|| format!("could not write {}", path.display()))
 }
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     cargo::root().join("charts/pvecm-operator")
 }
 
 fn values() -> Result<String> {
-    let path = folder().join("values.yaml");
+    let path = directory().join("values.yaml");
     fs::read_to_string(&path).with_context(|| format!("could not read {}", path.display()))
 }
 
@@ -49,17 +50,17 @@ fn readme(values: &str) -> Result<String> {
     Ok(INTRODUCTION.to_owned() + &rows(values)?)
 }
 
-/// A value with a comment, which is one row.
+/// A commented value, which becomes one table row.
 struct Row<'a> {
     path: String,
     default: String,
     what: Vec<&'a str>,
 }
 
-/// One row per value that has a comment; values below such a one are its default.
+/// Renders one row per commented value. Values nested below it form its default.
 fn rows(values: &str) -> Result<String> {
     let mut rows: Vec<Row<'_>> = Vec::new();
-    // The values around the line: how far each is indented, and its name.
+    // The keys that enclose the current line, with their indentation.
     let mut around: Vec<(usize, &str)> = Vec::new();
     let mut comment = Vec::new();
     for line in values.lines() {
@@ -70,7 +71,7 @@ fn rows(values: &str) -> Result<String> {
             continue;
         }
         let Some((name, default)) = text.split_once(':') else {
-            ensure!(text.is_empty(), "values.yaml has a line that is no value: `{line}`");
+            ensure!(text.is_empty(), "values.yaml: expected `key: value`, found `{line}`");
             continue;
         };
         around.retain(|(outer, _)| *outer < indent);
@@ -86,7 +87,7 @@ fn rows(values: &str) -> Result<String> {
                 let what = std::mem::take(&mut comment);
                 rows.push(Row { path, default: default.to_owned(), what });
             }
-            _ => ensure!(default.is_empty(), "values.yaml says nothing of `{path}`: comment it"),
+            _ => ensure!(default.is_empty(), "values.yaml has no comment for `{path}`; add one"),
         }
     }
     let row = |row: &Row<'_>| {
@@ -100,23 +101,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_readme_of_the_chart_is_fresh() {
-        let written = fs::read_to_string(folder().join("README.md")).unwrap();
+    fn the_chart_readme_is_up_to_date() {
+        let written = fs::read_to_string(directory().join("README.md")).unwrap();
         let fresh = readme(&values().unwrap()).unwrap();
-        assert!(written == fresh, "the chart's README.md is stale: cargo xtask crds");
+        assert!(written == fresh, "the chart's README.md is outdated; run `cargo xtask crds`");
     }
 
     #[test]
     fn a_row_has_path_default_and_all_lines_of_the_comment() {
         let values =
             "# One\n# two.\na: 1\n\nb:\n  # In b.\n  c: x\n# Both.\nd:\n  e: {f: 1}\n  g: 2\n";
-        let wanted = "| `a` | `1` | One two. |\n| `b.c` | `x` | In b. |\n| `d` | `e: {f: 1}, g: 2` | Both. |\n";
-        assert_eq!(rows(values).unwrap(), wanted);
+        let expected = "| `a` | `1` | One two. |\n| `b.c` | `x` | In b. |\n| `d` | `e: {f: 1}, g: \
+                        2` | Both. |\n";
+        assert_eq!(rows(values).unwrap(), expected);
     }
 
     #[test]
     fn a_value_without_a_comment_is_refused() {
-        let error = rows("a:\n  # Told.\n  b: 1\n  c: 2\n").unwrap_err().to_string();
-        assert!(error.contains("says nothing of `a.c`"), "{error}");
+        let error = rows("a:\n  # Comment.\n  b: 1\n  c: 2\n").unwrap_err().to_string();
+        assert!(error.contains("has no comment for `a.c`"), "{error}");
     }
 }

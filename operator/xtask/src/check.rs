@@ -1,4 +1,5 @@
-//! `cargo xtask check`: formatting, lints and the tests that need no root. `cargo xtask test` runs the same steps.
+//! `cargo xtask check`: formatting, lints and the tests that need no root. `cargo xtask test` runs
+//! the same steps.
 
 use std::fs;
 use std::path::Path;
@@ -20,7 +21,7 @@ const CHART_TESTS: [&str; 6] =
 /// Allows a test to report itself as skipped. Without it, a missing prerequisite fails the test.
 const MAY_SKIP: &str = "PVECM_SKIP_MISSING";
 
-/// What becomes of a test whose prerequisite is missing.
+/// The result of a test whose prerequisite is missing.
 #[derive(Debug, Clone, Copy)]
 pub enum Missing {
     /// It is counted as skipped.
@@ -54,7 +55,8 @@ pub fn lints() -> Result<()> {
 
 /// The tests that a plain `cargo test` runs. `options` go to the test runners.
 pub fn unit_tests(missing: Missing, options: &[&str], count: &mut Count) -> Result<()> {
-    // As one workspace: single packages select other features, and their dependencies would be compiled again.
+    // As one workspace: single packages select other features, and their dependencies would be
+    // compiled again.
     let mut tests = cargo::command(&["test", "--workspace", "--no-fail-fast", "--"]);
     match missing {
         Missing::Skip => tests.env(MAY_SKIP, "1"),
@@ -101,7 +103,7 @@ fn shellcheck() -> Result<()> {
 /// The repository's shell scripts, including those that are not committed yet.
 fn scripts() -> Result<Vec<String>> {
     let mut git = Command::new("git");
-    // In a container of continuous integration the tree belongs to another user.
+    // In a CI container the tree belongs to another user.
     git.current_dir(cargo::root()).args(["-c", "safe.directory=*"]);
     git.args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
     let is_script = |path: &&str| {

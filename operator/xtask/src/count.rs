@@ -7,7 +7,7 @@ use std::thread;
 
 use anyhow::{Context as _, Result, ensure};
 
-/// What the test runners counted.
+/// The totals of the test runners.
 #[derive(Debug, Default, Clone, Copy)]
 pub struct Count {
     /// Tests that the runner reports as ok, including those that returned early.
@@ -24,7 +24,7 @@ pub struct Count {
 /// A test begins a line of its standard output with this before it returns early.
 const SKIPPED: &str = "skipped: ";
 
-/// How much of what a failing test says is said again.
+/// The number of lines of a failure that are repeated at the end.
 const LINES_OF_A_FAILURE: usize = 80;
 
 impl fmt::Display for Count {
@@ -43,17 +43,17 @@ impl fmt::Display for Count {
 }
 
 impl Count {
-    /// Runs cargo's test runner to its end, passes its output on and counts what it says.
+    /// Runs cargo's test runner, forwards its output and counts the results.
     pub fn add(&mut self, cargo: &mut Command) -> Result<()> {
-        let mut child = cargo.stdout(Stdio::piped()).spawn().context("cargo does not start")?;
-        let output = child.stdout.take().context("cargo's output is gone")?;
-        let errors = child.stderr.take().map(|errors| thread::spawn(|| pass_on(errors, stderr())));
+        let mut child = cargo.stdout(Stdio::piped()).spawn().context("cannot start cargo")?;
+        let output = child.stdout.take().context("cargo's standard output is not piped")?;
+        let errors = child.stderr.take().map(|errors| thread::spawn(|| forward(errors, stderr())));
         for line in BufReader::new(output).lines() {
-            let line = line.context("cargo's output breaks off")?;
+            let line = line.context("cannot read cargo's output")?;
             self.read(&line);
             writeln!(stdout(), "{line}")?;
         }
-        let done = child.wait().context("cargo is gone")?;
+        let done = child.wait().context("cannot wait for cargo")?;
         for failure in errors.and_then(|errors| errors.join().ok()).unwrap_or_default() {
             writeln!(stdout(), "{failure}")?;
         }
@@ -64,8 +64,8 @@ impl Count {
     /// Counts a line such as `test result: ok. 3 passed; 0 failed; 1 ignored; ...`.
     fn read(&mut self, line: &str) {
         self.returned_early += u64::from(line.starts_with(SKIPPED));
-        let Some((_, figures)) = line.split_once("test result: ") else { return };
-        for part in figures.split(['.', ';']) {
+        let Some((_, totals)) = line.split_once("test result: ") else { return };
+        for part in totals.split(['.', ';']) {
             let mut words = part.split_whitespace();
             let (Some(number), Some(what)) = (words.next(), words.next()) else { continue };
             let Ok(number) = number.parse::<u64>() else { continue };
@@ -79,9 +79,9 @@ impl Count {
     }
 }
 
-/// Passes on what tests say on their standard error, and keeps what those that fail say: scenarios run for a
-/// quarter of an hour after some failure, and the end of a long output is what is looked at.
-fn pass_on(errors: impl Read, mut to: impl Write) -> Vec<String> {
+/// Forwards the tests' standard error and returns the failure messages. They are repeated at the
+/// end, because the scenarios may run for another 15 minutes after a failure.
+fn forward(errors: impl Read, mut to: impl Write) -> Vec<String> {
     let mut failures: Vec<String> = Vec::new();
     for line in BufReader::new(errors).lines().map_while(Result::ok) {
         let _ = writeln!(to, "{line}");
@@ -102,15 +102,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_failing_test_says_is_said_again_at_the_end() {
-        let said = format!(
+    fn failure_messages_are_repeated_at_the_end() {
+        let errors = format!(
             "Compiling\nError: n1 lost quorum\n\nCaused by:\n  0: x\n{}",
             "y\n".repeat(LINES_OF_A_FAILURE)
         );
-        let said = format!("{said}Error: late\n");
-        let mut passed_on = Vec::new();
-        let failures = pass_on(said.as_bytes(), &mut passed_on);
-        assert_eq!(String::from_utf8(passed_on).unwrap(), said);
+        let errors = format!("{errors}Error: late\n");
+        let mut forwarded = Vec::new();
+        let failures = forward(errors.as_bytes(), &mut forwarded);
+        assert_eq!(String::from_utf8(forwarded).unwrap(), errors);
         assert_eq!(failures.len(), 2);
         assert!(failures[0].starts_with("Error: n1 lost quorum\n\nCaused by:"), "{failures:?}");
         assert_eq!(failures[0].lines().count(), LINES_OF_A_FAILURE);

@@ -1,4 +1,5 @@
-//! The operator's image: the program linked statically, then packed without a container runtime.
+//! Builds the operator's image: links the binary statically, then packs it without a container
+//! runtime.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,20 +10,20 @@ use anyhow::{Context as _, Result, ensure};
 use crate::cargo;
 use crate::step::step;
 
-/// Builds the operator for an image from nothing, and the image; its files are named on stdout.
+/// Builds the static operator and its image, and prints the paths of the files.
 pub fn build(release: bool) -> Result<()> {
     let program = program(release)?;
     step("packing the image", || {
         let pack = ["run", "--quiet", "--locked", "--package=pvecm-image", "--"];
         let mut pack = cargo::command(&pack);
-        pack.arg("--program").arg(&program).arg("--out").arg(folder());
+        pack.arg("--program").arg(&program).arg("--out").arg(directory());
         let done = pack.args(["--target", &host()?, "--profile", profile(release)]).status()?;
         ensure!(done.success(), "{pack:?} failed");
         Ok(())
     })
 }
 
-/// Builds the one file of the image.
+/// Builds the static binary, which is the only file in the image.
 pub fn program(release: bool) -> Result<PathBuf> {
     let host = host()?;
     step("building the operator, statically linked", || {
@@ -34,14 +35,14 @@ pub fn program(release: bool) -> Result<PathBuf> {
         Ok(())
     })?;
     let built = cargo::target().join(&host).join(profile(release)).join("pvecm-operator");
-    fs::create_dir_all(folder())?;
-    let program = folder().join("pvecm-operator");
+    fs::create_dir_all(directory())?;
+    let program = directory().join("pvecm-operator");
     let stripped = Command::new("strip").arg("-o").arg(&program).arg(&built).status();
-    ensure!(stripped.context("strip does not start")?.success(), "strip failed");
+    ensure!(stripped.context("cannot start strip")?.success(), "strip failed");
     Ok(program)
 }
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     cargo::target().join("image")
 }
 
@@ -49,7 +50,7 @@ const fn profile(release: bool) -> &'static str {
     if release { "release" } else { "debug" }
 }
 
-/// The same program from whatever folder: paths of this machine do not get into it. These flags take the place of those
+/// The flags for a static, reproducible build without this machine's paths. They replace the flags
 /// in `.cargo/config.toml`.
 fn flags() -> Result<String> {
     let cargo_home = env::var_os("CARGO_HOME").map(PathBuf::from);
@@ -64,10 +65,11 @@ fn flags() -> Result<String> {
     ))
 }
 
-/// What the compiler builds for when it is told nothing. Naming it keeps the flags from what runs while building.
+/// Returns the host triple. Passing it explicitly keeps the flags away from build scripts and
+/// macros.
 fn host() -> Result<String> {
-    let said = Command::new("rustc").arg("-vV").output().context("rustc does not start")?;
-    let said = String::from_utf8(said.stdout)?;
-    let host = said.lines().find_map(|line| line.strip_prefix("host: "));
-    host.map(str::to_owned).context("rustc does not say what it builds for")
+    let output = Command::new("rustc").arg("-vV").output().context("cannot start rustc")?;
+    let output = String::from_utf8(output.stdout)?;
+    let host = output.lines().find_map(|line| line.strip_prefix("host: "));
+    host.map(str::to_owned).context("rustc -vV printed no host triple")
 }

@@ -1,4 +1,4 @@
-//! `cargo xtask`: the one entry point for people and for continuous integration.
+//! `cargo xtask`: the entry point for developers and continuous integration.
 
 mod bench;
 mod cargo;
@@ -20,7 +20,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Parser, Subcommand};
 
-/// What this repository can do.
+/// Build, test and package pvecm-operator.
 #[derive(Debug, Parser)]
 #[command(name = "cargo xtask", bin_name = "cargo xtask")]
 struct Args {
@@ -30,7 +30,7 @@ struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Bring up a lab with three hosts and show how one apply makes a cluster of them.
+    /// Start a lab with three hosts and form a cluster from them with one apply.
     Demo,
     /// Run formatting, lints and every test that needs no root.
     Check,
@@ -39,74 +39,77 @@ enum Command {
         /// Run every scenario, not one per capability.
         #[arg(long)]
         all: bool,
-        /// Run the scenarios on the cluster that KUBECONFIG names, one file, in place of control planes of
-        /// their own.
+        /// Run the scenarios on the cluster in KUBECONFIG (a single file), instead of starting
+        /// control planes.
         #[arg(long)]
         use_cluster: bool,
-        /// Run nothing but the scenarios whose names contain one of these.
+        /// Run only the scenarios whose names contain one of these strings.
         only: Vec<String>,
     },
-    /// Bring a lab up or down, and work in it: `cargo xtask lab help`.
+    /// Start, stop or use a lab. See `cargo xtask lab help`.
     #[command(disable_help_flag = true)]
     Lab {
-        /// What the lab is told.
+        /// The arguments for the lab.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
-    /// Look for inputs that the parsers do not bear.
+    /// Fuzz the parsers.
     Fuzz {
-        /// Which parser; else all of them, one after the other.
+        /// The parser to fuzz. By default, all of them in turn.
         #[arg(value_parser = fuzz::TARGETS)]
         target: Option<String>,
-        /// For how long each.
+        /// The duration per parser.
         #[arg(long, default_value_t = 60)]
         seconds: u32,
     },
-    /// Measure, beside what others do the same with.
+    /// Run a benchmark.
     Bench {
-        /// What is measured.
+        /// The benchmark to run.
         #[command(subcommand)]
         what: Subject,
     },
-    /// Run production operator and agents on simulated hosts: thousands of seeds, or one of them.
+    /// Run the production operator and agents on simulated hosts, for one seed or many.
     #[command(disable_help_flag = true)]
     Sim {
-        /// Instead of seeds: check that the simulation notices every bug that is planted for it.
+        /// Run the mutation tests, which check that the simulation detects each injected bug.
         #[arg(long)]
         planted: bool,
-        /// What the simulation is told: `cargo xtask sim --help`.
+        /// The arguments for the simulation. See `cargo xtask sim --help`.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
-    /// Write everything generated anew: the CRDs, the chart's README, and the files of manifests/ that are made from the chart.
+    /// Regenerate the CRDs, the chart's README, and the files in manifests/ that are rendered from
+    /// the chart.
     Crds,
-    /// Check the book in operator/docs, build it and print where it begins.
+    /// Check and build the documentation in operator/docs, and print the path of its index.
     Docs,
     /// Build the agent's Debian package and print its path.
     Package {
-        /// With optimisation, as it is shipped.
+        /// Build the optimised release version.
         #[arg(long)]
         release: bool,
     },
-    /// Build the operator's container image, its list of components and its provenance, and print their paths.
+    /// Build the operator's container image, SBOM and provenance, and print their paths.
     Image {
-        /// With optimisation, as it is shipped.
+        /// Build the optimised release version.
         #[arg(long)]
         release: bool,
     },
 }
 
-/// What `bench` can measure.
+/// The available benchmarks.
 #[derive(Debug, Subcommand)]
 enum Subject {
-    /// The model of corosync.conf beside pcs and crmsh, and the cold start of `conf lint`.
+    /// Compare the corosync.conf model with pcs and crmsh, and measure the cold start of
+    /// `conf lint`.
     Conf,
-    /// The planner and the guards, from a small cluster to a large one.
+    /// Measure the planner and the guards, from small clusters to large ones.
     Plan,
-    /// Operator and agent on the lab: memory and time that they take, with one cluster and with a thousand.
+    /// Measure the memory and time of the operator and the agent in the lab, with one cluster and
+    /// with a thousand.
     #[command(disable_help_flag = true)]
     Fleet {
-        /// How large the fleet is: `cargo xtask bench fleet --help`.
+        /// The options for the fleet's size. See `cargo xtask bench fleet --help`.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },

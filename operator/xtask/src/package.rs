@@ -1,4 +1,4 @@
-//! The Debian package of the agent, from the binary that this tree builds.
+//! Builds the agent's Debian package.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -13,17 +13,17 @@ use crate::{cargo, packages};
 /// The units of the package.
 const UNITS: [&str; 2] = ["pvecm-agent.service", "pvecm-agent-gate.service"];
 
-/// What the units read before they start the agent.
+/// The environment file of the units.
 const SETTINGS: &str = "etc/default/pvecm-agent";
 
-/// Builds the agent and its package, as it is shipped or as labs have it, and prints the package's path on stdout.
+/// Builds the agent and its package, for release or for labs, and prints the package's path.
 pub fn package(release: bool) -> anyhow::Result<()> {
     if release { build_shipped() } else { cargo::build_what_hosts_run() }?;
     println!("{}", path().display());
     Ok(())
 }
 
-/// Builds the agent and its package as they are shipped.
+/// Builds the release agent and its package.
 pub fn build_shipped() -> anyhow::Result<()> {
     step("building the agent", || {
         cargo::run(&["build", "--quiet", "--locked", "--package=pvecm-agent", "--profile=agent"])?;
@@ -31,8 +31,8 @@ pub fn build_shipped() -> anyhow::Result<()> {
     })
 }
 
-/// Packs the agent that lies in this folder of what was built.
-pub fn pack(folder: &str) -> anyhow::Result<()> {
+/// Packs the agent binary from this subdirectory of cargo's target directory.
+pub fn pack(directory: &str) -> anyhow::Result<()> {
     let target = cargo::target();
     let out = target.join("debian");
     fs::create_dir_all(&out)?;
@@ -40,47 +40,47 @@ pub fn pack(folder: &str) -> anyhow::Result<()> {
     if staging.exists() {
         fs::remove_dir_all(&staging)?;
     }
-    stage(&cargo::root(), &target.join(folder).join("pvecm-agent"), &staging)?;
-    // A lab may be installing the last one just now.
+    stage(&cargo::root(), &target.join(directory).join("pvecm-agent"), &staging)?;
+    // Write to a temporary name, because a lab may be installing the previous package.
     let package = path().with_added_extension("new");
     let mut command = Command::new("dpkg-deb");
-    // The lab installs it at once: a fast compression beats a small file.
+    // The lab installs it at once, so fast compression matters more than size.
     command.args(["--build", "--root-owner-group", "-Zgzip", "-z1"]).arg(&staging).arg(&package);
     run(command)?;
     Ok(fs::rename(package, path())?)
 }
 
-/// Where the package of this tree lies.
+/// The path of the built package.
 fn path() -> PathBuf {
     let name = format!("debian/pvecm-agent_{}_{}.deb", env!("CARGO_PKG_VERSION"), architecture());
     cargo::target().join(name)
 }
 
-/// How far a unit of the agent may be exposed, in tenths as systemd counts.
+/// The highest exposure that `systemd-analyze security` may report for a unit, in tenths.
 const MOST_EXPOSED: &str = "--threshold=30";
 
-/// Has Debian's own checker look at the package, and systemd's at its units.
+/// Checks the package with lintian, and its units with `systemd-analyze`.
 pub fn lint() -> anyhow::Result<()> {
     packages::install(&["lintian"])?;
     step("linting the agent's package", || {
         let mut command = Command::new("lintian");
         command.args(["--fail-on", "error,warning", "--allow-root"]).arg(path());
         run(command)?;
-        UNITS.iter().try_for_each(|unit| judge(unit))
+        UNITS.iter().try_for_each(|unit| check_exposure(unit))
     })
 }
 
-fn judge(unit: &str) -> anyhow::Result<()> {
+fn check_exposure(unit: &str) -> anyhow::Result<()> {
     let unit = cargo::root().join("operator/agent/debian").join(unit);
     let mut command = Command::new("systemd-analyze");
     command.args(["security", "--offline=true", "--no-pager", MOST_EXPOSED]).arg(&unit);
-    let said = command.output().context("systemd-analyze does not start")?;
-    let table = String::from_utf8_lossy(&said.stdout);
-    ensure!(said.status.success(), "{} is exposed too much:\n{table}", unit.display());
+    let output = command.output().context("cannot start systemd-analyze")?;
+    let table = String::from_utf8_lossy(&output.stdout);
+    ensure!(output.status.success(), "{} exceeds the allowed exposure:\n{table}", unit.display());
     Ok(())
 }
 
-/// What Debian calls the machine that this is built for, and on.
+/// Debian's name for the architecture of this machine.
 const fn architecture() -> &'static str {
     if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" }
 }
@@ -93,7 +93,7 @@ fn stage(root: &Path, binary: &Path, staging: &Path) -> anyhow::Result<()> {
         run(command)
     };
     let installed = staging.join("usr/bin/pvecm-agent");
-    folder_of(&installed)?;
+    create_parent(&installed)?;
     strip(&installed)?;
     fs::set_permissions(&installed, Permissions::from_mode(0o755))?;
     let units = staging.join("usr/lib/systemd/system");
@@ -105,11 +105,11 @@ fn stage(root: &Path, binary: &Path, staging: &Path) -> anyhow::Result<()> {
         put(&units.join(to), &fs::read(debian.join(from))?, 0o644)?;
     }
     put(&staging.join(SETTINGS), &fs::read(debian.join("default"))?, 0o644)?;
-    // What an administrator has written there stays when the package is upgraded.
+    // A conffile keeps the administrator's edits across upgrades.
     let settings = format!("/{SETTINGS}\n");
     put(&staging.join("DEBIAN/conffiles"), settings.as_bytes(), 0o644)?;
     let share = staging.join("usr/share");
-    // The program is all that counts.
+    // The other files add little to the installed size.
     let kibibytes = fs::metadata(&installed)?.len().div_ceil(1024);
     let changelog = filled(&debian.join("changelog"), kibibytes)?;
     put_packed(&share.join("doc/pvecm-agent/changelog"), changelog.as_bytes())?;
@@ -134,14 +134,14 @@ fn stage(root: &Path, binary: &Path, staging: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A file of the package with what is only known now.
+/// Reads a template and fills in the version, architecture and size.
 fn filled(path: &Path, kibibytes: u64) -> anyhow::Result<String> {
     let text = fs::read_to_string(path)?.replace("@VERSION@", env!("CARGO_PKG_VERSION"));
     let text = text.replace("@ARCHITECTURE@", architecture());
     Ok(text.replace("@KIBIBYTES@", &kibibytes.to_string()))
 }
 
-/// As Debian wants its documentation: the same bytes give the same file.
+/// Writes a reproducibly gzipped file, as Debian requires for documentation.
 fn put_packed(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
     put(path, bytes, 0o644)?;
     let mut gzip = Command::new("gzip");
@@ -150,16 +150,17 @@ fn put_packed(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
 }
 
 fn put(path: &Path, bytes: &[u8], mode: u32) -> anyhow::Result<()> {
-    folder_of(path)?;
+    create_parent(path)?;
     fs::write(path, bytes).with_context(|| format!("cannot write {}", path.display()))?;
     Ok(fs::set_permissions(path, Permissions::from_mode(mode))?)
 }
 
-/// Makes the folders above a file, as every user may read them whatever the umask is.
-fn folder_of(path: &Path) -> anyhow::Result<()> {
-    let folder = path.parent().context("a path without a folder")?;
-    fs::create_dir_all(folder)?;
-    Ok(fs::set_permissions(folder, Permissions::from_mode(0o755))?)
+/// Creates a file's parent directories. The innermost is made world-readable regardless of the
+/// umask.
+fn create_parent(path: &Path) -> anyhow::Result<()> {
+    let directory = path.parent().context("the path has no parent directory")?;
+    fs::create_dir_all(directory)?;
+    Ok(fs::set_permissions(directory, Permissions::from_mode(0o755))?)
 }
 
 fn run(mut command: Command) -> anyhow::Result<()> {

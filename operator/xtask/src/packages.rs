@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result, ensure};
 
 use crate::step::step;
 
-/// What compiling needs beyond Rust and Debian's base system.
+/// The packages that compiling needs, beyond Rust and Debian's base system.
 const FOR_BUILDING: &[&str] = &[
     // The agent, the recorder and the lab's stand-in for pmxcfs link to corosync's libraries.
     "libcfg-dev",
@@ -25,7 +25,7 @@ const FOR_BUILDING: &[&str] = &[
     "protobuf-compiler",
 ];
 
-/// What tests and labs need in addition, apart from Go.
+/// The additional packages that tests and labs need, apart from Go.
 const FOR_RUNNING: &[&str] = &[
     // Hosts, their networks and their certificates.
     "corosync",
@@ -44,17 +44,17 @@ const FOR_RUNNING: &[&str] = &[
     "dpkg",
 ];
 
-/// Installs what everything needs.
+/// Installs all packages for building and testing.
 pub fn ensure() -> Result<()> {
     install(&[FOR_BUILDING, FOR_RUNNING].concat())
 }
 
-/// Installs what compiling needs.
+/// Installs the packages for compiling.
 pub fn ensure_for_building() -> Result<()> {
     install(FOR_BUILDING)
 }
 
-/// Installs what is missing of these. Does nothing, and needs no root, when all is there.
+/// Installs the missing packages. Needs no root if none is missing.
 pub fn install(packages: &[&str]) -> Result<()> {
     let missing: Vec<&str> =
         packages.iter().copied().filter(|package| !is_installed(package)).collect();
@@ -88,7 +88,7 @@ fn apt(arguments: &[&str]) -> Result<()> {
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .status()
-        .context("this is not a Debian machine: apt-get does not start")?;
-    ensure!(done.success(), "apt-get {} failed; as root it may work", arguments.join(" "));
+        .context("cannot start apt-get; this command needs Debian")?;
+    ensure!(done.success(), "apt-get {} failed; try it as root", arguments.join(" "));
     Ok(())
 }

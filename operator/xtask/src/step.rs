@@ -1,11 +1,12 @@
-//! One line per step: what is done, how it ended, and how long it took.
+//! Prints one line per step, with its result and duration.
 
 use std::io::{IsTerminal as _, Write as _, stderr};
 use std::time::Instant;
 
 use anyhow::Result;
 
-/// Does one step and says so on standard error. On a terminal the line appears when the step begins.
+/// Runs a step and reports it on standard error. On a terminal, the line appears when the step
+/// starts.
 pub fn step<T>(what: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
     let mut out = stderr();
     if out.is_terminal() {

@@ -1,5 +1,5 @@
-//! `cargo xtask test`: the steps of [`crate::check`], then dependencies, tests that need root, fuzzing and scenarios,
-//! and one closing line that counts.
+//! `cargo xtask test`: runs the steps of [`crate::check`], the dependency checks, the tests that
+//! need root, fuzzing and the scenarios, and prints the totals.
 
 use std::path::PathBuf;
 use std::process::{ExitCode, Stdio};
@@ -11,14 +11,14 @@ use crate::count::Count;
 use crate::step::step;
 use crate::{cargo, deny, fuzz, image, mutations, package, packages};
 
-/// For how long each parser is fuzzed: enough to find again what it found once.
+/// The fuzzing time per parser, which is enough to rediscover earlier findings.
 const FUZZ_SECONDS: u32 = 10;
 
-/// Scenarios wait for timers most of their time, so that two cores carry two labs; with more,
-/// hosts that boot take from corosync what its timers need. `RUST_TEST_THREADS` says another number.
+/// Scenarios mostly wait for timers, so two cores can run two labs. With more, booting hosts starve
+/// corosync's timers. `RUST_TEST_THREADS` overrides this.
 const LABS_AT_ONCE: &str = "2";
 
-/// What cannot run where the API server's store is somebody else's.
+/// The scenarios that need control over etcd, and so cannot run on an external cluster.
 const NEED_OWN_STORE: [&str; 5] = [
     "idle_writes::at_rest_only_leases_are_written",
     "lab::the_api_server_stops_and_comes_back_with_what_it_knew",
@@ -27,8 +27,7 @@ const NEED_OWN_STORE: [&str; 5] = [
     "etcd_restore::",
 ];
 
-/// Runs everything, or only the scenarios whose names contain one of these; the exit code says whether all
-/// is well.
+/// Runs all tests, or only the scenarios whose names contain one of the strings in `only`.
 pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     let cluster = use_cluster.then(kubeconfig).transpose()?;
     packages::ensure()?;
@@ -42,22 +41,22 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     if all {
         mutations::check()?;
         image::build(false)?;
-        // Here, and not by the scenario that needs it: others would have half a machine meanwhile.
-        step("the version before this one", || cargo::lab(&["previous".to_owned()]))?;
+        // Build it now. Inside its scenario, the build would starve the other running labs.
+        step("building the previous release", || cargo::lab(&["previous".to_owned()]))?;
     }
     let labs = std::env::var("RUST_TEST_THREADS").unwrap_or_else(|_| LABS_AT_ONCE.to_owned());
-    // A cluster holds one lab.
+    // An external cluster can host only one lab.
     let at_once = format!("--test-threads={}", if use_cluster { "1" } else { &labs });
     let asked = ["test", "--workspace", "--test", "scenarios", "--", "--nocapture", &at_once];
     let only: Vec<&str> = only.iter().map(String::as_str).collect();
     let mut scenarios = [&asked[..], more, &only].concat();
     if cluster.is_some() {
         scenarios.extend(NEED_OWN_STORE.iter().flat_map(|test| ["--skip", test]));
-        println!("skipped, for want of an API server with a store of its own: {NEED_OWN_STORE:?}");
+        println!("skipped, because they need their own etcd: {NEED_OWN_STORE:?}");
     }
     let mut scenarios = cargo::command(&scenarios);
     scenarios.envs(cluster.map(|kubeconfig| ("PVECM_USE_CLUSTER", kubeconfig)));
-    // What a scenario says of its failure tells where it failed; a backtrace is that of the runner.
+    // A scenario's error already says where it failed. A backtrace would only show the runner.
     scenarios.env("RUST_LIB_BACKTRACE", "0").stderr(Stdio::piped());
     let scenarios = step("lab and scenarios", || count.add(&mut scenarios));
     if count.ignored > 0 && !all {
@@ -69,7 +68,8 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Everything that needs no lab. What lints find ends it; a test that fails is told of after the scenarios.
+/// Runs the steps that need no lab. A lint failure aborts at once. A test failure is returned in
+/// the inner result, and reported after the scenarios.
 fn before_scenarios(more: &[&str], count: &mut Count) -> Result<Result<()>> {
     check::lints()?;
     deny::check()?;
@@ -79,9 +79,9 @@ fn before_scenarios(more: &[&str], count: &mut Count) -> Result<Result<()>> {
     Ok(units.and(as_root).and(fuzz::run(None, FUZZ_SECONDS)))
 }
 
-/// The one file that KUBECONFIG names.
+/// The path in KUBECONFIG, which must be a single file.
 fn kubeconfig() -> Result<PathBuf> {
     let path = std::env::var_os("KUBECONFIG").map(PathBuf::from);
     let path = path.and_then(|path| path.canonicalize().ok()).filter(|path| path.is_file());
-    path.context("--use-cluster needs KUBECONFIG to name the kubeconfig of that cluster, one file")
+    path.context("--use-cluster needs KUBECONFIG to be the path of a single kubeconfig file")
 }

@@ -1,4 +1,5 @@
-//! The files that the previous agent leaves on a host, and the messages that it sends to other agents.
+//! The files that the previous agent leaves on a host, and the messages that it sends to other
+//! agents.
 
 use std::fs;
 use std::sync::Arc;
@@ -30,7 +31,7 @@ fn copy(file: &str) -> (TempDir, FileStore) {
 }
 
 #[test]
-fn the_ledger_is_read_whole_and_keeps_everything_when_it_is_written_again() {
+fn the_ledger_survives_a_read_and_write() {
     let (_directory, store) = copy("ledger.json");
     let path = store.0.clone();
     let mut ledger_file = LedgerFile::open(Arc::new(store)).unwrap();
@@ -41,16 +42,17 @@ fn the_ledger_is_read_whole_and_keeps_everything_when_it_is_written_again() {
     assert_whole(&expected, &serde_json::from_slice::<Value>(&fs::read(path).unwrap()).unwrap());
 }
 
-/// The previous agent refuses a bootstrap file with an unknown key, so the present code may not add one either.
+/// The previous agent refuses a bootstrap file with an unknown key, so the present code may not add
+/// one either.
 #[test]
-fn the_bootstrap_file_is_read_whole_and_written_without_new_keys() {
+fn the_bootstrap_file_round_trips_without_new_keys() {
     let bootstrap = read_bootstrap(&stored_path(PREVIOUS, "bootstrap.yaml")).unwrap();
     let expected: Value = yaml::read(&stored(PREVIOUS, "bootstrap.yaml")).unwrap();
     assert_eq!(serde_json::to_value(bootstrap).unwrap(), expected);
 }
 
 #[test]
-fn the_sealing_key_has_the_same_public_key_and_decrypts_what_was_encrypted_for_it() {
+fn the_stored_sealing_key_decrypts_stored_secrets() {
     let (_directory, store) = copy("sealing.key");
     let key = SealingKey::open(&store).unwrap();
     assert_eq!(named("n1")["status"]["sealingKey"], key.public());
@@ -68,7 +70,7 @@ fn the_boot_check_finds_the_block_that_the_previous_agent_set() {
 
 /// Each line has the bytes of one message in the corosync process group.
 #[test]
-fn the_message_of_every_phase_is_read_whole() {
+fn the_message_of_every_phase_round_trips() {
     let lines = stored(PREVIOUS, "messages.jsonl");
     let read = |line| read_whole::<Message>(&serde_json::from_str(line).unwrap());
     let mut phases: Vec<_> = lines.lines().map(|line| read(line).phase).collect();

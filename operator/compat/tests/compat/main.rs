@@ -1,8 +1,8 @@
-//! The present code against what earlier versions stored, sent and named.
+//! Tests the current code against the stored data, messages and public names of earlier versions.
 //!
 //! Names that only a crate's own tests can reach are checked there: search for `assert_kept`.
 
-#![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
+#![expect(clippy::unwrap_used, reason = "a test should stop at the first error")]
 
 mod agent;
 mod names;
@@ -13,7 +13,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// Reads a stored value into its present type, and asserts that writing it again drops and changes nothing.
+/// Reads a stored value into its present type, and asserts that writing it again drops and changes
+/// nothing.
 #[track_caller]
 fn read_whole<T: DeserializeOwned + Serialize>(stored: &Value) -> T {
     let read: T = serde_json::from_value(stored.clone()).unwrap();

@@ -68,10 +68,13 @@ fn the_json_output_of_the_plugin_keeps_its_enum_values() {
         "dialect": [Dialect::Corosync2, Dialect::Knet, Dialect::Udp, Dialect::Udpu],
         "effect": [Effect::Refuses, Effect::Breaks, Effect::Misreads, Effect::Advice],
         "reader": Reader::ALL,
-        "reload": [Reload::Nothing, Reload::Applied, Reload::InPart, Reload::Refused, Reload::Aborts],
+        "reload": [
+            Reload::Nothing, Reload::Applied, Reload::InPart, Reload::Refused, Reload::Aborts,
+        ],
         "takesEffect": [
-            TakesEffect::Never, TakesEffect::Live, TakesEffect::LiveAfterSecondReload, TakesEffect::QdeviceRestart,
-            TakesEffect::RestartLogged, TakesEffect::RestartSilent, TakesEffect::RefusesFile, TakesEffect::FullStop,
+            TakesEffect::Never, TakesEffect::Live, TakesEffect::LiveAfterSecondReload,
+            TakesEffect::QdeviceRestart, TakesEffect::RestartLogged, TakesEffect::RestartSilent,
+            TakesEffect::RefusesFile, TakesEffect::FullStop,
         ],
     });
     let mut present = Vec::new();

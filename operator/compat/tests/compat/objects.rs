@@ -31,7 +31,7 @@ pub fn named(name: &str) -> Value {
 }
 
 #[test]
-fn changes_are_read_whole_and_have_the_digest_that_hosts_know_them_by() {
+fn changes_round_trip_and_keep_their_digest() {
     for object in of_kind("PveChange") {
         let change: PveChange = read_whole(&object);
         validate_cel(&change).unwrap();
@@ -42,7 +42,7 @@ fn changes_are_read_whole_and_have_the_digest_that_hosts_know_them_by() {
 }
 
 #[test]
-fn hosts_are_read_whole_and_understood() {
+fn hosts_round_trip_and_convert() {
     for object in of_kind("PveHost") {
         let host: PveHost = read_whole(&object);
         validate_cel(&host).unwrap();
@@ -55,7 +55,7 @@ fn hosts_are_read_whole_and_understood() {
 }
 
 #[test]
-fn clusters_are_read_whole_and_understood() {
+fn clusters_round_trip_and_convert() {
     for object in of_kind("PveCluster") {
         let cluster: PveCluster = read_whole(&object);
         validate_cel(&cluster).unwrap();
@@ -63,9 +63,10 @@ fn clusters_are_read_whole_and_understood() {
     }
 }
 
-/// A stage has one form in a `PveChange` and another in the ledger. `stages.json` is the ledger's form of `prod-7`.
+/// A stage has one form in a `PveChange` and another in the ledger. `stages.json` is the ledger's
+/// form of `prod-7`.
 #[test]
-fn every_action_probe_and_course_keeps_both_of_its_forms() {
+fn every_action_probe_and_stage_type_keeps_both_formats() {
     let in_ledger: Value = serde_json::from_str(&stored(PREVIOUS, "stages.json")).unwrap();
     let stages: Vec<Stage> = read_whole(&in_ledger);
     let object = named("prod-7");

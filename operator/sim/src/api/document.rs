@@ -1,11 +1,11 @@
-//! An object as it stands at one version: shared by all who hold it, and put into words once.
+//! One version of an API object, shared between readers and serialised once.
 
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
-/// A value that does not change under those who hold it.
+/// A copy-on-write JSON value.
 #[derive(Debug, Clone, Default)]
 pub struct Document(Arc<Written>);
 
@@ -30,14 +30,14 @@ impl Deref for Document {
 }
 
 impl Document {
-    /// The value, to make the next version of it: a copy only where somebody else holds this one.
+    /// Returns the value for editing. It is copied only if it is shared.
     pub(super) fn edit(&mut self) -> &mut Value {
         let written = Arc::make_mut(&mut self.0);
         written.text.take();
         &mut written.value
     }
 
-    /// The value as it goes over the wire.
+    /// The serialised value.
     #[must_use]
     pub fn text(&self) -> &[u8] {
         self.0.text.get_or_init(|| serde_json::to_vec(&self.0.value).unwrap_or_default())

@@ -1,6 +1,7 @@
-//! The API server: objects in memory with server-side apply, generations, resource versions,
-//! finalizers, and the rules of the CRDs that the simulation may run into. [`service`] speaks HTTP to
-//! the production client, agents reach the objects directly.
+//! An in-memory API server with server-side apply, generations, resource versions, finalizers, and
+//! the CRD validation rules that the simulation can trigger.
+//!
+//! [`service`] serves HTTP to the operator's production client. Agents access the objects directly.
 
 mod document;
 mod rules;
@@ -19,10 +20,10 @@ pub use document::Document;
 use rules::Edit;
 pub use service::{Caller, service};
 
-/// The one namespace.
+/// The only namespace.
 pub const NAMESPACE: &str = "pve";
 
-/// What an object is.
+/// The kind of an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
     /// `PveCluster`
@@ -33,11 +34,11 @@ pub enum Kind {
     Change,
     /// `Lease`
     Lease,
-    /// `Event`: taken, and not kept.
+    /// `Event`, which is accepted but not stored.
     Event,
 }
 
-/// An object, read once per version.
+/// A parsed object, cached per version.
 #[derive(Debug, Clone)]
 pub enum Typed {
     /// A cluster.
@@ -50,30 +51,30 @@ pub enum Typed {
     None,
 }
 
-/// Who wrote a part, and which: status or the rest.
+/// A field manager, and whether it wrote to the `status` subresource.
 type Part = (String, bool);
 
-/// One object: what each manager owns of it. Here no field is owned by two.
+/// An object, stored as one part per field manager. No field has two managers here.
 #[derive(Debug, Clone)]
 pub struct Object {
     name: String,
     parts: BTreeMap<Part, Arc<Value>>,
     uid: String,
     generation: u64,
-    /// Bumped by every write that changes something.
+    /// The resource version. Every write that changes something increments it.
     pub version: u64,
     deleted: bool,
-    /// All parts together.
+    /// The result of merging all parts.
     pub value: Document,
     typed: Option<Typed>,
 }
 
-/// What somebody watches.
+/// The objects that a client watches.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Watch {
-    /// All objects: an operator.
+    /// All objects, as the operator watches them.
     All,
-    /// One host's object, and all changes: the agent there.
+    /// One PveHost and all changes, as that host's agent watches them.
     Host(String),
 }
 
@@ -90,11 +91,11 @@ impl Watch {
     }
 }
 
-/// Objects as they were.
+/// A snapshot of the objects, as in an etcd backup.
 #[derive(Debug, Clone, Default)]
 pub struct Backup(BTreeMap<(Kind, String), Object>);
 
-/// What the API server says instead of yes.
+/// An error response of the API server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Refusal {
     /// 404
@@ -107,43 +108,43 @@ pub enum Refusal {
     Invalid(String),
 }
 
-/// All objects.
+/// The object store.
 #[derive(Debug, Default)]
 pub struct Server {
     objects: BTreeMap<(Kind, String), Object>,
-    graves: BTreeMap<String, Document>,
+    deleted_objects: BTreeMap<String, Document>,
     log: Vec<(u64, Kind, String)>,
     version: u64,
-    news: Vec<(Watch, Arc<Notify>)>,
-    /// Requests to write, heartbeats and the leader's lease aside.
+    notifier: Vec<(Watch, Arc<Notify>)>,
+    /// The number of write requests, not counting Leases.
     pub writes: u64,
 }
 
-/// A write: of which object, by whom, and what.
+/// A write request.
 #[derive(Debug)]
 pub struct Write<'a> {
     /// Kind and name.
     pub key: (Kind, &'a str),
     /// The field manager.
     pub manager: &'a str,
-    /// The subresource `status`.
+    /// Whether it targets the `status` subresource.
     pub status: bool,
-    /// The document.
+    /// The request body.
     pub body: Value,
 }
 
 impl Server {
-    /// Wakes its one owner whenever something that it watches changed. One each: whoever shares one is
-    /// woken in an order of chance.
+    /// Returns a notifier that fires when a watched object changes. Each watcher gets its own,
+    /// because a shared one wakes tasks in a nondeterministic order.
     #[must_use]
-    pub fn news(&mut self, watch: Watch) -> Arc<Notify> {
-        self.news.retain(|(_, known)| Arc::strong_count(known) > 1);
+    pub fn notifier(&mut self, watch: Watch) -> Arc<Notify> {
+        self.notifier.retain(|(_, known)| Arc::strong_count(known) > 1);
         let own = Arc::new(Notify::new());
-        self.news.push((watch, own.clone()));
+        self.notifier.push((watch, own.clone()));
         own
     }
 
-    /// The objects that changed after a version, each once, with the newest version.
+    /// Returns the current version and the objects that changed after `version`, each once.
     #[must_use]
     pub fn since(&self, version: u64) -> (u64, Vec<(Kind, String)>) {
         let mut changed: Vec<(Kind, String)> = Vec::new();
@@ -156,7 +157,7 @@ impl Server {
         (self.version, changed)
     }
 
-    /// One object.
+    /// Returns an object.
     #[must_use]
     pub fn get(&self, kind: Kind, name: &str) -> Option<&Object> {
         self.objects.get(&(kind, name.to_owned()))
@@ -168,12 +169,12 @@ impl Server {
         self.objects.iter().filter(of).map(|(key, object)| (&key.1, object))
     }
 
-    /// An object as its Rust type.
+    /// Returns an object as its Rust type.
     pub fn typed(&mut self, kind: Kind, name: &str) -> Option<Typed> {
         Some(self.get_mut((kind, name)).ok()?.typed(kind))
     }
 
-    /// A host's object.
+    /// Returns a PveHost.
     pub fn host(&mut self, name: &str) -> Option<Arc<PveHost>> {
         match self.typed(Kind::Host, name)? {
             Typed::Host(host) => Some(host),
@@ -222,8 +223,8 @@ impl Server {
 
     fn moved(&mut self, kind: Kind, name: &str) {
         self.log.push((self.version, kind, name.to_owned()));
-        let watching = self.news.iter().filter(|(watch, _)| watch.sees(kind, name));
-        watching.for_each(|(_, news)| news.notify_one());
+        let watching = self.notifier.iter().filter(|(watch, _)| watch.sees(kind, name));
+        watching.for_each(|(_, notifier)| notifier.notify_one());
     }
 
     fn count(&mut self, kind: Kind) {
@@ -232,7 +233,7 @@ impl Server {
         }
     }
 
-    /// Server-side apply, bound to a version when the document names one.
+    /// Server-side apply. A `resourceVersion` in the body is a precondition.
     pub fn apply(&mut self, write: Write<'_>) -> Result<Document, Refusal> {
         let (kind, name) = write.key;
         let Some(known) = self.get(kind, name) else {
@@ -247,7 +248,7 @@ impl Server {
         }
         let own = (write.manager.to_owned(), write.status);
         let mut parts: BTreeMap<_, _> =
-            known.parts.iter().map(|(part, said)| (part, &**said)).collect();
+            known.parts.iter().map(|(part, fields)| (part, &**fields)).collect();
         let old = parts.insert(&own, &write.body).unwrap_or(&Value::Null);
         let parts: Vec<&Value> = parts.into_values().collect();
         let edits = rules::edits(&known.value, (old, &write.body), &parts);
@@ -266,7 +267,7 @@ impl Server {
         self.objects.get_mut(&(kind, name.to_owned())).ok_or(Refusal::NotFound)
     }
 
-    /// Makes the next version of an object.
+    /// Stores the next version of an object.
     fn replace(
         &mut self,
         (kind, name): (Kind, &str),
@@ -289,7 +290,7 @@ impl Server {
         Ok(value)
     }
 
-    /// Deletes an object, or marks it while finalizers hold it.
+    /// Deletes an object, or marks it as deleted if it has finalizers.
     pub fn delete(&mut self, kind: Kind, name: &str) -> Result<Document, Refusal> {
         let object = self.get_mut((kind, name))?;
         let (value, was_deleted) =
@@ -305,12 +306,12 @@ impl Server {
 
     fn remove(&mut self, kind: Kind, name: &str) {
         if let Some(object) = self.objects.remove(&(kind, name.to_owned())) {
-            self.graves.insert(name.to_owned(), object.value);
+            self.deleted_objects.insert(name.to_owned(), object.value);
         }
         self.moved(kind, name);
     }
 
-    /// Everything but heartbeats and what users wrote, to come back to.
+    /// Takes a snapshot of all hosts and changes.
     #[must_use]
     pub fn backup(&self) -> Backup {
         let kept =
@@ -319,7 +320,7 @@ impl Server {
         Backup(objects.map(|(key, object)| (key.clone(), object.clone())).collect())
     }
 
-    /// Whether a backup was made in the middle of a change, and a later one has begun since.
+    /// Whether the backup was taken during a change, and a later change has started since.
     #[must_use]
     pub fn has_overtaken(&self, backup: &Backup) -> bool {
         let has_begun =
@@ -330,8 +331,8 @@ impl Server {
         backup.0.values().any(runs) && later.any(|(_, object)| has_begun(object))
     }
 
-    /// Puts a backup in the place of what is there now, but for what users say of hosts: that comes again from
-    /// where they keep it. Watches see it as ordinary news.
+    /// Restores a backup. The user's PveHost specs are kept, as if they were reapplied from their
+    /// source. Watches see ordinary updates.
     pub fn restore(&mut self, backup: &Backup) {
         let keys: Vec<(Kind, String)> = self.objects.keys().cloned().collect();
         for (kind, name) in keys {
@@ -344,18 +345,18 @@ impl Server {
             self.version += 1;
             let mut object = object.clone();
             let now = self.objects.get(&(*kind, name.clone())).filter(|_| *kind == Kind::Host);
-            let said = now.into_iter().flat_map(|now| &now.parts);
-            let by_users = said.filter(|((manager, _), _)| manager == "user");
-            object.parts.extend(by_users.map(|(part, said)| (part.clone(), said.clone())));
+            let fields = now.into_iter().flat_map(|now| &now.parts);
+            let by_users = fields.filter(|((manager, _), _)| manager == "user");
+            object.parts.extend(by_users.map(|(part, fields)| (part.clone(), fields.clone())));
             object.merge(self.version);
             self.put((*kind, name), object);
         }
     }
 
-    /// An object that is no more, as it was last.
+    /// Returns the last state of a deleted object.
     #[must_use]
-    pub fn grave<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
-        T::deserialize(&**self.graves.get(name)?).ok()
+    pub fn last_deleted<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
+        T::deserialize(&**self.deleted_objects.get(name)?).ok()
     }
 }
 
@@ -378,7 +379,7 @@ impl Object {
         self.typed.get_or_insert_with(|| read(kind, &self.value)).clone()
     }
 
-    /// Puts all parts together.
+    /// Merges all parts into the object's value.
     fn merge(&mut self, version: u64) {
         let mut value = Value::Null;
         for part in self.parts.values() {
@@ -392,7 +393,7 @@ impl Object {
         self.stamp(version);
     }
 
-    /// Writes down which version it is from now on, and what else the server knows of it.
+    /// Sets the resource version and the other metadata that the server manages.
     fn stamp(&mut self, version: u64) {
         (self.version, self.typed) = (version, None);
         let meta = &mut self.value.edit()["metadata"];

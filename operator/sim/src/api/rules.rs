@@ -1,10 +1,10 @@
-//! How parts of several managers become one object, and what the CRDs' own rules refuse.
+//! Merges the parts of several field managers, and applies the CRDs' validation rules.
 
 use serde_json::Value;
 
 use super::Kind;
 
-/// Lays one manager's part over what others said. Conditions are a list by type.
+/// Merges one manager's part into an object. Conditions are merged by type.
 pub(super) fn merge(into: &mut Value, from: &Value, key: &str) {
     match (into, from) {
         (Value::Object(into), Value::Object(from)) => {
@@ -20,7 +20,7 @@ pub(super) fn merge(into: &mut Value, from: &Value, key: &str) {
     }
 }
 
-/// What the server itself says in `metadata`, whatever is sent.
+/// The `metadata` fields that the server sets and that writes cannot change.
 const OWN: [&str; 6] =
     ["name", "namespace", "uid", "generation", "resourceVersion", "deletionTimestamp"];
 
@@ -29,18 +29,19 @@ const OWN: [&str; 6] =
 pub(super) struct Edit {
     pub section: &'static str,
     pub key: String,
-    /// Null: it goes.
+    /// The new value. Null removes the field.
     pub value: Value,
 }
 
-/// What changes in an object when one manager's part is replaced. `parts` has the new one in the old one's place.
+/// Returns the edits that result from replacing one manager's part. `parts` already contains the
+/// new part.
 pub(super) fn edits(object: &Value, (old, new): (&Value, &Value), parts: &[&Value]) -> Vec<Edit> {
     let mut edits = Vec::new();
     for section in ["metadata", "spec", "status"] {
         for key in differing(&old[section], &new[section]) {
             let mut value = Value::Null;
-            for said in parts.iter().filter_map(|part| part[section].get(key)) {
-                merge(&mut value, said, key);
+            for field in parts.iter().filter_map(|part| part[section].get(key)) {
+                merge(&mut value, field, key);
             }
             let is_own = section == "metadata" && OWN.contains(&key.as_str());
             if !is_own && value != object[section][key] {
@@ -54,7 +55,7 @@ pub(super) fn edits(object: &Value, (old, new): (&Value, &Value), parts: &[&Valu
 /// The fields in which two objects differ.
 fn differing<'a>(old: &'a Value, new: &'a Value) -> Vec<&'a String> {
     let fields = |value: &'a Value| value.as_object().into_iter().flatten();
-    // Mostly both have the same fields, and none has to be looked up.
+    // Fast path: both usually have the same keys, so no lookup is needed.
     if fields(old).map(|(key, _)| key).eq(fields(new).map(|(key, _)| key)) {
         let pairs = fields(old).zip(fields(new));
         return pairs.filter(|(was, is)| was.1 != is.1).map(|(was, _)| was.0).collect();
@@ -64,7 +65,8 @@ fn differing<'a>(old: &'a Value, new: &'a Value) -> Vec<&'a String> {
 }
 
 impl Edit {
-    /// The transition rules of a change: nothing of the plan moves, no release and no outcome goes back.
+    /// Checks a PveChange's transition rules: the plan is immutable, `releasedStage` never
+    /// decreases, and the outcome is final.
     pub fn check(&self, kind: Kind, object: &Value) -> Result<(), String> {
         let before = &object[self.section][&self.key];
         let goes_down = || self.value.as_i64().unwrap_or(0) < before.as_i64().unwrap_or(0);

@@ -1,5 +1,5 @@
-//! The API server as the production client sees it: requests that take their time, get lost, fail,
-//! are carried out twice, or are carried out although nobody hears of it.
+//! The HTTP side of the API server. A request may be delayed, be lost, fail, run twice, or lose its
+//! response.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -16,11 +16,11 @@ use tower::service_fn;
 use super::{Kind, NAMESPACE, Refusal, Server, Write};
 use crate::world::{Shared, World};
 
-/// Who asks: its requests end with it.
+/// The process that sends requests.
 pub trait Caller: Clone + Send + Sync + 'static {
-    /// Here the process may be killed, before or after what it asked for was done.
+    /// A crash point. It is called before and after each write.
     fn may_die(&self);
-    /// A request to write begins.
+    /// Called when a write request starts.
     fn writes(&self);
 }
 
@@ -66,7 +66,7 @@ pub fn service(
 /// Status code and body.
 type Answer = (u16, Vec<u8>);
 
-/// What becomes of a request on its way.
+/// The fault that is injected into a request, if any.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Fate {
     Arrives,
@@ -95,7 +95,7 @@ impl World {
     }
 }
 
-/// A request goes on its way, and is carried out whether its sender still waits or not.
+/// Delivers a request. It is executed even if the sender has stopped waiting.
 async fn travel(shared: Shared, call: Call) -> Answer {
     let (wait, fate) = shared.with(World::fate);
     let (answer, answered) = oneshot::channel();
@@ -129,7 +129,7 @@ struct Call {
     name: Option<String>,
     status: bool,
     manager: String,
-    /// The answer is to be without spec and status.
+    /// Whether the response omits spec and status.
     metadata_only: bool,
     body: Value,
 }
@@ -148,7 +148,7 @@ impl Call {
         let name = parts.next().map(str::to_owned).or(in_body);
         let query = uri.query().unwrap_or_default();
         let manager = query.split('&').find_map(|pair| pair.strip_prefix("fieldManager="));
-        // What is created or replaced as a whole is owned apart from what the same manager applies.
+        // As in Kubernetes, a manager's updates and applies have separate field ownership.
         let manner = if *method == Method::PATCH { "apply" } else { "update" };
         let accepts = headers.get(ACCEPT).and_then(|accepts| accepts.to_str().ok());
         Self {

@@ -1,4 +1,4 @@
-//! /etc/pve as an agent sees it: the rename that blocks, and the locks.
+//! /etc/pve as an agent sees it, including blocking renames and locks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -18,17 +18,17 @@ use crate::world::{Mode, RemovedNodeAccess, Shared, World, denied};
 
 impl ClusterFiles for Port {
     fn mounted(&self) -> bool {
-        self.look(|world| world.hosts[self.at].mode != Mode::Down)
+        self.inspect(|world| world.hosts[self.at].mode != Mode::Down)
     }
     fn writable(&self) -> bool {
-        self.look(|world| world.hosts[self.at].writable())
+        self.inspect(|world| world.hosts[self.at].writable())
     }
     fn read_conf(&self) -> io::Result<Option<Vec<u8>>> {
-        self.look(|world| Ok(world.hosts[self.at].db.conf.clone()))
+        self.inspect(|world| Ok(world.hosts[self.at].db.conf.clone()))
     }
     fn replace_conf<'a>(&'a self, text: Option<&'a [u8]>) -> BoxFuture<'a, io::Result<()>> {
         let (shared, at, text) = (self.shared.clone(), self.at, text.map(<[u8]>::to_vec));
-        self.outside(async move {
+        self.detached(async move {
             let boot = shared.with(|world| {
                 world.hosts[at].renames = true;
                 world.hosts[at].boot
@@ -43,7 +43,7 @@ impl ClusterFiles for Port {
         })
     }
     fn stamp(&self) -> Option<String> {
-        self.look(|world| {
+        self.inspect(|world| {
             let host = &world.hosts[self.at];
             (host.mode != Mode::Down).then(|| (host.db.version + host.db.ha.version).to_string())
         })
@@ -52,7 +52,7 @@ impl ClusterFiles for Port {
         self.take_lock(at_most_ms, World::take_conf_lock).boxed()
     }
     fn owes_lock(&self) -> bool {
-        self.look(|world| world.owes_lock(self.at))
+        self.inspect(|world| world.owes_lock(self.at))
     }
     fn log(&self, entry: &LogEntry) -> Result<(), String> {
         self.shared.with(|world| world.note("cluster log", self.at, || entry.message.clone()));
@@ -62,7 +62,7 @@ impl ClusterFiles for Port {
         BTreeMap::new()
     }
     fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
-        self.look(|world| {
+        self.inspect(|world| {
             let host = &world.hosts[self.at];
             if host.mode == Mode::Down {
                 return Err(io::ErrorKind::NotFound.into());
@@ -71,7 +71,7 @@ impl ClusterFiles for Port {
         })
     }
     fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
-        self.look(|world| {
+        self.inspect(|world| {
             let resources = || world.hosts[self.at].db.ha.resources_cfg();
             Ok(match kind {
                 ReferenceKind::Storage => world.storages(),
@@ -94,7 +94,7 @@ impl ClusterFiles for Port {
         Ok(Vec::new())
     }
     fn read_datacenter(&self) -> io::Result<Vec<u8>> {
-        self.look(|world| Ok(world.hosts[self.at].db.datacenter.clone()))
+        self.inspect(|world| Ok(world.hosts[self.at].db.datacenter.clone()))
     }
     fn replace_datacenter(&self, bytes: &[u8]) -> io::Result<()> {
         self.effect(|world| world.land_datacenter(self.at, bytes))
@@ -112,7 +112,7 @@ impl ClusterFiles for Port {
         self.effect(|world| {
             let place = world.hosts.iter().position(|host| host.name == name);
             world.edit_db(self.at, |db| {
-                db.strangers.insert(name.clone(), may);
+                db.removed_nodes.insert(name.clone(), may);
                 db.guests.retain(|_, at| Some(*at) != place || !gone.lives_alone);
             })
         })
@@ -125,15 +125,16 @@ impl ClusterFiles for Port {
     }
 }
 
-/// A rename in the kernel: it lands when the ring turns, and in cluster mode the reload is inside.
+/// Renames a file onto corosync.conf. The call blocks while the ring is broken. In cluster mode it
+/// includes the reload.
 pub async fn rename(
     shared: Shared,
     at: usize,
     text: Option<Vec<u8>>,
-    ours: bool,
+    by_agent: bool,
 ) -> io::Result<()> {
     let (boot, wait) = shared.with(|world| {
-        if let Some(bytes) = text.as_ref().filter(|_| ours) {
+        if let Some(bytes) = text.as_ref().filter(|_| by_agent) {
             world.check_disks(at, bytes);
             world.watch_dead_left_out(at, bytes);
         }
@@ -157,18 +158,18 @@ pub async fn rename(
         if !world.hosts[at].writable() {
             return Err(denied());
         }
-        if let Some(bytes) = text.as_ref().filter(|_| ours) {
+        if let Some(bytes) = text.as_ref().filter(|_| by_agent) {
             if world.hosts[at].mode == Mode::Cluster {
                 world.check_act(at, bytes);
             }
-            world.we_write(at, bytes, "/etc/pve");
+            world.check_agent_write(at, bytes, "/etc/pve");
         }
         Ok(world.land(at, text.as_ref()))
     })?;
     if reloads {
         let pause = shared.with(|world| world.rng.between(1_000, 1_050));
         wait_ms(pause).await;
-        // The writer's daemon may be gone or refuse: pmxcfs only logs that.
+        // The writer's corosync may be down or reject the file. pmxcfs only logs that.
         let _ = shared.with(
             |world| {
                 if world.hosts[at].boot == boot { world.reload(at) } else { Ok(()) }
@@ -192,10 +193,10 @@ impl ConfLock for HeldLock {
 
 impl Drop for HeldLock {
     fn drop(&mut self) {
-        let Port { shared, at, life, is_gate: _ } = &self.port;
+        let Port { shared, at, pid, is_boot_check: _ } = &self.port;
         shared.with(|world| {
-            // Nobody tidies up behind a process that was killed.
-            if world.lives(*at, *life) {
+            // A killed process does not release its lock.
+            if world.is_running(*at, *pid) {
                 world.hosts[*at].local_lock = None;
                 if world.renew_lock(*at, self.inode) {
                     world.drop_lock(*at);
@@ -205,21 +206,21 @@ impl Drop for HeldLock {
     }
 }
 
-/// Makes a lock on a host, or finds another one.
+/// Tries to take a lock on a host. Returns its inode, or `None` if the lock is busy.
 type Take = fn(&mut World, usize) -> io::Result<Option<u64>>;
 
 impl Port {
     async fn take_lock(&self, at_most_ms: u64, take: Take) -> io::Result<Box<dyn ConfLock>> {
         self.may_die();
-        let (at, life) = (self.at, self.life);
-        let end = self.look(World::now) + at_most_ms;
+        let (at, pid) = (self.at, self.pid);
+        let end = self.inspect(World::now) + at_most_ms;
         let late = || io::Error::new(io::ErrorKind::TimedOut, "another program holds the lock");
         loop {
             let taken = self.shared.with(|world| {
-                if world.hosts[at].local_lock.is_some_and(|holder| holder != life) {
+                if world.hosts[at].local_lock.is_some_and(|holder| holder != pid) {
                     return Ok(None);
                 }
-                world.hosts[at].local_lock = Some(life);
+                world.hosts[at].local_lock = Some(pid);
                 take(world, at)
             });
             match taken {
@@ -227,7 +228,7 @@ impl Port {
                     self.may_die();
                     return Ok(Box::new(HeldLock { port: self.clone(), inode }));
                 }
-                Ok(None) if self.look(World::now) < end => wait_ms(200).await,
+                Ok(None) if self.inspect(World::now) < end => wait_ms(200).await,
                 Ok(None) => {
                     self.release_local();
                     return Err(late());
@@ -242,7 +243,7 @@ impl Port {
 
     fn release_local(&self) {
         self.shared.with(|world| {
-            if world.hosts[self.at].local_lock == Some(self.life) {
+            if world.hosts[self.at].local_lock == Some(self.pid) {
                 world.hosts[self.at].local_lock = None;
             }
         });

@@ -42,8 +42,8 @@ async fn stop_daemons(shared: Shared, at: usize) -> Result<(), String> {
 impl Port {
     fn crm_command(&self, command: HaCommand) -> BoxFuture<'_, Result<(), String>> {
         let (shared, at) = (self.shared.clone(), self.at);
-        self.outside(async move {
-            wait_ms(shared.with(|world| world.feature_dice.between(300, 1_500))).await;
+        self.detached(async move {
+            wait_ms(shared.with(|world| world.feature_rng.between(300, 1_500))).await;
             let queued = shared.with(|world| world.queue_ha_command(at, command));
             queued.map_err(|error| format!("ha-manager crm-command failed: {error}"))
         })
@@ -52,7 +52,7 @@ impl Port {
 
 impl HighAvailability for Port {
     fn files(&self) -> HaFiles {
-        self.look(|world| world.ha_files(self.at))
+        self.inspect(|world| world.ha_files(self.at))
     }
     fn disarm(&self) -> BoxFuture<'_, Result<(), String>> {
         self.crm_command(HaCommand::Disarm)
@@ -61,10 +61,10 @@ impl HighAvailability for Port {
         self.crm_command(HaCommand::Arm)
     }
     fn stop_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
-        if !self.look(|world| world.features.has(Feature::Ha)) {
+        if !self.inspect(|world| world.features.has(Feature::Ha)) {
             return ready(Ok(())).boxed();
         }
-        self.outside(stop_daemons(self.shared.clone(), self.at))
+        self.detached(stop_daemons(self.shared.clone(), self.at))
     }
     fn start_daemons(&self) -> BoxFuture<'_, Result<(), String>> {
         self.shared.with(|world| world.start_ha_daemons(self.at));

@@ -1,6 +1,7 @@
-//! The ports of one life of the agent on one simulated host. Before and after each effect the process
-//! may be killed: the code then unwinds from here and nothing of it goes on, but what was handed to
-//! the kernel or to systemd does.
+//! The agent's ports, implemented for one process on one simulated host.
+//!
+//! The process may be killed before and after each side effect. Its code then unwinds, but work
+//! that it handed to the kernel or to systemd continues.
 
 mod files;
 mod ha;
@@ -35,52 +36,52 @@ pub use files::rename;
 use crate::features::Feature;
 use crate::world::{Crash, Daemon, Shared, World};
 
-/// One life of an agent, or of the gate.
+/// The ports of one agent or boot check process.
 #[derive(Debug, Clone)]
 pub struct Port {
     shared: Shared,
     at: usize,
-    life: u64,
-    is_gate: bool,
+    pid: u64,
+    is_boot_check: bool,
 }
 
 impl Port {
-    /// The ports of this life.
+    /// Creates the ports of an agent process.
     #[must_use]
-    pub const fn new(shared: Shared, at: usize, life: u64) -> Self {
-        Self { shared, at, life, is_gate: false }
+    pub const fn new(shared: Shared, at: usize, pid: u64) -> Self {
+        Self { shared, at, pid, is_boot_check: false }
     }
 
-    /// The same for the gate, which brings what others have and makes nothing of its own.
+    /// Marks the process as a boot check, which only copies configurations from other hosts.
     #[must_use]
-    pub fn of_gate(self) -> Self {
-        Self { is_gate: true, ..self }
+    pub fn for_boot_check(self) -> Self {
+        Self { is_boot_check: true, ..self }
     }
 
-    /// All of them, as the agent takes them.
+    /// Bundles the ports for the agent.
     #[must_use]
     pub fn host(&self) -> Host {
         Host::of(&Arc::new(self.clone()))
     }
 
-    fn look<T>(&self, look: impl FnOnce(&World) -> T) -> T {
-        self.shared.with(|world| look(world))
+    fn inspect<T>(&self, inspect: impl FnOnce(&World) -> T) -> T {
+        self.shared.with(|world| inspect(world))
     }
 
-    /// Here the process may be killed.
+    /// A crash point, at which the process may be killed.
     fn may_die(&self) {
-        let (at, life) = (self.at, self.life);
+        let (at, pid) = (self.at, self.pid);
         let dead = self.shared.with(|world| {
             let chance = world.rates.agent_crash;
-            if world.lives(at, life) && chance > 0 && world.rng.chance(chance) {
-                world.outside("agent killed inside an effect", at);
-                world.kill_life(at, life);
+            if world.is_running(at, pid) && chance > 0 && world.rng.chance(chance) {
+                world.disturb("agent killed inside an effect", at);
+                world.kill_process(at, pid);
             }
-            if world.is_dizzy() && world.lives(at, life) {
-                world.broken(format!("the agent of n{} goes round in circles", at + 1));
-                world.kill_life(at, life);
+            if world.is_livelocked() && world.is_running(at, pid) {
+                world.broken(format!("the agent on n{} is in a busy loop", at + 1));
+                world.kill_process(at, pid);
             }
-            !world.lives(at, life)
+            !world.is_running(at, pid)
         });
         if dead {
             std::panic::resume_unwind(Box::new(Crash));
@@ -94,15 +95,15 @@ impl Port {
         done
     }
 
-    /// Something that goes on when the process dies, as long as the machine has power.
-    fn outside<T: Send + 'static>(
+    /// Runs work that continues after the process is killed, as long as the host has power.
+    fn detached<T: Send + 'static>(
         &self,
         work: impl Future<Output = T> + Send + 'static,
     ) -> BoxFuture<'_, T> {
         self.may_die();
         let (answer, answered) = oneshot::channel();
         tokio::spawn(async move {
-            // Nobody waits for it any more when the process was killed.
+            // The receiver is gone if the process was killed.
             let _ = answer.send(work.await);
         });
         async move {
@@ -124,16 +125,16 @@ async fn wait_ms(millis: u64) {
 
 impl Corosync for Port {
     fn view(&self) -> Option<CorosyncView> {
-        self.look(|world| world.view(self.at))
+        self.inspect(|world| world.view(self.at))
     }
     fn links(&self) -> Option<BTreeMap<(NodeId, LinkNumber), bool>> {
-        self.look(|world| world.connected(self.at))
+        self.inspect(|world| world.connected(self.at))
     }
     fn pings(&self) -> BTreeMap<(NodeId, LinkNumber), Pings> {
         BTreeMap::new()
     }
     fn device(&self) -> Option<DeviceState> {
-        self.look(|world| world.hosts[self.at].daemon.as_ref().map(Daemon::device))
+        self.inspect(|world| world.hosts[self.at].daemon.as_ref().map(Daemon::device))
     }
     fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError> {
         self.effect(|world| {
@@ -158,14 +159,14 @@ impl Corosync for Port {
 
 impl Disk for Port {
     fn read(&self, file: DiskFile) -> io::Result<Option<Vec<u8>>> {
-        self.look(|world| Ok(world.hosts[self.at].disk.get(&file).cloned()))
+        self.inspect(|world| Ok(world.hosts[self.at].disk.get(&file).cloned()))
     }
     fn replace(&self, file: DiskFile, bytes: &[u8]) -> io::Result<()> {
         self.effect(|world| {
-            if file == DiskFile::Conf && self.is_gate {
+            if file == DiskFile::Conf && self.is_boot_check {
                 world.watch_refresh(self.at, bytes);
             } else if file == DiskFile::Conf {
-                world.we_write(self.at, bytes, "/etc/corosync");
+                world.check_agent_write(self.at, bytes, "/etc/corosync");
             }
             world.hosts[self.at].disk.insert(file, bytes.to_vec());
         });
@@ -217,18 +218,18 @@ impl Disk for Port {
 
 impl SshTrust for Port {
     fn is_shared(&self) -> bool {
-        self.look(|world| {
+        self.inspect(|world| {
             let host = &world.hosts[self.at];
-            !host.db.strangers.contains_key(&host.name)
+            !host.db.removed_nodes.contains_key(&host.name)
         })
     }
     fn share(&self, _: Arrival) -> BoxFuture<'_, Result<(), String>> {
         let (shared, at) = (self.shared.clone(), self.at);
-        self.outside(async move {
+        self.detached(async move {
             wait_ms(1_500).await;
             shared.with(|world| {
                 let name = world.hosts[at].name.clone();
-                let shared = world.edit_db(at, |db| _ = db.strangers.remove(&name));
+                let shared = world.edit_db(at, |db| _ = db.removed_nodes.remove(&name));
                 shared.map_err(|error| error.to_string())
             })
         })
@@ -249,16 +250,16 @@ impl SshTrust for Port {
 
 impl SystemInfo for Port {
     fn addresses(&self) -> Vec<InterfaceAddress> {
-        self.look(|world| {
-            let card = |(network, address): (&u8, &String)| InterfaceAddress {
+        self.inspect(|world| {
+            let entry = |(network, address): (&u8, &String)| InterfaceAddress {
                 interface: format!("eth{network}"),
                 cidr: [address, "/24"].concat(),
             };
-            world.hosts[self.at].cards.iter().map(card).collect()
+            world.hosts[self.at].addresses.iter().map(entry).collect()
         })
     }
     fn hostname(&self) -> String {
-        self.look(|world| world.hosts[self.at].name.clone())
+        self.inspect(|world| world.hosts[self.at].name.clone())
     }
     fn resolved(&self, _: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>> {
         BTreeMap::new()
@@ -291,45 +292,48 @@ impl SystemInfo for Port {
             "corosync-qdevice" => (Feature::Qdevice, "3.0.3"),
             _ => return None,
         };
-        self.look(|world| world.features.has(feature)).then(|| version.to_owned())
+        self.inspect(|world| world.features.has(feature)).then(|| version.to_owned())
     }
 }
 
 impl Network for Port {
     fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey {
-        self.look(|world| {
-            let reached = |way: &NetworkPath<'_>| {
-                let number = way.card.strip_prefix("eth");
+        self.inspect(|world| {
+            let reached = |path: &NetworkPath<'_>| {
+                let number = path.card.strip_prefix("eth");
                 let network = number.and_then(|number| number.parse::<u8>().ok());
-                let address = way.address.to_string();
+                let address = path.address.to_string();
                 let other =
                     world.hosts.iter().position(|host| host.network_of(&address) == network);
                 network.zip(other).is_some_and(|(network, other)| {
                     world.hosts[other].up && world.network.connects(network, self.at, other)
                 })
             };
-            let told = |way| {
-                let round_trips_us = vec![100; usize::from(reached(way))];
+            let measure = |path| {
+                let round_trips_us = vec![100; usize::from(reached(path))];
                 Ok(Measured { sent: 1, round_trips_us, large: None })
             };
-            PathSurvey { ways: ways.iter().map(told).collect(), claimed: vec![Ok(None); own.len()] }
+            PathSurvey {
+                ways: ways.iter().map(measure).collect(),
+                claimed: vec![Ok(None); own.len()],
+            }
         })
     }
     fn answers(&self, _: SocketAddr) -> BoxFuture<'_, Result<(), String>> {
-        let answer = self.look(|world| world.qnetd_from(self.at).map(|_| ()));
+        let answer = self.inspect(|world| world.qnetd_from(self.at).map(|_| ()));
         async move { answer.ok_or_else(|| "no answer from QNetd".to_owned()) }.boxed()
     }
 }
 
 impl Clock for Port {
     fn now(&self) -> BootTime {
-        self.look(|world| BootTime {
+        self.inspect(|world| BootTime {
             boot_id: world.hosts[self.at].boot.to_string(),
             millis: world.now(),
         })
     }
     fn time(&self) -> jiff::Timestamp {
-        self.look(World::time)
+        self.inspect(World::time)
     }
     fn sleep_ms(&self, millis: u64) -> BoxFuture<'_, ()> {
         wait_ms(millis).boxed()
@@ -339,18 +343,18 @@ impl Clock for Port {
 impl Workers for Port {
     fn spawn(&self, job: BoxFuture<'static, ()>) {
         let task = tokio::spawn(job);
-        let (at, life) = (self.at, self.life);
+        let (at, pid) = (self.at, self.pid);
         self.shared.with(|world| match &mut world.hosts[at].agent {
-            Some(agent) if agent.life == life => agent.owns(task.abort_handle()),
+            Some(agent) if agent.pid == pid => agent.owns(task.abort_handle()),
             Some(_) | None => task.abort(),
         });
     }
 }
 
-/// The gate is killed where it writes, as an agent is.
+/// Like an agent, the boot check may be killed at each write.
 impl BlockRecord for Port {
     fn reason(&self, disk: &[u8]) -> Option<Held> {
-        self.look(|world| {
+        self.inspect(|world| {
             let held = world.hosts[self.at].held.as_ref().filter(|(file, _)| file == disk);
             held.map(|(_, held)| held.clone())
         })
@@ -370,14 +374,14 @@ impl BlockRecord for Port {
 
 impl LedgerStore for Port {
     fn load(&self) -> io::Result<Option<Vec<u8>>> {
-        self.look(|world| Ok(world.hosts[self.at].ledger.clone()))
+        self.inspect(|world| Ok(world.hosts[self.at].ledger.clone()))
     }
     fn save(&self, bytes: &[u8]) -> io::Result<()> {
         self.effect(|world| {
             world.note("ledger", self.at, String::new);
             let before = world.hosts[self.at].ledger.replace(bytes.to_vec());
             world.watch_ledger(self.at, before.as_deref(), bytes);
-            if world.checks.at_rest && !notes_a_start(before.as_deref(), bytes) {
+            if world.checks.in_steady_state && !notes_a_start(before.as_deref(), bytes) {
                 world.checks.host_wrote(self.at);
             }
         });
@@ -385,8 +389,8 @@ impl LedgerStore for Port {
     }
 }
 
-/// Whether a ledger differs by the daemon that was seen last alone: that is written once for each start,
-/// by an agent that was only just installed as well.
+/// Whether the only change in a ledger is the last seen start of corosync. The agent records each
+/// start once, even directly after its installation.
 fn notes_a_start(before: Option<&[u8]>, now: &[u8]) -> bool {
     let read = |bytes: &[u8]| serde_json::from_slice::<Ledger>(bytes).ok();
     let before = before.map_or_else(|| Some(Ledger::default()), read);

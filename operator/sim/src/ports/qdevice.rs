@@ -29,7 +29,7 @@ impl Port {
     }
 
     fn qnetd<T>(&self, read: impl FnOnce(&Qnetd) -> Option<T>) -> Option<T> {
-        self.look(|world| world.hosts[self.at].qnetd.as_ref().and_then(read))
+        self.inspect(|world| world.hosts[self.at].qnetd.as_ref().and_then(read))
     }
 
     fn edit_qnetd(&self, edit: impl FnOnce(&mut Qnetd)) -> Result<(), String> {
@@ -54,7 +54,7 @@ impl Port {
 
 impl Certificates for Port {
     fn lying(&self) -> InstalledCertificates {
-        self.look(|world| world.hosts[self.at].qdevice_files.certificates.clone())
+        self.inspect(|world| world.hosts[self.at].qdevice_files.certificates.clone())
     }
     fn request<'a>(
         &'a self,
@@ -112,7 +112,7 @@ impl QnetdServer for Port {
     }
     fn voters(&self) -> Option<QnetdClients> {
         self.serves().then(|| {
-            self.look(|world| {
+            self.inspect(|world| {
                 let is_client = |(_, host): &(usize, &Host)| host.is_connected_to_qnetd();
                 let clients = world.hosts.iter().enumerate().filter(is_client);
                 let mut voters = QnetdClients::new();

@@ -13,9 +13,9 @@ impl Services for Port {
     fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
         let (shared, at) = (self.shared.clone(), self.at);
         if unit == Unit::Gate {
-            return self.outside(boot_check::ask_again(shared, (self.clone(), at)));
+            return self.detached(boot_check::ask_again(shared, (self.clone(), at)));
         }
-        self.outside(async move {
+        self.detached(async move {
             let pause = shared.with(|world| world.rng.between(300, 900));
             wait_ms(pause).await;
             shared.with(|world| match unit {
@@ -35,7 +35,7 @@ impl Services for Port {
     }
     fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>> {
         let (shared, at) = (self.shared.clone(), self.at);
-        self.outside(async move {
+        self.detached(async move {
             let pause = shared.with(|world| world.rng.between(300, 1_100));
             wait_ms(pause).await;
             shared.with(|world| stop(world, at, unit));
@@ -49,7 +49,7 @@ impl Services for Port {
         self.set_enabled(unit, false)
     }
     fn is_enabled(&self, unit: Unit) -> bool {
-        self.look(|world| match unit {
+        self.inspect(|world| match unit {
             Unit::Qdevice => world.hosts[self.at].qdevice_files.enabled,
             Unit::Qnetd => world.hosts[self.at].qnetd.as_ref().is_some_and(|qnetd| qnetd.enabled),
             Unit::Corosync | Unit::PveCluster | Unit::Gate => false,
@@ -67,10 +67,10 @@ impl Services for Port {
         async { Ok(()) }.boxed()
     }
     fn exit_reason(&self) -> Option<Idle> {
-        self.look(|world| {
+        self.inspect(|world| {
             let host = &world.hosts[self.at];
-            let held = host.held.as_ref().filter(|_| host.is_held());
-            held.map(|(_, held)| Idle::Held(held.clone())).or_else(|| host.outrun.clone())
+            let held = host.held.as_ref().filter(|_| host.is_blocked());
+            held.map(|(_, held)| Idle::Held(held.clone())).or_else(|| host.exit_reason.clone())
         })
     }
 }

@@ -1,4 +1,4 @@
-//! What a running corosync says to whoever asks.
+//! The state that a running corosync reports to the agent.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! The rules, checked at every step from what the hosts persisted, not from what they believe.
+//! The protocol's invariants. They are checked at every step against the hosts' ledgers, not
+//! against their state in memory.
 
 use std::collections::BTreeMap;
 
@@ -9,15 +10,15 @@ use pvecm_core::protocol::{Message, Outcome, Phase, Record};
 
 use crate::votes::Votes;
 
-const fn has_gone(phase: &Phase) -> bool {
+const fn voted_to_start(phase: &Phase) -> bool {
     !matches!(phase, Phase::Prepared { .. } | Phase::GaveUp { .. } | Phase::Unwritten { .. })
 }
 
-/// What was seen, and the first rule that was broken.
+/// The history that the invariants need, and the first violation.
 #[derive(Debug)]
 pub(super) struct Checks {
     voters: usize,
-    /// The host beyond the voters is a member that all wait for.
+    /// Whether the non-voting host is a restarting member that all voters wait for.
     restarts: bool,
     pub(super) broken: Option<String>,
     pub(super) outcomes: BTreeMap<NodeId, Outcome>,
@@ -49,7 +50,7 @@ impl Checks {
         }
     }
 
-    /// A ledger entry.
+    /// Checks a new ledger record.
     pub(super) fn persisted(&mut self, at: usize, before: Option<&Record>, now: &Record) {
         let before = before.map(|record| &record.phase);
         if at < self.voters {
@@ -60,42 +61,59 @@ impl Checks {
         {
             self.votes.refuse();
         } else if matches!((before, &now.phase), (Some(Phase::Holds), Phase::RollingBack { .. })) {
-            let over = self.votes.undone() || self.votes.never_begins();
-            self.require(over, "who held gave up, and the others may keep the stage");
+            let over = self.votes.rolls_back() || self.votes.never_begins();
+            self.require(over, "a verified host rolls back, but the voters may still commit");
         }
     }
 
-    /// Nobody may learn what a crash would make this host forget.
+    /// Invariant: a host sends only state that would survive its crash.
     pub(super) fn sent(&mut self, at: usize, ledger: Option<&Record>, message: &Message) {
         let known = ledger.is_some_and(|record| {
             record.phase == message.phase && record.writer.or(message.writer) == message.writer
         });
-        self.require(known && message.from == id(at), "said before it was persisted");
+        self.require(known && message.from == id(at), "a message was sent before it was persisted");
     }
 
     pub(super) fn writes(&mut self, at: usize) {
         let writer = *self.writer.get_or_insert(at);
         self.require(writer == at, "two writers");
-        self.require(self.votes.begins(), "written before the vote to begin was won");
-        self.require(!self.votes.never_begins(), "written after the end");
+        self.require(
+            self.votes.begins(),
+            "the configuration was written before the vote to start was won",
+        );
+        self.require(
+            !self.votes.never_begins(),
+            "the configuration was written after the stage was aborted",
+        );
     }
 
-    /// Nobody stops before all are sure to.
+    /// Invariant: no corosync stops before all hosts have voted to start.
     pub(super) fn stops<'a>(&mut self, ledgers: impl Iterator<Item = Option<&'a Record>>) {
-        let agreed = ledgers.into_iter().all(|ledger| ledger.is_some_and(|l| has_gone(&l.phase)));
-        self.require(agreed && self.votes.begins(), "stopped before all had agreed");
+        let agreed =
+            ledgers.into_iter().all(|ledger| ledger.is_some_and(|l| voted_to_start(&l.phase)));
+        self.require(
+            agreed && self.votes.begins(),
+            "corosync stopped before all hosts had voted to start",
+        );
     }
 
     pub(super) fn writes_back(&mut self) {
         let failed = self.outcomes.values().any(|outcome| kind(outcome) == "failed");
-        self.require(self.votes.undone() || failed, "written back before that was decided");
-        self.require(!self.votes.stays(), "written back, but it stays");
+        self.require(
+            self.votes.rolls_back() || failed,
+            "the rollback configuration was written before the vote was decided",
+        );
+        self.require(
+            !self.votes.stays(),
+            "the rollback configuration was written after the vote to commit was won",
+        );
     }
 
-    /// Two texts under one number would make every reader believe that it has the right one.
+    /// Invariant: each version has one configuration. Otherwise hosts could not detect that they
+    /// differ.
     pub(super) fn landed(&mut self, file: File) {
         let text = *self.numbers.entry(file.version).or_insert(file.text);
-        self.require(text == file.text, "two texts under one number");
+        self.require(text == file.text, "two configurations have the same version");
     }
 
     pub(super) fn done(&mut self, at: usize, outcome: Outcome) {
@@ -105,6 +123,6 @@ impl Checks {
         }
         let confirmed = self.outcomes.values().any(|o| kind(o) == "confirmed");
         let against = self.outcomes.values().any(|o| kind(o) != "confirmed");
-        self.require(!(confirmed && against), "confirmed here and not there");
+        self.require(!(confirmed && against), "the stage is confirmed on only some hosts");
     }
 }

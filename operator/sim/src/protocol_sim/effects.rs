@@ -1,4 +1,4 @@
-//! What an agent does when its machine says so.
+//! Executes the effects that an agent's state machine requests.
 
 use super::storage::{File, Text};
 use super::world::{Item, Job, Work, World};
@@ -7,8 +7,8 @@ use pvecm_core::protocol::{Effect, Event, Key, Outcome, Phase, WhichConfig};
 
 impl World {
     pub(super) fn job(&mut self, host: usize, delay: u64, work: Work) {
-        let life = self.hosts[host].agent.as_ref().map_or(0, |agent| agent.life);
-        self.jobs.push(Job { host, life, at: self.now + delay, work });
+        let pid = self.hosts[host].agent.as_ref().map_or(0, |agent| agent.pid);
+        self.jobs.push(Job { host, pid, at: self.now + delay, work });
     }
 
     pub(super) fn effect(&mut self, at: usize, effect: Effect) {
@@ -48,7 +48,7 @@ impl World {
                 self.checks.writes_back();
                 self.job(at, delay, Work::WriteBack { over_parent });
             }
-            // Who hears the others again by now restores nothing.
+            // A host that has regained quorum meanwhile restores nothing.
             Effect::RestoreOwnDisk if self.traits.exchanges && self.quorate(at) => {}
             Effect::RestoreOwnDisk => {
                 self.hosts[at].disk = File::BACK;
@@ -65,7 +65,7 @@ impl World {
             Effect::Lay(key) => self.job(at, delay, Work::Lay { key, reload: false }),
             Effect::TryKey(key) => self.job(at, delay, Work::Lay { key, reload: true }),
             Effect::KeepKey(key) => {
-                // What is still being laid finds no copy any more.
+                // A pending key installation no longer finds its source file.
                 self.jobs.retain(|job| job.host != at || !matches!(job.work, Work::Lay { .. }));
                 self.hosts[at].key = key;
                 self.job(at, delay, Work::Answer(Event::Laid(Ok(key))));
@@ -74,7 +74,7 @@ impl World {
         }
     }
 
-    /// corosync stops; the disk is written and corosync starts in a while.
+    /// Stops corosync, and schedules writing the file and starting corosync again.
     fn stop(&mut self, at: usize, text: WhichConfig) {
         if text == WhichConfig::New {
             self.checks.stops(self.hosts.iter().map(|host| host.ledger.as_ref()));
@@ -83,10 +83,14 @@ impl World {
             WhichConfig::New => File::NEW,
             WhichConfig::Back => File::BACK,
             WhichConfig::Parent => File::PARENT,
-            WhichConfig::Other => return self.checks.fail("no such text".to_owned()),
+            WhichConfig::Other => {
+                return self.checks.fail(
+                    "the state machine asked to start with an unknown configuration".to_owned(),
+                );
+            }
         };
         if self.hosts[at].disk.text == Text::Edited {
-            let refused = Event::Started(Err("somebody else's file".to_owned()));
+            let refused = Event::Started(Err("the file was edited manually".to_owned()));
             return self.job(at, 10, Work::Answer(refused));
         }
         let ring = self.hosts[at].ring;
@@ -101,17 +105,18 @@ impl World {
         self.hosts[at].disk = file;
         let broken = file.text == Text::New && self.traits.breaks == Some(at);
         let flaky = !self.calm && self.rng.chance(50);
-        let result = if broken || flaky { Err("it does not start".to_owned()) } else { Ok(()) };
+        let result =
+            if broken || flaky { Err("corosync failed to start".to_owned()) } else { Ok(()) };
         if result.is_ok() {
             self.hosts[at].started = file.text;
             self.hosts[at].member = true;
             self.reform();
         }
         self.event(at, Event::Started(result));
-        // What runs is looked for anew, also where it is what it was.
+        // The agent reports the running configuration again, even if it has not changed.
         let runs = self.runs(at);
         if let Some(agent) = &mut self.hosts[at].agent {
-            agent.told_runs = runs;
+            agent.reported_running = runs;
         }
         self.event(at, Event::Runs(runs));
     }
@@ -123,7 +128,7 @@ impl World {
         self.checks.done(at, outcome);
     }
 
-    /// Out of its ring and, unless it is broken, a member again as soon as the others hear it.
+    /// Restarts corosync. The host leaves its ring and rejoins, unless it is broken.
     pub(super) fn restart(&mut self, at: usize) {
         let ring = self.hosts[at].ring;
         self.hosts[at].restarted = true;
@@ -133,7 +138,7 @@ impl World {
         self.reform();
     }
 
-    pub(super) fn undo(&mut self, at: usize) {
+    pub(super) fn roll_back(&mut self, at: usize) {
         if self.traits.course == Course::Restart {
             self.traits.joiner_broken = false;
             self.hosts[at].disk = File::BACK;
@@ -147,14 +152,14 @@ impl World {
         self.event(at, Event::Undone(Ok(())));
     }
 
-    /// A host that is gone from its ring: the others see that, in the order of the messages.
+    /// Removes a host from its ring. The others see that in order with the messages.
     pub(super) fn leave(&mut self, at: usize, ring: u64) {
         self.rings += 1;
         self.hosts[at].ring = self.rings;
-        self.say_agents(ring);
+        self.announce_agents(ring);
     }
 
-    /// One round of probes, when they run.
+    /// Runs one round of probes, if the agent is probing.
     pub(super) fn probe(&mut self, at: usize) {
         if !self.hosts[at].agent.as_ref().is_some_and(|agent| agent.probing) {
             return;
@@ -164,11 +169,12 @@ impl World {
         let ring = self.hosts[at].ring;
         let all = self.hosts.iter().all(|host| host.up && host.member && host.ring == ring);
         let start = matches!(self.traits.course, Course::Start | Course::Restart);
-        // A text that cuts its hosts off is never seen to hold: the probes ask for every link.
-        let lies = self.traits.cuts_off || self.traits.never_holds;
+        // A configuration that isolates its hosts never passes, because the probes check every
+        // link.
+        let always_fails = self.traits.cuts_off || self.traits.never_holds;
         let joiner = at >= self.traits.voters;
         let late = joiner && self.traits.course == Course::Restart && !self.hosts[at].restarted;
-        let holds = (text || start) && all && !lies && !late;
+        let holds = (text || start) && all && !always_fails && !late;
         let flaky = !self.calm && self.rng.chance(200);
         let result = if holds && !flaky { Ok(()) } else { Err("not connected".to_owned()) };
         self.event(at, Event::Probes(result));

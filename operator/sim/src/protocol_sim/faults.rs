@@ -1,4 +1,4 @@
-//! What goes wrong, and when.
+//! Random steps and faults of the protocol-only simulation.
 
 use super::storage::{File, Text};
 use super::world::{Agent, Job, Work, World};
@@ -6,7 +6,7 @@ use pvecm_core::change::Course;
 use pvecm_core::protocol::{Event, Machine, View};
 
 impl World {
-    /// One step at a random place; now and then a fault.
+    /// Runs one random step or fault on a random host.
     pub(super) fn random_step(&mut self) {
         let at = self.rng.index(self.hosts.len());
         if self.rng.chance(self.traits.fault) {
@@ -16,10 +16,10 @@ impl World {
             0..45 => {
                 self.deliver(at);
             }
-            45..55 => self.tell_view(at),
+            45..55 => self.report_view(at),
             55..62 => {
-                self.tell_in_force(at);
-                self.tell_runs(at);
+                self.report_active_config(at);
+                self.report_running_config(at);
             }
             62..72 => {
                 self.run_job();
@@ -49,10 +49,10 @@ impl World {
         }
     }
 
-    /// A person changes the file, under the lock that we use too.
+    /// Edits the file manually, under the same lock that the agents use.
     fn edit(&mut self, at: usize) {
         let renaming = self.jobs.iter().any(|job| matches!(job.work, Work::Rename { .. }));
-        if self.traits.person && !renaming && self.can_write(at) && !self.keeps_lock(None) {
+        if self.traits.manual_edit && !renaming && self.can_write(at) && !self.keeps_lock(None) {
             self.edited = true;
             self.land(at, File { version: self.file.version + 1, text: Text::Edited });
         }
@@ -63,30 +63,30 @@ impl World {
             self.note(|| format!("{} agent killed", at + 1));
             self.hosts[at].inbox.clear();
             self.jobs.retain(|job| job.host != at || matches!(job.work, Work::Rename { .. }));
-            self.say_agents(self.hosts[at].ring);
+            self.announce_agents(self.hosts[at].ring);
         }
     }
 
     pub(super) fn start_agent(&mut self, at: usize) {
-        // A process that is killed in a rename ends with the rename, and another one starts after it. That
-        // a stage without keys does not even need.
+        // A process that is killed during a rename exits only when the rename completes, and its
+        // successor starts after that. Only authkey rotations rely on this.
         let renames = |job: &Job| job.host == at && matches!(job.work, Work::Rename { .. });
         let ends = self.traits.exchanges && self.jobs.iter().any(renames);
         if !self.hosts[at].up || self.hosts[at].agent.is_some() || ends {
             return;
         }
         self.note(|| format!("{} agent starts", at + 1));
-        self.lives += 1;
-        let told_in_force = self.hosts[at].sees.text.in_force();
+        self.last_pid += 1;
+        let reported_active = self.hosts[at].sees.text.which();
         let (machine, effects) = Machine::new(self.setup(at), self.now);
         let view = View::default();
-        let told_runs = self.runs(at);
-        let life = self.lives;
-        let agent = Agent { machine, life, view, told_in_force, told_runs, probing: false };
+        let reported_running = self.runs(at);
+        let pid = self.last_pid;
+        let agent = Agent { machine, pid, view, reported_active, reported_running, probing: false };
         self.hosts[at].agent = Some(agent);
         self.hosts[at].delivered = self.sequence;
         if self.hosts[at].member {
-            self.say_agents(self.hosts[at].ring);
+            self.announce_agents(self.hosts[at].ring);
         }
         self.carry_out(at, effects);
     }
@@ -98,7 +98,8 @@ impl World {
             self.jobs.retain(|job| job.host != at);
             let host = &mut self.hosts[at];
             host.up = false;
-            // The deadline stood on a clock of this boot; the ledger then says that it is over.
+            // The deadline was measured on this boot's clock, so it counts as expired after a
+            // reboot.
             host.deadline = host.deadline.map(|_| 0);
         }
     }
@@ -115,7 +116,7 @@ impl World {
         }
     }
 
-    /// systemd starts corosync with what lies on the disk.
+    /// Starts corosync with the file on disk, as systemd does at boot.
     fn boot_corosync(&mut self, at: usize) {
         if self.traits.course == Course::Outage {
             let text = self.hosts[at].disk.text;
@@ -124,12 +125,13 @@ impl World {
         }
     }
 
-    /// Whether this is a joiner that is cut off when it holds.
+    /// Whether this is a joiner that gets isolated as soon as its probes pass.
     pub(super) const fn is_lost(&self, at: usize) -> bool {
         self.traits.loses_joiner && at >= self.traits.voters
     }
 
-    /// The end of all faults, but for one host whose pmxcfs nobody starts anew: the others do without it.
+    /// Ends all faults, except that one host's pmxcfs may keep rejecting writes. The others must
+    /// finish without it.
     pub(super) fn heal(&mut self) {
         self.note(|| "healed".to_owned());
         self.calm = true;

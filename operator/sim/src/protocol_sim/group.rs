@@ -1,4 +1,4 @@
-//! corosync: rings, quorum, and messages in one order, not safely delivered.
+//! A model of corosync: rings, quorum, and messages with agreed (not safe) delivery.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use pvecm_core::ids::NodeId;
 use pvecm_core::protocol::{Event, Key, Message};
 
 impl World {
-    /// Every host of the ring whose agent runs delivers it, in this place of the order.
+    /// Queues an item for every running agent in a ring, in total order.
     pub(super) fn broadcast(&mut self, ring: u64, item: &Item) {
         self.sequence += 1;
         for host in &mut self.hosts {
@@ -18,7 +18,7 @@ impl World {
         }
     }
 
-    pub(super) fn say_agents(&mut self, ring: u64) {
+    pub(super) fn announce_agents(&mut self, ring: u64) {
         let agents = self.in_ring(ring, |world, at| world.hosts[at].agent.is_some());
         self.broadcast(ring, &Item::Agents(agents));
     }
@@ -31,7 +31,7 @@ impl World {
         (0..self.hosts.len()).filter(inside).map(id).collect()
     }
 
-    /// Delivers the next item of the order to one host.
+    /// Delivers the next queued item to one host.
     pub(super) fn deliver(&mut self, at: usize) -> bool {
         let Some((sequence, item)) = self.hosts[at].inbox.pop_front() else { return false };
         self.hosts[at].delivered = sequence;
@@ -48,8 +48,9 @@ impl World {
         true
     }
 
-    /// Whether the ring of this host has quorum. An even number of votes never stands alone: one is
-    /// lent to the lowest id, or a device gives its own to the part of the lowest id that runs.
+    /// Whether this host's ring has quorum. With an even number of nodes there is always a
+    /// tie-breaker: a temporary vote for the lowest ID, or a QDevice that votes for the partition
+    /// with the lowest running ID.
     pub(super) fn quorate(&self, at: usize) -> bool {
         let host = &self.hosts[at];
         if !host.up || !host.member {
@@ -67,8 +68,9 @@ impl World {
         2 * (present.len() + extra) > total + usize::from(even)
     }
 
-    /// The quorum service speaks on a connection of its own: when it is heard is left to chance.
-    pub(super) fn tell_view(&mut self, at: usize) {
+    /// Reports the quorum state to the agent. It comes over a separate connection, so its timing is
+    /// random.
+    pub(super) fn report_view(&mut self, at: usize) {
         let quorate = self.quorate(at);
         let writable = quorate && !self.hosts[at].read_only;
         let members = self.in_ring(self.hosts[at].ring, |_, _| true);
@@ -83,7 +85,7 @@ impl World {
         }
     }
 
-    /// New rings where the network or the texts made or broke connections.
+    /// Forms new rings after the network or a configuration has changed the connectivity.
     pub(super) fn reform(&mut self) {
         let mut wanted: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
         for at in 0..self.hosts.len() {
@@ -104,7 +106,8 @@ impl World {
         self.synchronise();
     }
 
-    /// Hosts that share a side and a key share a ring, except those that a text cuts off.
+    /// Hosts with the same network side and authkey share a ring, unless their configuration
+    /// isolates them.
     fn side(&self, at: usize) -> u64 {
         let host = &self.hosts[at];
         let side = if self.cut_off(at) { 1_000 + at as u64 } else { host.side };
@@ -112,8 +115,8 @@ impl World {
         4 * side + 2 * u64::from(host.daemon_key == Key::New) + u64::from(parted)
     }
 
-    /// What part of the old ring's order was delivered by one of those that stay together is
-    /// delivered by all of them; what comes after may be lost, except for what they sent themselves.
+    /// Forms a ring. If one host delivered a message, so do all hosts that move with it from the
+    /// same old ring. Later messages may be lost, except those that these hosts sent themselves.
     fn form(&mut self, part: &[usize], rings: &BTreeSet<u64>) {
         let mut again: Vec<Message> = Vec::new();
         for ring in rings {
@@ -144,7 +147,7 @@ impl World {
             self.hosts[*at].came = Some((self.now, self.hosts[*at].ring));
             self.hosts[*at].ring = ring;
         }
-        self.say_agents(ring);
+        self.announce_agents(ring);
         for message in again {
             self.broadcast(ring, &Item::Said(message));
         }

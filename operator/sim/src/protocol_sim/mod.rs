@@ -1,8 +1,9 @@
-//! The protocol by which hosts agree on a stage, alone: the machines of all hosts in a simulated cluster
-//! that is quicker and more hostile than [`crate::world`], without agents, API server or plans.
+//! Simulates only the protocol by which hosts agree on a stage. It runs the state machines of all
+//! hosts without agents, API server or plans, and is faster and injects more faults than
+//! [`crate::world`].
 //!
-//! Owns: the group that delivers in one order but not safely, quorum, pmxcfs, disks, crashes, and the
-//! rules that must never be broken. Never looks into a machine: only at its effects and its ledger.
+//! It models the process group, quorum, pmxcfs, disks and crashes. The invariants see only a state
+//! machine's effects and ledger, never its internal state.
 
 mod checks;
 mod effects;

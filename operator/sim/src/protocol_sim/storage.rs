@@ -1,10 +1,10 @@
-//! pmxcfs and the disks: which text is where, under which number.
+//! A model of pmxcfs and the disks, which tracks the configuration and version in each.
 
 use super::world::{Host, Lock, Work, World};
 use pvecm_core::change::Course;
 use pvecm_core::protocol::{Event, Key, WhichConfig};
 
-/// A text of corosync.conf.
+/// The contents of corosync.conf.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Text {
     Parent,
@@ -13,7 +13,7 @@ pub(super) enum Text {
     Edited,
 }
 
-/// A text with its `config_version`.
+/// A configuration with its `config_version`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct File {
     pub(super) version: u64,
@@ -27,7 +27,7 @@ impl File {
 }
 
 impl Text {
-    pub(super) const fn in_force(self) -> WhichConfig {
+    pub(super) const fn which(self) -> WhichConfig {
         match self {
             Self::Parent => WhichConfig::Parent,
             Self::New => WhichConfig::New,
@@ -37,11 +37,12 @@ impl Text {
     }
 }
 
-/// How long a lock of a host that is gone is waited for.
+/// The time after which a dead holder's lock expires.
 const LOCK_MS: u64 = 15_000;
 
 impl World {
-    /// The new text may take away every link of who runs it; the back text takes a joiner off the list.
+    /// Whether a configuration isolates this host. The new one may break all its links, and the
+    /// rollback configuration removes a joiner from the nodelist.
     pub(super) fn cut_off(&self, at: usize) -> bool {
         let disk = self.hosts[at].disk.text;
         let joiner = at >= self.traits.voters;
@@ -49,22 +50,18 @@ impl World {
         (self.traits.cuts_off && disk == Text::New) || (joiner && unlisted)
     }
 
-    /// The text on the own disk, if the own corosync runs it and was started with what is the same in it.
+    /// The configuration on disk, if corosync runs it and was started with a compatible one.
     pub(super) fn runs(&self, at: usize) -> WhichConfig {
         let host = &self.hosts[at];
         let started = (host.disk.text == Text::New) == (host.started == Text::New);
-        if host.up && host.member && started {
-            host.disk.text.in_force()
-        } else {
-            WhichConfig::Other
-        }
+        if host.up && host.member && started { host.disk.text.which() } else { WhichConfig::Other }
     }
 
-    pub(super) fn tell_runs(&mut self, at: usize) {
+    pub(super) fn report_running_config(&mut self, at: usize) {
         let what = self.runs(at);
         let Some(agent) = &mut self.hosts[at].agent else { return };
-        if agent.told_runs != what {
-            agent.told_runs = what;
+        if agent.reported_running != what {
+            agent.reported_running = what;
             self.event(at, Event::Runs(what));
         }
     }
@@ -73,7 +70,8 @@ impl World {
         self.quorate(at) && !self.hosts[at].read_only && !self.hosts[at].refuses
     }
 
-    /// pmxcfs brings a host of the quorate part up to date; a disk never goes to a lower number.
+    /// Updates the hosts of the quorate partition, as pmxcfs does. The version on a disk never
+    /// decreases.
     pub(super) fn synchronise(&mut self) {
         for at in 0..self.hosts.len() {
             if self.quorate(at) {
@@ -87,7 +85,8 @@ impl World {
         }
     }
 
-    /// A rename arrives: everybody in the ring gets it, and loads it unless the own one is newer.
+    /// Completes a rename. Every host in the ring receives the file, and loads it unless its own is
+    /// newer.
     pub(super) fn land(&mut self, at: usize, file: File) {
         self.note(|| format!("{} wrote {file:?}", at + 1));
         self.checks.landed(file);
@@ -104,9 +103,11 @@ impl World {
         self.reload_for(at, &asked);
     }
 
-    /// The hosts of a ring but those that came only just: after something that took its time, what lies on
-    /// their disks could not be known. They are out again then, until their own clocks bring them back.
-    /// Nor could that of a host whose agent is dead be put right before somebody else writes.
+    /// The hosts whose authkey the writer could have checked.
+    ///
+    /// Hosts that just joined the ring are excluded, because a slow write cannot know their disks.
+    /// They drop out again until their own timeouts bring them back. For a manual edit, hosts
+    /// without an agent are excluded too.
     fn asked(&self, at: usize, edit: bool) -> Vec<usize> {
         const NEW_MS: u64 = 15_000;
         let from = |at: usize| self.hosts[at].came.filter(|(came, _)| self.now < came + NEW_MS);
@@ -118,14 +119,14 @@ impl World {
         (0..self.hosts.len()).filter(is_known).collect()
     }
 
-    /// Every daemon of the ring reads the key on its own disk. Whoever reads another one than the rest is
-    /// out of the ring, so that must not happen where there is quorum.
+    /// Makes every daemon in the ring read its authkey from disk. Invariant: the keys in a quorate
+    /// ring are equal, because a daemon with another key drops out.
     pub(super) fn reload(&mut self, at: usize) {
         let all: Vec<usize> = (0..self.hosts.len()).collect();
         self.reload_for(at, &all);
     }
 
-    /// The same, where only these hosts could be asked for their keys.
+    /// Reloads, and checks the invariant only for the hosts in `asked`.
     fn reload_for(&mut self, at: usize, asked: &[usize]) {
         let ring = self.hosts[at].ring;
         let reads = |host: &&mut Host| host.ring == ring && host.up && host.member;
@@ -136,15 +137,15 @@ impl World {
         let readers = readers.filter(|host| host.ring == ring && host.up && host.member);
         let keys: Vec<Key> = readers.map(|host| host.key).collect();
         if self.quorate(at) && keys.iter().any(|key| *key != keys[0]) {
-            self.checks.fail(format!("daemons of one ring read different keys: {keys:?}"));
+            self.checks.fail(format!("the daemons of one ring read different authkeys: {keys:?}"));
         }
     }
 
-    pub(super) fn tell_in_force(&mut self, at: usize) {
-        let what = self.hosts[at].sees.text.in_force();
+    pub(super) fn report_active_config(&mut self, at: usize) {
+        let what = self.hosts[at].sees.text.which();
         let Some(agent) = &mut self.hosts[at].agent else { return };
-        if agent.told_in_force != what {
-            agent.told_in_force = what;
+        if agent.reported_active != what {
+            agent.reported_active = what;
             self.event(at, Event::InForce(what));
         }
     }
@@ -154,20 +155,20 @@ impl World {
         self.jobs.iter().any(|job| matches!(job.work, Work::Rename { .. }) && young(job.at))
     }
 
-    /// Somebody else keeps the lock. What an agent took that was killed is in the way for a while; its own
-    /// successor knows it again.
+    /// Whether another host holds the lock. A killed agent's lock blocks other hosts until it
+    /// expires, but its successor can reuse it.
     pub(super) fn keeps_lock(&self, asks: Option<usize>) -> bool {
-        self.lock.is_some_and(|Lock { host, life, taken_at }| {
-            let lives = self.hosts[host].agent.as_ref().is_some_and(|agent| agent.life == life);
-            asks != Some(host) && (lives || self.now < taken_at + LOCK_MS)
+        self.lock.is_some_and(|Lock { host, pid, taken_at }| {
+            let is_alive = self.hosts[host].agent.as_ref().is_some_and(|agent| agent.pid == pid);
+            asks != Some(host) && (is_alive || self.now < taken_at + LOCK_MS)
         })
     }
 
-    fn take_lock(&mut self, at: usize, life: u64) {
+    fn take_lock(&mut self, at: usize, pid: u64) {
         let answer = if self.locked() || self.keeps_lock(Some(at)) {
             Err("held".to_owned())
         } else if self.can_write(at) {
-            self.lock = Some(Lock { host: at, life, taken_at: self.now });
+            self.lock = Some(Lock { host: at, pid, taken_at: self.now });
             Ok(())
         } else {
             Err("read-only".to_owned())
@@ -176,14 +177,14 @@ impl World {
     }
 
     pub(super) fn unlock(&mut self, at: usize) {
-        let life = self.hosts[at].agent.as_ref().map(|agent| agent.life);
+        let pid = self.hosts[at].agent.as_ref().map(|agent| agent.pid);
         self.jobs.retain(|job| job.host != at || !matches!(job.work, Work::Lock));
-        self.lock.take_if(|lock| lock.host == at && Some(lock.life) == life);
+        self.lock.take_if(|lock| lock.host == at && Some(lock.pid) == pid);
     }
 
-    /// The disk may fail, before or after.
-    fn lay(&mut self, at: usize, key: Key, reload: bool) {
-        // Who hears the others again by now tries no other key.
+    /// Installs an authkey. The disk may fail before or after the write.
+    fn install_key(&mut self, at: usize, key: Key, reload: bool) {
+        // A host that has regained quorum meanwhile keeps its key.
         let key = if reload && self.quorate(at) { self.hosts[at].key } else { key };
         let reload = reload && !self.quorate(at);
         let fails = !self.calm && self.rng.chance(30);
@@ -207,9 +208,9 @@ impl World {
         }
         let chosen = due[self.rng.index(due.len())];
         let job = self.jobs.swap_remove(chosen);
-        let alive = self.hosts[job.host].agent.as_ref().is_some_and(|a| a.life == job.life);
+        let alive = self.hosts[job.host].agent.as_ref().is_some_and(|a| a.pid == job.pid);
         match job.work {
-            Work::Rename { file, back } => self.rename(job.host, job.life, (file, back)),
+            Work::Rename { file, back } => self.rename(job.host, job.pid, (file, back)),
             _other if !alive => {}
             Work::Answer(event) => self.event(job.host, event),
             Work::Checks => self.run_checks(job.host),
@@ -226,9 +227,9 @@ impl World {
                 self.reform();
             }
             Work::Start(file) => self.start(job.host, file),
-            Work::Undo => self.undo(job.host),
-            Work::Lock => self.take_lock(job.host, job.life),
-            Work::Lay { key, reload } => self.lay(job.host, key, reload),
+            Work::Undo => self.roll_back(job.host),
+            Work::Lock => self.take_lock(job.host, job.pid),
+            Work::Lay { key, reload } => self.install_key(job.host, key, reload),
         }
         true
     }
@@ -267,18 +268,20 @@ impl World {
             let delay = self.write_time();
             self.job(at, delay, Work::Rename { file: File::BACK, back: true });
         } else {
-            self.event(at, Event::WrittenBack(Ok(sees.in_force())));
+            self.event(at, Event::WrittenBack(Ok(sees.which())));
         }
     }
 
     fn write_time(&mut self) -> u64 {
-        // With keys none takes as long as a host waits that is alone and then lays the old one.
+        // In an authkey rotation, a write is always faster than an isolated host's fallback to the
+        // old key.
         let slowest = if self.traits.exchanges { 8_000 } else { 25_000 };
         if self.traits.slow { self.rng.below(slowest) } else { 1_000 + self.rng.below(700) }
     }
 
-    /// The answer is what is read back, whatever the errno was; the reading itself may fail too.
-    fn rename(&mut self, at: usize, life: u64, (file, back): (File, bool)) {
+    /// Completes a rename. The result is what the agent reads back, regardless of errno. That read
+    /// may fail too.
+    fn rename(&mut self, at: usize, pid: u64, (file, back): (File, bool)) {
         let landed = self.can_write(at) && (self.calm || !self.rng.chance(100));
         if landed {
             self.land(at, file);
@@ -287,7 +290,7 @@ impl World {
         let unread = !self.calm && self.rng.chance(50);
         let event = if back {
             let right = !unread && landed;
-            Event::WrittenBack(if right { Ok(seen.in_force()) } else { Err("io".to_owned()) })
+            Event::WrittenBack(if right { Ok(seen.which()) } else { Err("io".to_owned()) })
         } else {
             let right = !unread && seen == Text::New;
             Event::Written(if right { Ok(()) } else { Err("io".to_owned()) })
@@ -295,7 +298,7 @@ impl World {
         let delay = self.rng.below(50);
         self.jobs.push(super::world::Job {
             host: at,
-            life,
+            pid,
             at: self.now + delay,
             work: Work::Answer(event),
         });

@@ -1,4 +1,4 @@
-//! The world of one seed, and the two parts of a run: faults, then none.
+//! The state of one seed, and the two phases of a run: with faults, then without.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -14,10 +14,11 @@ use pvecm_core::protocol::{Phase, View};
 
 pub(super) const ATTEMPT: Attempt = Attempt { change: ChangeNumber(7), stage: 1, attempt: 1 };
 
-/// The round of calm in which the network reaches a joiner again that was cut off: all others have undone by then.
-const MENDED: u64 = 120;
+/// The fault-free round in which an isolated joiner is reconnected. All other hosts have rolled
+/// back by then.
+const RECONNECT_ROUND: u64 = 120;
 
-/// One entry of the order that all hosts of a ring deliver in.
+/// An item in a ring's total order.
 #[derive(Debug, Clone)]
 pub(super) enum Item {
     Said(Message),
@@ -28,49 +29,49 @@ pub(super) enum Item {
 #[derive(Debug)]
 pub(super) struct Agent {
     pub(super) machine: Machine,
-    pub(super) life: u64,
+    pub(super) pid: u64,
     pub(super) view: View,
-    pub(super) told_in_force: WhichConfig,
-    pub(super) told_runs: WhichConfig,
+    pub(super) reported_active: WhichConfig,
+    pub(super) reported_running: WhichConfig,
     pub(super) probing: bool,
 }
 
-/// One machine with its disk, which outlives the agent.
+/// A host and its disk, which outlives the agent.
 #[derive(Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "what happened to it, each by itself")]
+#[expect(clippy::struct_excessive_bools, reason = "independent fault flags")]
 pub(super) struct Host {
     pub(super) up: bool,
-    /// corosync runs and the node list names it.
+    /// Whether corosync runs and the nodelist contains the host.
     pub(super) member: bool,
-    /// Which side of a cut network it is on.
+    /// Its side of a network partition.
     pub(super) side: u64,
-    /// The ring that it is in now; it follows `side` with a delay.
+    /// Its current ring, which follows `side` with a delay.
     pub(super) ring: u64,
     pub(super) agent: Option<Agent>,
     pub(super) ledger: Option<Record>,
-    /// On the boot clock; a reboot makes it the past.
+    /// The stage's deadline on the boot clock. A reboot expires it.
     pub(super) deadline: Option<u64>,
     pub(super) inbox: VecDeque<(u64, Item)>,
     pub(super) delivered: u64,
-    /// What this host sees in /etc/pve.
+    /// The file in this host's /etc/pve.
     pub(super) sees: File,
-    /// On the own disk and in the own corosync.
+    /// The file on its disk, which its corosync runs.
     pub(super) disk: File,
     pub(super) read_only: bool,
-    /// Its pmxcfs takes no write and says that it does.
+    /// Whether its pmxcfs rejects writes although it appears writable.
     pub(super) refuses: bool,
-    /// It was started anew in this attempt.
+    /// Whether its corosync was restarted in this attempt.
     pub(super) restarted: bool,
-    /// The authkey on the own disk, and the one that the own corosync read last.
+    /// The authkey on disk. `daemon_key` is the one that corosync read last.
     pub(super) key: Key,
     pub(super) daemon_key: Key,
-    /// When it came into its ring, and from which.
+    /// The time at which it joined its ring, and its previous ring.
     pub(super) came: Option<(u64, u64)>,
-    /// The text that the own corosync was started with.
+    /// The configuration that its corosync was started with.
     pub(super) started: Text,
 }
 
-/// What goes on beside the agents and ends later.
+/// Asynchronous work that completes later.
 #[derive(Debug, Clone)]
 pub(super) enum Work {
     Checks,
@@ -78,14 +79,14 @@ pub(super) enum Work {
     WriteBack {
         over_parent: bool,
     },
-    /// In the kernel: lands even when the agent is killed.
+    /// A rename in the kernel, which completes even if the agent is killed.
     Rename {
         file: File,
         back: bool,
     },
     Answer(Event),
     Act,
-    /// In an outage: corosync stopped, the disk written, corosync starts.
+    /// The last step of a full restart: write the file and start corosync.
     Start(File),
     Undo,
     Lock,
@@ -95,23 +96,23 @@ pub(super) enum Work {
     },
 }
 
-/// Proxmox VE's lock on the file, kept for longer than one write.
+/// Proxmox VE's lock on corosync.conf, when it is held across several writes.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Lock {
     pub(super) host: usize,
-    pub(super) life: u64,
+    pub(super) pid: u64,
     pub(super) taken_at: u64,
 }
 
 #[derive(Debug, Clone)]
 pub(super) struct Job {
     pub(super) host: usize,
-    pub(super) life: u64,
+    pub(super) pid: u64,
     pub(super) at: u64,
     pub(super) work: Work,
 }
 
-/// What is drawn once per seed.
+/// The random parameters of a seed.
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "independent traits of a seed")]
 pub(super) struct Traits {
@@ -119,9 +120,9 @@ pub(super) struct Traits {
     pub(super) voters: usize,
     pub(super) has_back: bool,
     pub(super) timeout: u64,
-    /// The tie is broken by a device; else by a vote lent to the lowest id.
+    /// Whether a QDevice breaks ties, instead of a temporary vote for the lowest ID.
     pub(super) device: bool,
-    /// Who runs the new text reaches nobody.
+    /// Whether the new configuration isolates every host that runs it.
     pub(super) cuts_off: bool,
     pub(super) never_holds: bool,
     pub(super) checks_fail: Option<usize>,
@@ -129,16 +130,17 @@ pub(super) struct Traits {
     pub(super) fault: u64,
     pub(super) crash: u64,
     pub(super) slow: bool,
-    /// Much time passes between steps.
+    /// Whether much time passes between steps.
     pub(super) hurried: bool,
-    pub(super) person: bool,
-    /// The stage exchanges the authkey.
+    pub(super) manual_edit: bool,
+    /// Whether the stage rotates the authkey.
     pub(super) exchanges: bool,
-    /// Who was started with the new text hears only who was as well, as over another transport.
+    /// Whether hosts started with the new configuration reach only each other, as after a change of
+    /// transport.
     pub(super) parts: bool,
-    /// In an outage: corosync does not start on this host with the new text.
+    /// The host on which corosync fails to start with the new configuration in a full restart.
     pub(super) breaks: Option<usize>,
-    /// Who starts is cut off in the moment in which it holds, for longer than the others wait.
+    /// Whether the joiner is isolated as soon as its probes pass, for longer than the others wait.
     pub(super) loses_joiner: bool,
 }
 
@@ -149,31 +151,32 @@ pub(super) struct World {
     pub(super) hosts: Vec<Host>,
     pub(super) jobs: Vec<Job>,
     pub(super) traits: Traits,
-    /// What the quorate part holds in /etc/pve.
+    /// The file in the quorate partition's /etc/pve.
     pub(super) file: File,
     pub(super) edited: bool,
     pub(super) lock: Option<Lock>,
     pub(super) sequence: u64,
     pub(super) rings: u64,
-    pub(super) lives: u64,
+    pub(super) last_pid: u64,
     pub(super) checks: Checks,
     pub(super) calm: bool,
     pub(super) trace: Option<Vec<String>>,
 }
 
-/// How a seed ended.
+/// The result of a seed.
 #[derive(Debug)]
 pub struct Report {
-    /// What each host said last.
+    /// The last outcome that each host reported.
     pub outcomes: BTreeMap<NodeId, Outcome>,
-    /// The rule that was broken.
+    /// The first violation.
     pub broken: Option<String>,
-    /// Every step, when asked for.
+    /// Every step, if tracing was requested.
     pub trace: Vec<String>,
 }
 
 pub(super) fn id(at: usize) -> NodeId {
-    NodeId::try_from(u32::try_from(at + 1).expect("few hosts")).expect("not zero")
+    NodeId::try_from(u32::try_from(at + 1).expect("the number of hosts fits in a u32"))
+        .expect("node IDs start at 1")
 }
 
 /// Runs one seed to its end.
@@ -191,9 +194,9 @@ pub fn simulate(seed: u64, traced: bool) -> Report {
         }
     }
     world.heal();
-    if !world.comes_to_rest() && world.waits_for_who_refuses() {
+    if !world.run_until_settled() && world.has_no_writer() {
         world.hosts.iter_mut().for_each(|host| host.refuses = false);
-        world.comes_to_rest();
+        world.run_until_settled();
     }
     if world.checks.broken.is_none() {
         world.check_end();
@@ -230,7 +233,7 @@ impl World {
             crash: [0, 0, 5, 20][rng.index(4)],
             slow: rng.chance(300),
             hurried: rng.chance(400),
-            person: rng.chance(150),
+            manual_edit: rng.chance(150),
             exchanges: !start && !outage && rng.chance(400),
             loses_joiner: start && !restart && rng.chance(400),
         };
@@ -248,7 +251,7 @@ impl World {
             lock: None,
             sequence: 0,
             rings: 10,
-            lives: 0,
+            last_pid: 0,
             calm: false,
             trace: traced.then(Vec::new),
         }
@@ -277,14 +280,14 @@ impl World {
             names: BTreeMap::new(),
             has_back: self.traits.has_back,
             confirm_timeout_ms: self.traits.timeout,
-            in_force: host.sees.text.in_force(),
+            in_force: host.sees.text.which(),
             runs: self.runs(at),
             keys: self.traits.exchanges.then(|| pair(Some(host.key))),
             recovered,
         }
     }
 
-    /// Hands an event to an agent and carries out what it says; it may be killed in between.
+    /// Passes an event to an agent and executes the effects. The agent may be killed between them.
     pub(super) fn event(&mut self, at: usize, event: Event) {
         let now = self.now;
         if self.hosts[at].agent.is_none() {
@@ -306,19 +309,19 @@ impl World {
         }
     }
 
-    /// Without faults: time passes evenly and everything is delivered.
+    /// Runs a fault-free round, in which time advances evenly and all messages are delivered.
     fn calm_round(&mut self, round: u64) {
         self.now += 250;
-        if round >= MENDED {
+        if round >= RECONNECT_ROUND {
             self.hosts.iter_mut().for_each(|host| host.side = 0);
         }
         self.reform();
         for at in 0..self.hosts.len() {
             self.start_agent(at);
-            self.tell_view(at);
+            self.report_view(at);
             while self.deliver(at) {}
-            self.tell_in_force(at);
-            self.tell_runs(at);
+            self.report_active_config(at);
+            self.report_running_config(at);
             self.probe(at);
             self.event(at, Event::Tick);
         }
@@ -328,8 +331,8 @@ impl World {
         }
     }
 
-    /// A host that was taken off the node list again hears nothing in the group: the control plane passes on to it
-    /// that a member undid the stage, once that one has told so.
+    /// Relays a member's rollback to the joiners, as the operator does. A joiner that was removed
+    /// from the nodelist no longer receives group messages.
     pub(super) fn pass_on(&mut self) {
         if self.traits.course != Course::Start {
             return;
@@ -337,16 +340,16 @@ impl World {
         let voters = self.traits.voters;
         let ended = self.hosts[..voters].iter().filter_map(|host| host.ledger.as_ref());
         let mut ended = ended.map(|record| &record.phase).filter(|phase| phase.is_outcome());
-        let undone = ended.find(|phase| **phase != Phase::Confirmed);
-        let Some(why) = undone.map(|phase| phase.sentence().to_owned()) else { return };
+        let rollback = ended.find(|phase| **phase != Phase::Confirmed);
+        let Some(why) = rollback.map(|phase| phase.sentence().to_owned()) else { return };
         for joiner in voters..self.hosts.len() {
             self.event(joiner, Event::Told(why.clone()));
         }
     }
 
-    /// Lets time pass without faults; whether everybody has ended then.
-    fn comes_to_rest(&mut self) -> bool {
-        // Who has an outcome may still have to hear of the others' keys, which takes two seconds.
+    /// Runs fault-free rounds. Returns whether all hosts finished.
+    fn run_until_settled(&mut self) -> bool {
+        // A finished host may still wait two seconds for the others' authkey reports.
         let quiet = if self.traits.exchanges { 12 } else { 4 };
         let mut settled = 0;
         for round in 0..1200 {
@@ -359,8 +362,9 @@ impl World {
         false
     }
 
-    /// Whether nobody else could write in the place of a host whose pmxcfs takes no writes: then it is on a person.
-    fn waits_for_who_refuses(&self) -> bool {
+    /// Whether no other host can write in place of one whose pmxcfs rejects writes. The
+    /// administrator must then repair it.
+    fn has_no_writer(&self) -> bool {
         let goes_on =
             |host: &Host| host.ledger.as_ref().is_some_and(|record| !record.phase.is_outcome());
         let mut voters = self.hosts[..self.traits.voters].iter().enumerate();
@@ -373,25 +377,26 @@ impl World {
                 host.inbox.is_empty()
                     && host.ledger.as_ref().is_some_and(|record| record.phase.is_outcome())
             })
-            && (self.traits.course != Course::Outage || self.all_told())
+            && (self.traits.course != Course::Outage || self.all_reported())
     }
 
-    /// In an outage the outcome is told when the daemon runs what belongs to it.
-    fn all_told(&self) -> bool {
+    /// Whether all hosts have reported an outcome. In a full restart, they do so once corosync runs
+    /// the matching configuration.
+    fn all_reported(&self) -> bool {
         (0..self.hosts.len()).all(|at| self.checks.outcomes.contains_key(&id(at)))
     }
 
-    /// What must be true once the faults are over.
+    /// Checks the final state after the faults have ended.
     fn check_end(&mut self) {
         let phases: Vec<Option<Phase>> =
             self.hosts.iter().map(|host| host.ledger.as_ref().map(|r| r.phase.clone())).collect();
         if self.edited && self.traits.course == Course::Outage {
-            // A person's file is left alone, also on a disk from which nobody hears the others: it is on a
-            // person then.
+            // Agents never overwrite a manual edit, even on an isolated host. The administrator
+            // must repair that.
             return;
         }
         if !self.settled() {
-            return self.checks.fail(format!("no end: {phases:?}"));
+            return self.checks.fail(format!("the stage did not finish: {phases:?}"));
         }
         let kinds: BTreeSet<&str> = self.kinds();
         let failed = kinds.contains("failed");
@@ -400,7 +405,7 @@ impl World {
         }
         let members = !matches!(self.traits.course, Course::Start | Course::Restart);
         if failed && !self.edited && members {
-            return self.checks.fail("failed, and nobody edited the file".to_owned());
+            return self.checks.fail("the stage failed without a manual edit".to_owned());
         }
         let texts: BTreeSet<Text> =
             self.hosts[..self.traits.voters].iter().map(|host| host.disk.text).collect();
@@ -409,12 +414,15 @@ impl World {
         let to_undo = !start || (self.traits.has_back && (0..self.traits.voters).any(back));
         let fits = |text: &Text| match kinds.first() {
             Some(&"confirmed") => *text == Text::New || self.edited,
-            Some(&"undone") => *text != Text::New || !to_undo,
+            Some(&"not applied") => *text != Text::New || !to_undo,
             _failed => true,
         };
         if !failed && (texts.len() > 1 || !texts.iter().all(fits)) {
             let hosts: Vec<_> = self.hosts.iter().map(|host| (host.sees, host.disk)).collect();
-            self.checks.fail(format!("{kinds:?}, but the texts are {:?} {hosts:?}", self.file));
+            self.checks.fail(format!(
+                "the outcomes are {kinds:?}, but the configurations are {:?} {hosts:?}",
+                self.file
+            ));
         }
         if self.traits.exchanges {
             self.check_keys(kinds.contains("confirmed"));
@@ -424,28 +432,36 @@ impl World {
         }
     }
 
-    /// The same key on every disk and in every daemon, and the one that belongs to the outcome.
+    /// Checks that every disk and daemon has the authkey that matches the outcome.
     fn check_keys(&mut self, confirmed: bool) {
         let wanted = if confirmed { Key::New } else { Key::Old };
         let keys: Vec<_> = self.hosts.iter().map(|host| (host.key, host.daemon_key)).collect();
         if keys.iter().any(|pair| *pair != (wanted, wanted)) {
-            self.checks.fail(format!("{:?}, but the keys are {keys:?}", self.checks.outcomes));
+            self.checks.fail(format!(
+                "the outcomes are {:?}, but the authkeys are {keys:?}",
+                self.checks.outcomes
+            ));
         }
     }
 
-    /// After an outage every daemon was started with what belongs to the outcome.
+    /// Checks that, after a full restart, every daemon was started with the configuration that
+    /// matches the outcome.
     fn check_daemons(&mut self, confirmed: bool) {
         let new: Vec<_> = self.hosts.iter().map(|host| host.started == Text::New).collect();
         if new.iter().any(|new| *new != confirmed) {
-            self.checks.fail(format!("{:?}, but started new: {new:?}", self.checks.outcomes));
+            self.checks.fail(format!(
+                "the outcomes are {:?}, but the daemons started with the new configuration are \
+                 {new:?}",
+                self.checks.outcomes
+            ));
         }
     }
 
-    /// How the hosts ended. Refused and rolled back may stand side by side: one host went while the
-    /// others gave up. Both say that the stage is not in force.
+    /// The kinds of outcomes. Refused and rolled back count as one kind, because one host may have
+    /// voted to start while the others aborted.
     fn kinds(&self) -> BTreeSet<&'static str> {
         let of = |outcome: &Outcome| match kind(outcome) {
-            "rolled back" | "refused" => "undone",
+            "rolled back" | "refused" => "not applied",
             other => other,
         };
         self.checks.outcomes.values().map(of).collect()

@@ -1,4 +1,4 @@
-//! Processes: the agent on a host, the operators. Their lives, and their death in the middle of anything.
+//! The processes of agents and operators, which can be killed at any point.
 
 use pvecm_agent::ports::CorosyncEvent;
 use tokio::sync::mpsc::UnboundedSender;
@@ -6,70 +6,70 @@ use tokio::task::AbortHandle;
 
 use super::World;
 
-/// What unwinds a program's code when its process is killed inside it.
+/// The panic payload that unwinds a killed process.
 #[derive(Debug, Clone, Copy)]
 pub struct Crash;
 
 /// A running operator.
 #[derive(Debug)]
 pub struct OperatorProcess {
-    /// Which life this is.
-    pub life: u64,
-    /// What ends with the process.
+    /// The unique ID of this process.
+    pub pid: u64,
+    /// The tasks that are aborted when it exits.
     pub tasks: Vec<AbortHandle>,
 }
 
 /// A running agent.
 #[derive(Debug)]
 pub struct AgentProcess {
-    /// Which life this is.
-    pub life: u64,
-    /// Connected to corosync.
+    /// The unique ID of this process.
+    pub pid: u64,
+    /// Whether it is connected to corosync.
     connected: bool,
     events: UnboundedSender<CorosyncEvent>,
-    /// What ends with the process.
+    /// The tasks that are aborted when it exits.
     tasks: Vec<AbortHandle>,
 }
 
 impl AgentProcess {
-    /// A process that is about to begin.
+    /// Creates a process that is not yet connected to corosync.
     #[must_use]
-    pub fn new(life: u64, events: UnboundedSender<CorosyncEvent>) -> Self {
-        Self { life, connected: false, events, tasks: Vec::new() }
+    pub fn new(pid: u64, events: UnboundedSender<CorosyncEvent>) -> Self {
+        Self { pid, connected: false, events, tasks: Vec::new() }
     }
 
-    /// Something that ends with it.
+    /// Adds a task that is aborted when the process exits.
     pub fn owns(&mut self, task: AbortHandle) {
         self.tasks.retain(|task| !task.is_finished());
         self.tasks.push(task);
     }
 
-    pub(super) fn tell(&self, event: CorosyncEvent) {
+    pub(super) fn notify(&self, event: CorosyncEvent) {
         if self.connected {
-            // Nobody listens any more only while the process ends.
+            // The receiver is gone only while the process exits.
             let _ = self.events.send(event);
         }
     }
 }
 
 impl World {
-    /// Whether this life of the agent, or of the gate, still goes on.
+    /// Whether this agent or boot check process is still running.
     #[must_use]
-    pub fn lives(&self, at: usize, life: u64) -> bool {
+    pub fn is_running(&self, at: usize, pid: u64) -> bool {
         let host = &self.hosts[at];
-        host.gate == Some(life) || host.agent.as_ref().is_some_and(|agent| agent.life == life)
+        host.boot_check == Some(pid) || host.agent.as_ref().is_some_and(|agent| agent.pid == pid)
     }
 
-    /// Ends whichever of them has this life.
-    pub fn kill_life(&mut self, at: usize, life: u64) {
-        if self.hosts[at].gate == Some(life) {
-            self.hosts[at].gate = None;
+    /// Kills the agent or the boot check, whichever has this process ID.
+    pub fn kill_process(&mut self, at: usize, pid: u64) {
+        if self.hosts[at].boot_check == Some(pid) {
+            self.hosts[at].boot_check = None;
         } else {
             self.kill_agent(at);
         }
     }
 
-    /// The agent finds corosync, soon after either of them started.
+    /// Connects the agent to corosync, shortly after either of them has started.
     pub fn connect_agent(&mut self, at: usize) {
         let wait = self.rng.between(1, 250);
         self.later(wait, move |world| {
@@ -78,33 +78,33 @@ impl World {
             }
             if let Some(agent) = &mut world.hosts[at].agent {
                 agent.connected = true;
-                world.tell(at);
-                world.say_agents(at);
+                world.notify(at);
+                world.announce_agents(at);
             }
         });
     }
 
-    /// Ends the agent's process where it stands.
+    /// Kills the agent.
     pub fn kill_agent(&mut self, at: usize) {
         let Some(agent) = self.hosts[at].agent.take() else { return };
-        self.note("agent ends", at, || agent.life.to_string());
+        self.note("agent ends", at, || agent.pid.to_string());
         agent.tasks.iter().for_each(AbortHandle::abort);
         self.hosts[at].local_lock = None;
         if self.hosts[at].daemon.is_some() {
-            self.say_agents(at);
+            self.announce_agents(at);
         }
     }
 
-    /// Whether this life of an operator still goes on.
+    /// Whether this operator process is still running.
     #[must_use]
-    pub fn operates(&self, index: usize, life: u64) -> bool {
-        self.operators[index].as_ref().is_some_and(|operator| operator.life == life)
+    pub fn operates(&self, index: usize, pid: u64) -> bool {
+        self.operators[index].as_ref().is_some_and(|operator| operator.pid == pid)
     }
 
-    /// Ends an operator where it stands.
+    /// Kills an operator.
     pub fn kill_operator(&mut self, index: usize) {
         let Some(operator) = self.operators[index].take() else { return };
-        self.note("operator ends", index, || operator.life.to_string());
+        self.note("operator ends", index, || operator.pid.to_string());
         operator.tasks.iter().for_each(AbortHandle::abort);
     }
 }

@@ -1,4 +1,4 @@
-//! What cmap shows of one daemon, put together when something of it moved and not each time that an agent looks.
+//! The cmap of one daemon. The agent's view is cached until something changes.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -11,34 +11,35 @@ use super::parsed_config::Parsed;
 
 type Values = BTreeMap<String, String>;
 
-/// Keys that keep their old value, one by one, while the rest of the file is taken (corosync.md 5.6).
+/// The keys that keep their old value on a reload, while the rest of the file is applied
+/// (corosync.md 5.6).
 const REFUSED: [&str; 4] =
     ["totem.transport", "totem.cluster_name", "totem.version", "quorum.provider"];
-/// What a file can say.
+/// The prefixes of the keys that come from corosync.conf.
 const OF_FILE: [&str; 4] = ["totem.", "nodelist.", "quorum.", "logging."];
 
 /// Keys and values.
 #[derive(Debug, Default)]
 pub struct Cmap {
-    /// What the file says, and the numbers that the daemon works with.
+    /// The keys from the file, and the effective runtime values.
     values: Values,
-    /// The daemon's place in its nodelist.
+    /// The daemon's position in its nodelist.
     position: Option<usize>,
-    /// Whether members are in the ring, and the version that each has told: `runtime.members`.
+    /// `runtime.members`: whether each member is in the ring, and its reported version.
     members: BTreeMap<NodeId, (bool, u64)>,
     shown: OnceCell<Arc<Values>>,
 }
 
 impl Cmap {
-    /// What the file says, and the numbers that the daemon works with.
+    /// The keys from the file, and the effective runtime values.
     #[must_use]
     pub const fn values(&self) -> &Values {
         &self.values
     }
 
-    /// The daemon with this id takes a file.
+    /// Loads a configuration into the daemon with this node ID.
     pub fn take(&mut self, id: NodeId, parsed: &Parsed, token_before: u64) {
-        let mut values = in_force(parsed, token_before, &self.values);
+        let mut values = after_reload(parsed, token_before, &self.values);
         for name in REFUSED {
             if let Some(kept) = self.values.get(name) {
                 values.insert(name.to_owned(), kept.clone());
@@ -50,7 +51,7 @@ impl Cmap {
         self.shown.take();
     }
 
-    /// Forgets what earlier files said and this one does not.
+    /// Removes the keys of earlier files that this file lacks.
     pub fn forget_all_but(&mut self, parsed: &Parsed) {
         self.values.retain(|key, _| {
             parsed.values.contains_key(key) || !OF_FILE.iter().any(|part| key.starts_with(part))
@@ -58,20 +59,20 @@ impl Cmap {
         self.shown.take();
     }
 
-    /// A member tells which version it runs.
-    pub fn hear(&mut self, member: NodeId, version: u64) {
+    /// Records the version that a member reports.
+    pub fn record_version(&mut self, member: NodeId, version: u64) {
         self.members.insert(member, (true, version));
         self.shown.take();
     }
 
-    /// A ring has formed: who is not in it has left.
+    /// Records a new ring. All other members are marked as left.
     pub fn form_ring(&mut self, versions: &BTreeMap<NodeId, u64>) {
         self.members.values_mut().for_each(|(joined, _)| *joined = false);
         self.members.extend(versions.iter().map(|(id, version)| (*id, (true, *version))));
         self.shown.take();
     }
 
-    /// All that an agent sees.
+    /// All keys, as the agent reads them.
     #[must_use]
     pub fn shown(&self) -> Arc<Values> {
         self.shown.get_or_init(|| Arc::new(self.put_together())).clone()
@@ -90,12 +91,12 @@ impl Cmap {
     }
 }
 
-/// cmap after a reload: the file, and the numbers that the daemon works with. Ping values that follow
-/// from the token timeout are computed from the one before (facts/corosync.md 5.4).
-fn in_force(parsed: &Parsed, token_before: u64, known: &Values) -> Values {
+/// Computes cmap after a reload. The ping values are derived from the previous token timeout
+/// (facts/corosync.md 5.4).
+fn after_reload(parsed: &Parsed, token_before: u64, known: &Values) -> Values {
     const EFFECTIVE: &str = "runtime.config.totem.";
     let mut values = parsed.values.clone();
-    // They fall back to defaults, and never go.
+    // Runtime keys fall back to their defaults, but are never removed.
     let kept = known.iter().filter(|(key, _)| key.starts_with(EFFECTIVE));
     values.extend(kept.map(|(key, value)| (key.clone(), value.clone())));
     let written = |key: &str| parsed.values.get(&format!("totem.{key}")).cloned();

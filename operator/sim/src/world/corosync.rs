@@ -1,5 +1,5 @@
-//! One corosync: what a start and a reload make of the host's own file, key by key as it was
-//! measured (facts/corosync.md 4 and 5).
+//! A model of one corosync daemon. Starts and reloads follow the measured behaviour of each key
+//! (facts/corosync.md 4 and 5).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -18,13 +18,13 @@ use super::{Qdevice, World};
 pub struct Daemon {
     /// Its node id.
     pub id: NodeId,
-    /// The text that it took last.
+    /// The configuration that it loaded last.
     pub running: Arc<Parsed>,
-    /// What cmap shows.
+    /// Its cmap.
     pub cmap: Cmap,
-    /// The port that each link's socket has, whatever cmap shows (facts/corosync.md 5.3).
+    /// The actual port of each link's socket, which may differ from cmap (facts/corosync.md 5.3).
     pub ports: BTreeMap<u8, String>,
-    /// The token timeout in force, in milliseconds.
+    /// The effective token timeout, in milliseconds.
     pub token: u64,
     /// The key that it encrypts with.
     pub key: Vec<u8>,
@@ -32,36 +32,37 @@ pub struct Daemon {
     pub ring: u64,
     /// The lowest id of the ring.
     pub representative: u32,
-    /// Places of the hosts in its ring.
+    /// The indexes of the hosts in its ring.
     pub members: BTreeSet<usize>,
-    /// It is in the quorate part.
+    /// Whether it is in the quorate partition.
     pub quorate: bool,
-    /// The votes that it was told to expect since it read its file, and when it was told.
+    /// The expected votes that were set since the last reload, and the time at which they were set.
     pub lowered: Option<(u32, u64)>,
-    /// Which daemon of the world it is.
+    /// A number that identifies this start of the daemon.
     pub started: u64,
-    /// It was in a ring with others before: versions are compared once only (corosync.md 9.2).
+    /// Whether it has been in a ring with others. Versions are compared only on the first join
+    /// (corosync.md 9.2).
     pub joined: bool,
-    /// What it has yet to deliver, in order.
+    /// The items that it has yet to deliver, in order.
     pub inbox: VecDeque<(u64, Item)>,
-    /// The last of the order that it delivered.
+    /// The sequence number of the last delivered item.
     pub delivered: u64,
-    /// Sent while the ring was broken.
+    /// The messages that were sent while the ring was broken.
     pub queued: Vec<Vec<u8>>,
-    /// A reload that waits for a ring that turns.
+    /// Whether a reload is waiting for the ring to recover.
     pub reload_waits: bool,
     /// corosync-qdevice, whose unit requires corosync.
     pub qdevice: Option<Qdevice>,
 }
 
 impl Daemon {
-    /// The typed view of what runs.
+    /// The typed view of the running configuration.
     #[must_use]
     pub fn config(&self) -> Option<&Config> {
         self.running.config()
     }
 
-    /// The version that the daemon says it runs.
+    /// The running `config_version`.
     #[must_use]
     pub fn version(&self) -> u64 {
         self.running.version
@@ -69,11 +70,11 @@ impl Daemon {
 }
 
 impl World {
-    /// Starts corosync. `Ok` without a file and with one that is held: the unit's conditions are not met, which is
-    /// no failure. Before the gate has ended it waits for that.
+    /// Starts corosync. Returns `Ok` without starting if the file is missing or blocked, because an
+    /// unmet unit condition is not a failure. The same applies while the boot check runs.
     pub fn start_corosync(&mut self, at: usize) -> Result<(), String> {
         let host = &self.hosts[at];
-        if host.daemon.is_some() || !host.up || host.gate.is_some() || host.is_held() {
+        if host.daemon.is_some() || !host.up || host.boot_check.is_some() || host.is_blocked() {
             return Ok(());
         }
         let Some(bytes) = self.hosts[at].disk.get(&DiskFile::Conf).cloned() else { return Ok(()) };
@@ -87,7 +88,7 @@ impl World {
         self.rings += 4;
         let mut cmap = Cmap::default();
         cmap.take(id, &parsed, parsed.token());
-        cmap.hear(id, parsed.version);
+        cmap.record_version(id, parsed.version);
         let daemon = Daemon {
             id,
             cmap,
@@ -109,7 +110,7 @@ impl World {
             running: parsed,
         };
         self.hosts[at].daemon = Some(daemon);
-        self.hosts[at].outrun = None;
+        self.hosts[at].exit_reason = None;
         self.note("corosync starts", at, String::new);
         self.count_votes(at);
         self.connect_agent(at);
@@ -118,18 +119,19 @@ impl World {
         Ok(())
     }
 
-    /// Ends corosync. A stop is told to the others, a crash is not.
+    /// Ends corosync. The other nodes notice a clean stop at once, and a crash only after a
+    /// timeout.
     pub fn end_corosync(&mut self, at: usize) {
         if self.hosts[at].daemon.take().is_some() {
             self.note("corosync ends", at, String::new);
             self.event(at, CorosyncEvent::Down);
-            self.tell(at);
+            self.notify(at);
             self.settle();
         }
     }
 
-    /// `-R` on one host: every member of its ring reads its own file. What comes back is about this
-    /// host alone (facts/corosync.md 4).
+    /// `corosync-cfgtool -R`: every member of the ring reloads its own file. The result covers only
+    /// this host (facts/corosync.md 4).
     pub fn reload(&mut self, at: usize) -> Result<(), String> {
         let Some(daemon) = &mut self.hosts[at].daemon else {
             return Err("corosync does not run".to_owned());
@@ -157,7 +159,7 @@ impl World {
         self.read_own_file(at)
     }
 
-    /// Takes the host's own file, or refuses it as a whole.
+    /// Loads the file on the host's disk, or rejects all of it.
     pub fn read_own_file(&mut self, at: usize) -> Result<(), String> {
         let bytes = self.hosts[at].disk.get(&DiskFile::Conf).cloned();
         let Some(daemon) = &self.hosts[at].daemon else { return Ok(()) };
@@ -175,7 +177,8 @@ impl World {
         let new = match &parsed.config {
             Ok(new) => new,
             Err(why) => {
-                // A file that can be read and makes no sense is refused after cmap has lost the keys that it lacks.
+                // If the file parses but is invalid, cmap loses the keys that it lacks before it is
+                // rejected.
                 if let Some(daemon) = self.hosts[at].daemon.as_mut().filter(|_| parsed.parses) {
                     daemon.cmap.forget_all_but(&parsed);
                 }
@@ -196,42 +199,43 @@ impl World {
         daemon.token = parsed.token();
         daemon.ports = parsed.ports(&daemon.ports);
         let old = std::mem::replace(&mut daemon.running, parsed.clone()).version;
-        let told = daemon.lowered.take().is_some() && old == parsed.version;
+        let was_lowered = daemon.lowered.take().is_some() && old == parsed.version;
         if let Some(key) = key {
             daemon.key = key;
         }
         let (id, members) = (daemon.id, daemon.members.clone());
         let version = parsed.version;
         self.note("runs", at, || version.to_string());
-        if told {
-            // Lowered for nothing: whoever had quorum by it loses it again.
-            self.outside("expects all votes again", at);
+        if was_lowered {
+            // The recovery was abandoned, so a partition that needed the lowered votes loses quorum
+            // again.
+            self.disturb("expects all votes again", at);
         }
         for member in members {
             if let Some(other) = &mut self.hosts[member].daemon {
-                other.cmap.hear(id, version);
+                other.cmap.record_version(id, version);
             }
-            self.tell(member);
+            self.notify(member);
         }
         self.reload_qdevice(at);
         self.count_ring(at);
         self.settle();
     }
 
-    /// Tells an agent to look again.
-    pub fn tell(&mut self, at: usize) {
+    /// Notifies the agent that corosync's state has changed.
+    pub fn notify(&mut self, at: usize) {
         self.event(at, CorosyncEvent::Changed);
     }
 
-    /// Hands an event to an agent that runs.
+    /// Passes an event to the agent, if it is running.
     pub fn event(&mut self, at: usize, event: CorosyncEvent) {
         if let Some(agent) = &self.hosts[at].agent {
-            agent.tell(event);
+            agent.notify(event);
         }
     }
 }
 
-/// An address of a link that stays must stay too, or the whole file is refused (corosync.md 5.2).
+/// Rejects a file that changes an address on an existing link (corosync.md 5.2).
 fn addresses_stay(old: &Config, new: &Config) -> Result<(), String> {
     for node in &new.nodes {
         let Some(before) = old.node(node.id) else { continue };

@@ -1,4 +1,4 @@
-//! The process group of the agents: one order for all of a ring, agreed and not safe.
+//! The agents' process group, with agreed (not safe) delivery within a ring.
 
 use std::collections::BTreeSet;
 
@@ -7,16 +7,16 @@ use pvecm_core::ids::NodeId;
 
 use super::World;
 
-/// One entry of the order.
+/// An item in a ring's total order.
 #[derive(Debug, Clone)]
 pub enum Item {
-    /// An agent said something.
+    /// A message from an agent.
     Said {
-        /// Where it was said.
+        /// The sender's host index.
         from: usize,
-        /// The node id there.
+        /// The sender's node ID.
         node: NodeId,
-        /// What.
+        /// The payload.
         bytes: Vec<u8>,
     },
     /// The agents in the group.
@@ -24,7 +24,7 @@ pub enum Item {
 }
 
 impl World {
-    /// Multicasts. While the ring does not turn, what is said waits (facts/corosync.md 7.1).
+    /// Multicasts a message. It is queued while the ring is broken (facts/corosync.md 7.1).
     pub fn send(&mut self, at: usize, bytes: &[u8]) {
         if self.is_broken(at) {
             if let Some(daemon) = &mut self.hosts[at].daemon {
@@ -41,8 +41,8 @@ impl World {
         }
     }
 
-    /// Every agent of the ring hears who is in the group, in this place of the order.
-    pub fn say_agents(&mut self, at: usize) {
+    /// Sends the group's membership to every agent in the ring, in order with the messages.
+    pub fn announce_agents(&mut self, at: usize) {
         let members = self.hosts[at].daemon.as_ref().map(|daemon| daemon.members.clone());
         let with_agent = |member: &usize| {
             let host = &self.hosts[*member];
@@ -67,7 +67,7 @@ impl World {
         }
     }
 
-    /// Delivers everything up to this place of the order.
+    /// Delivers all items up to this sequence number.
     fn deliver(&mut self, at: usize, up_to: u64) {
         while let Some(daemon) = &mut self.hosts[at].daemon {
             if daemon.inbox.front().is_none_or(|(number, _)| *number > up_to) {
@@ -84,8 +84,9 @@ impl World {
         }
     }
 
-    /// What one of those that stay together delivered, all of them deliver; of the rest some may be
-    /// lost, except for what they sent themselves. Returns what is to be said again in the new ring.
+    /// Drops undelivered messages when a ring changes. If one host delivered a message, so do all
+    /// hosts that move with it. Later messages may be lost, except those that these hosts sent
+    /// themselves. Returns the messages to resend in the new ring.
     pub(super) fn lose_undelivered(&mut self, part: &[usize]) -> Vec<(usize, Vec<u8>)> {
         let mut again = Vec::new();
         let mut rings: BTreeSet<u64> = BTreeSet::new();

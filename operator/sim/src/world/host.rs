@@ -1,4 +1,4 @@
-//! One machine: what survives a power cut and what does not.
+//! The persistent and volatile state of one host.
 
 use std::collections::BTreeMap;
 
@@ -13,54 +13,55 @@ use super::{HaDaemons, QdeviceFiles, Qnetd};
 use crate::absence::Declaration;
 use crate::stages::StageKey;
 
-/// How pmxcfs runs.
+/// The mode of pmxcfs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
-    /// It does not run.
+    /// Not running.
     Down,
-    /// Alone: always writable.
+    /// Local mode, which is always writable.
     Local,
-    /// With the other members: writable only with quorum.
+    /// Cluster mode, which is writable only with quorum.
     Cluster,
 }
 
-/// One machine.
+/// A simulated host.
 #[derive(Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "faults that are there or not, each by itself")]
+#[expect(clippy::struct_excessive_bools, reason = "independent fault flags")]
 pub struct Host {
     /// Its name: `n1`, `n2` ...
     pub name: String,
-    /// It has power.
+    /// Whether it has power.
     pub up: bool,
-    /// A person keeps it off.
+    /// Whether the administrator keeps it powered off.
     pub off: bool,
-    /// What a person says of it.
-    pub stated: Option<Declaration>,
-    /// When it was declared dead last.
+    /// The administrator's declaration that it is away or dead.
+    pub declaration: Option<Declaration>,
+    /// The time at which its last declaration as dead ended.
     pub dead_until: u64,
-    /// Counts its starts.
+    /// The number of boots.
     pub boot: u64,
-    /// The life of the gate that runs before its corosync.
-    pub gate: Option<u64>,
-    /// What others told that gate, and while it holds corosync the one of an earlier boot.
-    pub told: Vec<Said>,
-    /// The file with which corosync must not be started, and why.
+    /// The process ID of the running boot check.
+    pub boot_check: Option<u64>,
+    /// The answers that the boot check received. They are kept across boots while corosync is
+    /// blocked.
+    pub boot_answers: Vec<Said>,
+    /// The file with which corosync must not start, and the reason.
     pub held: Option<(Vec<u8>, Held)>,
-    /// Why its corosync ended by itself.
-    pub outrun: Option<Idle>,
+    /// The reason why its corosync exited on its own.
+    pub exit_reason: Option<Idle>,
     /// Addresses by network.
-    pub cards: BTreeMap<u8, String>,
+    pub addresses: BTreeMap<u8, String>,
     /// /etc/corosync.
     pub disk: BTreeMap<DiskFile, Vec<u8>>,
-    /// Without quorum: since when, and in which life of the agent.
+    /// While it has no quorum: the agent's process ID, and the time since which that is so.
     pub alone: Option<(u64, u64)>,
-    /// A person changed the file on this disk.
+    /// Whether the file on its disk was edited manually.
     pub edited: bool,
     /// The agent's ledger.
     pub ledger: Option<Vec<u8>>,
     /// The running corosync.
     pub daemon: Option<Daemon>,
-    /// How pmxcfs runs.
+    /// The mode of pmxcfs.
     pub mode: Mode,
     /// The agent runs `pmxcfs -l` in place of the service.
     pub runs_local_pmxcfs: bool,
@@ -72,60 +73,60 @@ pub struct Host {
     pub qdevice_files: QdeviceFiles,
     /// QNetd, if this host is the witness.
     pub qnetd: Option<Qnetd>,
-    /// /etc/pve takes no writes although there is quorum.
+    /// Whether /etc/pve rejects writes despite quorum.
     pub read_only: bool,
-    /// Writes to /etc/pve take seconds.
+    /// Whether writes to /etc/pve take seconds.
     pub slow: bool,
-    /// What other hosts write to /etc/pve arrives late.
+    /// Whether other hosts' writes to /etc/pve arrive late.
     pub lags: bool,
-    /// So many writes have yet to arrive.
+    /// The number of writes that have yet to arrive.
     pub behind: u32,
-    /// The ring in which pmxcfs is level with the others.
+    /// The ring with which pmxcfs last synchronised.
     pub synchronised: u64,
     /// pmxcfs's database.
     pub db: Db,
-    /// It goes on alone with a guest.
-    pub lives_on: bool,
-    /// A person says that it may go on using the storage that all reach.
+    /// Whether it must keep a guest when it becomes standalone.
+    pub keeps_guest: bool,
+    /// Whether the administrator allows it to keep the shared storage.
     pub may_share: bool,
-    /// A database that was set aside.
+    /// The backup of its database, and the attempt that made it.
     pub aside: Option<(Attempt, Db)>,
-    /// /var/lock/pvecm.lock, by the life of the agent that holds it.
+    /// The process ID of the agent that holds /var/lock/pvecm.lock.
     pub local_lock: Option<u64>,
-    /// The lock in /etc/pve that its agent took last, by its own note on the disk.
+    /// The inode of the /etc/pve lock that its agent last took, as recorded on disk.
     pub noted_lock: Option<u64>,
-    /// A rename of its agent is in the kernel. A process that was killed does not end before that does (facts/pve.md 3.4),
-    /// and systemd starts no other.
+    /// Whether its agent has a rename in the kernel. A killed process does not exit before the
+    /// rename completes (facts/pve.md 3.4), and systemd starts no successor until then.
     pub renames: bool,
     /// The running agent.
     pub agent: Option<AgentProcess>,
-    /// The agent does not reach the API server.
+    /// Whether the agent is cut off from the API server.
     pub api_cut: bool,
-    /// When it was heard there last.
-    pub heard_at: u64,
-    /// Since when it is heard there without a longer silence.
-    pub heard_since: u64,
-    /// The stage that it says it is at work on, and since when.
+    /// The time of its last heartbeat.
+    pub last_heartbeat: u64,
+    /// The time since which its heartbeats have arrived without a long gap.
+    pub connected_since: u64,
+    /// The stage that it reports as in progress, and since when.
     pub works: Option<(StageKey, u64)>,
 }
 
 impl Host {
-    /// A machine with power and nothing of a cluster.
+    /// Creates a running standalone host.
     #[must_use]
     pub fn new(at: usize, networks: u8) -> Self {
-        let card = |network: u8| (network, format!("10.0.{network}.{}", at + 1));
+        let address_on = |network: u8| (network, format!("10.0.{network}.{}", at + 1));
         Self {
             name: format!("n{}", at + 1),
             up: true,
             off: false,
-            stated: None,
+            declaration: None,
             dead_until: 0,
             boot: 1,
-            gate: None,
-            told: Vec::new(),
+            boot_check: None,
+            boot_answers: Vec::new(),
             held: None,
-            outrun: None,
-            cards: (0..networks).map(card).collect(),
+            exit_reason: None,
+            addresses: (0..networks).map(address_on).collect(),
             disk: BTreeMap::new(),
             alone: None,
             edited: false,
@@ -142,9 +143,9 @@ impl Host {
             lags: false,
             behind: 0,
             synchronised: 0,
-            // A machine of its own has a database of its own, with its guests.
+            // A standalone host has its own database, with its own guests.
             db: Db { version: 3, ..Db::default() },
-            lives_on: false,
+            keeps_guest: false,
             may_share: false,
             aside: None,
             local_lock: None,
@@ -152,21 +153,21 @@ impl Host {
             renames: false,
             agent: None,
             api_cut: false,
-            heard_at: 0,
-            heard_since: 0,
+            last_heartbeat: 0,
+            connected_since: 0,
             works: None,
         }
     }
 
-    /// The network of one of the own addresses.
+    /// The network of one of this host's addresses.
     #[must_use]
     pub fn network_of(&self, address: &str) -> Option<u8> {
-        self.cards.iter().find(|(_, own)| own.as_str() == address).map(|(network, _)| *network)
+        self.addresses.iter().find(|(_, own)| own.as_str() == address).map(|(network, _)| *network)
     }
 
-    /// Whether the gate holds corosync: whatever else is written to the disk lifts that.
+    /// Whether the boot check blocks corosync. Any other file on disk lifts the block.
     #[must_use]
-    pub fn is_held(&self) -> bool {
+    pub fn is_blocked(&self) -> bool {
         let disk = self.disk.get(&DiskFile::Conf);
         self.held.as_ref().is_some_and(|(file, _)| disk == Some(file))
     }
@@ -174,10 +175,10 @@ impl Host {
     /// Whether the administrator has declared this host dead.
     #[must_use]
     pub fn is_declared_dead(&self) -> bool {
-        self.stated.is_some_and(|stated| stated.dead)
+        self.declaration.is_some_and(|declaration| declaration.dead)
     }
 
-    /// Whether corosync says that this host is in the quorate part.
+    /// Whether corosync reports this host as quorate.
     #[must_use]
     pub fn quorate(&self) -> bool {
         self.daemon.as_ref().is_some_and(|daemon| daemon.quorate)
@@ -190,7 +191,7 @@ impl Host {
         own.is_some_and(|(config, id)| config.node(id).is_none())
     }
 
-    /// Whether /etc/pve takes writes now.
+    /// Whether /etc/pve accepts writes now.
     #[must_use]
     pub fn writable(&self) -> bool {
         match self.mode {

@@ -1,27 +1,27 @@
-//! knet: which links are connected, and when that changes.
+//! A model of knet, which tracks when links connect and disconnect.
 
 use super::World;
 
-/// Two hosts, the lower place first, and a link number.
+/// Two host indexes, the lower one first, and a link number.
 pub type LinkKey = (usize, usize, u8);
 
 /// One link between two running daemons.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Link {
-    /// Both ends say `connected`.
+    /// Whether both ends report it as connected.
     pub up: bool,
-    /// It could be: configured on both ends alike, and the network carries.
+    /// Whether it can connect: both ends configure it alike, and the network works.
     pub wanted: bool,
-    /// When it was up last.
+    /// The time at which it last went down.
     pub lost_at: Option<u64>,
-    /// When it came up last.
+    /// The time at which it last came up.
     pub up_since: u64,
-    /// Which change of `wanted` the next change of `up` belongs to.
+    /// Identifies the last change of `wanted`, so that outdated timers are ignored.
     token: u64,
 }
 
 impl Link {
-    /// One end no longer knows it: it is gone at once.
+    /// Disconnects at once, because one end no longer has the link.
     fn end(&mut self, now: u64) {
         let lost_at = if self.up { Some(now) } else { self.lost_at };
         *self = Self { lost_at, ..Self::default() };
@@ -29,7 +29,7 @@ impl Link {
 }
 
 impl World {
-    /// The link numbers that both ends have configured alike, with the network that each is on.
+    /// The links that both ends configure alike, and whether each can pass traffic.
     fn shared_links(&self, a: usize, b: usize) -> Vec<(u8, bool)> {
         let (Some(one), Some(other)) = (&self.hosts[a].daemon, &self.hosts[b].daemon) else {
             return Vec::new();
@@ -52,7 +52,7 @@ impl World {
         shared
     }
 
-    /// Whether packets go from one address to the other and are understood.
+    /// Whether packets between two addresses arrive and can be decrypted.
     fn carries(&self, (a, near): (usize, &str), (b, far): (usize, &str)) -> bool {
         let networks = (self.hosts[a].network_of(near), self.hosts[b].network_of(far));
         let (Some(one), Some(other)) = networks else { return false };
@@ -66,7 +66,7 @@ impl World {
         one == other && self.network.connects(one, a, b) && understood
     }
 
-    /// Looks at every link again after something changed.
+    /// Updates all links after a change.
     pub fn settle(&mut self) {
         let mut wanted = Vec::new();
         for a in 0..self.hosts.len() {
@@ -76,7 +76,7 @@ impl World {
         }
         let now = self.now();
         for (key, link) in &mut self.links {
-            // Each pair in its order, and each link of a pair.
+            // `wanted` is sorted by host pair and then by link number.
             if wanted.binary_search_by_key(key, |(known, _)| *known).is_err() {
                 link.end(now);
             }
@@ -114,8 +114,8 @@ impl World {
         link.up = link.wanted;
         let up = link.up;
         self.note("link", key.0, || format!("{} to {} up {up}", key.2, key.1 + 1));
-        self.tell(key.0);
-        self.tell(key.1);
+        self.notify(key.0);
+        self.notify(key.1);
         self.settle_rings();
     }
 
@@ -125,8 +125,8 @@ impl World {
         a == b || self.between(a, b).any(|link| link.up)
     }
 
-    /// Whether packets between two daemons get through at this moment: a link that was cut a moment
-    /// ago still counts as connected.
+    /// Whether packets between two daemons get through right now. Unlike [`Self::reaches`], this
+    /// excludes a link that was just cut but is still reported as connected.
     #[must_use]
     pub fn passes(&self, a: usize, b: usize) -> bool {
         a == b || self.between(a, b).any(|link| link.up && link.wanted)

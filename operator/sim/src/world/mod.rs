@@ -1,6 +1,6 @@
-//! Everything that is not production code: hosts with corosync and pmxcfs, the network, the API
-//! server's objects, and the rules that are checked. All of it changes only under one lock, on one
-//! thread, in an order that follows from the seed.
+//! The simulated environment: hosts with corosync and pmxcfs, the network, the API objects and the
+//! invariants. It changes only under one lock and on one thread, in an order that the seed
+//! determines.
 
 mod agents;
 mod cmap;
@@ -49,18 +49,18 @@ pub use pmxcfs::{Db, Lock, RemovedNodeAccess, denied};
 pub use qdevice::{Qdevice, QdeviceFiles, Qnetd, device_votes, qnetd_network_address};
 pub use rings::Reform;
 
-/// Something that happens later, at a moment of the virtual clock.
+/// A delay in virtual milliseconds, and the action to run after it.
 type Later = (u64, Box<dyn FnOnce(&mut World) + Send>);
 
 /// The state of one seed.
 pub struct World {
-    /// All choices.
+    /// The main random generator.
     pub rng: Rng,
-    /// The choices of the optional parts.
-    pub feature_dice: Rng,
-    /// The optional parts of this story.
+    /// The random generator of the optional features.
+    pub feature_rng: Rng,
+    /// The optional features of this run.
     pub features: Features,
-    /// How often each event of the optional parts happened.
+    /// How often each event of the optional features happened.
     pub counts: BTreeMap<&'static str, u64>,
     /// The guests.
     pub guests: Guests,
@@ -68,44 +68,45 @@ pub struct World {
     pub deleted_node: Option<usize>,
     /// The faults have stopped.
     pub healed: bool,
-    /// What happened, hashed.
+    /// The trace of the run.
     pub trace: Trace,
-    /// The rules, and the first that was broken.
+    /// The state of the invariants, and the first violation.
     pub checks: Checks,
     /// Every stage that was planned.
     pub stages: Stages,
     /// The API server's objects.
     pub api: Server,
-    /// The machines. A host's place here is its name's number less one.
+    /// The hosts. `n1` has index 0.
     pub hosts: Vec<Host>,
     /// The API server's last backup.
     pub backup: Option<Backup>,
-    /// Comments that persons wrote: they stay for ever.
+    /// The comments that manual edits added, which must be preserved.
     pub marks: Vec<String>,
     /// The operators.
     pub operators: Vec<Option<OperatorProcess>>,
-    /// Cut networks.
+    /// The network partitions.
     pub network: Network,
     /// knet's links between running daemons.
     pub links: BTreeMap<LinkKey, Link>,
-    /// The membership change that is under way.
+    /// The membership change in progress.
     pub reform: Option<Reform>,
     /// The highest ring number so far.
     pub rings: u64,
-    /// Counts deliveries, lives and other things that need a number of their own.
+    /// The source of sequence numbers, process IDs and other unique numbers.
     pub counter: u64,
-    /// How often what goes wrong.
+    /// The fault rates.
     pub rates: Rates,
-    /// What is told besides.
+    /// The scenario of this run.
     pub scenario: Scenario,
-    /// The user has deleted the cluster's object.
+    /// Whether the user has deleted the PveCluster.
     pub ends: bool,
-    /// There is a storage that all hosts reach.
-    pub shares: bool,
-    /// Gates that are about to begin, by place and life, and who waits for them.
-    pub gates: (Vec<(usize, u64)>, Arc<Notify>),
+    /// Whether the hosts have a shared storage.
+    pub has_shared_storage: bool,
+    /// The boot checks to start, by host index and process ID, and the notifier of the task that
+    /// starts them.
+    pub pending_boot_checks: (Vec<(usize, u64)>, Arc<Notify>),
     parsed: BTreeMap<Vec<u8>, Arc<Parsed>>,
-    /// The moment of the last step, and how many there were in it.
+    /// The time of the last step, and the number of steps at that time.
     moment: (u64, u32),
     started: Instant,
     later: Vec<Later>,
@@ -117,14 +118,14 @@ impl std::fmt::Debug for World {
     }
 }
 
-/// Where tasks of a world run: one thread, and a clock that only moves while everybody waits.
+/// Creates a single-threaded runtime whose clock advances only when all tasks wait.
 #[must_use]
 pub fn runtime() -> Runtime {
     tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .start_paused(true)
         .build()
-        .expect("a runtime without sockets needs nothing of the system")
+        .expect("a runtime without I/O needs no system resources")
 }
 
 /// A world that many tasks share. One thread runs them all.
@@ -132,12 +133,12 @@ pub fn runtime() -> Runtime {
 pub struct Shared(Arc<Mutex<World>>);
 
 impl Shared {
-    /// A new world, inside a [`runtime`].
+    /// Creates a world. Must be called inside a [`runtime`].
     #[must_use]
     pub fn new(seed: u64, rates: Rates, trace: Trace) -> Self {
         Self(Arc::new(Mutex::new(World {
             rng: Rng::new(seed),
-            feature_dice: Rng::second(seed),
+            feature_rng: Rng::second(seed),
             features: Features::NONE,
             counts: BTreeMap::new(),
             guests: Guests::default(),
@@ -159,8 +160,8 @@ impl Shared {
             rates,
             scenario: Scenario::None,
             ends: false,
-            shares: false,
-            gates: Default::default(),
+            has_shared_storage: false,
+            pending_boot_checks: Default::default(),
             parsed: BTreeMap::new(),
             moment: (0, 0),
             started: Instant::now(),
@@ -172,7 +173,7 @@ impl Shared {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Does something with the world, and has what it puts off happen in its time.
+    /// Runs `act` on the world, and then schedules the actions that it deferred.
     pub fn with<T>(&self, act: impl FnOnce(&mut World) -> T) -> T {
         let (result, later) = {
             let mut world = self.lock();
@@ -197,46 +198,47 @@ impl World {
         u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
-    /// The time of day. The one outside would decide whether two conditions changed in the same second.
+    /// The simulated wall clock. The real one would make it nondeterministic whether two conditions
+    /// change in the same second.
     #[must_use]
     pub fn time(&self) -> Timestamp {
         let millis = i64::try_from(self.now()).unwrap_or(i64::MAX);
         Timestamp::from_millisecond(millis).unwrap_or_default()
     }
 
-    /// Puts something off.
+    /// Schedules an action after a delay.
     pub fn later(&mut self, wait_ms: u64, act: impl FnOnce(&mut Self) + Send + 'static) {
         self.later.push((wait_ms, Box::new(act)));
     }
 
-    /// A number that was never given before.
+    /// Returns a unique number.
     pub fn next_number(&mut self) -> u64 {
         self.counter += 1;
         self.counter
     }
 
-    /// Notes a step. The words are made only when somebody reads them.
-    pub fn note(&mut self, what: &'static str, at: usize, words: impl FnOnce() -> String) {
+    /// Records a step. `what` enters the trace hash. `details` is called only if logging is on.
+    pub fn note(&mut self, what: &'static str, at: usize, details: impl FnOnce() -> String) {
         let now = self.now();
         let (known, count) = self.moment;
         self.moment = (now, if known == now { count + 1 } else { 0 });
-        self.trace.note((now, what, at as u64), words);
+        self.trace.note((now, what, at as u64), details);
     }
 
-    /// Whether somebody goes round in circles: the clock moves only while everybody waits.
+    /// Whether a task is in a busy loop, which would stop the virtual clock forever.
     #[must_use]
-    pub const fn is_dizzy(&self) -> bool {
+    pub const fn is_livelocked(&self) -> bool {
         const MANY: u32 = 5_000;
         self.moment.1 > MANY
     }
 
-    /// A rule was broken.
+    /// Records the violation of an invariant.
     pub fn broken(&mut self, why: String) {
         self.note("broken", 0, || why.clone());
         self.checks.fail(why);
     }
 
-    /// What a text of corosync.conf means, read once.
+    /// Parses corosync.conf, with a cache.
     pub fn parse(&mut self, bytes: &[u8]) -> Arc<Parsed> {
         if let Some(known) = self.parsed.get(bytes) {
             return known.clone();

@@ -1,8 +1,8 @@
-//! Networks between hosts, and which of them are cut. Knows nothing of who uses them.
+//! The networks between the hosts, and their partitions.
 
 use std::collections::BTreeSet;
 
-/// Which pairs cannot reach each other on which network.
+/// The pairs of hosts that cannot reach each other, per network.
 #[derive(Debug, Clone, Default)]
 pub struct Network {
     cut: BTreeSet<(u8, usize, usize)>,
@@ -15,7 +15,7 @@ impl Network {
         !self.cut.contains(&(network, a.min(b), a.max(b)))
     }
 
-    /// Cuts or mends a pair on a network.
+    /// Connects or disconnects two hosts on a network.
     pub fn set(&mut self, network: u8, (a, b): (usize, usize), connected: bool) {
         let pair = (network, a.min(b), a.max(b));
         if connected {
@@ -25,8 +25,8 @@ impl Network {
         }
     }
 
-    /// Mends everything.
-    pub fn mend(&mut self) {
+    /// Reconnects all hosts.
+    pub fn reconnect_all(&mut self) {
         self.cut.clear();
     }
 }

@@ -1,29 +1,29 @@
-//! A text of corosync.conf as corosync and pmxcfs take it. Read with the production parser; what
-//! corosync makes of a value that it refuses or ignores at run time is in [`super::corosync`].
+//! corosync.conf as corosync and pmxcfs interpret it, read with the production parser.
+//! [`super::corosync`] models the values that corosync rejects or ignores at run time.
 
 use std::collections::BTreeMap;
 
 use pvecm_core::conf::{Config, Document, SectionView, first_version_for_pmxcfs};
 
-/// What a text means.
+/// A parsed corosync.conf.
 #[derive(Debug)]
 pub struct Parsed {
-    /// `config_version` as corosync reads it; 0 where there is none (facts/corosync.md 9.2).
+    /// `config_version` as corosync reads it, or 0 if it is missing (facts/corosync.md 9.2).
     pub version: u64,
-    /// The number that pmxcfs sees, comments included (facts/pmxcfs.md 2).
+    /// The version that pmxcfs finds, even in a comment (facts/pmxcfs.md 2).
     pub pmxcfs_version: Option<u64>,
-    /// The typed view; an error is why corosync refuses the file.
+    /// The typed view, or the reason why corosync rejects the file.
     pub config: Result<Config, String>,
-    /// A `config_version` that aborts every daemon which reads it (facts/corosync.md 1.10).
+    /// Whether its `config_version` aborts every daemon that reads it (facts/corosync.md 1.10).
     pub aborts: bool,
-    /// corosync's parser gets to its end.
+    /// Whether corosync's parser accepts the syntax.
     pub parses: bool,
-    /// What cmap shows of it.
+    /// Its keys and values in cmap.
     pub values: BTreeMap<String, String>,
 }
 
 impl Parsed {
-    /// Reads a text.
+    /// Parses a file.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Self {
         let document = Document::parse(bytes);
@@ -42,13 +42,14 @@ impl Parsed {
         }
     }
 
-    /// The typed view, if corosync takes the file.
+    /// The typed view, if corosync accepts the file.
     #[must_use]
     pub fn config(&self) -> Option<&Config> {
         self.config.as_ref().ok()
     }
 
-    /// The token timeout that the file makes: nodes count by their `ring0_addr` (facts/corosync.md 6.2).
+    /// The effective token timeout. Only nodes with a `ring0_addr` are counted
+    /// (facts/corosync.md 6.2).
     #[must_use]
     pub fn token(&self) -> u64 {
         let number = |key: &str, default| {
@@ -59,7 +60,7 @@ impl Parsed {
         number("totem.token", 3_000) + coefficient * counted.saturating_sub(2)
     }
 
-    /// The ports of the links: one that was open keeps its port (facts/corosync.md 5.3).
+    /// The ports of the links. An open link keeps its port (facts/corosync.md 5.3).
     #[must_use]
     pub fn ports(&self, open: &BTreeMap<u8, String>) -> BTreeMap<u8, String> {
         let links = self.config().map(Config::links).unwrap_or_default();
@@ -73,7 +74,7 @@ impl Parsed {
         links.into_iter().map(port).collect()
     }
 
-    /// What both ends of a connection must have in common.
+    /// The encryption settings, which must match on both ends of a link.
     #[must_use]
     pub fn crypto(&self) -> [Option<&String>; 3] {
         ["totem.secauth", "totem.crypto_cipher", "totem.crypto_hash"]
@@ -81,7 +82,8 @@ impl Parsed {
     }
 }
 
-/// The text as a running daemon takes it: the transport is refused by itself (facts/corosync.md 5.6).
+/// Returns the file with the running transport, because a reload ignores a change of that key
+/// (facts/corosync.md 5.6).
 #[must_use]
 pub fn with_transport(bytes: &[u8], running: Option<&str>) -> Vec<u8> {
     let own = |line: &str| line.trim_start().starts_with("transport:");
@@ -94,10 +96,10 @@ pub fn with_transport(bytes: &[u8], running: Option<&str>) -> Vec<u8> {
     lines.collect::<String>().into_bytes()
 }
 
-/// cmap's names: nodes are counted, interfaces go by their link number.
+/// Converts a section to cmap keys. Nodes are numbered by position, and interfaces by link number.
 fn flatten(section: &SectionView<'_>, path: &str, values: &mut BTreeMap<String, String>) {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    // The number of a link is in cmap's name for its interface, and nowhere else.
+    // In cmap, the link number appears only in the key prefix of its interface.
     for (key, value) in section.keys().filter(|(key, _)| *key != b"linknumber") {
         values.insert(format!("{path}{}", text(key)), text(value.bytes));
     }

@@ -1,4 +1,4 @@
-//! pmxcfs: one database per host, level among the members of a ring, and its way to the disks
+//! A model of pmxcfs: one database per host, replicated within a ring and copied to the disks
 //! (facts/pmxcfs.md 2 to 4).
 
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use pvecm_agent::ports::DiskFile;
 use super::host::Mode;
 use super::{HaStore, World};
 
-/// What is in /etc/pve, as far as it matters here.
+/// The relevant contents of /etc/pve.
 #[derive(Debug, Clone, Default)]
 pub struct Db {
     /// corosync.conf.
@@ -20,48 +20,48 @@ pub struct Db {
     pub version: u64,
     /// priv/lock/file-corosync_conf.
     pub lock: Option<Lock>,
-    /// Nodes that have left and whose keys were put away.
-    pub strangers: BTreeMap<String, RemovedNodeAccess>,
-    /// Guests, and the place of the machine in whose folder each is configured.
+    /// The removed nodes, whose SSH keys were revoked or restricted.
+    pub removed_nodes: BTreeMap<String, RemovedNodeAccess>,
+    /// The guests, each with the index of the host whose directory contains its configuration.
     pub guests: BTreeMap<u32, usize>,
     /// The HA files. They are written every few seconds, and have a version of their own.
     pub ha: Arc<HaStore>,
 }
 
-/// What a node that has left may still do with its keys.
+/// The SSH access that a removed node still has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RemovedNodeAccess {
-    /// Ask the gate's question.
+    /// It may only send the boot check's query.
     Asks,
-    /// Nobody lets it in.
+    /// It has no access.
     Unknown,
 }
 
 impl Db {
-    /// Whether the gate of a node is answered here.
+    /// Whether this host answers the boot check of a node.
     #[must_use]
     pub fn answers(&self, node: &str) -> bool {
-        self.strangers.get(node) != Some(&RemovedNodeAccess::Unknown)
+        self.removed_nodes.get(node) != Some(&RemovedNodeAccess::Unknown)
     }
 }
 
 /// Proxmox VE's lock on corosync.conf.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lock {
-    /// Whose.
+    /// The index of the host that holds it.
     pub holder: usize,
-    /// Which one: a lock that was taken away and made anew is another.
+    /// Its inode. A lock that is removed and created again has a new one.
     pub inode: u64,
-    /// When it was renewed last.
+    /// The time of its last renewal.
     pub renewed: u64,
 }
 
-/// A lock so old is dropped when somebody asks (facts/pmxcfs.md 3).
+/// A lock of this age is dropped on the next request (facts/pmxcfs.md 3).
 const LOCK_ENDS_MS: u64 = 120_000;
 
 impl World {
-    /// Starts pmxcfs: in cluster mode where its database has a corosync.conf. A new database takes
-    /// the one on the disk.
+    /// Starts pmxcfs, in cluster mode if its database has a corosync.conf. A new database imports
+    /// the file on disk.
     pub fn start_pmxcfs(&mut self, at: usize) {
         let host = &mut self.hosts[at];
         if !host.up || host.mode != Mode::Down {
@@ -86,8 +86,8 @@ impl World {
         self.note("pmxcfs ends", at, String::new);
     }
 
-    /// The members of this host's ring whose pmxcfs takes part.
-    fn level(&self, at: usize) -> Vec<usize> {
+    /// The members of this host's ring whose pmxcfs runs in cluster mode.
+    fn cluster_members(&self, at: usize) -> Vec<usize> {
         let Some(daemon) = &self.hosts[at].daemon else { return Vec::new() };
         let here = |other: &usize| {
             let host = &self.hosts[*other];
@@ -102,32 +102,35 @@ impl World {
         if self.hosts[at].mode != Mode::Cluster {
             return vec![at];
         }
-        let mut level = self.level(at);
-        level.retain(|other| self.hosts[*other].synchronised == self.hosts[at].synchronised);
-        level
+        let mut cluster_members = self.cluster_members(at);
+        cluster_members
+            .retain(|other| self.hosts[*other].synchronised == self.hosts[at].synchronised);
+        cluster_members
     }
 
     /// Whether a write on this host succeeds now and overtakes no earlier write.
     #[must_use]
     pub fn can_commit(&self, at: usize) -> bool {
         let is_current = |other: &usize| self.hosts[*other].behind == 0;
-        self.hosts[at].writable() && !self.is_stuck(at) && self.level(at).iter().all(is_current)
+        self.hosts[at].writable()
+            && !self.is_stuck(at)
+            && self.cluster_members(at).iter().all(is_current)
     }
 
-    /// Brings one host to what the most recent database of its ring holds. Nobody reloads: a daemon
-    /// that missed a write goes on with the old text (facts/pmxcfs.md 2).
+    /// Updates a host from the newest database in its ring. There is no reload, so a daemon that
+    /// missed a write keeps its old configuration (facts/pmxcfs.md 2).
     pub fn synchronise(&mut self, at: usize) {
         if self.hosts[at].mode != Mode::Cluster || self.hosts[at].daemon.is_none() {
             return;
         }
-        let level = self.level(at);
-        let newest = level
+        let cluster_members = self.cluster_members(at);
+        let newest = cluster_members
             .iter()
             .copied()
             .max_by_key(|other| (self.hosts[*other].db.version, std::cmp::Reverse(*other)));
         let Some(newest) = newest else { return };
         let mut db = self.hosts[newest].db.clone();
-        let stores = level.iter().map(|other| &self.hosts[*other].db.ha);
+        let stores = cluster_members.iter().map(|other| &self.hosts[*other].db.ha);
         db.ha = stores.max_by_key(|store| store.version).cloned().unwrap_or_default();
         let ring = self.hosts[at].daemon.as_ref().map_or(0, |daemon| daemon.ring);
         let host = &mut self.hosts[at];
@@ -138,9 +141,9 @@ impl World {
             self.note("synchronised", at, String::new);
         }
         self.copy_to_disk(at);
-        self.tell(at);
+        self.notify(at);
         // This host may have brought writes that the others missed while their pmxcfs was down.
-        for other in level {
+        for other in cluster_members {
             let (host, version) = (&self.hosts[other], self.hosts[at].db.version);
             if host.synchronised == ring && host.behind == 0 && host.db.version < version {
                 self.synchronise(other);
@@ -148,7 +151,8 @@ impl World {
         }
     }
 
-    /// The database's file goes to the disk, unless the disk's is newer or has no number.
+    /// Copies corosync.conf from the database to the disk, unless it has no version or the disk's
+    /// is newer.
     fn copy_to_disk(&mut self, at: usize) {
         let Some(conf) = self.hosts[at].db.conf.clone() else { return };
         let disk = self.hosts[at].disk.get(&DiskFile::Conf).cloned();
@@ -164,11 +168,11 @@ impl World {
         }
     }
 
-    /// A rename arrives in every database of the ring, and on the disks in cluster mode. Returns
+    /// Applies a rename to every database in the ring and, in cluster mode, to the disks. Returns
     /// whether a reload follows.
     pub fn land(&mut self, at: usize, conf: Option<&Vec<u8>>) -> bool {
         let everywhere = self.hosts[at].mode == Mode::Cluster;
-        let reached = if everywhere { self.level(at) } else { vec![at] };
+        let reached = if everywhere { self.cluster_members(at) } else { vec![at] };
         let version = self.hosts[at].db.version + 1;
         for other in reached {
             // A host that has just joined the ring catches up before it applies the write.
@@ -182,9 +186,10 @@ impl World {
         everywhere && conf.is_some()
     }
 
-    /// The same of datacenter.cfg, which goes to no disk and is followed by no reload.
+    /// Replicates a write of datacenter.cfg, which is not copied to disk and triggers no reload.
     pub fn land_datacenter(&mut self, at: usize, bytes: &[u8]) -> std::io::Result<()> {
-        let reached = if self.hosts[at].mode == Mode::Cluster { self.level(at) } else { vec![at] };
+        let reached =
+            if self.hosts[at].mode == Mode::Cluster { self.cluster_members(at) } else { vec![at] };
         let behind = reached.iter().any(|other| self.hosts[*other].behind > 0);
         if !self.hosts[at].writable() || self.is_stuck(at) || behind {
             return Err(denied());
@@ -208,27 +213,28 @@ impl World {
         }
     }
 
-    /// pmxcfs did not run for a moment: its disk follows, and the reload is over by then (facts/pmxcfs.md 2).
+    /// Delays a write, as if pmxcfs had stalled. The disk is updated only after the reload
+    /// (facts/pmxcfs.md 2).
     fn arrive_late(&mut self, at: usize, write: (u64, Option<Vec<u8>>)) {
-        self.outside("a write arrives late", at);
+        self.disturb("a write arrives late", at);
         self.hosts[at].behind += 1;
         let wait = self.rng.between(300, 4_000);
         self.later(wait, move |world| {
             world.hosts[at].behind -= 1;
             if world.hosts[at].mode == Mode::Cluster {
                 world.arrive(at, write);
-                world.tell(at);
+                world.notify(at);
             }
         });
     }
 
-    /// Whether there is a lock that has not run out.
+    /// Whether an unexpired lock exists.
     #[must_use]
     pub fn is_locked(&self, at: usize) -> bool {
         self.hosts[at].db.lock.is_some_and(|lock| self.now() < lock.renewed + LOCK_ENDS_MS)
     }
 
-    /// Makes the lock if nobody has it; an old one is dropped first.
+    /// Takes the lock if it is free or has expired.
     pub fn take_lock(&mut self, at: usize) -> Result<Option<u64>, std::io::Error> {
         if !self.hosts[at].writable() || self.is_stuck(at) {
             return Err(denied());
@@ -241,7 +247,7 @@ impl World {
         Ok(Some(inode))
     }
 
-    /// The same for an agent, which notes what it holds: its next life goes on with the lock of one that was killed.
+    /// Takes the lock for an agent and records it, so that a restarted agent can reuse it.
     pub fn take_conf_lock(&mut self, at: usize) -> Result<Option<u64>, std::io::Error> {
         let left = self.hosts[at].noted_lock.filter(|inode| self.renew_lock(at, *inode));
         if left.is_some() {
@@ -252,7 +258,7 @@ impl World {
         Ok(taken)
     }
 
-    /// Whether the lock is one that an agent of this host took, and nobody has it in hand.
+    /// Whether an earlier agent process on this host leaked the lock.
     #[must_use]
     pub fn owes_lock(&self, at: usize) -> bool {
         let host = &self.hosts[at];
@@ -260,7 +266,7 @@ impl World {
         is_noted && host.local_lock.is_none()
     }
 
-    /// Whether a lock is still this one; asking renews it.
+    /// Renews the lock. Returns `false` if it was replaced or cannot be written.
     pub fn renew_lock(&mut self, at: usize, inode: u64) -> bool {
         let now = self.now();
         let held = self.hosts[at].db.lock;
@@ -274,21 +280,22 @@ impl World {
         }
     }
 
-    /// Removes the lock; any host may (facts/pmxcfs.md 3).
+    /// Removes the lock, which any host may do (facts/pmxcfs.md 3).
     pub fn drop_lock(&mut self, at: usize) {
         if self.hosts[at].writable() {
             self.set_lock(at, None);
         }
     }
 
-    /// Changes something else than corosync.conf in the cluster's files.
+    /// Edits files in /etc/pve other than corosync.conf.
     pub fn edit_db(&mut self, at: usize, edit: impl Fn(&mut Db)) -> Result<(), std::io::Error> {
         if !self.hosts[at].writable() {
             return Err(denied());
         }
         self.deliver_delayed_writes(at);
         let version = self.hosts[at].db.version + 1;
-        // Who has just come gets it with all that it missed. With the number alone its database would pass for the newest.
+        // A host that just joined gets the edit when it synchronises. Incrementing its version now
+        // would make its outdated database look like the newest.
         for other in self.replicas(at) {
             let db = &mut self.hosts[other].db;
             db.version = version;
@@ -312,13 +319,14 @@ impl World {
     }
 
     fn set_lock(&mut self, at: usize, lock: Option<Lock>) {
-        let reached = if self.hosts[at].mode == Mode::Cluster { self.level(at) } else { vec![at] };
+        let reached =
+            if self.hosts[at].mode == Mode::Cluster { self.cluster_members(at) } else { vec![at] };
         for other in reached {
             self.hosts[other].db.lock = lock;
         }
     }
 
-    /// In cluster mode nothing gets through while the ring does not turn, or pmxcfs does not run.
+    /// Whether writes block, because the ring is broken or pmxcfs is stalled in cluster mode.
     #[must_use]
     pub fn is_stuck(&self, at: usize) -> bool {
         let host = &self.hosts[at];
@@ -326,7 +334,7 @@ impl World {
     }
 }
 
-/// What pmxcfs says without quorum.
+/// The error that pmxcfs returns without quorum (`EACCES`).
 #[must_use]
 pub fn denied() -> std::io::Error {
     std::io::Error::from_raw_os_error(13)

@@ -1,9 +1,9 @@
-//! Machines that lose their power and get it back, and whether a person wants it so.
+//! Power failures, deliberate shutdowns and boots.
 
 use super::{HaDaemons, World};
 
 impl World {
-    /// Everything that runs on a machine ends; it starts again some seconds later.
+    /// Cuts a host's power. It boots again some seconds later.
     pub fn power_cut(&mut self, at: usize) {
         if self.goes_off("power cut", at) {
             let wait = self.rng.between(5_000, 40_000);
@@ -15,13 +15,13 @@ impl World {
         }
     }
 
-    /// A person takes a machine off its power for as long as it is wanted.
+    /// Powers a host off until [`Self::power_on`] is called.
     pub fn power_off(&mut self, at: usize) {
         self.hosts[at].off = true;
         self.goes_off("powered off", at);
     }
 
-    /// And gives it back.
+    /// Powers a host on.
     pub fn power_on(&mut self, at: usize) {
         self.hosts[at].off = false;
         self.boot(at);
@@ -31,10 +31,10 @@ impl World {
         if !self.hosts[at].up {
             return false;
         }
-        self.outside(what, at);
+        self.disturb(what, at);
         self.kill_agent(at);
         self.hosts[at].up = false;
-        self.hosts[at].gate = None;
+        self.hosts[at].boot_check = None;
         self.hosts[at].renames = false;
         self.hosts[at].ha = HaDaemons::default();
         self.set_qnetd(at, false);
@@ -43,27 +43,27 @@ impl World {
         true
     }
 
-    /// pmxcfs, then the gate, and then corosync and the agent.
+    /// Starts pmxcfs and the boot check. corosync and the agent start after the check.
     fn boot(&mut self, at: usize) {
         if self.hosts[at].up {
             return;
         }
-        let life = self.next_number();
+        let pid = self.next_number();
         let host = &mut self.hosts[at];
         host.up = true;
         host.boot += 1;
         host.read_only = false;
         host.slow = false;
         host.lags = false;
-        // The time without power was no time at work.
+        // The downtime does not count as time spent in a stage.
         host.works = None;
-        host.gate = Some(life);
-        if !host.is_held() {
-            host.told.clear();
+        host.boot_check = Some(pid);
+        if !host.is_blocked() {
+            host.boot_answers.clear();
         }
-        self.outside("boots", at);
+        self.disturb("boots", at);
         self.start_pmxcfs(at);
-        self.gates.0.push((at, life));
-        self.gates.1.notify_one();
+        self.pending_boot_checks.0.push((at, pid));
+        self.pending_boot_checks.1.notify_one();
     }
 }

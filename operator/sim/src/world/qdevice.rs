@@ -172,11 +172,11 @@ impl World {
     /// The witness loses power, QNetd crashes, or one node loses its path to the witness.
     pub fn witness_fault(&mut self, node: usize) {
         let Some(witness) = self.witness() else { return };
-        self.outside("witness fault", witness);
+        self.disturb("witness fault", witness);
         if self.hosts.iter().any(Host::has_device_vote) {
             self.record("voting witness fails", witness);
         }
-        match self.feature_dice.below(3) {
+        match self.feature_rng.below(3) {
             0 => self.power_cut(witness),
             1 => self.set_qnetd(witness, false),
             _ => {

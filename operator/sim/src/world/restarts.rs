@@ -18,12 +18,12 @@ impl World {
         if !is_service {
             return;
         }
-        self.outside("pve-cluster is restarted", at);
+        self.disturb("pve-cluster is restarted", at);
         self.record("pmxcfs restarted", at);
         self.end_pmxcfs(at);
         let job = self.next_number();
         self.hosts[at].pmxcfs_restart = Some(job);
-        let wait = self.feature_dice.between(1_000, 9_000);
+        let wait = self.feature_rng.between(1_000, 9_000);
         self.later(wait, move |world| {
             if world.hosts[at].pmxcfs_restart.take_if(|pending| *pending == job).is_some() {
                 world.start_pmxcfs(at);

@@ -1,4 +1,4 @@
-//! totem: who is in a ring with whom, when that changes, and who has quorum there.
+//! A model of totem and votequorum: ring membership and quorum.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,14 +9,14 @@ use pvecm_core::ids::NodeId;
 
 use super::{World, device_votes};
 
-/// A membership change that is under way.
+/// A membership change in progress.
 #[derive(Debug, Clone)]
 pub struct Reform {
     wanted: Vec<Vec<usize>>,
     token: u64,
 }
 
-/// corosync's default and what it adds for each node beyond the second.
+/// The base token timeout. Each node beyond the second adds to it.
 const TOKEN_MS: u64 = 1_000;
 
 /// The votes of all nodes and of the QDevice.
@@ -25,11 +25,11 @@ pub(super) fn expected_votes(config: &Config) -> u32 {
 }
 
 impl World {
-    /// Who would be together if all that is seen now stayed so: sets in which each reaches each.
+    /// The partitions that the current links allow. In each one, all hosts reach each other.
     fn parts(&self) -> Vec<Vec<usize>> {
         let running = |at: &usize| self.hosts[*at].daemon.is_some();
         let mut left: Vec<usize> = (0..self.hosts.len()).filter(running).collect();
-        // Who is together stays so: one that comes and is not reached by all of them yet waits.
+        // Existing rings stay together. A new host waits until it reaches all their members.
         let ring = |at: &usize| self.hosts[*at].daemon.as_ref().map(|daemon| &daemon.members);
         left.sort_by_key(|at| Reverse(ring(at).map_or(0, BTreeSet::len)));
         let mut parts = Vec::new();
@@ -59,7 +59,7 @@ impl World {
         part.iter().all(|at| ring(at) == ring(&part[0]) && same(at))
     }
 
-    /// Has rings form anew where the links ask for it.
+    /// Schedules a membership change if the rings no longer match the links.
     pub fn settle_rings(&mut self) {
         let wanted = self.parts();
         if wanted.iter().all(|part| self.is_formed(part)) {
@@ -75,14 +75,15 @@ impl World {
         self.later(wait, move |world| world.form(token));
     }
 
-    /// Forms the wanted rings without a wait: how a seed begins.
+    /// Forms the rings without delay, at the start of a seed.
     pub fn form_now(&mut self) {
         let token = self.next_number();
         self.reform = Some(Reform { wanted: self.parts(), token });
         self.form(token);
     }
 
-    /// A leave is told and seen at once; a loss only after token and consensus (facts/corosync.md 9.2).
+    /// The delay of a membership change. A clean leave is noticed at once, and a loss only after
+    /// the token and consensus timeouts (facts/corosync.md 9.2).
     fn reform_wait(&mut self, wanted: &[Vec<usize>]) -> u64 {
         let lost = wanted.iter().flatten().any(|at| {
             let daemon = self.hosts[*at].daemon.as_ref();
@@ -136,7 +137,8 @@ impl World {
         for at in part {
             let host = &mut self.hosts[*at];
             let Some(daemon) = &mut host.daemon else { continue };
-            // Who was level and quorate stays so; who comes has to catch up (facts/pmxcfs.md 1).
+            // A quorate, synchronised host stays synchronised. A joining host must catch up
+            // (facts/pmxcfs.md 1).
             if daemon.quorate && host.synchronised == daemon.ring {
                 host.synchronised = ring;
             }
@@ -151,17 +153,18 @@ impl World {
         self.compare_versions(part);
         self.update_device_vote();
         self.count_ring(part[0]);
-        self.say_agents(part[0]);
+        self.announce_agents(part[0]);
         for (from, bytes) in again {
             self.broadcast(from, &bytes);
         }
         for at in part {
-            self.tell(*at);
+            self.notify(*at);
         }
         self.reload_waiting(part);
     }
 
-    /// Only on the first join, and only the lower one, ends (facts/corosync.md 9.2).
+    /// Makes a daemon with an outdated version exit, but only on its first join
+    /// (facts/corosync.md 9.2).
     fn compare_versions(&mut self, part: &[usize]) {
         if part.len() < 2 {
             return;
@@ -175,8 +178,8 @@ impl World {
             if first && own != 0 && own < highest {
                 self.later(200, move |world| {
                     if world.hosts[at].daemon.as_ref().is_some_and(|d| d.ring == ring) {
-                        let outrun = Idle::Outrun { theirs: highest, mine: own };
-                        world.hosts[at].outrun = Some(outrun);
+                        let exit_reason = Idle::Outrun { theirs: highest, mine: own };
+                        world.hosts[at].exit_reason = Some(exit_reason);
                         world.end_corosync(at);
                     }
                 });
@@ -193,7 +196,8 @@ impl World {
         }
     }
 
-    /// The ring of this host does not turn: somebody in it does not get packets through.
+    /// Whether the token cannot circulate in this host's ring, because a member is gone or
+    /// unreachable.
     #[must_use]
     pub fn is_broken(&self, at: usize) -> bool {
         let Some(daemon) = &self.hosts[at].daemon else { return true };
@@ -213,7 +217,8 @@ impl World {
         }
     }
 
-    /// Has a ring expect fewer votes than its files list. Never fewer than there are (facts/pve.md 1.10).
+    /// Sets a ring's expected votes. They cannot be lower than the present votes
+    /// (facts/pve.md 1.10).
     pub fn expect(&mut self, at: usize, votes: u32) -> Result<(), String> {
         let (total, ..) = self.votes(at).ok_or("corosync does not run")?;
         if votes < total {
@@ -231,9 +236,10 @@ impl World {
         Ok(())
     }
 
-    /// Present, expected and needed votes as one host counts them, by its own file. Where votes were told, each
-    /// expects the most that one in its ring does: who comes and was not told has the others count by its file
-    /// (facts/corosync.md 9.2).
+    /// The present, expected and needed votes, as one host counts them from its own file.
+    ///
+    /// If the expected votes were lowered, the highest value in the ring applies. A joining host
+    /// with the original value therefore raises them again (facts/corosync.md 9.2).
     #[must_use]
     pub fn votes(&self, at: usize) -> Option<(u32, u32, u32)> {
         let daemon = self.hosts[at].daemon.as_ref()?;
@@ -241,20 +247,24 @@ impl World {
         let expected = expected_votes(config);
         let own = |member: &usize| {
             let other = self.hosts[*member].daemon.as_ref()?;
-            let told = other.config().and_then(|config| config.node(other.id));
-            Some(told.or_else(|| config.node(other.id))?.votes())
+            let own_entry = other.config().and_then(|config| config.node(other.id));
+            Some(own_entry.or_else(|| config.node(other.id))?.votes())
         };
         let device = if self.hosts[at].has_device_vote() { device_votes(config) } else { 0 };
         let total = daemon.members.iter().filter_map(own).sum::<u32>() + device;
-        let told = |member: &usize| {
+        let expectations = |member: &usize| {
             let daemon = self.hosts[*member].daemon.as_ref()?;
             let listed = || daemon.config().map(expected_votes);
-            Some((daemon.lowered.is_some(), daemon.lowered.map(|(told, _)| told).or_else(listed)?))
+            Some((
+                daemon.lowered.is_some(),
+                daemon.lowered.map(|(votes, _)| votes).or_else(listed)?,
+            ))
         };
-        let told: Vec<(bool, u32)> = daemon.members.iter().filter_map(told).collect();
-        let highest = told.iter().map(|(_, votes)| *votes).max().unwrap_or(expected);
-        let is_told = told.iter().any(|(is_told, _)| *is_told);
-        let expected = if is_told { highest } else { expected };
+        let expectations: Vec<(bool, u32)> =
+            daemon.members.iter().filter_map(expectations).collect();
+        let highest = expectations.iter().map(|(_, votes)| *votes).max().unwrap_or(expected);
+        let is_lowered = expectations.iter().any(|(is_lowered, _)| *is_lowered);
+        let expected = if is_lowered { highest } else { expected };
         Some((total, expected, expected / 2 + 1))
     }
 
@@ -265,7 +275,7 @@ impl World {
         if daemon.quorate != quorate {
             daemon.quorate = quorate;
             self.note("quorate", at, || quorate.to_string());
-            self.tell(at);
+            self.notify(at);
             if !quorate {
                 self.quorum_lost(at);
             }

@@ -1,4 +1,4 @@
-//! What is seen at the API server, for the rules.
+//! The invariants that are checked on writes to the API server.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::api::Kind;
 use crate::stages::{StageKey, digest_of};
 
 impl World {
-    /// An object was written, or was meant to be.
+    /// Checks an object after a write, whether or not the write succeeded.
     pub fn watch_writes(&mut self, kind: Kind, name: &str) {
         match kind {
             Kind::Change => self.watch_change(name),
@@ -30,7 +30,7 @@ impl World {
             let digests =
                 stages.iter().flat_map(|stage| [of(&stage["config"]), of(&stage["back"])]);
             self.checks.planned(number, digests.flatten());
-            let gone = self.stages.buried_by(u64::try_from(number).unwrap_or(0));
+            let gone = self.stages.removed_by(u64::try_from(number).unwrap_or(0));
             self.watch_dead_planned(&gone);
         }
         let status = &change["status"];
@@ -45,19 +45,20 @@ impl World {
         if asks && spec["approved"] == true {
             self.checks.approved.insert(this());
         } else if asks && stage.1 > 0 && !self.checks.approved.contains(&this()) {
-            self.broken(format!("{name} begins, which is a {risk}, and nobody approved it"));
+            self.broken(format!("{name} has risk {risk} and started without approval"));
         }
         if status["outcome"] == "Succeeded" {
             let writes = stages.iter().rev().find(|stage| stage["course"] == "Write");
             self.checks.succeeded(name, writes.and_then(|stage| of(&stage["config"])));
         }
         let released = status["releasedStage"].as_i64().unwrap_or(0) > 0;
-        let held = change["metadata"]["finalizers"].as_array().is_some_and(|l| !l.is_empty());
-        if released && status["outcome"].is_null() && !held {
-            self.broken(format!("{name} is under way, and nothing holds its object"));
+        let has_finalizer =
+            change["metadata"]["finalizers"].as_array().is_some_and(|l| !l.is_empty());
+        if released && status["outcome"].is_null() && !has_finalizer {
+            self.broken(format!("{name} is in progress without a finalizer"));
         }
         if !status["outcome"].is_null() && self.checks.ended(name) {
-            self.nobody_works(stage);
+            self.check_stage_finished(stage);
         }
         self.watch_tries();
         let open = self.api.all(Kind::Change).filter(|(_, change)| {
@@ -66,7 +67,7 @@ impl World {
         });
         let open: Vec<String> = open.map(|(name, _)| name.clone()).collect();
         if open.len() > 1 {
-            self.broken(format!("two changes are under way: {open:?}"));
+            self.broken(format!("several changes are in progress: {open:?}"));
         }
     }
 
@@ -85,28 +86,32 @@ impl World {
         let key = (u64::try_from(change).unwrap_or(0), u32::try_from(stage).unwrap_or(0));
         let known = self.hosts[at].works.filter(|(known, _)| working && *known == key);
         self.hosts[at].works = known.or(working.then_some((key, self.now())));
-        let said = applied["message"].as_str().unwrap_or_default();
-        if let Some(confirmed) = confirmed.filter(|_| !self.checks.is_let_go(at, said)) {
+        let message = applied["message"].as_str().unwrap_or_default();
+        if let Some(confirmed) = confirmed.filter(|_| !self.checks.may_report_failure(at, message))
+        {
             let digest = applied["changeDigest"].as_str().unwrap_or_default().to_owned();
             let together = self.stages.is_together(key);
             self.checks.outcome(at, &(change, digest, stage), (confirmed, together));
         }
     }
 
-    /// A change ends: no host that is heard has been at work on its stage for long, or the next change would
-    /// meet one that is about to write.
-    fn nobody_works(&mut self, stage: StageKey) {
+    /// Invariant: a change does not end while a connected host has been working on its stage for
+    /// long. The next change could otherwise race with that host's write.
+    fn check_stage_finished(&mut self, stage: StageKey) {
         const SEEN_MS: u64 = 10_000;
         const FRESH_MS: u64 = 8_000;
         let now = self.now();
         let just_now = |at: Option<u64>| at.is_some_and(|at| now < at + 3 * SEEN_MS);
         let late = just_now(self.checks.restored_at) || just_now(self.checks.slow_until);
-        // What takes seconds on its way may not have been seen.
+        // With slow requests, the operator may not have seen the host's status yet.
         if self.rates.api_slow > 0 || late {
             return;
         }
-        // Who is left without those who died in the stage is told how it ended.
-        let is_left = self.hosts.iter().any(|host| host.stated.is_some_and(|stated| stated.dead));
+        // If hosts died during the stage, the survivors learn the outcome from the operator.
+        let is_left = self
+            .hosts
+            .iter()
+            .any(|host| host.declaration.is_some_and(|declaration| declaration.dead));
         let works = |host: &Host| {
             let is_few = |daemon: &Daemon| {
                 daemon.config().is_some_and(|list| 2 * daemon.members.len() < list.nodes.len())
@@ -115,14 +120,14 @@ impl World {
                 return false;
             }
             let since = host.works.filter(|(known, _)| *known == stage).map(|(_, since)| since);
-            now < host.heard_at + FRESH_MS && since.is_some_and(|since| now > since + SEEN_MS)
+            now < host.last_heartbeat + FRESH_MS && since.is_some_and(|since| now > since + SEEN_MS)
         };
         if let Some(at) = self.hosts.iter().position(works) {
-            self.broken(format!("{stage:?} ends while n{} is at work on it", at + 1));
+            self.broken(format!("stage {stage:?} ends while n{} is still working on it", at + 1));
         }
     }
 
-    /// What fails is not tried for ever: three times, until the spec changes.
+    /// Invariant: a failing change is tried at most three times per generation of the spec.
     fn watch_tries(&mut self) {
         const TRIES: usize = 3;
         let mut failures: BTreeMap<i64, usize> = BTreeMap::new();
@@ -142,13 +147,13 @@ impl World {
         }
     }
 
-    /// A request to write leaves an operator: the lease's record must name it.
+    /// Invariant: an operator writes only while it holds the leader lease.
     pub fn watch_leader(&mut self, identity: &str) {
         let lease = self.api.get(Kind::Lease, LEASE);
         let holder = lease.and_then(|lease| lease.value["spec"]["holderIdentity"].as_str());
         if holder != Some(identity) {
-            let holder = holder.unwrap_or("nobody").to_owned();
-            self.broken(format!("{identity} writes, and {holder} holds the lease"));
+            let holder = holder.unwrap_or("no operator").to_owned();
+            self.broken(format!("{identity} writes while {holder} holds the lease"));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Who changes corosync.conf, noted for the rules: a stage of ours, or a person.
+//! The invariants for writes of corosync.conf, and the record of external disturbances.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,18 +9,18 @@ use pvecm_core::ids::Digest;
 use super::rings::expected_votes;
 use super::{World, device_votes};
 
-/// After a cut, a crash or a repair so many milliseconds pass before a loss counts as our own: what was
-/// checked when a stage was prepared could not have known of it.
+/// For this long after an external disturbance, a loss is not blamed on the agents. A stage that
+/// was already prepared could not have known of it.
 const SETTLED_MS: u64 = 20_000;
 
 impl World {
-    /// A text of ours lands in /etc/pve or on a disk. Looked at before it does.
-    pub fn we_write(&mut self, at: usize, bytes: &[u8], place: &'static str) {
+    /// Checks a configuration that an agent is about to write to /etc/pve or to a disk.
+    pub fn check_agent_write(&mut self, at: usize, bytes: &[u8], place: &'static str) {
         let parsed = self.parse(bytes);
         self.note("we write", at, || format!("{} to {place}", parsed.version));
         let is_disk = place != "/etc/pve";
         if is_disk && self.hosts[at].db.conf.as_deref() == Some(bytes) {
-            // The disk gets what /etc/pve has, whoever wrote that.
+            // This only copies /etc/pve to the disk, so the author of the file does not matter.
             return self.checks.host_wrote(at);
         }
         let over = self.version_over(at);
@@ -37,33 +37,37 @@ impl World {
         }
     }
 
-    /// The version of the text that would be written over.
+    /// The version that a write would replace.
     fn version_over(&mut self, at: usize) -> u64 {
         let over = self.hosts[at].db.conf.clone();
         over.map_or(0, |bytes| self.parse(&bytes).version)
     }
 
-    /// A rename of ours begins. What a person does while it is in the kernel nobody can know.
+    /// Invariant: a stage overwrites no manual edit on a disk. It is checked when the rename
+    /// starts, because the agent cannot see later edits.
     pub fn check_disks(&mut self, at: usize, bytes: &[u8]) {
         if let Some(other) = self.other_disk(at, bytes) {
-            self.broken(format!("a stage writes over the disk of n{}, which differs", other + 1));
+            self.broken(format!(
+                "a stage overwrites a different corosync.conf on the disk of n{}",
+                other + 1
+            ));
         }
     }
 
-    /// A stage's text is about to be written over what runs: with the network as it is, nobody may
-    /// lose quorum by it, and no connected pair its last connected link.
+    /// Invariant: with the current network, a stage's configuration costs no host its quorum, and
+    /// no pair of hosts its last connected link.
     pub fn check_act(&mut self, at: usize, bytes: &[u8]) {
         if self.stages.ends_recovery(Digest::of(bytes)) {
-            // Nobody had quorum before it (ADR 0011).
-            return self.outside("a recovery is undone", at);
+            // No host had quorum before the recovery either (ADR 0011).
+            return self.disturb("a recovery is undone", at);
         }
         let parsed = self.parse(bytes);
         let Some(new) = parsed.config() else {
-            return self.broken("a text of ours is not understood by corosync".to_owned());
+            return self.broken("an agent writes a configuration that corosync rejects".to_owned());
         };
         let Some(daemon) = &self.hosts[at].daemon else { return };
         let members: Vec<usize> = daemon.members.iter().copied().collect();
-        if self.now() < self.checks.outside_at + SETTLED_MS {
+        if self.now() < self.checks.disturbed_at + SETTLED_MS {
             return;
         }
         let found = self.lost_pair(&members, new).or_else(|| self.lost_majority(&members, new));
@@ -72,11 +76,11 @@ impl World {
         }
     }
 
-    /// A member whose disk is not what the stage starts from: what a person wrote there would be lost.
+    /// Returns a member whose disk differs from the configuration that the stage starts from.
     fn other_disk(&self, at: usize, bytes: &[u8]) -> Option<usize> {
         const JUST_NOW_MS: u64 = 5_000;
         let stage = self.stages.writing(Digest::of(bytes))?;
-        if self.now() < self.checks.outside_at + JUST_NOW_MS {
+        if self.now() < self.checks.disturbed_at + JUST_NOW_MS {
             return None;
         }
         let parent = self.hosts[at].db.conf.as_ref()?;
@@ -97,14 +101,18 @@ impl World {
                     same && self.link(*a, *b, link.get()).is_some_and(|l| l.up && l.wanted)
                 });
                 if !stays {
-                    return Some(format!("n{} and n{} lose their last link by us", a + 1, b + 1));
+                    return Some(format!(
+                        "a stage removes the last connected link between n{} and n{}",
+                        a + 1,
+                        b + 1
+                    ));
                 }
             }
         }
         None
     }
 
-    /// Whether a text has this host in its list. One that is taken off it again is no pair's end.
+    /// Whether the nodelist contains this host. A removed host needs no links.
     fn lists(&self, config: &Config, at: usize) -> bool {
         self.hosts[at].daemon.as_ref().is_some_and(|daemon| config.node(daemon.id).is_some())
     }
@@ -125,7 +133,7 @@ impl World {
         })
     }
 
-    /// Votes of the members that run, by the new text.
+    /// Returns an error message if the running members lack a majority under the new configuration.
     fn lost_majority(&self, members: &[usize], new: &Config) -> Option<String> {
         let ids = members.iter().filter_map(|at| Some(self.hosts[*at].daemon.as_ref()?.id));
         let present: u32 = ids.filter_map(|id| Some(new.node(id)?.votes())).sum();
@@ -133,26 +141,26 @@ impl World {
         let present = present + if has_device { device_votes(new) } else { 0 };
         let expected = expected_votes(new);
         (2 * present <= expected).then(|| {
-            format!("a text of ours leaves {present} of {expected} votes to those who run")
+            format!("a stage leaves the running members with {present} of {expected} votes")
         })
     }
 
-    /// Daemons are about to read their keys. Who reads another one than the rest is thrown out, so in a ring
-    /// with quorum that must not happen, unless something from outside has just disturbed it.
+    /// Invariant: the daemons of a quorate ring reload the same authkey, because one with another
+    /// key drops out. It does not apply just after an external disturbance.
     pub(super) fn watch_keys(&mut self, members: &BTreeSet<usize>) {
         let here = |at: &usize| self.hosts[*at].disk.get(&DiskFile::Authkey);
         let keys: BTreeSet<_> = members.iter().map(here).collect();
         let quorate = members.iter().any(|at| self.hosts[*at].quorate());
-        let quiet = self.now() >= self.checks.outside_at + SETTLED_MS;
+        let quiet = self.now() >= self.checks.disturbed_at + SETTLED_MS;
         if keys.len() > 1 && quorate && quiet {
             let count = keys.len();
-            self.broken(format!("daemons of one ring read {count} different keys"));
+            self.broken(format!("the daemons of one ring read {count} different authkeys"));
         }
     }
 
-    /// A host lost quorum. Without anything from outside, that is our doing.
+    /// Invariant: a listed host loses quorum only after an external disturbance.
     pub(super) fn quorum_lost(&mut self, at: usize) {
-        let quiet = self.now() >= self.checks.outside_at + SETTLED_MS;
+        let quiet = self.now() >= self.checks.disturbed_at + SETTLED_MS;
         let unlisted = self.hosts.iter().filter(|host| host.quorate()).any(|host| {
             let config = host.daemon.as_ref().and_then(super::Daemon::config);
             config.is_some_and(|config| !self.lists(config, at))
@@ -160,13 +168,13 @@ impl World {
         let counts: BTreeMap<usize, bool> =
             (0..self.hosts.len()).map(|host| (host, self.hosts[host].quorate())).collect();
         if quiet && !unlisted {
-            self.broken(format!("n{} lost quorum, and nothing from outside: {counts:?}", at + 1));
+            self.broken(format!("n{} lost quorum without an external cause: {counts:?}", at + 1));
         }
     }
 
-    /// Something from outside disturbs the cluster.
-    pub fn outside(&mut self, what: &'static str, at: usize) {
+    /// Records an external disturbance. `what` enters the trace hash.
+    pub fn disturb(&mut self, what: &'static str, at: usize) {
         self.note(what, at, String::new);
-        self.checks.outside_at = self.now();
+        self.checks.disturbed_at = self.now();
     }
 }

@@ -1,13 +1,13 @@
-//! Facts: whatever section the sources cite is there.
+//! Checks that every section of the fact pages that the sources cite exists.
 
 use std::collections::BTreeSet;
 
 use super::Page;
 
-/// The pages of the folder `facts`, which are cited by their names alone: `corosync.md 5.6`.
+/// The pages in `facts/`, which are cited by file name: `corosync.md 5.6`.
 const CITED: [&str; 3] = ["corosync.md", "pmxcfs.md", "pve.md"];
 
-/// Every citation that leads to no heading.
+/// Returns an error for each citation without a matching heading.
 pub fn faults(pages: &[Page], sources: &[Page]) -> Vec<String> {
     let mut faults = Vec::new();
     for name in CITED {
@@ -15,21 +15,21 @@ pub fn faults(pages: &[Page], sources: &[Page]) -> Vec<String> {
         let there = page.map(sections).unwrap_or_default();
         for source in sources {
             let missing = cited(&source.text, name).into_iter().filter(|no| !there.contains(no));
-            let told = missing.map(|no| format!("{}: there is no `{name} {no}`", source.name));
-            faults.extend(told);
+            let errors = missing.map(|no| format!("{}: there is no `{name} {no}`", source.name));
+            faults.extend(errors);
         }
     }
     faults
 }
 
-/// The numbers that a page's headings begin with.
+/// The section numbers of a page's headings.
 fn sections(page: &Page) -> BTreeSet<&str> {
     let headings = page.prose().filter_map(|(_, line)| line.strip_prefix("## "));
     headings.filter_map(|heading| heading.split(' ').next()).collect()
 }
 
-/// The sections of a page that a source cites: one, or several as in `5.2, 5.3 and 6`, also where a
-/// comment goes on in the next line.
+/// Returns the sections of a page that a source cites. A citation may be a list such as
+/// `5.2, 5.3 and 6`, and may continue on the next comment line.
 fn cited<'a>(source: &'a str, page: &str) -> Vec<&'a str> {
     let mut cited = Vec::new();
     for behind in source.split(page).skip(1) {
@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn a_section_that_is_cited_and_not_there_is_told() {
+    fn reports_a_citation_of_a_missing_section() {
         let pages = [page("facts/pve.md", "# Facts\n\n## 2.1 One\n\n## 7 Two\n")];
         let sources = [
             page("a.rs", "//! Why (facts/pve.md 2.1,\n//! 7), and so on.\n"),
@@ -67,7 +67,7 @@ mod tests {
                 "live(\"pve.md 2.5\")).since(\"3.0\"),\n/// pve.md 2.1 to 2.3: 9 of pve.md.\n",
             ),
         ];
-        let told = ["b.rs: there is no `pve.md 2.5`", "b.rs: there is no `pve.md 2.3`"];
-        assert_eq!(faults(&pages, &sources), told);
+        let errors = ["b.rs: there is no `pve.md 2.5`", "b.rs: there is no `pve.md 2.3`"];
+        assert_eq!(faults(&pages, &sources), errors);
     }
 }

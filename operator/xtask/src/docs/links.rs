@@ -1,5 +1,5 @@
-//! Links: every one leads to a file that is there and to a heading in it, and the table of contents has
-//! every page once.
+//! Checks that every link points to an existing file and heading, and that the table of contents
+//! lists every page once.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
@@ -9,14 +9,15 @@ use super::Page;
 /// The table of contents.
 const SUMMARY: &str = "SUMMARY.md";
 
-/// Every link that leads nowhere, and every page that the table of contents forgets or repeats.
+/// Returns an error for each broken link, and for each page that the table of contents omits or
+/// repeats.
 pub fn faults(pages: &[Page]) -> Vec<String> {
     let mut faults = Vec::new();
     for page in pages {
         for (number, line) in page.prose() {
-            let broken = targets(line).into_iter().filter(|target| !leads(page, target, pages));
+            let broken = targets(line).into_iter().filter(|target| !exists(page, target, pages));
             let at = format!("{}:{number}", page.name);
-            faults.extend(broken.map(|target| format!("{at}: `{target}` leads nowhere")));
+            faults.extend(broken.map(|target| format!("{at}: broken link `{target}`")));
         }
     }
     let contents = pages.iter().find(|page| page.name == SUMMARY);
@@ -25,34 +26,35 @@ pub fn faults(pages: &[Page]) -> Vec<String> {
     for page in pages.iter().filter(|page| page.name != SUMMARY) {
         let times = listed.iter().filter(|name| **name == page.name).count();
         if times != 1 {
-            faults.push(format!("{}: it stands in {SUMMARY} {times} times, not once", page.name));
+            faults
+                .push(format!("{}: listed in {SUMMARY} {times} times instead of once", page.name));
         }
     }
     faults
 }
 
-/// The targets of a line's links. What stands in back quotes is no link.
+/// Returns the targets of a line's links, ignoring code spans.
 fn targets(line: &str) -> Vec<String> {
     let plain: String = line.split('`').step_by(2).collect();
     let links = plain.split("](").skip(1).filter_map(|rest| rest.split(')').next());
     links.map(str::to_owned).collect()
 }
 
-/// Whether a link of this page leads to something. What is outside of the repository is not looked at.
-fn leads(page: &Page, target: &str, pages: &[Page]) -> bool {
+/// Whether the target of a link exists. External links are not checked.
+fn exists(page: &Page, target: &str, pages: &[Page]) -> bool {
     if target.contains("://") {
         return true;
     }
     let (path, anchor) = target.split_once('#').map_or((target, None), |(p, a)| (p, Some(a)));
-    let path = if path.is_empty() { page.name.clone() } else { beside(&page.name, path) };
+    let path = if path.is_empty() { page.name.clone() } else { resolve(&page.name, path) };
     match pages.iter().find(|page| page.name == path) {
         Some(page) => anchor.is_none_or(|anchor| anchors(page).contains(anchor)),
-        None => Path::new(&super::folder()).join(&path).exists(),
+        None => Path::new(&super::directory()).join(&path).exists(),
     }
 }
 
-/// A path that is relative to a page, relative to the book.
-fn beside(page: &str, path: &str) -> String {
+/// Converts a path relative to a page into one relative to the documentation's root.
+fn resolve(page: &str, path: &str) -> String {
     let mut from = PathBuf::from(page);
     from.pop();
     let mut to = PathBuf::new();
@@ -64,7 +66,7 @@ fn beside(page: &str, path: &str) -> String {
     to.to_string_lossy().into_owned()
 }
 
-/// The names under which a page's headings are reached, as mdBook and GitHub make them.
+/// The anchors of a page's headings, as mdBook and GitHub generate them.
 fn anchors(page: &Page) -> BTreeSet<String> {
     let headings = page.prose().filter_map(|(_, line)| line.strip_prefix('#'));
     headings.map(|heading| anchor(heading.trim_start_matches('#').trim())).collect()
@@ -88,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_to_a_page_or_a_heading_that_is_not_there_is_told() {
+    fn reports_a_link_to_a_missing_page_or_heading() {
         let pages = [
             page("SUMMARY.md", "- [A](a.md)\n- [B](b/c.md)\n"),
             page("a.md", "# One `pve` thing\n[b](b/c.md), [x](b/d.md), [y](b/c.md#two)\n"),
@@ -97,21 +99,21 @@ mod tests {
                 "[a](../a.md#one-pve-thing) `[no](link)` <https://x.y> [x](https://x.y)\n",
             ),
         ];
-        let told = ["a.md:2: `b/d.md` leads nowhere", "a.md:2: `b/c.md#two` leads nowhere"];
-        assert_eq!(faults(&pages), told);
+        let expected = ["a.md:2: broken link `b/d.md`", "a.md:2: broken link `b/c.md#two`"];
+        assert_eq!(faults(&pages), expected);
     }
 
     #[test]
-    fn a_page_that_the_contents_forget_or_repeat_is_told() {
+    fn reports_a_page_that_the_summary_omits_or_repeats() {
         let pages = [
             page("SUMMARY.md", "- [A](a.md)\n- [again](a.md)\n"),
             page("a.md", ""),
             page("b.md", ""),
         ];
-        let told = [
-            "a.md: it stands in SUMMARY.md 2 times, not once",
-            "b.md: it stands in SUMMARY.md 0 times, not once",
+        let expected = [
+            "a.md: listed in SUMMARY.md 2 times instead of once",
+            "b.md: listed in SUMMARY.md 0 times instead of once",
         ];
-        assert_eq!(faults(&pages), told);
+        assert_eq!(faults(&pages), expected);
     }
 }

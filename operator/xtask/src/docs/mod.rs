@@ -1,4 +1,4 @@
-//! The book in `operator/docs`: built by mdBook, and held to what its pages promise.
+//! Checks the documentation in `operator/docs`, and builds it with mdBook.
 
 mod facts;
 mod links;
@@ -13,27 +13,27 @@ use anyhow::{Context as _, Result, ensure};
 use crate::cargo;
 use crate::step::step;
 
-/// The watching server and the rest of what mdBook does by default are not needed to build.
+/// The arguments for installing mdBook. Building needs none of its default features except search.
 const MDBOOK: [&str; 4] = ["mdbook", "--no-default-features", "--features", "search"];
 
-/// One page, as Markdown; or a source file, for what it cites.
+/// A Markdown page, or a source file whose citations are checked.
 #[derive(Debug)]
 struct Page {
-    /// Its path below the book's folder, or below the root, with slashes.
+    /// Its path with slashes, relative to the documentation (pages) or to the workspace (sources).
     name: String,
     text: String,
 }
 
-/// Checks the pages, builds the book below cargo's target directory and prints where it begins.
+/// Checks the pages, builds them in cargo's target directory and prints the path of the index.
 pub fn build() -> Result<()> {
-    step("links, tables and facts of the book", check)?;
+    step("checking the documentation's links, tables and citations", check)?;
     cargo::ensure_installed("mdbook", &MDBOOK)?;
     let out = cargo::target().join("book");
-    step("the book", || {
+    step("building the documentation", || {
         let mut mdbook = Command::new("mdbook");
-        mdbook.arg("build").arg(folder()).arg("--dest-dir").arg(&out);
-        let done = mdbook.status().context("mdbook does not start")?;
-        ensure!(done.success(), "mdbook could not build {}", folder());
+        mdbook.arg("build").arg(directory()).arg("--dest-dir").arg(&out);
+        let done = mdbook.status().context("cannot start mdbook")?;
+        ensure!(done.success(), "mdbook could not build {}", directory());
         Ok(())
     })?;
     println!("{}", out.join("index.html").display());
@@ -46,21 +46,22 @@ fn check() -> Result<()> {
     Ok(())
 }
 
-/// Everything that the pages promise of each other and of the tests, or the sources of the pages, and that
-/// is not so.
+/// Returns all broken references: links between pages, tests that pages name, and sections that
+/// sources cite.
 fn faults(pages: &[Page], sources: &[Page]) -> Vec<String> {
     [links::faults(pages), tables::faults(pages), facts::faults(pages, sources)].concat()
 }
 
-/// The book's folder.
-fn folder() -> String {
+/// The documentation's directory.
+fn directory() -> String {
     cargo::root().join("operator/docs").to_string_lossy().into_owned()
 }
 
-/// Every page of the book, and its table of contents.
+/// Reads all pages, including the table of contents.
 fn pages() -> Result<Vec<Page>> {
     let mut pages = Vec::new();
-    collect(Path::new(&folder()), "", ".md", &mut pages).context("cannot read the book's pages")?;
+    collect(Path::new(&directory()), "", ".md", &mut pages)
+        .context("cannot read the documentation")?;
     pages.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(pages)
 }
@@ -68,17 +69,17 @@ fn pages() -> Result<Vec<Page>> {
 /// Every source file of the workspace.
 fn sources() -> Result<Vec<Page>> {
     let mut sources = Vec::new();
-    for folder in ["crds", "e2e", "operator"] {
-        let prefix = format!("{folder}/");
-        collect(&cargo::root().join(folder), &prefix, ".rs", &mut sources)
+    for directory in ["crds", "e2e", "operator"] {
+        let prefix = format!("{directory}/");
+        collect(&cargo::root().join(directory), &prefix, ".rs", &mut sources)
             .context("cannot read the sources")?;
     }
     sources.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(sources)
 }
 
-fn collect(folder: &Path, prefix: &str, ending: &str, pages: &mut Vec<Page>) -> Result<()> {
-    for entry in fs::read_dir(folder)? {
+fn collect(directory: &Path, prefix: &str, ending: &str, pages: &mut Vec<Page>) -> Result<()> {
+    for entry in fs::read_dir(directory)? {
         let path = entry?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         if path.is_dir() {
@@ -110,13 +111,13 @@ mod tests {
     use crate::Args;
 
     #[test]
-    fn every_link_leads_somewhere_and_every_test_and_fact_that_is_named_is_there() {
+    fn all_links_tests_and_citations_exist() {
         let faults = faults(&pages().unwrap(), &sources().unwrap());
         assert!(faults.is_empty(), "{}", faults.join("\n"));
     }
 
     #[test]
-    fn every_command_of_xtask_in_the_book_is_one() {
+    fn every_documented_xtask_command_parses() {
         let mut seen = 0;
         for page in pages().unwrap() {
             for line in page.text.lines() {
@@ -127,11 +128,11 @@ mod tests {
                 seen += 1;
             }
         }
-        assert!(seen > 0, "the book has no command of xtask");
+        assert!(seen > 0, "the documentation contains no xtask command");
     }
 
     #[test]
-    fn what_stands_in_a_fenced_block_is_no_prose() {
+    fn fenced_blocks_are_not_prose() {
         let text = "a\n```sh\n[x](nowhere)\n```\nb\n".to_owned();
         let page = Page { name: "x.md".to_owned(), text };
         assert_eq!(page.prose().collect::<Vec<_>>(), [(1, "a"), (5, "b")]);

@@ -1,5 +1,5 @@
-//! Tables: whatever a page says to be shown by a test is shown by one that is there, and the table of the
-//! guides' duties is complete.
+//! Checks that the tests named in the documentation's tables exist, and that the table of
+//! administrator tasks is complete.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,15 +9,15 @@ use crate::cargo;
 
 /// The last column of a table that names tests.
 const SHOWN_BY: &str = "Shown by";
-/// The page with a row for each duty that Proxmox VE's guides put on a person.
+/// The page with a row for each task that Proxmox VE's guides assign to the administrator.
 const DUTIES: &str = "duties.md";
-/// How many duties there are, named G01 and so on.
+/// The number of tasks, which are named G01 and so on.
 const COUNT: usize = 83;
-/// How a cell begins that names no test and says why.
+/// The allowed prefixes of a cell that explains why it names no test.
 const NONE: [&str; 3] = ["not needed", "not built", "not tested"];
-/// Scenarios go by the name of their module alone.
+/// The directory of the scenarios, whose paths have no crate name.
 const SCENARIOS: &str = "e2e/tests/scenarios";
-/// The crates that tests are named of, and where they are.
+/// The crates whose tests can be named, with their directories.
 const CRATES: [(&str, &str); 7] = [
     ("kubectl_pvecm", "operator/cli"),
     ("pvecm_agent", "operator/agent"),
@@ -28,7 +28,7 @@ const CRATES: [(&str, &str); 7] = [
     ("xtask", "operator/xtask"),
 ];
 
-/// Every test that is named and not there, and every duty that is missing.
+/// Returns an error for each unknown test and each missing task.
 pub fn faults(pages: &[Page]) -> Vec<String> {
     let mut faults: Vec<String> = pages.iter().flat_map(unknown_tests).collect();
     faults.extend(pages.iter().filter(|page| page.name == DUTIES).flat_map(open_duties));
@@ -55,7 +55,7 @@ fn unknown_tests(page: &Page) -> Vec<String> {
     for (number, cells) in rows(page) {
         let cell = cells.last().copied().unwrap_or_default();
         let at = format!("{}:{number}", page.name);
-        let unknown = tests(cell).filter(|test| !is_there(test));
+        let unknown = tests(cell).filter(|test| !test_exists(test));
         faults.extend(unknown.map(|test| format!("{at}: there is no test `{test}`")));
         if tests(cell).next().is_none() && !NONE.iter().any(|word| cell.starts_with(word)) {
             faults.push(format!("{at}: `{cell}` names no test, and begins with none of {NONE:?}"));
@@ -66,23 +66,27 @@ fn unknown_tests(page: &Page) -> Vec<String> {
 
 fn open_duties(page: &Page) -> Vec<String> {
     let named: Vec<&str> = rows(page).filter_map(|(_, cells)| cells.first().copied()).collect();
-    let wanted: Vec<String> = (1..=COUNT).map(|number| format!("G{number:02}")).collect();
+    let expected: Vec<String> = (1..=COUNT).map(|number| format!("G{number:02}")).collect();
     let mut faults = Vec::new();
-    if named != wanted {
-        faults.push(format!("{DUTIES}: its rows are not G01 to G{COUNT}, each once: {named:?}"));
+    if named != expected {
+        faults.push(format!(
+            "{DUTIES}: expected the rows G01 to G{COUNT}, each once, but found {named:?}"
+        ));
     }
     let unanswered = rows(page).filter(|(_, cells)| !cells.concat().contains("]("));
-    faults.extend(unanswered.map(|(number, _)| format!("{DUTIES}:{number}: it names no page")));
+    faults.extend(
+        unanswered.map(|(number, _)| format!("{DUTIES}:{number}: the row links to no page")),
+    );
     faults
 }
 
-/// The paths in back quotes.
+/// Returns the Rust paths in a cell's code spans.
 fn tests(cell: &str) -> impl Iterator<Item = &str> {
     cell.split('`').skip(1).step_by(2).filter(|word| word.contains("::"))
 }
 
-/// Whether there is a test of this path: a crate's, or a scenario by its module.
-fn is_there(test: &str) -> bool {
+/// Whether a test with this path exists, in a crate or among the scenarios.
+fn test_exists(test: &str) -> bool {
     let Some((module, name)) = test.rsplit_once("::") else { return false };
     files(module).iter().any(|file| {
         let source = fs::read_to_string(cargo::root().join(file));
@@ -90,17 +94,17 @@ fn is_there(test: &str) -> bool {
     })
 }
 
-/// The files in which a module may be.
+/// The files that may contain a module.
 fn files(module: &str) -> Vec<PathBuf> {
     let (first, rest) = module.split_once("::").unwrap_or((module, ""));
-    let Some((_, folder)) = CRATES.iter().find(|(name, _)| *name == first) else {
+    let Some((_, directory)) = CRATES.iter().find(|(name, _)| *name == first) else {
         return vec![Path::new(SCENARIOS).join(module.replace("::", "/") + ".rs")];
     };
     let mut files = Vec::new();
-    // A module of tests may stand in the file that it is about.
+    // A `tests` module may be inline in its parent's file.
     for module in [rest, rest.strip_suffix("::tests").unwrap_or(rest)] {
         for root in ["src", "tests"] {
-            let path = Path::new(folder).join(root).join(module.replace("::", "/"));
+            let path = Path::new(directory).join(root).join(module.replace("::", "/"));
             files.extend([path.with_extension("rs"), path.join("mod.rs"), path.join("main.rs")]);
         }
     }
@@ -132,35 +136,37 @@ mod tests {
     }
 
     #[test]
-    fn a_test_that_is_not_there_is_told_and_so_is_a_cell_without_any() {
-        let here = "xtask::docs::tables::tests::a_duty_that_is_missing_or_leads_to_no_page_is_told";
+    fn reports_an_unknown_test_and_a_cell_without_a_test() {
+        let here = "xtask::docs::tables::tests::reports_a_missing_task_and_a_row_without_a_link";
         let rows = format!(
-            "| a | `{here}` |\n| b | `removal::two_of_three_members_leave_and_stay_out_when_they_boot` |\n\
-             | c | `removal::nobody` |\n| d | not built: x |\n| e | some day |"
+            "| a | `{here}` |\n| b | \
+             `removal::two_of_three_members_leave_and_stay_out_when_they_boot` |\n| c | \
+             `removal::missing` |\n| d | not built: x |\n| e | some day |"
         );
-        let told = faults(&[page("x.md", &rows)]);
-        assert_eq!(told.len(), 2, "{told:?}");
-        assert_eq!(told[0], "x.md:5: there is no test `removal::nobody`");
-        assert!(told[1].starts_with("x.md:7: `some day` names no test"), "{told:?}");
+        let errors = faults(&[page("x.md", &rows)]);
+        assert_eq!(errors.len(), 2, "{errors:?}");
+        assert_eq!(errors[0], "x.md:5: there is no test `removal::missing`");
+        assert!(errors[1].starts_with("x.md:7: `some day` names no test"), "{errors:?}");
     }
 
     #[test]
-    fn a_duty_that_is_missing_or_leads_to_no_page_is_told() {
+    fn reports_a_missing_task_and_a_row_without_a_link() {
         let row = |number: usize| format!("| G{number:02} [x](x.md) | not needed: x |");
         let all =
             |row: &dyn Fn(usize) -> String| (1..=COUNT).map(row).collect::<Vec<_>>().join("\n");
         let named = |number: usize| row(number).replacen(" [x](x.md)", " | [x](x.md)", 1);
         assert_eq!(faults(&[page(DUTIES, &all(&named))]), Vec::<String>::new());
         let short = all(&named).replacen("| G07 ", "| G08 ", 1);
-        let told = faults(&[page(DUTIES, &short)]);
-        assert!(told[0].contains("not G01 to G83"), "{told:?}");
-        let silent = all(&named).replacen("[x](x.md)", "x", 1);
-        assert_eq!(faults(&[page(DUTIES, &silent)]), ["duties.md:3: it names no page"]);
+        let errors = faults(&[page(DUTIES, &short)]);
+        assert!(errors[0].contains("expected the rows G01 to G83"), "{errors:?}");
+        let unlinked = all(&named).replacen("[x](x.md)", "x", 1);
+        assert_eq!(faults(&[page(DUTIES, &unlinked)]), ["duties.md:3: the row links to no page"]);
     }
 
     #[test]
-    fn a_test_that_is_only_a_function_or_only_begins_like_it_is_none() {
-        let text = "#[test]\n#[ignore = \"slow\"]\nfn a_b() {}\nfn c() {}\n#[tokio::test]\nasync fn d() {}\n";
+    fn a_plain_function_or_a_name_prefix_is_not_a_test() {
+        let text = "#[test]\n#[ignore = \"slow\"]\nfn a_b() {}\nfn c() {}\n#[tokio::test]\nasync \
+                    fn d() {}\n";
         let found = ["a_b", "a", "c", "d"].map(|name| has_test(text, name));
         assert_eq!(found, [true, false, false, true]);
     }

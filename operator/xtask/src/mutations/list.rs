@@ -1,11 +1,12 @@
-//! The planted bugs. Each edit turns an expression of the sources into a wrong one.
+//! The mutations. Each edit replaces an expression in the sources with a wrong one.
 
-/// One deliberate mistake.
+/// One deliberate bug.
 #[derive(Debug)]
 pub struct Bug {
-    /// What is wrong with it, in words.
+    /// A description of the wrong behaviour.
     pub name: &'static str,
-    /// Path, the expression as it is (between « and » where more is needed to find it), the wrong one.
+    /// The path, the original expression and its replacement. If the original needs context to be
+    /// unique, « and » mark the expression within it.
     pub edits: &'static [(&'static str, &'static str, &'static str)],
 }
 
@@ -57,10 +58,10 @@ const GUARD_HA: &str = "operator/core/src/guard/ha.rs";
 const HA_STATUS: &str = "operator/core/src/ha/status.rs";
 const STATED: &str = "crds/src/convert/host.rs";
 
-/// All of them, numbered from 1 in this order.
+/// All mutations, numbered from 1 in this order.
 pub const BUGS: &[Bug] = &[
     Bug {
-        name: "one vote is enough to begin",
+        name: "one vote is enough to start",
         edits: &[(
             TALLY,
             "2 * self.votes(has_gone) > self.group.len()",
@@ -68,7 +69,7 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "one vote is enough to stay",
+        name: "one vote is enough to commit",
         edits: &[(
             TALLY,
             "2 * self.votes(|phase| matches!(phase, Phase::Sealed)) > self.group.len()",
@@ -76,7 +77,7 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "sealed when one host holds",
+        name: "hosts vote to commit when only one host has verified",
         edits: &[(
             TALLY,
             "self.group.iter().chain(&self.joining).copied().find(|id| !held(id))",
@@ -84,7 +85,7 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "begins before all are prepared",
+        name: "a stage starts before all hosts are prepared",
         edits: &[(
             TALLY,
             "self.group.iter().chain(&self.restarting).copied().find(|id| !prepared(id))",
@@ -92,7 +93,7 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "holds whatever the probes say",
+        name: "a stage is verified although its probes fail",
         edits: &[(
             MACHINE,
             "result.is_ok() && self.view.quorate && written",
@@ -100,7 +101,7 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "nobody ever votes to undo",
+        name: "no host ever votes to roll back",
         edits: &[(
             STEPS,
             "(lost || late).then(|| self.loss_or_deadline())",
@@ -108,7 +109,7 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "everybody is the writer",
+        name: "every host is the writer",
         edits: &[(
             STEPS,
             "self.writer == Some(self.setup.me) && self.view.quorate && self.view.writable",
@@ -116,15 +117,15 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "a host alone never restores its own disk",
+        name: "an isolated host never restores its own disk",
         edits: &[(UNDO, "self.alone_too_long() && restores", "false")],
     },
     Bug {
-        name: "a joiner that was cut off heeds no word of the control plane",
+        name: "an isolated joiner ignores the relayed outcome",
         edits: &[(UNDO, "self.given_up.clone()).filter(|_| «is_cut_off»)", "false")],
     },
     Bug {
-        name: "a host that restored never takes the cluster's file, and nobody refreshes it",
+        name: "a host that restored its disk never returns to the cluster's configuration",
         edits: &[
             (MACHINE, "self.restored && self.setup.in_force != WhichConfig::Back", "false"),
             (
@@ -135,22 +136,22 @@ pub const BUGS: &[Bug] = &[
         ],
     },
     Bug {
-        name: "a host with an outcome answers nobody",
+        name: "a finished host does not answer its peers",
         edits: &[(MACHINE, "asks && !self.unfinished()", "{ let _ = asks; false }")],
     },
     Bug {
-        name: "nobody repeats where he is, also not for who comes",
+        name: "a host never repeats its phase, even for a new peer",
         edits: &[
             (MACHINE, "now_ms >= self.said_at + REPEAT_MS", "false"),
             (MACHINE, "if «regrouped || changed» {\n            self.say()", "changed"),
         ],
     },
     Bug {
-        name: "an old change is taken for the newest",
+        name: "an old change is treated as the newest",
         edits: &[(LEDGER, "Ordering::Less => «Admission::Older»", "Admission::Known")],
     },
     Bug {
-        name: "the stage is not kept in the ledger",
+        name: "the stage is not stored in the ledger",
         edits: &[(
             RUN,
             "ledger_file.change(|ledger| ledger.pending = Some(pending))",
@@ -158,22 +159,22 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "a stage that is over is begun again",
+        name: "a finished stage starts again",
         edits: &[
             (SELECT, "last.is_some_and(|last| last.stage >= released)", "false"),
             (SELECT, "(Some(_), None) | (None, Some(_)) => «false»", "true"),
         ],
     },
     Bug {
-        name: "writes over whatever is there",
+        name: "the writer overwrites any configuration",
         edits: &[(WRITE, "before == wanted || !over(before)", "before == wanted")],
     },
     Bug {
-        name: "writes without looking at the parent first",
+        name: "the writer does not check the parent configuration",
         edits: &[(RUN, "parent_is_active(expects, &seen)?", "()")],
     },
     Bug {
-        name: "nobody looks at what runs",
+        name: "the probes ignore the running configuration",
         edits: &[
             (PROBE, "every_member_runs(corosync, config.version)?", "()"),
             (
@@ -185,11 +186,11 @@ pub const BUGS: &[Bug] = &[
         ],
     },
     Bug {
-        name: "a link that is not connected is fine",
+        name: "the probes accept a disconnected link",
         edits: &[(PROBE, "corosync.links.get(&(**node, link)) != Some(&true)", "false")],
     },
     Bug {
-        name: "a daemon that missed a reload goes on so, and nobody refreshes it",
+        name: "a missed reload is never repeated",
         edits: &[
             (STALE, "paused || !self.observed.missed_a_reload()", "true"),
             (
@@ -200,11 +201,11 @@ pub const BUGS: &[Bug] = &[
         ],
     },
     Bug {
-        name: "what was under way is forgotten at a restart",
+        name: "a restarted agent forgets the stage in progress",
         edits: &[(BEGUN, "Some(pending) => «self.begin_group(pending)?»", "{ let _ = pending; }")],
     },
     Bug {
-        name: "who comes late gets no answer from an agent that was started since",
+        name: "a restarted agent does not answer late peers",
         edits: &[(LATE, "self.ledger_file.ledger().ended.clone()", "None")],
     },
     Bug {
@@ -216,7 +217,7 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "the joiner's file stays when its join is undone",
+        name: "the joiner's corosync.conf remains after a rollback",
         edits: &[(
             ACTION,
             "stop(Unit::Corosync).await?;\n    «host.disk.remove(DiskFile::Conf).map_err(words)?»;\n    host.disk",
@@ -224,11 +225,11 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "no vote is lent to a joiner's hosts",
+        name: "a join adds no temporary vote",
         edits: &[(JOIN, "quorum::staying_are_quorate(&now, &then)", "true")],
     },
     Bug {
-        name: "no vote is lent, and no guard counts",
+        name: "a join adds no temporary vote, and no guard checks quorum",
         edits: &[
             (JOIN, "let lent = «lend(&mut builder, &entry)?»", "0"),
             (
@@ -239,7 +240,7 @@ pub const BUGS: &[Bug] = &[
         ],
     },
     Bug {
-        name: "the text and its way back have one number",
+        name: "a configuration and its rollback have the same version",
         edits: &[(DRAFT, "(self.next, self.next.next())", "(self.next, self.next)")],
     },
     Bug {
@@ -247,11 +248,11 @@ pub const BUGS: &[Bug] = &[
         edits: &[(LINKS, "if «!remove.is_empty()» {\n        connected", "false")],
     },
     Bug {
-        name: "every boundary is the end",
+        name: "a change ends after its first stage",
         edits: &[(DRIVE, "let Some(next) = «next_stage(change)» else", "None")],
     },
     Bug {
-        name: "a change ends while hosts are at work",
+        name: "a change ends while hosts are still working",
         edits: &[(
             PROGRESS,
             "(ended, running, silent, gone)",
@@ -259,11 +260,11 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "what failed is tried for ever",
+        name: "a failed change is retried forever",
         edits: &[(DECIDE, "held_back(seen, &proposed)", "None::<Verdict>")],
     },
     Bug {
-        name: "the finalizer stays for ever",
+        name: "the finalizer is never removed",
         edits: &[(
             DECIDE,
             "all.find(|change| held(change))",
@@ -271,11 +272,11 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "a stage is released and nothing holds the change",
+        name: "a stage is released before the change has a finalizer",
         edits: &[(DISPATCH, "object.finalizers().iter().any(|name| name == IN_FLIGHT)", "true")],
     },
     Bug {
-        name: "a secret is taken away before its receiver has it",
+        name: "a secret is deleted before its receiver has it",
         edits: &[(PASSED, "!received(change, &to, hosts, Stage::receives_secret)", "false")],
     },
     Bug {
@@ -286,28 +287,31 @@ pub const BUGS: &[Bug] = &[
         ],
     },
     Bug {
-        name: "the lease is taken from whoever holds it",
+        name: "an operator takes the lease before it expires",
         edits: &[(
             LEADER,
             "holder.is_empty() || now.duration_since(*at) > duration(spec)",
             "{ let _ = at; true }",
         )],
     },
-    Bug { name: "nobody asks who leads", edits: &[(LEADER, "self.held.borrow().holds()", "true")] },
     Bug {
-        name: "the gate holds nobody",
+        name: "leadership is not checked",
+        edits: &[(LEADER, "self.held.borrow().holds()", "true")],
+    },
+    Bug {
+        name: "the boot check blocks no host",
         edits: &[(GATE, "told.iter().all(|told| !self.is_listed(&told.config))", "false")],
     },
     Bug {
-        name: "the gate brings nobody the newer file",
+        name: "the boot check never installs a newer configuration",
         edits: &[(GATE, "if «is_one» { Verdict::Refresh", "{ let _ = is_one; false }")],
     },
     Bug {
-        name: "the gate brings what a change would have gone back to",
+        name: "the boot check installs a rollback configuration that was never used",
         edits: &[(PAST, "was_in_force(changes, uid)", "pvecm_crds::convert::left(changes, uid)")],
     },
     Bug {
-        name: "the dead are taken off the list while they run",
+        name: "running nodes are removed as dead",
         edits: &[
             (GROUND, "refuse_living(&ground, observed.witness.as_ref())?", "()"),
             (GROUND, "view.members != *listed", "!listed.is_subset(&view.members)"),
@@ -326,11 +330,11 @@ pub const BUGS: &[Bug] = &[
         ],
     },
     Bug {
-        name: "a statement never ends",
+        name: "an absence declaration never expires",
         edits: &[(STATED, "until.as_ref().is_none_or(|end| now < end.0)", "true")],
     },
     Bug {
-        name: "the key that the dead have stays in force",
+        name: "the authkey is not rotated after a dead node is removed",
         edits: &[(
             KEYS,
             "(is_kept || is_lost).then(|| now.saturating_add(1))",
@@ -338,7 +342,7 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "a member that runs is left out as one that is away",
+        name: "a running member is excluded as away",
         edits: &[
             (GROUND, "view.members != *listed", "!listed.is_subset(&view.members)"),
             (
@@ -353,15 +357,15 @@ pub const BUGS: &[Bug] = &[
         ],
     },
     Bug {
-        name: "a recovery asks nobody",
+        name: "a recovery needs no approval",
         edits: &[(APPROVAL, "Risk::Recovery | Risk::Dissolution => «Some(Need::Always)»", "None")],
     },
     Bug {
-        name: "votes that were lowered for nothing stay lowered",
+        name: "the expected votes stay lowered after an abandoned recovery",
         edits: &[(AGENT, "self.restore_expected_votes()?", "()")],
     },
     Bug {
-        name: "who goes on alone loses its database",
+        name: "a host that becomes standalone loses its database",
         edits: &[(
             SEPARATE,
             "host.disk.copy_database_aside(attempt)",
@@ -369,7 +373,7 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "who goes on alone keeps the guests of the others",
+        name: "a host that becomes standalone keeps the other nodes' guests",
         edits: &[(
             SEPARATE,
             "files.archive_other_nodes(&peers, &task.pending.claim.root_keys)",
@@ -377,7 +381,7 @@ pub const BUGS: &[Bug] = &[
         )],
     },
     Bug {
-        name: "nobody is asked which storages both sides may use",
+        name: "shared storages need no consent for a separation",
         edits: &[
             (
                 REMOVE,
@@ -395,7 +399,7 @@ pub const BUGS: &[Bug] = &[
         ],
     },
     Bug {
-        name: "a cluster's object goes before its hosts do",
+        name: "the PveCluster is deleted before its hosts are separated",
         edits: &[(DISSOLUTION, "!obeys && !named", "{ let _ = (obeys, named); true }")],
     },
     Bug {

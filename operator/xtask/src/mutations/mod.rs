@@ -1,8 +1,8 @@
-//! Planted bugs: production code with one deliberate mistake, which the simulation has to notice.
+//! Mutation tests: the simulation must detect each deliberate bug in the production code.
 //!
-//! The mistakes are never in the production sources. They are put into a copy of the workspace below
-//! the target directory, all at once and all asleep; an environment variable, which only that copy
-//! reads, wakes one. So one build serves for all, and nothing that is shipped knows of them.
+//! The bugs are never in the real sources. All of them are inserted into a copy of the workspace in
+//! the target directory, and an environment variable enables one at a time. One build therefore
+//! serves all mutations, and no shipped binary contains them.
 
 mod list;
 
@@ -17,17 +17,17 @@ use crate::cargo::{command, root, target};
 use crate::step::step;
 use list::{BUGS, Bug};
 
-/// So many seeds of the whole have to notice a bug; they end at the first one that breaks a rule.
-const WHOLE: &[&str] = &["--first", "--seeds", "3000"];
-/// The hosts' agreement alone has a thousand seeds in the time that the whole takes for ten.
-const AGREEMENT: &[&str] = &["--first", "--seeds", "20000", "--agreement"];
+/// The arguments for the full simulation, which must detect a bug within these seeds.
+const FULL: &[&str] = &["--first", "--seeds", "3000"];
+/// The arguments for the protocol-only simulation, which is about a hundred times faster.
+const PROTOCOL_ONLY: &[&str] = &["--first", "--seeds", "20000", "--agreement"];
 /// The workspace's manifest.
 const MANIFEST: &str = "Cargo.toml";
-/// What wakes one, by its number.
+/// The variable that enables a mutation by its number.
 const AWAKE: &str = "PVECM_PLANTED";
-/// What the copy has at the end of `operator/core/src/lib.rs`.
+/// The code that is appended to the copy of `operator/core/src/lib.rs`.
 const SWITCH: &str = r#"
-/// Whether this planted bug is awake.
+/// Whether this mutation is enabled.
 #[must_use]
 pub fn planted(number: u32) -> bool {
     static AWAKE: std::sync::OnceLock<Option<u32>> = std::sync::OnceLock::new();
@@ -36,45 +36,46 @@ pub fn planted(number: u32) -> bool {
 }
 "#;
 
-/// Runs the simulation once with each bug awake; fails when one is not noticed.
+/// Runs the simulation once per mutation. Fails if one is not detected.
 pub fn run() -> Result<ExitCode> {
-    let program = step("building the simulation with planted bugs", build)?;
-    let mut unnoticed = Vec::new();
+    let program = step("building the simulation with mutations", build)?;
+    let mut undetected = Vec::new();
     for (number, bug) in numbered() {
         let agrees = bug.edits.iter().any(|(path, ..)| path.contains("/protocol/"));
-        let alone = if agrees { noticed(&program, number, AGREEMENT)? } else { None };
+        let alone = if agrees { detect(&program, number, PROTOCOL_ONLY)? } else { None };
         let first = match alone {
             Some(first) => Some(first),
-            None => noticed(&program, number, WHOLE)?,
+            None => detect(&program, number, FULL)?,
         };
-        println!("{number:>3} {}: {}", bug.name, first.as_deref().unwrap_or("not noticed"));
+        println!("{number:>3} {}: {}", bug.name, first.as_deref().unwrap_or("not detected"));
         if first.is_none() {
-            unnoticed.push(bug.name);
+            undetected.push(bug.name);
         }
     }
-    println!("{} of {} planted bugs noticed", BUGS.len() - unnoticed.len(), BUGS.len());
-    ensure!(unnoticed.is_empty(), "not noticed: {}", unnoticed.join("; "));
+    println!("{} of {} mutations detected", BUGS.len() - undetected.len(), BUGS.len());
+    ensure!(undetected.is_empty(), "not detected: {}", undetected.join("; "));
     Ok(ExitCode::SUCCESS)
 }
 
-/// Runs seeds with a bug awake; the line of the first one that broke a rule.
-fn noticed(program: &Path, number: usize, arguments: &[&str]) -> Result<Option<String>> {
+/// Runs seeds with a mutation enabled. Returns the summary of the first seed that violates an
+/// invariant.
+fn detect(program: &Path, number: usize, arguments: &[&str]) -> Result<Option<String>> {
     let done = Command::new(program)
         .args(arguments)
         .env(AWAKE, number.to_string())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .output()
-        .context("the simulation does not start")?;
+        .context("cannot start the simulation")?;
     if done.status.success() {
         return Ok(None);
     }
-    let said = String::from_utf8_lossy(&done.stdout);
-    let first = said.lines().find(|line| line.starts_with("seed "));
-    let first = first.context("the simulation failed, and no seed broke a rule")?;
+    let output = String::from_utf8_lossy(&done.stdout);
+    let first = output.lines().find(|line| line.starts_with("seed "));
+    let first = first.context("the simulation failed, but no seed violated an invariant")?;
     let seed = first.split([' ', ':']).nth(1).unwrap_or_default();
-    let asleep = Command::new(program).args(arguments).args(["--seed", seed]).output()?;
-    ensure!(asleep.status.success(), "it breaks a rule without any planted bug: {first}");
+    let unmutated = Command::new(program).args(arguments).args(["--seed", seed]).output()?;
+    ensure!(unmutated.status.success(), "the seed also fails without a mutation: {first}");
     Ok(Some(first.chars().take(160).collect()))
 }
 
@@ -82,21 +83,21 @@ fn numbered() -> impl Iterator<Item = (usize, &'static Bug)> {
     BUGS.iter().enumerate().map(|(index, bug)| (index + 1, bug))
 }
 
-/// Whether the bugs still fit the code around their places.
+/// Checks that the mutations still compile.
 pub fn check() -> Result<()> {
-    // As a test of the whole workspace it has the dependencies that the lints have left.
-    step("planted bugs compile", || compile(&["check", "--workspace", "--test=seeds"]))
+    // Checking a test of the whole workspace reuses the dependencies that Clippy has built.
+    step("compiling the mutations", || compile(&["check", "--workspace", "--test=seeds"]))
 }
 
 fn build() -> Result<PathBuf> {
     compile(&["build", "--profile", "sim", "--package", "pvecm-sim"])?;
-    // The program of the true sources has the same place.
+    // A build of the real sources overwrites the same path, so copy the binary.
     let program = target().join("planted/pvecm-sim");
     fs::copy(target().join("sim/pvecm-sim"), &program)?;
     Ok(program)
 }
 
-/// Runs cargo on a copy of the sources that has all bugs.
+/// Runs cargo on a copy of the sources that contains all mutations.
 fn compile(arguments: &[&str]) -> Result<()> {
     let sources = target().join("planted/sources");
     copy_tree(&root(), &sources)?;
@@ -104,32 +105,33 @@ fn compile(arguments: &[&str]) -> Result<()> {
         write_if_different(&sources.join(path), &text)?;
     }
     let manifest = sources.join(MANIFEST);
-    fs::write(&manifest, told_apart(&fs::read_to_string(root().join(MANIFEST))?)?)?;
-    // From the true root: inside the copy cargo would find its configuration twice, and compile every dependency anew.
+    fs::write(&manifest, with_own_version(&fs::read_to_string(root().join(MANIFEST))?)?)?;
+    // Run from the real root. Inside the copy, cargo would read its configuration twice and
+    // recompile every dependency.
     let built = command(arguments)
         .args(["--quiet", "--message-format=short", "--manifest-path"])
         .arg(&manifest)
         .env("CARGO_TARGET_DIR", target())
         .output()
-        .context("cargo does not start")?;
-    let said = String::from_utf8_lossy(&built.stderr);
-    let errors: Vec<&str> = said.lines().filter(|line| !line.contains("warning: ")).collect();
-    ensure!(built.status.success(), "the planted bugs do not compile:\n{}", errors.join("\n"));
+        .context("cannot start cargo")?;
+    let output = String::from_utf8_lossy(&built.stderr);
+    let errors: Vec<&str> = output.lines().filter(|line| !line.contains("warning: ")).collect();
+    ensure!(built.status.success(), "the mutations do not compile:\n{}", errors.join("\n"));
     Ok(())
 }
 
-/// The workspace's manifest under a version of its own. Cargo knows a crate by its name, its version and its
-/// path in the workspace: without that it takes the true crates for those with bugs, and these for the true ones,
-/// whichever were built last.
-fn told_apart(manifest: &str) -> Result<String> {
+/// Returns the workspace's manifest with a different version. Cargo identifies a crate by name,
+/// version and workspace-relative path, so it would otherwise confuse the mutated crates with the
+/// real ones.
+fn with_own_version(manifest: &str) -> Result<String> {
     let version = |line: &&str| line.starts_with("version = ");
     let count = manifest.lines().filter(version).count();
-    ensure!(count == 1, "{MANIFEST} has {count} versions");
+    ensure!(count == 1, "{MANIFEST} has {count} `version` lines instead of one");
     let line = |line| if version(&line) { "version = \"0.0.0\"" } else { line };
     Ok(manifest.lines().map(line).collect::<Vec<_>>().join("\n") + "\n")
 }
 
-/// The sources with all bugs in them, by path.
+/// Returns the mutated source files, by path.
 fn planted(root: &Path) -> Result<BTreeMap<&'static str, String>> {
     const CORE: &str = "operator/core/src/lib.rs";
     let mut texts: BTreeMap<&'static str, String> = BTreeMap::new();
@@ -143,14 +145,19 @@ fn planted(root: &Path) -> Result<BTreeMap<&'static str, String>> {
             };
             let found = before.replace(['«', '»'], "");
             let count = text.matches(&found).count();
-            ensure!(count == 1, "{path} has {count} places for the bug `{}`: {found}", bug.name);
+            ensure!(
+                count == 1,
+                "the mutation `{}` matches {count} places in {path} instead of one: {found}",
+                bug.name
+            );
             texts.insert(path, text.replacen(&found, &choice((path, number), before, after), 1));
         }
     }
     Ok(texts)
 }
 
-/// The expression with its wrong twin. What stands around « and » stays.
+/// Wraps the expression in a switch between the original and the mutation. The context outside «
+/// and » is kept.
 fn choice((path, number): (&str, usize), before: &str, after: &str) -> String {
     let (head, rest) = before.split_once('«').unwrap_or(("", before));
     let (right, tail) = rest.split_once('»').unwrap_or((rest, ""));
@@ -158,7 +165,7 @@ fn choice((path, number): (&str, usize), before: &str, after: &str) -> String {
     format!("{head}(if {at}::planted({number}) {{ {after} }} else {{ {right} }}){tail}")
 }
 
-/// Copies sources; what is equal already is left alone, so that cargo builds only what changed.
+/// Copies the sources. Unchanged files are not touched, so that cargo rebuilds only what changed.
 fn copy_tree(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
@@ -193,17 +200,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_planted_bug_has_its_place_in_the_sources() {
+    fn every_mutation_matches_the_sources() {
         assert!(BUGS.len() >= 30);
         planted(&root()).unwrap();
     }
 
     #[test]
-    fn crates_with_bugs_are_no_crates_of_ours() {
+    fn mutated_crates_get_a_different_version() {
         let manifest = fs::read_to_string(root().join(MANIFEST)).unwrap();
-        let apart = told_apart(&manifest).unwrap();
+        let apart = with_own_version(&manifest).unwrap();
         assert_ne!(apart, manifest);
         assert_eq!(apart.lines().count(), manifest.lines().count());
-        assert!(told_apart("[workspace]\n").is_err());
+        assert!(with_own_version("[workspace]\n").is_err());
     }
 }

@@ -21,7 +21,7 @@ impl World {
         };
         if ha.stopped_by_agent.is_some_and(|stopped| stopped < updated + FAULT_EFFECT_MS) {
             self.broken(format!("n{} is fenced, because its agent stopped the cluster", at + 1));
-        } else if self.checks.outside_at + FAULT_EFFECT_MS < updated {
+        } else if self.checks.disturbed_at + FAULT_EFFECT_MS < updated {
             self.broken(format!("n{} is fenced without an external fault", at + 1));
         }
         self.record("host fenced", at);
@@ -49,7 +49,7 @@ impl World {
 
     /// Checks that HA is in a steady state, and armed unless the administrator disarmed it.
     pub fn ha_converged(&self, at: usize) -> Result<(), String> {
-        /// The number of rounds in which the story checks that nothing is written.
+        /// The number of rounds in which the run checks that nothing is written.
         const QUIET_ROUNDS: u32 = 8;
         let host = &self.hosts[at];
         let (store, name) = (&host.db.ha, &host.name);

@@ -39,7 +39,7 @@ impl World {
         let process = self.next_number();
         let crm = Crm { process, is_master: false, watchdog: None, last_online: BTreeMap::new() };
         self.hosts[at].ha.crm = Some(crm);
-        let wait = self.feature_dice.between(500, ACTIVE_ROUND_MS);
+        let wait = self.feature_rng.between(500, ACTIVE_ROUND_MS);
         self.schedule_rounds(wait, move |world| {
             world.hosts[at].ha.crm.as_ref().filter(|crm| crm.process == process)?;
             world.crm_round(at)

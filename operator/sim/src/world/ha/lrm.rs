@@ -42,7 +42,7 @@ impl World {
             idle_rounds: 0,
             restarts: false,
         });
-        let wait = self.feature_dice.between(500, 3_000);
+        let wait = self.feature_rng.between(500, 3_000);
         self.schedule_rounds(wait, move |world| {
             world.hosts[at].ha.lrm.filter(|lrm| lrm.process == process)?;
             world.lrm_round(at)

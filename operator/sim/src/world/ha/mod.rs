@@ -59,9 +59,9 @@ impl World {
         (0..self.hosts.len()).for_each(|at| self.start_ha_daemons(at));
     }
 
-    /// Runs some rounds at once, so that a story begins with HA in a steady state.
+    /// Runs some rounds at once, so that a run begins with HA in a steady state.
     pub fn warm_up_ha(&mut self) {
-        let first = self.feature_dice.index(self.hosts.len());
+        let first = self.feature_rng.index(self.hosts.len());
         for _ in 0..3 {
             for at in (first..self.hosts.len()).chain(0..first) {
                 self.lrm_round(at);
@@ -70,7 +70,7 @@ impl World {
         }
     }
 
-    /// Starts the LRM and the CRM of a node, if the story has HA.
+    /// Starts the LRM and the CRM of a node, if the run has HA.
     pub fn start_ha_daemons(&mut self, at: usize) {
         let host = &self.hosts[at];
         if self.features.has(Feature::Ha) && host.up && host.qnetd.is_none() {

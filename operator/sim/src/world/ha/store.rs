@@ -82,10 +82,24 @@ macro_rules! states {
 }
 
 states!(NodeState { Online = "online", Unknown = "unknown", Fence = "fence", Gone = "gone" });
-states!(ServiceState { Started = "started", Freeze = "freeze", Fence = "fence", Recovery = "recovery" });
+states!(ServiceState {
+    Started = "started",
+    Freeze = "freeze",
+    Fence = "fence",
+    Recovery = "recovery"
+});
 states!(DisarmState { Disarming = "disarming", Disarmed = "disarmed" });
-states!(LrmState { Waiting = "wait_for_agent_lock", Active = "active", LostLock = "lost_agent_lock" });
-states!(LrmMode { Active = "active", Restart = "restart", Shutdown = "shutdown", Disarm = "disarm" });
+states!(LrmState {
+    Waiting = "wait_for_agent_lock",
+    Active = "active",
+    LostLock = "lost_agent_lock"
+});
+states!(LrmMode {
+    Active = "active",
+    Restart = "restart",
+    Shutdown = "shutdown",
+    Disarm = "disarm"
+});
 
 impl ManagerStatus {
     /// The states of the services that are assigned to a node.
