@@ -1,9 +1,10 @@
-//! How long it takes to parse a corosync.conf, add a link, raise the version and write the text.
+//! Measures the time to parse a corosync.conf, add a link, increment the version and serialise it.
 //!
-//! `cargo xtask bench conf` runs it beside `peers.py`, on the same files, and prints both. Takes the
-//! folder to leave the files in (`3x2.conf`, ...) and prints `SIZE MICROSECONDS` a line: the median.
+//! `cargo xtask bench conf` runs this and `peers.py` on the same files. The argument is the
+//! directory for those files (`3x2.conf`, ...). Each output line is `SIZE MICROSECONDS`, with the
+//! median.
 
-#![expect(clippy::unwrap_used, reason = "a benchmark ends at the first thing that goes wrong")]
+#![expect(clippy::unwrap_used, reason = "a benchmark stops at the first failure")]
 
 use std::collections::BTreeMap;
 use std::hint::black_box;
@@ -19,18 +20,18 @@ use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
 /// Nodes and links of the file after the edit: corosync has eight links, so 64x8 begins with seven.
 const SIZES: [(u32, u32); 5] = [(3, 2), (16, 2), (32, 2), (64, 2), (64, 8)];
 
-/// Enough for a median that stays where it is from run to run.
+/// Enough rounds for a stable median.
 const ROUNDS: usize = 2_000;
 
 fn main() {
-    // Cargo adds `--bench` behind the folder.
-    let Some(folder) = std::env::args().nth(1).filter(|word| !word.starts_with('-')) else {
-        eprintln!("cargo xtask bench conf runs this: the folder for the files is missing");
+    // Cargo appends `--bench` to the arguments.
+    let Some(directory) = std::env::args().nth(1).filter(|arg| !arg.starts_with('-')) else {
+        eprintln!("missing output directory; run this with `cargo xtask bench conf`");
         return;
     };
     for (nodes, links) in SIZES {
         let text = file(nodes, links - 1);
-        let path = Path::new(&folder).join(format!("{nodes}x{links}.conf"));
+        let path = Path::new(&directory).join(format!("{nodes}x{links}.conf"));
         std::fs::write(path, &text).unwrap();
         println!("{nodes}x{links} {:.2}", median(&text, nodes, link(links - 1)));
     }
@@ -55,7 +56,7 @@ fn file(nodes: u32, links: u32) -> Vec<u8> {
     form(&formation).unwrap()
 }
 
-/// The median time of the whole way from bytes to bytes, in microseconds.
+/// Returns the median time from input bytes to output bytes, in microseconds.
 fn median(text: &[u8], nodes: u32, new: LinkNumber) -> f64 {
     let ids = (1..=nodes).map(|id| NodeId::try_from(id).unwrap());
     let addresses: BTreeMap<NodeId, String> =

@@ -1,7 +1,8 @@
 """Times the same edit as conf.rs with the Python libraries of pcs and crmsh, in this process.
 
-Takes the folder with the files that conf.rs left; prints `PEER SIZE MICROSECONDS` a line: the median.
-Each library is used as its own commands use it: bytes in, bytes out, no file and no process in between.
+The argument is the directory that conf.rs wrote. Each output line is `PEER SIZE MICROSECONDS`, with
+the median. Each library is called as its own commands call it, from bytes to bytes, without files
+or subprocesses.
 """
 
 import re
@@ -30,7 +31,7 @@ def with_crmsh(data, link, addresses):
     parser = crmsh.Parser(data.decode())
     key = f"ring{link}_addr"
     tokens, name = [], None
-    # Its own Parser.add only reaches the first node; this is the loop that it would take, in one pass.
+    # crmsh's Parser.add only reaches the first node, so add the key to all nodes in one loop.
     for token in parser._tokens:
         if token.path == "nodelist.node.name":
             name = token.value
@@ -46,7 +47,7 @@ def with_crmsh(data, link, addresses):
 
 
 def check(peer, data, edited, link, nodes):
-    """What was timed must be the edit that conf.rs makes."""
+    """Checks that the library made the same edit as conf.rs."""
     text = edited.decode()
     added = len(re.findall(rf"\bring{link}_addr:", text))
     version = re.search(r"config_version: (\d+)", text).group(1)
@@ -57,11 +58,11 @@ def check(peer, data, edited, link, nodes):
 
 
 def main():
-    folder = Path(sys.argv[1])
+    directory = Path(sys.argv[1])
     for size in SIZES:
         nodes, links = map(int, size.split("x"))
         link = str(links - 1)
-        data = (folder / f"{size}.conf").read_bytes()
+        data = (directory / f"{size}.conf").read_bytes()
         addresses = {f"node{n}": f"10.{link}.0.{n}" for n in range(1, nodes + 1)}
         for peer, edit in (("pcs", with_pcs), ("crmsh", with_crmsh)):
             check(peer, data, edit(data, link, addresses), link, nodes)

@@ -1,9 +1,9 @@
-//! How long the planner takes for the next change of a cluster, and the guards for proving it.
+//! Measures the time to plan a cluster's next change, and to check the plan with the guards.
 //!
-//! `cargo xtask bench plan` runs it. Prints `NODES CHANGE STAGES` and then, in microseconds, the median
-//! and the 99th percentile of planning and of proving, a line each. All clusters have two links.
+//! `cargo xtask bench plan` runs this. Each output line has `NODES CHANGE STAGES`, then the median
+//! and 99th percentile of planning and of checking, in microseconds. All clusters have two links.
 
-#![expect(clippy::unwrap_used, reason = "a benchmark ends at the first thing that goes wrong")]
+#![expect(clippy::unwrap_used, reason = "a benchmark stops at the first failure")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hint::black_box;
@@ -29,17 +29,17 @@ use pvecm_core::qdevice::DeviceView;
 
 const NODES: [u32; 5] = [3, 8, 16, 32, 64];
 
-/// Enough for a 99th percentile that twenty rounds lie above.
+/// Enough rounds to leave 20 samples above the 99th percentile.
 const ROUNDS: usize = 2_000;
 
-/// A change of what is wanted.
+/// An edit of the spec.
 type Edit = fn(&mut World);
 
-/// What the spec wants that the cluster does not have, by the name that is printed.
+/// The edits to measure, with their printed names.
 const CHANGES: [(&str, Edit); 4] = [
     ("nothing", |_| {}),
-    ("link-added", |world| world.desired.links.push(wanted_link(2, 0))),
-    ("link-moved", |world| world.desired.links[1] = wanted_link(1, 1)),
+    ("link-added", |world| world.desired.links.push(desired_link(2, 0))),
+    ("link-moved", |world| world.desired.links[1] = desired_link(1, 1)),
     ("node-joins", World::newcomer),
 ];
 
@@ -49,13 +49,13 @@ struct World {
 }
 
 fn main() {
-    // `cargo test --benches` passes no argument, and has to see no more than that it starts.
-    let is_asked = std::env::args().any(|word| word == "--bench");
+    // `cargo test --benches` passes no argument, and only needs to check that the setup works.
+    let is_benchmark = std::env::args().any(|arg| arg == "--bench");
     for nodes in NODES {
         for (name, change) in CHANGES {
             let mut world = World::running(nodes);
             change(&mut world);
-            if is_asked {
+            if is_benchmark {
                 measure(name, nodes, &world);
             }
         }
@@ -88,9 +88,9 @@ fn times<T>(prepared: impl Fn() -> T, act: impl Fn(T)) -> (f64, f64) {
 }
 
 impl World {
-    /// A cluster that is as the spec wants it, on links 0 and 1.
+    /// Creates a cluster on links 0 and 1 that matches its spec.
     fn running(nodes: u32) -> Self {
-        let links = [0, 1].map(|number| wanted_link(number, 0));
+        let links = [0, 1].map(|number| desired_link(number, 0));
         let text = form(&Formation {
             cluster_name: "bench".parse().unwrap(),
             version: ConfigVersion(7),
@@ -113,7 +113,7 @@ impl World {
         };
         let desired = DesiredCluster {
             name: "bench".parse().unwrap(),
-            nodes: (1..=nodes).map(wanted_node).collect(),
+            nodes: (1..=nodes).map(desired_node).collect(),
             links: links.into(),
             totem: TotemOptions::default(),
             logging: LoggingOptions::default(),
@@ -129,12 +129,12 @@ impl World {
 
     fn newcomer(&mut self) {
         let n = u32::try_from(self.desired.nodes.len()).unwrap() + 1;
-        self.desired.nodes.push(wanted_node(n));
+        self.desired.nodes.push(desired_node(n));
         self.observed.hosts.insert(host(n), machine(n));
     }
 }
 
-fn wanted_node(n: u32) -> DesiredNode {
+fn desired_node(n: u32) -> DesiredNode {
     DesiredNode {
         name: format!("n{n}").parse().unwrap(),
         host: host(n),
@@ -144,7 +144,7 @@ fn wanted_node(n: u32) -> DesiredNode {
     }
 }
 
-fn wanted_link(number: u32, site: u32) -> DesiredLink {
+fn desired_link(number: u32, site: u32) -> DesiredLink {
     let network = Some(format!("10.{site}.{number}.0/24").parse().unwrap());
     DesiredLink { number: link(number), network, options: LinkOptions::default(), limits: None }
 }
@@ -158,7 +158,7 @@ fn entry(n: u32) -> NodeEntry {
     }
 }
 
-/// A machine outside of any cluster, with an address in every network that is wanted here.
+/// Returns a standalone host with an address in every network that the benchmark uses.
 fn machine(n: u32) -> HostView {
     let address = |(site, number)| format!("10.{site}.{number}.{n}/24").parse().unwrap();
     HostView {

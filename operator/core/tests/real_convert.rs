@@ -1,7 +1,7 @@
-//! The corpus converted and put before the real `corosync -t`, with addresses of the loopback
-//! interface in the place of the corpus's own: corosync looks for the node that it runs on.
+//! Converts the corpus and checks it with the real `corosync -t`. Addresses are replaced with
+//! loopback addresses, because corosync must find the local node.
 
-#![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
+#![expect(clippy::unwrap_used, reason = "a test stops at the first failure")]
 
 mod sandbox;
 
@@ -25,7 +25,7 @@ fn corpus() -> Vec<(String, Vec<u8>)> {
     files
 }
 
-/// The same cluster on this machine: node `uno` is at 127.0.0.1, and is found by that.
+/// Moves the cluster to loopback addresses, so that corosync finds the first node at 127.0.0.1.
 fn on_loopback(bytes: &[u8]) -> Document {
     let mut text = String::from_utf8(bytes.to_vec()).unwrap();
     let moves = [
@@ -43,25 +43,25 @@ fn on_loopback(bytes: &[u8]) -> Document {
 }
 
 #[test]
-fn corosync_takes_every_file_of_the_corpus_that_can_become_a_knet_file() {
+fn corosync_accepts_every_converted_corpus_file() {
     let Some(sandbox) = Sandbox::new("converted") else { return };
-    let mut taken = Vec::new();
+    let mut accepted = Vec::new();
     for (name, bytes) in corpus() {
         match convert(&on_loopback(&bytes)) {
             Ok(converted) => {
                 sandbox.accepts(&converted.document);
-                taken.push(name);
+                accepted.push(name);
             }
             Err(ConvertError::NoNodelist) => assert!(name.starts_with("corosync2-"), "{name}"),
             Err(error) => panic!("{name}: {error}"),
         }
     }
-    assert!(taken.iter().any(|name| name == "pve5-four-nodes-two-rings"), "{taken:?}");
-    assert!(taken.len() >= 10, "{taken:?}");
+    assert!(accepted.iter().any(|name| name == "pve5-four-nodes-two-rings"), "{accepted:?}");
+    assert!(accepted.len() >= 10, "{accepted:?}");
 }
 
 #[test]
-fn every_file_of_the_corpus_comes_back_byte_for_byte_and_has_an_overview() {
+fn every_corpus_file_round_trips_and_has_an_overview() {
     for (name, bytes) in corpus() {
         let document = Document::parse(&bytes);
         assert_eq!(document.to_bytes(), bytes, "{name}");

@@ -1,7 +1,7 @@
-//! Formed and edited files, and refused lines, put before the real `corosync -t` where it is
-//! installed. It starts nothing, opens no socket and needs no root.
+//! Checks generated files, edited files and syntax errors with the real `corosync -t`. That command
+//! starts no daemon, opens no socket and does not need root.
 
-#![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
+#![expect(clippy::unwrap_used, reason = "a test stops at the first failure")]
 
 mod sandbox;
 
@@ -50,7 +50,7 @@ fn cluster() -> Document {
 }
 
 #[test]
-fn corosync_takes_what_is_formed_and_what_every_edit_makes_of_it() {
+fn corosync_accepts_generated_and_edited_files() {
     let Some(sandbox) = Sandbox::new("formed") else { return };
     let document = cluster();
     sandbox.accepts(&document);
@@ -97,9 +97,9 @@ fn corosync_takes_what_is_formed_and_what_every_edit_makes_of_it() {
     let none = TotemOptions { compression: Some(Compression::None), ..totem };
     sandbox.accepts(&set_totem(&whole, &none).unwrap());
     for transport in [Transport::Udpu, Transport::Udp] {
-        let there = set_transport(&whole, transport).unwrap();
-        sandbox.accepts(&there);
-        sandbox.accepts(&set_transport(&there, Transport::Knet).unwrap());
+        let switched = set_transport(&whole, transport).unwrap();
+        sandbox.accepts(&switched);
+        sandbox.accepts(&set_transport(&switched, Transport::Knet).unwrap());
     }
     let logging = LoggingOptions {
         debug: Some(Debugging::Trace),
@@ -118,7 +118,7 @@ fn corosync_takes_what_is_formed_and_what_every_edit_makes_of_it() {
 }
 
 #[test]
-fn corosync_stops_at_the_same_line_as_the_document_says() {
+fn corosync_reports_syntax_errors_on_the_same_line() {
     let Some(sandbox) = Sandbox::new("refused") else { return };
     let long = |count: usize, end: &str| format!("#{}{end}", "x".repeat(count)).into_bytes();
     let cases: [(Vec<u8>, &str); 14] = [

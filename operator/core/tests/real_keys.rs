@@ -1,7 +1,7 @@
-//! The inventory of keys put before the real `corosync -t`: every bound and every word that
-//! corosync is said to take is taken, and the next one is refused.
+//! Checks the key table against the real `corosync -t`. corosync must accept every listed bound and
+//! enum value, and reject values beyond them.
 
-#![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
+#![expect(clippy::unwrap_used, reason = "a test stops at the first failure")]
 
 mod sandbox;
 
@@ -12,12 +12,13 @@ use pvecm_core::conf::keys::{Key, Kind, Number, Section, Width, sections};
 
 use sandbox::Sandbox;
 
-/// The file around one key: one node on the loopback address, found by it.
+/// Returns a file that sets one key, with a single node on the loopback address.
 fn file(sandbox: &Sandbox, section: &Section, key: &Key, value: &str) -> String {
     let line = format!("{}: {value}", key.name.replace("ringX", "ring1"));
     let mut text = format!(
-        "totem {{\n version: 2\n cluster_name: x\n keyfile: {}\n transport: {}\n}}\nlogging {{\n to_stderr: yes\n to_syslog: no\n}}\n\
-         nodelist {{\n node {{\n  name: one\n  nodeid: 1\n  ring0_addr: 127.0.0.1\n",
+        "totem {{\n version: 2\n cluster_name: x\n keyfile: {}\n transport: {}\n}}\nlogging {{\n \
+         to_stderr: yes\n to_syslog: no\n}}\nnodelist {{\n node {{\n  name: one\n  nodeid: 1\n  \
+         ring0_addr: 127.0.0.1\n",
         sandbox.key_file(),
         // A time to live other than 1 is only for udp.
         if key.name == "ttl" { "udp" } else { "knet" },
@@ -43,18 +44,18 @@ fn file(sandbox: &Sandbox, section: &Section, key: &Key, value: &str) -> String 
     text
 }
 
-/// Values that the number should be taken with, and ones that it should not.
+/// Returns values that corosync should accept, and values that it should reject.
 fn numbers(key: &Key, number: &Number) -> (Vec<i128>, Vec<i128>) {
     let (least, most) = (number.accepted.least, number.accepted.most);
     let width = number.width.bounds();
-    // -1 is the largest number of 64 bits, and what follows that one aborts; see `keys::tests`.
+    // -1 parses as the largest 64-bit number, and anything larger aborts; see `keys::tests`.
     let below = (number.width != Width::U64 && least > i128::MIN).then_some(least - 1);
-    let is_taken = |value: &i128| number.accepts_value(*value);
+    let is_accepted = |value: &i128| number.accepts_value(*value);
     let refused: Vec<i128> =
-        below.into_iter().chain([most + 1, width.most + 1]).filter(|v| !is_taken(v)).collect();
-    // Some have to fit others: a consensus above join, a hold that is not shorter than the
-    // retransmits leave room for.
-    let taken = match key.name {
+        below.into_iter().chain([most + 1, width.most + 1]).filter(|v| !is_accepted(v)).collect();
+    // Some timers depend on others. `consensus` must exceed `join`, and `hold` must suit the
+    // retransmit timers.
+    let accepted = match key.name {
         "token" => vec![0, 1000, most],
         "consensus" => vec![0, 51, most],
         "join" => vec![0, 30, 3600],
@@ -62,11 +63,11 @@ fn numbers(key: &Key, number: &Number) -> (Vec<i128>, Vec<i128>) {
         "token_retransmits_before_loss_const" => vec![0, 1, 30],
         _ => vec![least, most, number.sensible.least, number.sensible.most],
     };
-    (taken, refused)
+    (accepted, refused)
 }
 
 #[test]
-fn corosync_takes_every_number_within_the_bounds_and_none_beyond() {
+fn corosync_accepts_numbers_only_within_their_bounds() {
     let Some(sandbox) = Sandbox::new("key-numbers") else { return };
     let mut tried = 0;
     for (section, key) in sections().flat_map(|s| s.keys.iter().map(move |key| (s, key))) {
@@ -74,11 +75,11 @@ fn corosync_takes_every_number_within_the_bounds_and_none_beyond() {
         if number.width == Width::Text {
             continue;
         }
-        let (taken, refused) = numbers(key, number);
+        let (accepted, refused) = numbers(key, number);
         let verdict = |value: i128| {
             sandbox.verdict(file(&sandbox, section, key, &value.to_string()).as_bytes())
         };
-        for value in taken {
+        for value in accepted {
             let (code, messages) = verdict(value);
             assert_eq!(code, Some(0), "{}.{}: {value}: {messages}", section.path, key.name);
         }
@@ -92,12 +93,12 @@ fn corosync_takes_every_number_within_the_bounds_and_none_beyond() {
 }
 
 #[test]
-fn corosync_takes_every_word_and_another_only_where_the_inventory_says_so() {
+fn corosync_accepts_enum_values_as_the_key_table_says() {
     let Some(sandbox) = Sandbox::new("key-words") else { return };
     for (section, key) in sections().flat_map(|s| s.keys.iter().map(move |key| (s, key))) {
         let verdict = |word: &str| sandbox.verdict(file(&sandbox, section, key, word).as_bytes());
         for word in key.kind.words().unwrap_or_default() {
-            // 127.0.0.1 is no address of IPv6.
+            // 127.0.0.1 is not an IPv6 address.
             if *word == "ipv6" {
                 continue;
             }
@@ -118,7 +119,7 @@ fn corosync_takes_every_word_and_another_only_where_the_inventory_says_so() {
 }
 
 #[test]
-fn the_file_around_a_key_is_one_that_corosync_takes() {
+fn corosync_accepts_the_base_file() {
     let Some(sandbox) = Sandbox::new("key-file") else { return };
     let totem = sections().next().unwrap();
     let document = Document::parse(file(&sandbox, totem, &totem.keys[0], "2").as_bytes());

@@ -1,10 +1,10 @@
-//! The reader of corosync 3 against the real `corosync -t`: on every file both accept or both
-//! refuse, or the reason stands in the table.
+//! Compares the corosync 3 lints with the real `corosync -t`. Both must accept or reject each file,
+//! unless `REASONS` explains the difference.
 //!
-//! A sample runs with the other tests. `PVECM_VERDICTS=10000 cargo test -p pvecm-core --test verdicts
-//! -- --nocapture` runs long (some 20 ms a file) and prints the figures.
+//! A sample runs with the other tests. For a long run (about 20 ms per file) with statistics, use:
+//! `PVECM_VERDICTS=10000 cargo test -p pvecm-core --test verdicts -- --nocapture`.
 
-#![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
+#![expect(clippy::unwrap_used, reason = "a test stops at the first failure")]
 
 #[path = "verdicts/files.rs"]
 mod files;
@@ -17,26 +17,26 @@ use std::collections::BTreeMap;
 use pvecm_core::conf::Document;
 use pvecm_core::conf::lint::{Effect, Finding, Reader, lint};
 
-use messages::{MESSAGES, Message, SOUND};
+use messages::{MESSAGES, Message, VALID};
 use sandbox::Sandbox;
 
-use files::{Rng, SandboxPaths, bytes, mutate, sound};
+use files::{Rng, SandboxPaths, bytes, mutate, valid};
 
-/// A reason why the two may differ.
+/// A known reason why the lints and corosync may disagree.
 struct Reason {
     name: &'static str,
-    /// Whether it explains this file: what corosync wrote, what the reader found.
-    explains: fn(&Seen<'_>) -> bool,
+    /// Whether this reason explains the results for a file.
+    explains: fn(&Results<'_>) -> bool,
 }
 
-/// One file, seen by both.
-struct Seen<'a> {
+/// The results of the lints and of corosync for one file.
+struct Results<'a> {
     findings: &'a [Finding],
     is_accepted: bool,
     messages: &'a str,
 }
 
-impl Seen<'_> {
+impl Results<'_> {
     fn found(&self, effect: Effect, codes: &[&str]) -> bool {
         self.findings.iter().any(|found| found.effect == effect && codes.contains(&found.code.name))
     }
@@ -49,7 +49,7 @@ impl Seen<'_> {
 /// Every known difference. The first that explains a file counts.
 const REASONS: &[Reason] = &[
     Reason {
-        name: "only a real start looks: provider, quorum options, priority",
+        name: "checked only at a real start: provider, quorum options, priority",
         explains: |both| {
             let start = ["provider-unknown", "quorum-conflict", "system-priority"];
             let mut refusals = both.findings.iter().filter(|found| found.effect == Effect::Refuses);
@@ -75,7 +75,7 @@ const REASONS: &[Reason] = &[
         },
     },
     Reason {
-        name: "host: this machine is none of the nodes",
+        name: "host: this machine is not in the nodelist",
         explains: |both| {
             !both.is_accepted && both.messages.contains("No valid name found for local host")
         },
@@ -110,9 +110,9 @@ const REASONS: &[Reason] = &[
     },
 ];
 
-/// How often what happened, and the files without an explanation.
+/// Counts of the results, and the files with unexplained differences.
 #[derive(Default)]
-struct Figures {
+struct Stats {
     accepted: usize,
     refused: usize,
     crashed: usize,
@@ -120,25 +120,25 @@ struct Figures {
     unexplained: Vec<String>,
 }
 
-impl Figures {
-    fn take(&mut self, sandbox: &Sandbox, name: &str, file: &[u8]) {
+impl Stats {
+    fn record(&mut self, sandbox: &Sandbox, name: &str, file: &[u8]) {
         let (code, messages) = sandbox.verdict(file);
         let findings = lint(&Document::parse(file), &[Reader::Corosync3]);
         let is_accepted = code == Some(0);
         self.crashed += usize::from(code.is_none());
-        let mut both = Seen { findings: &findings, is_accepted, messages: &messages };
-        // Who crashes has to be told why.
+        let mut both = Results { findings: &findings, is_accepted, messages: &messages };
+        // Every crash must have a finding that predicts it.
         let crash = ["number-aborts-corosync", "nested-section-aborts-corosync"];
-        let is_told = code.is_some() || both.found(Effect::Breaks, &crash);
-        if is_accepted != both.is_refused_by_reader() && is_told {
+        let is_predicted = code.is_some() || both.found(Effect::Breaks, &crash);
+        if is_accepted != both.is_refused_by_reader() && is_predicted {
             self.accepted += usize::from(is_accepted);
             self.refused += usize::from(!is_accepted);
             return;
         }
-        // The file itself may have sent the message elsewhere.
-        let loud = b"\nlogging {\nto_stderr: yes\nlogfile_priority: info\n}\n";
-        let (_, loud) = sandbox.verdict(&[file, loud].concat());
-        let all = format!("{messages}{loud}");
+        // The file may have redirected the log, so run again with logging to stderr.
+        let verbose = b"\nlogging {\nto_stderr: yes\nlogfile_priority: info\n}\n";
+        let (_, verbose) = sandbox.verdict(&[file, verbose].concat());
+        let all = format!("{messages}{verbose}");
         both.messages = &all;
         if let Some(reason) = REASONS.iter().find(|reason| (reason.explains)(&both)) {
             *self.explained.entry(reason.name).or_default() += 1;
@@ -148,27 +148,28 @@ impl Figures {
         let refusals: Vec<_> = refusals.map(|found| &found.message).collect();
         let text = String::from_utf8_lossy(file);
         self.unexplained.push(format!(
-            "{name}: corosync ended with {code:?} (none: a signal): {all}\nreader: {refusals:#?}\n{text}"
+            "{name}: corosync ended with {code:?} (none: a signal): {all}\nreader: \
+             {refusals:#?}\n{text}"
         ));
     }
 }
 
 #[test]
-fn the_reader_of_corosync_3_and_corosync_agree_on_made_and_mangled_files() {
+fn lints_and_corosync_agree_on_generated_and_mutated_files() {
     let Some(sandbox) = Sandbox::new("verdicts") else { return };
     let count = std::env::var("PVECM_VERDICTS").map_or(400, |count| count.parse().unwrap());
-    let lent = SandboxPaths { key_file: sandbox.key_file() };
-    let mut figures = Figures::default();
+    let paths = SandboxPaths { key_file: sandbox.key_file() };
+    let mut stats = Stats::default();
     for seed in 0..count {
-        let mut chance = Rng::new(seed);
-        let mut lines = sound(&mut chance, &lent);
-        for _ in 0..chance.below(5) {
-            mutate(&mut chance, &mut lines);
+        let mut rng = Rng::new(seed);
+        let mut lines = valid(&mut rng, &paths);
+        for _ in 0..rng.below(5) {
+            mutate(&mut rng, &mut lines);
         }
-        let file = bytes(&mut chance, &lines);
-        figures.take(&sandbox, &format!("seed {seed}"), &file);
+        let file = bytes(&mut rng, &lines);
+        stats.record(&sandbox, &format!("seed {seed}"), &file);
     }
-    let Figures { accepted, refused, crashed, explained, unexplained } = figures;
+    let Stats { accepted, refused, crashed, explained, unexplained } = stats;
     println!(
         "{count} files: both accept {accepted}, both refuse {refused} (corosync crashed on \
          {crashed} of all)"
@@ -181,10 +182,10 @@ fn the_reader_of_corosync_3_and_corosync_agree_on_made_and_mangled_files() {
     );
 }
 
-/// Files at which the two once differed, or that only few chances make.
-fn once_different(key_file: &str) -> Vec<(&'static str, String)> {
-    let sound = SOUND.replace("KEY", key_file);
-    let with = |old: &str, new: &str| sound.replacen(old, new, 1);
+/// Returns regression cases, and files that the generator rarely produces.
+fn regression_files(key_file: &str) -> Vec<(&'static str, String)> {
+    let valid = VALID.replace("KEY", key_file);
+    let with = |old: &str, new: &str| valid.replacen(old, new, 1);
     let node = |at: u32, id: u32| {
         format!("node {{\nname: pvecm-{at}\nnodeid: {id}\nring0_addr: 127.0.0.{}\n}}\n", at + 1)
     };
@@ -212,7 +213,7 @@ fn once_different(key_file: &str) -> Vec<(&'static str, String)> {
                 .replace("127.0.0.2", "::ffff:127.0.0.2"),
         ),
         (
-            "a forgotten brace behind knet_transport",
+            "a missing brace after knet_transport",
             with("linknumber: 0\n  }", "knet_transport: udp\ninterface {\n}"),
         ),
         (
@@ -224,31 +225,31 @@ fn once_different(key_file: &str) -> Vec<(&'static str, String)> {
 }
 
 #[test]
-fn the_two_agree_on_files_at_which_they_once_differed() {
+fn lints_and_corosync_agree_on_regression_files() {
     let Some(sandbox) = Sandbox::new("different") else { return };
-    let mut figures = Figures::default();
-    let files = once_different(&sandbox.key_file());
+    let mut stats = Stats::default();
+    let files = regression_files(&sandbox.key_file());
     for (name, file) in &files {
-        figures.take(&sandbox, name, file.as_bytes());
+        stats.record(&sandbox, name, file.as_bytes());
     }
-    assert!(figures.unexplained.is_empty(), "{}", figures.unexplained.join("\n=====\n"));
-    assert_eq!(figures.accepted + figures.refused, files.len(), "{:?}", figures.explained);
+    assert!(stats.unexplained.is_empty(), "{}", stats.unexplained.join("\n=====\n"));
+    assert_eq!(stats.accepted + stats.refused, files.len(), "{:?}", stats.explained);
 }
 
 #[test]
-fn every_message_of_corosync_about_a_refused_file_has_a_finding() {
+fn every_corosync_error_has_a_finding() {
     let Some(sandbox) = Sandbox::new("messages") else { return };
-    sandbox.accepts(&Document::parse(SOUND.as_bytes()));
+    sandbox.accepts(&Document::parse(VALID.as_bytes()));
     let wrong: Vec<_> = MESSAGES.iter().filter_map(|message| differs(&sandbox, message)).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n=====\n"));
 }
 
-/// What corosync or the reader says otherwise than the table.
+/// Describes the mismatch if corosync or the lints disagree with a row of `MESSAGES`.
 fn differs(sandbox: &Sandbox, (old, new, message, code): &Message) -> Option<String> {
-    assert!(SOUND.contains(old), "{old:?}");
+    assert!(VALID.contains(old), "{old:?}");
     let file = match *old {
-        "" => format!("{SOUND}{new}"),
-        old => SOUND.replacen(old, new, 1),
+        "" => format!("{VALID}{new}"),
+        old => VALID.replacen(old, new, 1),
     };
     let file = file.replace("KEY", &sandbox.key_file());
     let (exit, messages) = sandbox.verdict(file.as_bytes());

@@ -1,4 +1,4 @@
-//! corosync.conf: document, readers, edits, comparison and conversion.
+//! Properties of parsing, linting, editing, comparing and converting corosync.conf.
 
 use std::collections::BTreeMap;
 
@@ -17,20 +17,20 @@ use crate::{is_within, lines_changed};
 const NEW_NODE: &str = "zz-new";
 const NEW_ADDRESS: &str = "192.0.2.";
 
-/// The bytes come back; no reader, view, comparison or conversion panics; a file does not differ from
-/// itself; every edit keeps the lines that it is not about.
+/// Checks that the bytes round-trip, nothing panics, a file has no diff against itself, and every
+/// edit keeps unrelated lines.
 pub fn corosync_conf(bytes: &[u8]) {
     let document = Document::parse(bytes);
-    assert_eq!(document.to_bytes(), bytes, "the bytes come back");
+    assert_eq!(document.to_bytes(), bytes, "the bytes must round-trip");
     for finding in lint(&document, &Reader::ALL) {
-        assert!(!finding.message.is_empty(), "a finding says something");
+        assert!(!finding.message.is_empty(), "a finding must have a message");
     }
     let overview = Overview::of(&document);
-    assert!(serde_json::to_string(&overview).is_ok(), "an overview can be written");
+    assert!(serde_json::to_string(&overview).is_ok(), "an overview must serialise");
     assert!(diff(&document, &document).changes.is_empty(), "a file differs from itself");
     if let Ok(converted) = convert(&document) {
-        let again = convert(&converted.document).expect("what was converted can be converted");
-        assert!(again.steps.is_empty(), "a second conversion finds something: {:?}", again.steps);
+        let again = convert(&converted.document).expect("a converted file must convert again");
+        assert!(again.steps.is_empty(), "a second conversion has steps: {:?}", again.steps);
     }
     edits_of_keys(&document);
     if let Ok(config) = Config::read(&document) {
@@ -43,13 +43,13 @@ fn edits_of_keys(document: &Document) {
     if let Ok(raised) = bump(document) {
         assert_eq!(lines_changed(document.as_bytes(), raised.as_bytes()), Some(1), "bump");
         assert_eq!(raised.version(), document.version().map(ConfigVersion::next), "bump");
-        assert_eq!(raised, Document::parse(raised.as_bytes()), "bump in place is bump by parsing");
+        assert_eq!(raised, Document::parse(raised.as_bytes()), "bump must match a fresh parse");
     }
     let had = document.value(&totem, "token").is_some();
     let Ok(edited) = set(document, &totem, "token", "4321") else { return };
-    assert_eq!(edited, Document::parse(edited.as_bytes()), "set in place is set by parsing");
+    assert_eq!(edited, Document::parse(edited.as_bytes()), "set must match a fresh parse");
     let token = edited.value(&totem, "token").map(|value| value.bytes);
-    assert_eq!(token, Some(b"4321".as_slice()), "the value that was set is read");
+    assert_eq!(token, Some(b"4321".as_slice()), "set must store the value");
     if had {
         assert!(lines_changed(document.as_bytes(), edited.as_bytes()) <= Some(1), "set");
     } else {
@@ -66,15 +66,15 @@ fn edits_of_parts(document: &Document, config: &Config) {
         let addresses: BTreeMap<NodeId, String> =
             ids.map(|(id, host)| (id, format!("{NEW_ADDRESS}{host}"))).collect();
         let edited = add_link(document, link, &addresses, &LinkOptions::default());
-        if let Some(edited) = taken(edited) {
+        if let Some(edited) = checked(edited) {
             added(document, &edited, "add_link");
             let back = remove_link(&edited, link).expect("a link that was added can be removed");
-            gone(&edited, &back, "remove_link");
+            removed(&edited, &back, "remove_link");
         }
     }
     for link in config.links() {
-        if let Some(edited) = taken(set_priority(document, link, Some(7))) {
-            let config = Config::read(&edited).expect("a priority keeps the file understood");
+        if let Some(edited) = checked(set_priority(document, link, Some(7))) {
+            let config = Config::read(&edited).expect("the file must stay valid");
             assert_eq!(config.interfaces[&link].options.priority, Some(7), "set_priority");
         }
     }
@@ -83,24 +83,26 @@ fn edits_of_parts(document: &Document, config: &Config) {
     let (Some(id), Ok(name)) = (id, NEW_NODE.parse()) else { return };
     let address = |link: LinkNumber| (link, format!("{NEW_ADDRESS}{link}"));
     let addresses = config.links().into_iter().map(address).collect();
-    if let Some(edited) = taken(add_node(document, &NodeEntry { name, id, votes: 1, addresses })) {
+    if let Some(edited) = checked(add_node(document, &NodeEntry { name, id, votes: 1, addresses }))
+    {
         added(document, &edited, "add_node");
         let back = remove_node(&edited, id).expect("a node that was added can be removed");
         assert_eq!(&back, document, "remove_node undoes add_node");
     }
 }
 
-/// What an edit made, unless the file has what was to be added or a line would get too long.
-fn taken(edited: Result<Document, EditError>) -> Option<Document> {
+/// Returns the edited document, or `None` if the edit failed, for example on a duplicate or an
+/// overlong line.
+fn checked(edited: Result<Document, EditError>) -> Option<Document> {
     let edited = edited.ok()?;
     assert!(edited.problems().is_empty(), "an edit made a file that corosync refuses");
     Some(edited)
 }
 
 fn added(old: &Document, new: &Document, edit: &str) {
-    assert!(is_within(old.as_bytes(), new.as_bytes()), "{edit} touched a line that was there");
+    assert!(is_within(old.as_bytes(), new.as_bytes()), "{edit} changed an existing line");
 }
 
-fn gone(old: &Document, new: &Document, edit: &str) {
-    assert!(is_within(new.as_bytes(), old.as_bytes()), "{edit} touched a line that stays");
+fn removed(old: &Document, new: &Document, edit: &str) {
+    assert!(is_within(new.as_bytes(), old.as_bytes()), "{edit} changed a remaining line");
 }

@@ -8,13 +8,13 @@ use crate::is_within;
 const KEYS: [(Traffic, &str); 2] =
     [(Traffic::Migration, "migration"), (Traffic::Replication, "replication")];
 
-/// The bytes come back; judging and reading never panic; what is set is read; an edit keeps all other
-/// lines.
+/// Checks that the bytes round-trip, linting and reading never panic, a set value reads back, and
+/// an edit keeps all other lines.
 pub fn datacenter_cfg(bytes: &[u8]) {
     let document = Document::parse(bytes);
-    assert_eq!(document.to_bytes(), bytes, "the bytes come back");
+    assert_eq!(document.to_bytes(), bytes, "the bytes must round-trip");
     for finding in lint(&document) {
-        assert!(!finding.message.is_empty(), "a finding says something");
+        assert!(!finding.message.is_empty(), "a finding must have a message");
     }
     for (traffic, key) in KEYS {
         let _ = (document.transfer(traffic), document.in_force(traffic));
@@ -42,13 +42,13 @@ fn edits(document: &Document, traffic: Traffic, key: &str) {
     if let Ok(edited) = set_type(document, traffic, TransferType::Insecure)
         && let Ok(Some(transfer)) = edited.transfer(traffic)
     {
-        assert_eq!(transfer.kind, TransferType::Insecure, "the type that was set is read");
+        assert_eq!(transfer.kind, TransferType::Insecure, "set_type must store the type");
     }
 }
 
-/// Reading never panics, and what was read is the same after it was written.
+/// Checks that parsing never panics, and that a parsed value round-trips.
 pub fn property_string(bytes: &[u8]) {
     let Ok(transfer) = Transfer::read(&String::from_utf8_lossy(bytes)) else { return };
     let again = Transfer::read(&transfer.to_string());
-    assert_eq!(again, Ok(transfer), "{transfer} is not read as it was written");
+    assert_eq!(again, Ok(transfer), "{transfer} does not round-trip");
 }

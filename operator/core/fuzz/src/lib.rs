@@ -1,7 +1,7 @@
-//! What must hold of the parsers whatever bytes they get.
+//! Properties that the parsers must satisfy for any input.
 //!
-//! Owns the properties; each panics where it finds a counterexample. The targets hand them what
-//! libFuzzer makes up, the tests of this crate what is in `seeds`.
+//! Each property panics on a counterexample. The fuzz targets call them with input from libFuzzer,
+//! and this crate's tests call them with the files in `seeds`.
 
 mod corosync_conf;
 mod datacenter_cfg;
@@ -9,15 +9,15 @@ mod datacenter_cfg;
 pub use corosync_conf::corosync_conf;
 pub use datacenter_cfg::{datacenter_cfg, property_string};
 
-/// Whether all lines of `part` stand in `whole`, in this order and byte for byte. A last line without
-/// its end may get one.
+/// Whether all lines of `part` appear unchanged and in order in `whole`. The last line may gain a
+/// newline.
 fn is_within(part: &[u8], whole: &[u8]) -> bool {
     let mut lines = whole.split(|byte| *byte == b'\n');
     let part = part.strip_suffix(b"\n").unwrap_or(part);
     part.split(|byte| *byte == b'\n').all(|line| lines.any(|other| other == line))
 }
 
-/// How many lines differ between two texts of equally many lines.
+/// Counts the lines that differ. Returns `None` if the numbers of lines differ.
 fn lines_changed(old: &[u8], new: &[u8]) -> Option<usize> {
     let lines = |text: &[u8]| text.split(|byte| *byte == b'\n').count();
     let both = old.split(|byte| *byte == b'\n').zip(new.split(|byte| *byte == b'\n'));

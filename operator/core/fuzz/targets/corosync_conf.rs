@@ -1,4 +1,4 @@
-//! Hands what libFuzzer makes up to [`pvecm_fuzz::corosync_conf`].
+//! Runs [`pvecm_fuzz::corosync_conf`] on input from libFuzzer.
 
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Hands what libFuzzer makes up to [`pvecm_fuzz::datacenter_cfg`].
+//! Runs [`pvecm_fuzz::datacenter_cfg`] on input from libFuzzer.
 
 #![no_main]
 

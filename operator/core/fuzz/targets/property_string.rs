@@ -1,4 +1,4 @@
-//! Hands what libFuzzer makes up to [`pvecm_fuzz::property_string`].
+//! Runs [`pvecm_fuzz::property_string`] on input from libFuzzer.
 
 #![no_main]
 

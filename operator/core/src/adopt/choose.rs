@@ -1,4 +1,4 @@
-//! Which of the hosts at hand are looked at for a cluster.
+//! Selects the hosts to inspect when a cluster is adopted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,33 +7,35 @@ use crate::conf::{Document, Overview};
 use crate::ids::{Digest, HostName};
 use crate::observed::HostView;
 
-/// The hosts whose corosync.conf has this cluster's name; where nobody has it, all that have a
-/// corosync.conf. With them those of which no text is known, and those that such a file lists and that
-/// have nothing: leaving them out would hide what is wrong.
+/// Returns the hosts whose corosync.conf has this cluster name. If none has, returns all hosts with
+/// a corosync.conf.
+///
+/// The result also includes hosts whose file content is unknown, and hosts without a file that a
+/// selected file lists. Leaving them out would hide a problem.
 #[must_use]
 pub fn choose(hosts: BTreeMap<HostName, HostView>, name: &str) -> BTreeMap<HostName, HostView> {
     let all = || hosts.values().flat_map(files);
-    let texts: BTreeMap<Digest, Overview> = all()
+    let configs: BTreeMap<Digest, Overview> = all()
         .filter_map(|file| Some((file.digest, file.text.as_deref()?)))
         .map(|(digest, text)| (digest, Overview::of(&Document::parse(text.as_bytes()))))
         .collect();
-    // An object's name has no capitals, and a cluster's may.
-    let is_it = |view: &Overview| {
+    // Kubernetes object names are lower case, but cluster names need not be.
+    let has_name = |view: &Overview| {
         view.cluster_name.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(name))
     };
-    let anybody = texts.values().any(is_it);
+    let has_match = configs.values().any(has_name);
     let ours: BTreeMap<&Digest, &Overview> =
-        texts.iter().filter(|(_, view)| !anybody || is_it(view)).collect();
+        configs.iter().filter(|(_, view)| !has_match || has_name(view)).collect();
     let nodes = ours.values().flat_map(|view| &view.nodes);
     let names: BTreeSet<String> = nodes.filter_map(|node| node.name.clone()).collect();
-    let wanted = |view: &HostView| {
+    let is_relevant = |view: &HostView| {
         names.contains(&view.hostname)
-            || view.unreadable.is_some() && texts.is_empty()
+            || view.unreadable.is_some() && configs.is_empty()
             || files(view).any(|file| ours.contains_key(&file.digest))
-            || files(view).next().is_some() && !files(view).any(|f| texts.contains_key(&f.digest))
+            || files(view).next().is_some() && !files(view).any(|f| configs.contains_key(&f.digest))
     };
     let chosen: BTreeSet<HostName> =
-        hosts.iter().filter(|(_, view)| wanted(view)).map(|(host, _)| host.clone()).collect();
+        hosts.iter().filter(|(_, view)| is_relevant(view)).map(|(host, _)| host.clone()).collect();
     hosts.into_iter().filter(|(host, _)| chosen.contains(host)).collect()
 }
 
@@ -43,7 +45,7 @@ mod tests {
     use crate::ids::Digest;
     use crate::plan::tests::world::{World, host};
 
-    /// n1 to n3 are `prod`, n4 and n5 another cluster, n6 has nothing.
+    /// n1 to n3 form `prod`, n4 and n5 form another cluster, and n6 is standalone.
     fn hosts() -> BTreeMap<HostName, HostView> {
         let mut all = World::running(3, &[0]).observed.hosts;
         let mut other = World::running(2, &[0]);
@@ -64,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hosts_of_the_named_cluster_are_chosen_and_else_all_with_a_file() {
+    fn chooses_the_named_cluster_or_else_all_hosts_with_a_file() {
         assert_eq!(chosen(hosts(), "prod"), "n1 n2 n3");
         assert_eq!(chosen(hosts(), "test"), "n4 n5");
         assert_eq!(chosen(hosts(), "Prod"), "n1 n2 n3");
@@ -72,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_without_files_and_one_with_an_unknown_text_are_not_left_out() {
+    fn includes_members_without_files_and_hosts_with_unknown_content() {
         let mut all = hosts();
         all.insert(host(2), World::new(2).observed.hosts.remove(&host(2)).unwrap());
         assert_eq!(chosen(all, "prod"), "n1 n2 n3");

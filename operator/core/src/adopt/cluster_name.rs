@@ -1,4 +1,4 @@
-//! The way out for a cluster whose name a spec cannot have, such as `my_lab`.
+//! Explains how to rename a cluster whose name is not valid in a spec, such as `my_lab`.
 
 use crate::conf::{Dialect, Document, Overview};
 use crate::ids::ClusterName;
@@ -23,9 +23,9 @@ pub(super) fn how_to_rename(document: &Document) -> Option<String> {
         }
     };
     Some(format!(
-        "to rename the cluster while HA is idle: {qdevice}on one node run `kubectl-pvecm conf edit \
-         /etc/pve/corosync.conf --set totem.cluster_name={valid} --write`; {restart}; then run \
-         `kubectl pvecm import {valid}`"
+        "to rename the cluster while HA is idle: {qdevice}on one node run `kubectl-pvecm conf \
+         edit /etc/pve/corosync.conf --set totem.cluster_name={valid} --write`; {restart}; then \
+         run `kubectl pvecm import {valid}`"
     ))
 }
 

@@ -1,10 +1,12 @@
-//! Describes an existing cluster: the spec that matches it as it runs, and what a person should know before
-//! the operator manages it.
+//! Adopts an existing cluster: derives a spec that matches it, and reports what the administrator
+//! should know before the operator manages it.
 //!
-//! Owns the promise that such a spec changes nothing: the planner is asked before the spec is handed out, and
-//! whatever would make the planner act, or stop, is a reason to refuse. Settings that a spec cannot express
-//! stay in the file, untouched. Where to read next: `choose` (which hosts are looked at), `hosts` (how they
-//! differ), `spec` (from the file to a spec), `risks`.
+//! Applying the spec must change nothing. The planner checks this before the spec is returned, and
+//! adoption is refused if the planner would act or is blocked. Settings that a spec cannot express
+//! stay in the file.
+//!
+//! `choose` selects the hosts, `hosts` compares them, `spec` derives the spec, and `risks` finds
+//! weak points.
 
 mod choose;
 mod cluster_name;
@@ -29,41 +31,43 @@ use crate::ids::{Digest, HostName};
 use crate::observed::{FileView, HostView, ObservedCluster};
 use crate::plan::{State, plan};
 
-/// What was found on some hosts.
+/// The result of inspecting the hosts of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Adoption {
-    /// The spec that describes what runs. It may stand beside reasons to refuse, for a look alone.
+    /// The spec that describes the running cluster. If a finding refuses adoption, the spec is for
+    /// review only.
     pub desired: Option<DesiredCluster>,
-    /// Everything that a person should know, by kind.
+    /// The findings, sorted by kind.
     pub findings: Vec<Finding>,
 }
 
-/// One thing that was found.
+/// One fact that the administrator should know.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Finding {
-    /// What follows from it.
+    /// The consequence for adoption.
     pub kind: Kind,
-    /// What it is, in one sentence without a full stop.
+    /// The message, without a final full stop.
     pub sentence: String,
 }
 
-/// What follows from something that was found. The order is that of weight.
+/// The kind of a finding, from most to least severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// The cluster cannot be adopted before this is mended.
+    /// A problem that must be fixed before adoption.
     Refusal,
-    /// The hosts, or the places of one host, are not the same; nor can it be adopted before they are.
+    /// The hosts, or the copies of the configuration on one host, differ. This also prevents
+    /// adoption.
     Difference,
-    /// What one of its readers makes of a line: refused, read otherwise, or worth knowing.
+    /// A lint finding about corosync.conf.
     Trap,
-    /// It works, and it fails sooner than it has to.
+    /// The cluster works, but is less resilient than it could be.
     Risk,
-    /// It is in the file, and stays there unmanaged.
+    /// A setting that stays in the file and is not managed.
     Unmanaged,
 }
 
 impl Kind {
-    /// All kinds, in the order in which they are told.
+    /// All kinds, in the order in which they are reported.
     pub const ALL: [Self; 5] =
         [Self::Refusal, Self::Difference, Self::Trap, Self::Risk, Self::Unmanaged];
 
@@ -81,8 +85,8 @@ impl fmt::Display for Kind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
             Self::Refusal => "reasons why it cannot be adopted",
-            Self::Difference => "differences, to be mended first",
-            Self::Trap => "what corosync and Proxmox VE make of it",
+            Self::Difference => "differences to fix first",
+            Self::Trap => "lint findings for corosync and Proxmox VE",
             Self::Risk => "risks",
             Self::Unmanaged => "in the file, and not managed",
         })
@@ -90,14 +94,14 @@ impl fmt::Display for Kind {
 }
 
 impl Adoption {
-    /// Whether applying the spec is safe: nothing was found that refuses.
+    /// Whether the spec is safe to apply, because no finding refuses adoption.
     #[must_use]
     pub fn is_possible(&self) -> bool {
         self.desired.is_some() && !self.findings.iter().any(|finding| finding.kind.refuses())
     }
 }
 
-/// Where findings come together.
+/// Collects findings and drops duplicates.
 #[derive(Debug, Default)]
 struct Findings(Vec<Finding>);
 
@@ -113,14 +117,14 @@ impl Findings {
         self.0.iter().any(|finding| finding.kind.refuses())
     }
 
-    /// By kind; within one as they were found.
+    /// Sorts by kind, and keeps the order within each kind.
     fn sorted(mut self) -> Vec<Finding> {
         self.0.sort_by_key(|finding| finding.kind);
         self.0
     }
 }
 
-/// Looks at the hosts of one cluster.
+/// Inspects the hosts of one cluster and derives its spec.
 #[must_use]
 pub fn adopt(hosts: &BTreeMap<HostName, HostView>) -> Adoption {
     let Some(text) = reference(hosts) else {
@@ -131,28 +135,28 @@ pub fn adopt(hosts: &BTreeMap<HostName, HostView>) -> Adoption {
         }
         return Adoption { desired: None, findings: found.sorted() };
     };
-    let (document, mut found) = judged(text);
+    let (document, mut found) = parse_and_lint(text);
     let Ok(config) = Config::read(&document) else {
         return Adoption { desired: None, findings: found.sorted() };
     };
     let conf = ConfText::new(config.version, text.to_owned());
-    let members = hosts::look(hosts, &config, &conf, &mut found);
-    risks::look(&config, &members, &mut found);
+    let members = hosts::check(hosts, &config, &conf, &mut found);
+    risks::check(&config, &members, &mut found);
     let desired = spec::describe(&config, &members, &mut found);
     if let Some(desired) = desired.as_ref().filter(|_| !found.refuses()) {
-        prove(desired, hosts, &mut found);
+        check_nothing_changes(desired, hosts, &mut found);
     }
     Adoption { desired, findings: found.sorted() }
 }
 
-/// What a text alone tells, for a file of which nobody can say on which hosts it is in force.
+/// Returns the findings for a corosync.conf without any information about hosts.
 #[must_use]
 pub fn read_alone(text: &str) -> Vec<Finding> {
-    judged(text).1.sorted()
+    parse_and_lint(text).1.sorted()
 }
 
-/// The text with what its readers make of it, and why it is not understood.
-fn judged(text: &str) -> (Document, Findings) {
+/// Parses a configuration, and collects its validation errors and lint findings.
+fn parse_and_lint(text: &str) -> (Document, Findings) {
     let document = Document::parse(text.as_bytes());
     let mut found = Findings::default();
     for why in objections(&document) {
@@ -161,7 +165,7 @@ fn judged(text: &str) -> (Document, Findings) {
     let rename = cluster_name::how_to_rename(&document);
     let has_other_objections = found.0.len() > usize::from(rename.is_some());
     if Dialect::of(&document) != Dialect::Knet && has_other_objections {
-        found.add(Kind::Refusal, way_out(&document));
+        found.add(Kind::Refusal, how_to_convert(&document));
     }
     if let Some(steps) = rename {
         found.add(Kind::Refusal, steps);
@@ -172,30 +176,30 @@ fn judged(text: &str) -> (Document, Findings) {
             finding.reader == Reader::Corosync3 && finding.effect == Effect::Refuses;
         let line = finding.line.map(|line| format!("line {line}: ")).unwrap_or_default();
         let (reader, effect, code) = (finding.reader, finding.effect, finding.code);
-        let sentence = format!("{line}{reader} {effect}: {} [{code}]", finding.message);
+        let message = format!("{line}{reader} {effect}: {} [{code}]", finding.message);
         let kind = if stops_corosync && is_understood { Kind::Refusal } else { Kind::Trap };
-        found.add(kind, sentence);
+        found.add(kind, message);
     }
     (document, found)
 }
 
-fn way_out(document: &Document) -> String {
+fn how_to_convert(document: &Document) -> String {
     let dialect = Dialect::of(document);
-    // Without `transport` corosync 3 is on knet with it, whatever it was written for.
+    // Without `transport`, corosync 3 uses knet even if the file was written for corosync 2.
     let how = match Dialect::of_corosync3(document) {
-        Dialect::Knet => "which running members take at a reload, as they are on knet already",
+        Dialect::Knet => "reload it on the running members, which already use knet",
         Dialect::Corosync2 | Dialect::Udp | Dialect::Udpu => {
-            "which all nodes have to take while corosync is stopped on all of them"
+            "install it on all nodes while corosync is stopped on all of them"
         }
     };
     format!(
-        "the file is of the dialect {dialect}; `kubectl pvecm conf convert FILE --to knet` writes one for knet, {how}; \
-         import again after that"
+        "the file uses the {dialect} dialect; convert it with `kubectl pvecm conf convert FILE \
+         --to knet`, {how}, then import again"
     )
 }
 
-/// The text that the hosts are held against, as the planner chooses it: that of a quorate host where
-/// there is one.
+/// Returns the reference configuration that the hosts are compared with. Like the planner, it
+/// prefers that of a quorate host.
 fn reference(hosts: &BTreeMap<HostName, HostView>) -> Option<&str> {
     let all = || hosts.values().flat_map(files);
     let texts: BTreeMap<Digest, &str> =
@@ -211,21 +215,27 @@ fn files(view: &HostView) -> impl Iterator<Item = &FileView> {
 
 fn unknown(hosts: &BTreeMap<HostName, HostView>) -> String {
     if hosts.values().all(HostView::is_empty) {
-        return "no host has anything of a cluster: enrol the members with `kubectl pvecm host enrol` \
+        return "no host belongs to a cluster; enrol the members with `kubectl pvecm host enrol` \
                 and start their agents"
             .to_owned();
     }
     let names: Vec<_> =
         hosts.iter().filter(|(_, view)| !view.is_empty()).map(|(name, _)| name.as_str()).collect();
-    format!("{} have not reported the text of their corosync.conf", names.join(", "))
+    format!("{} have not reported the content of their corosync.conf", names.join(", "))
 }
 
-/// The promise itself. Only asked where nothing else was found, so that what the planner says is news.
-fn prove(desired: &DesiredCluster, hosts: &BTreeMap<HostName, HostView>, found: &mut Findings) {
+/// Refuses adoption unless the planner finds nothing to do. It runs only if there is no other
+/// refusal, so that no problem is reported twice.
+fn check_nothing_changes(
+    desired: &DesiredCluster,
+    hosts: &BTreeMap<HostName, HostView>,
+    found: &mut Findings,
+) {
     let observed = ObservedCluster { hosts: hosts.clone(), ..ObservedCluster::default() };
     let report = plan(desired, &observed).report;
     if report.state != State::Settled {
-        let sentence = format!("the operator would not leave it as it is: {}", report.sentence);
-        found.add(Kind::Refusal, sentence);
+        let message =
+            format!("the operator would change this cluster or be blocked: {}", report.sentence);
+        found.add(Kind::Refusal, message);
     }
 }

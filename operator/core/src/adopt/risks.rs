@@ -1,5 +1,4 @@
-//! What works today and fails sooner than it has to. What a line of the file does by itself is
-//! `lint`'s to say; here is what follows from the cluster as a whole.
+//! Finds weak points of a working cluster as a whole. `lint` covers single lines of the file.
 
 use std::net::IpAddr;
 
@@ -8,7 +7,7 @@ use super::{Findings, Kind};
 use crate::conf::Config;
 use crate::ha::{MAX_STALL_MILLIS, stall_millis};
 
-pub(super) fn look(config: &Config, members: &[Member<'_>], found: &mut Findings) {
+pub(super) fn check(config: &Config, members: &[Member<'_>], found: &mut Findings) {
     transport(config, found);
     links(config, found);
     votes(config, found);
@@ -39,25 +38,25 @@ fn watchdog(config: &Config, members: &[Member<'_>], found: &mut Findings) {
     let stall = stall_millis(config);
     let uses_ha = members.iter().any(|member| member.view.connected && member.view.ha.is_in_use());
     if uses_ha && stall > MAX_STALL_MILLIS {
-        let sentence = format!(
-            "HA is in use, and one failed node stalls the cluster for {stall} ms, so the watchdog can \
-             reset the other nodes; lower `totem.tokenMillis` or `totem.consensusMillis` until token \
-             and consensus add up to at most {MAX_STALL_MILLIS} ms"
+        let message = format!(
+            "HA is in use, and one failed node stalls the cluster for {stall} ms, so the watchdog \
+             can reset the other nodes; lower `totem.tokenMillis` or `totem.consensusMillis` \
+             until token and consensus add up to at most {MAX_STALL_MILLIS} ms"
         );
-        found.add(Kind::Risk, sentence);
+        found.add(Kind::Risk, message);
     }
 }
 
-/// What goes wrong there goes wrong in the clear, on the one link that there can be.
+/// Reports udp and udpu, which have one link and no encryption.
 fn transport(config: &Config, found: &mut Findings) {
     let transport = config.transport();
     if !transport.is_knet() {
-        let sentence = format!(
-            "`transport: {transport}`: one link and no encryption, and corosync is about to drop it; it is \
-             adopted as it is, and moved to knet by `totem.transport: Knet`, for which all stop at once \
-             (it waits for your approval)"
+        let message = format!(
+            "`transport: {transport}`: one link and no encryption, and corosync will drop support \
+             for it; it is adopted unchanged; to migrate, set `totem.transport: Knet`, which \
+             stops corosync on all nodes at once and needs your approval"
         );
-        found.add(Kind::Risk, sentence);
+        found.add(Kind::Risk, message);
     }
 }
 
@@ -67,11 +66,11 @@ fn links(config: &Config, found: &mut Findings) {
         && config.nodes.len() > 1
         && config.transport().is_knet()
     {
-        let sentence = format!(
-            "link {only} is the only one: when its network fails, every node is alone; add a second \
-             one to `links`"
+        let message = format!(
+            "link {only} is the only link: if its network fails, every node is isolated; add a \
+             second one to `links`"
         );
-        found.add(Kind::Risk, sentence);
+        found.add(Kind::Risk, message);
     }
 }
 
@@ -81,43 +80,44 @@ fn votes(config: &Config, found: &mut Findings) {
     if quorum.two_node {
         found.add(
             Kind::Risk,
-            "`two_node: 1`: one node alone stays quorate, and when both lose sight of each other \
-             both do and guests may run twice; members and votes cannot be changed while it is there",
+            "`two_node: 1`: a single node stays quorate, so guests may run twice if the nodes \
+             lose contact; members and votes cannot be changed while it is set",
         );
     }
     if let Some(device) = &quorum.device {
-        let sentence = format!(
-            "a QDevice (`model: {}`) votes: it stays as it is, and members and votes cannot be changed \
-             while it is there",
+        let message = format!(
+            "a QDevice (`model: {}`) is configured: it stays unchanged, and members and votes \
+             cannot be changed while it is there",
             device.model
         );
-        found.add(Kind::Unmanaged, sentence);
+        found.add(Kind::Unmanaged, message);
     } else if sum.is_multiple_of(2) && !quorum.two_node {
-        let sentence = format!(
-            "{sum} votes and no QDevice: a split into halves leaves nobody quorate{}",
+        let message = format!(
+            "{sum} votes and no QDevice: a split into equal halves leaves no node quorate{}",
             if sum == 2 { ", and so does the loss of one node" } else { "" }
         );
-        found.add(Kind::Risk, sentence);
+        found.add(Kind::Risk, message);
     }
     if let Some(expected) = quorum.expected_votes {
-        let sentence = format!(
-            "`expected_votes: {expected}` counts in place of the nodelist, which has {sum}; members and \
-             votes cannot be changed while it is there"
+        let message = format!(
+            "`expected_votes: {expected}` overrides the nodelist's total of {sum}; members and \
+             votes cannot be changed while it is set"
         );
-        found.add(Kind::Risk, sentence);
+        found.add(Kind::Risk, message);
     }
 }
 
-/// corosync logs no error for an address that is on no card: the node runs on alone after its next start.
+/// Reports link addresses that are on no interface. corosync logs no error for them, and the node
+/// is isolated after its next start.
 fn addresses(members: &[Member<'_>], found: &mut Findings) {
     for Member { node, host, view } in members.iter().filter(|m| !m.view.addresses.is_empty()) {
         for (link, address) in &node.addresses {
             let Ok(ip) = address.parse::<IpAddr>() else { continue };
             if !view.addresses.iter().any(|net| net.addr() == ip) {
-                let sentence = format!(
-                    "{address}, the address of link {link}, is on no network card of {host}"
+                let message = format!(
+                    "{address}, the address of link {link}, is on no network interface of {host}"
                 );
-                found.add(Kind::Risk, sentence);
+                found.add(Kind::Risk, message);
             }
         }
     }

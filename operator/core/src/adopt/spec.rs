@@ -1,4 +1,5 @@
-//! The file as a wish: everything that it says and a spec has a word for, and no default.
+//! Derives a spec from corosync.conf. It contains every setting that the file has and a spec can
+//! express, without defaults.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -18,7 +19,7 @@ use crate::desired::{
 };
 use crate::ids::LinkNumber;
 
-/// `None` where no node's host is known.
+/// Returns the spec, or `None` if no node has a known host.
 pub(super) fn describe(
     config: &Config,
     members: &[Member<'_>],
@@ -48,7 +49,7 @@ pub(super) fn describe(
     })
 }
 
-/// A spec has no priority beside a transport that has one link.
+/// Returns a link's options. A spec allows a priority only with knet.
 fn options(config: &Config, link: LinkNumber) -> LinkOptions {
     let options = config.link_options(link);
     let priority = options.priority.filter(|_| config.transport().is_knet());
@@ -61,15 +62,16 @@ fn node(member: &Member<'_>, networks: &BTreeMap<LinkNumber, IpNet>) -> DesiredN
     DesiredNode {
         name: node.name.clone(),
         host: (*host).clone(),
-        // A number that the spec states is buried with its machine, and the one that takes its place could not join.
+        // A removed node's ID gets a tombstone. With the ID in the spec, a replacement machine
+        // could not join.
         node_id: None,
         votes: node.quorum_votes,
         addresses: stated.map(|(link, address)| (*link, address.clone())).collect(),
     }
 }
 
-/// The links that a network describes: every node's address is its one address inside. Networks of two
-/// links never overlap: an address could be of either.
+/// Returns the links that can be described by a network, in which each node has exactly one
+/// address. Networks of two links must not overlap, because an address could then belong to either.
 fn networks(config: &Config, members: &[Member<'_>]) -> BTreeMap<LinkNumber, IpNet> {
     let mut networks: BTreeMap<LinkNumber, IpNet> = BTreeMap::new();
     for link in config.links() {
@@ -100,22 +102,22 @@ fn totem(config: &Config, members: &[Member<'_>], found: &mut Findings) -> Totem
     crypto(config, &mut totem, found);
     compression(&mut totem, found);
     let mode = totem.link_mode.map(|mode| mode.to_string());
-    if starts_otherwise(LINK_MODE, mode.as_deref(), members, found) {
+    if needs_restart(LINK_MODE, mode.as_deref(), members, found) {
         totem.link_mode = None;
     }
     let version = totem.ip_version.map(|version| version.to_string());
-    if starts_otherwise(IP_VERSION, version.as_deref(), members, found) {
+    if needs_restart(IP_VERSION, version.as_deref(), members, found) {
         totem.ip_version = None;
     }
     let transport = totem.transport.map(|transport| transport.to_string());
-    if starts_otherwise(TRANSPORT, transport.as_deref(), members, found) {
+    if needs_restart(TRANSPORT, transport.as_deref(), members, found) {
         totem.transport = None;
     }
     totem
 }
 
-/// A spec's token timeout is meant for two nodes. Without link 0 corosync adds nothing for more, and the
-/// file says the whole (corosync.md 6.2).
+/// Converts the token timeout to the spec's base value for two nodes. Without link 0, corosync adds
+/// nothing per node, so the file contains the total (corosync.md 6.2).
 fn token(config: &Config, totem: &mut TotemOptions, found: &mut Findings) {
     let Some(written) = totem.token_millis.filter(|_| !config.has_link(LinkNumber::ZERO)) else {
         return;
@@ -123,15 +125,15 @@ fn token(config: &Config, totem: &mut TotemOptions, found: &mut Findings) {
     let growth = token_growth_millis(totem.token_coefficient_millis, config.nodes.len());
     totem.token_millis = written.checked_sub(growth).filter(|base| *base > 0);
     if totem.token_millis.is_none() {
-        let sentence = format!(
-            "`token: {written}`: without link 0 a spec's token timeout grows by {growth} with the \
-             nodes, and this one is not longer than that"
+        let message = format!(
+            "`token: {written}`: without link 0, the operator adds {growth} ms for the nodes to \
+             the spec's token timeout, so a spec cannot express this value"
         );
-        found.add(Kind::Unmanaged, sentence);
+        found.add(Kind::Unmanaged, message);
     }
 }
 
-/// A spec states both or none. `secauth: on` says the same as two keys.
+/// Sets both cipher and hash, or neither, as a spec requires. `secauth: on` implies both.
 fn crypto(config: &Config, totem: &mut TotemOptions, found: &mut Findings) {
     let (now, written) = (config.crypto(), totem.cipher.is_some() || totem.hash.is_some());
     let pair = (now.cipher == Cipher::None) == (now.hash == Hash::None);
@@ -139,28 +141,29 @@ fn crypto(config: &Config, totem: &mut TotemOptions, found: &mut Findings) {
     if pair && (written || config.secauth) {
         (totem.cipher, totem.hash) = (Some(now.cipher), Some(now.hash));
     } else if written {
-        let sentence = format!(
-            "`crypto_cipher` {} with `crypto_hash` {}: a spec states both or neither",
+        let message = format!(
+            "`crypto_cipher` {} with `crypto_hash` {}: a spec must enable both or neither",
             now.cipher, now.hash
         );
-        found.add(Kind::Unmanaged, sentence);
+        found.add(Kind::Unmanaged, message);
     }
 }
 
-/// A spec has no threshold and no level without a method.
+/// Drops the compression threshold and level if there is no method, as a spec requires.
 fn compression(totem: &mut TotemOptions, found: &mut Findings) {
     let detail = totem.compression_threshold_bytes.is_some() || totem.compression_level.is_some();
     if totem.compression.is_none() && detail {
         (totem.compression_threshold_bytes, totem.compression_level) = (None, None);
-        found.add(Kind::Unmanaged, "knet's compression has details in the file and no method");
+        found.add(Kind::Unmanaged, "knet compression has a threshold or level, but no method");
     }
 }
 
-/// The lines of datacenter.cfg that count. One without a network says nothing of it in the spec either.
+/// Returns the valid migration and replication settings of datacenter.cfg. If a setting has no
+/// network, the spec gets only its type.
 fn datacenter(members: &[Member<'_>], found: &mut Findings) -> BTreeMap<Traffic, TransferWish> {
-    let mut wishes = BTreeMap::new();
+    let mut settings = BTreeMap::new();
     let Some(file) = members.iter().find_map(|member| member.view.datacenter.as_ref()) else {
-        return wishes;
+        return settings;
     };
     let outdated =
         members.iter().find_map(|member| member.view.fitness.version_without_replication());
@@ -168,40 +171,42 @@ fn datacenter(members: &[Member<'_>], found: &mut Findings) -> BTreeMap<Traffic,
         let key = traffic.key();
         if let Some(version) = outdated.filter(|_| *traffic == Traffic::Replication) {
             let message = format!(
-                "pve-cluster {version} ignores `{key}` in datacenter.cfg, so the spec leaves it out"
+                "pve-cluster {version} ignores `{key}` in datacenter.cfg, so the spec leaves it \
+                 out"
             );
             found.add(Kind::Unmanaged, message);
             continue;
         }
         match line {
             Ok(line) => {
-                let wish = match line.network {
+                let setting = match line.network {
                     Some(_) => TransferWish::Line(*line),
                     None => TransferWish::Type(line.kind),
                 };
-                wishes.insert(*traffic, wish);
+                settings.insert(*traffic, setting);
                 if line.kind == TransferType::Insecure {
-                    let sentence = format!(
-                        "`{key}: {line}` in datacenter.cfg: the memory of guests travels in the clear, with the \
-                         passwords and keys in it; the spec accepts that as it is found"
+                    let message = format!(
+                        "`{key}: {line}` in datacenter.cfg: guest memory, including passwords and \
+                         keys, is sent unencrypted; the spec keeps this setting"
                     );
-                    found.add(Kind::Risk, sentence);
+                    found.add(Kind::Risk, message);
                 }
             }
             Err(why) => {
-                let sentence = format!(
-                    "`{key}` in datacenter.cfg counts for nothing to Proxmox VE ({why}), so the spec leaves it out"
+                let message = format!(
+                    "Proxmox VE ignores `{key}` in datacenter.cfg ({why}), so the spec leaves it \
+                     out"
                 );
-                found.add(Kind::Unmanaged, sentence);
+                found.add(Kind::Unmanaged, message);
             }
         }
     }
-    wishes
+    settings
 }
 
-/// Whether a daemon was started with another value than the file has now: to state it would be to ask
-/// for a restart.
-fn starts_otherwise(
+/// Whether a daemon was started with a different value than the file has now. Putting the value in
+/// the spec would then request a restart.
+fn needs_restart(
     key: &str,
     written: Option<&str>,
     members: &[Member<'_>],
@@ -212,15 +217,15 @@ fn starts_otherwise(
     let others = members.iter().filter_map(|member| Some((member.host, started(member)?)));
     let mut others = others.filter(|(_, started)| started != written);
     let Some((host, started)) = others.next() else { return false };
-    let sentence = format!(
-        "`{key}` is {written} in the file, and corosync on {host} was started with {started}: state it \
-         in the spec to have the daemons started anew"
+    let message = format!(
+        "`{key}` is {written} in the file, but corosync on {host} was started with {started}; set \
+         it in the spec to restart corosync with the new value"
     );
-    found.add(Kind::Unmanaged, sentence);
+    found.add(Kind::Unmanaged, message);
     true
 }
 
-/// As the API has it where a spec says nothing.
+/// Returns the API's default rollout settings.
 const fn rollout() -> Rollout {
     Rollout {
         approval: Approval::Automatic,

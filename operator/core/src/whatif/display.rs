@@ -1,4 +1,4 @@
-//! An outcome in one sentence.
+//! Formats an outcome as a message.
 
 use std::collections::BTreeMap;
 
@@ -6,36 +6,37 @@ use super::outcome::{Member, Outcome, Part};
 use crate::ha::HaState;
 use crate::ids::NodeId;
 
-/// What high availability does on the nodes of which it is known.
+/// The HA state of each node for which it is known.
 type Ha = BTreeMap<NodeId, HaState>;
 
 impl Outcome {
-    /// Who keeps quorum, who loses it, and who is reset for that. `ha` may know of no node.
+    /// Describes which nodes keep quorum, which lose it, and which HA resets. `ha` may be empty.
     #[must_use]
     pub fn verdict(&self, ha: &Ha) -> String {
-        let going: Vec<String> = self.quorate().map(|part| list(&part.quorate_names())).collect();
-        let mut said = match &going[..] {
-            [] => vec!["nobody keeps quorum".to_owned()],
+        let survivors: Vec<String> =
+            self.quorate().map(|part| list(&part.quorate_names())).collect();
+        let mut clauses = match &survivors[..] {
+            [] => vec!["no node keeps quorum".to_owned()],
             [one] => vec![format!("{one} {} quorum", verb(one, "keeps", "keep"))],
             several => vec![format!(
-                "SPLIT BRAIN: {} keep quorum without hearing each other, and each starts the guests \
-                 of the other",
+                "SPLIT BRAIN: {} keep quorum while separated, and each starts the guests of the \
+                 other",
                 several.iter().map(|part| format!("[{part}]")).collect::<Vec<_>>().join(" and ")
             )],
         };
-        said.extend(self.losers(ha));
+        clauses.extend(self.losers(ha));
         let losers = self.parts.iter().any(|part| part.members.iter().any(|m| !m.quorate));
         if losers && self.waits_for_all {
-            said.push(
-                "who lost quorum gets it back from a part that has it, or when all are there \
-                 (wait_for_all)"
+            clauses.push(
+                "a node regains quorum only by joining a quorate partition or when all nodes are \
+                 back (wait_for_all)"
                     .to_owned(),
             );
         }
-        said.join("; ")
+        clauses.join("; ")
     }
 
-    /// Those without quorum, by what becomes of them.
+    /// Describes the nodes without quorum, grouped by whether HA resets them.
     fn losers(&self, ha: &Ha) -> Vec<String> {
         let members = self.parts.iter().flat_map(|part| &part.members);
         let (mut still, mut reset, mut perhaps) = (Vec::new(), Vec::new(), Vec::new());
@@ -47,20 +48,17 @@ impl Outcome {
             };
             into.push(name.as_str());
         }
-        let stand = |names: &[&str]| {
+        let blocked = |names: &[&str]| {
             let list = list(names);
-            format!("{list} {} still, with /etc/pve read-only", verb(&list, "stands", "stand"))
+            format!("{list} {} quorum, with /etc/pve read-only", verb(&list, "loses", "lose"))
         };
-        let said = [
+        let clauses = [
             (&still, String::new()),
-            (&reset, ", and reset by high availability after about 60 s".to_owned()),
-            (
-                &perhaps,
-                ", and where high availability is active, reset after about 60 s".to_owned(),
-            ),
+            (&reset, " (HA reset after about 60 s)".to_owned()),
+            (&perhaps, " (reset after about 60 s if HA is active)".to_owned()),
         ];
-        let told = said.into_iter().filter(|(names, _)| !names.is_empty());
-        told.map(|(names, more)| stand(names) + &more).collect()
+        let groups = clauses.into_iter().filter(|(names, _)| !names.is_empty());
+        groups.map(|(names, more)| blocked(names) + &more).collect()
     }
 }
 
@@ -76,7 +74,7 @@ fn list(names: &[&str]) -> String {
     names.join(", ")
 }
 
-/// The verb behind a list of names.
+/// Picks the singular or plural verb for a list of names.
 fn verb(list: &str, one: &'static str, several: &'static str) -> &'static str {
     if list.contains(", ") { several } else { one }
 }

@@ -1,4 +1,4 @@
-//! What fails, and who still hears whom then.
+//! Describes a failure and the partitions that it causes.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -6,109 +6,110 @@ use std::fmt;
 use super::vote_model::VoteModel;
 use crate::ids::{LinkNumber, NodeId};
 
-/// The word that stands for the QNetd of a device.
+/// The name by which a query refers to the QNetd host.
 const WITNESS: &str = "witness";
 
-/// What a person asks about, in words.
+/// A what-if query, as given on the command line.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Asked {
-    /// Names of nodes, or `witness`.
+    /// The nodes that fail, by name, or `witness`.
     pub lose: Vec<String>,
-    /// `link:N`.
+    /// The links that fail, as `link:N`.
     pub cut: Vec<String>,
-    /// `n1/n2,n3`: names, with commas inside of a part and slashes between parts; `witness` in one of them
-    /// when only that one reaches it.
+    /// A network partition such as `n1/n2,n3`, with slashes between the partitions. If one of them
+    /// lists `witness`, only that one reaches the witness.
     pub partition: Option<String>,
 }
 
-/// Why a question makes no sense for a cluster.
+/// The reason why a query is invalid for a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Misasked {
     /// There is no such node.
     #[error("there is no node `{0}`: the nodes are {1}")]
     NoNode(String, String),
-    /// Which is it?
-    #[error("`witness` is the name of a node here, and stands for the QDevice's host as well")]
+    /// A node is named `witness`, and the cluster has a QDevice.
+    #[error("`witness` is ambiguous: it names both a node and the QDevice's host")]
     TwoWitnesses,
-    /// There is no device.
-    #[error("there is no witness: the file has no quorum device")]
+    /// The query names the witness, but there is no QDevice.
+    #[error("there is no witness: the file has no QDevice")]
     NoWitness,
-    /// Not a link.
-    #[error("`{0}` is no link: write `link:0`, for instance; the nodes have {1}")]
+    /// There is no such link.
+    #[error("`{0}` is not a link of this cluster, which has {1}; write `link:0`, for example")]
     NoLink(String, String),
-    /// Nobody would be left.
-    #[error("every node would be lost: nobody is left to ask about")]
+    /// The query loses every node.
+    #[error("every node would be lost; leave at least one node running")]
     NobodyLeft,
-    /// A partition that separates nobody.
-    #[error("a partition has two parts at least: write `n1/n2,n3`, for instance")]
+    /// The split has fewer than two partitions.
+    #[error("a split needs at least two partitions; write `n1/n2,n3`, for example")]
     OnePart,
-    /// Twice in a partition.
-    #[error("{0} is in two parts of the partition, or twice in one")]
+    /// A name is listed twice in the split.
+    #[error("{0} is listed more than once in the partitions")]
     InTwoParts(String),
-    /// Lost, and in a part.
-    #[error("{0} is lost and in a part of the partition: leave it out there")]
+    /// A lost node is also listed in a partition.
+    #[error("{0} is both lost and in a partition; remove it from the partition")]
     LostInPart(String),
-    /// Left out of a partition.
-    #[error("the partition says nothing of {0}: every node that is not lost belongs in a part")]
+    /// A running node is in no partition.
+    #[error("no partition contains {0}; list every node that is not lost")]
     InNoPart(String),
 }
 
-/// What fails, all at once.
+/// A set of simultaneous failures.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Event {
     /// The nodes that are lost.
     pub lost: BTreeSet<NodeId>,
-    /// The QNetd of the device is lost.
+    /// Whether the QNetd host is lost.
     pub witness_lost: bool,
-    /// The links that are cut for everybody.
+    /// The links that are down between all nodes.
     pub cut: BTreeSet<LinkNumber>,
-    /// The parts into which those that are left fall; empty: they stay together as far as links do.
+    /// The partitions of the remaining nodes. If empty, the nodes stay connected as long as a link
+    /// is up.
     pub parts: Vec<Side>,
 }
 
-/// Nodes that hear each other and nobody else.
+/// A partition: nodes that reach each other and no other node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Side {
     /// Never empty.
     pub members: BTreeSet<NodeId>,
-    /// Whether they reach the QNetd of the device.
+    /// Whether these nodes reach the QNetd host.
     pub reaches_witness: bool,
 }
 
 impl Event {
-    /// Makes sense of a question.
-    pub fn read(electorate: &VoteModel, asked: &Asked) -> Result<Self, Misasked> {
+    /// Parses and validates a query.
+    pub fn read(model: &VoteModel, asked: &Asked) -> Result<Self, Misasked> {
         let mut event = Self::default();
         for name in &asked.lose {
-            match find(electorate, name)? {
+            match find(model, name)? {
                 Some(id) => _ = event.lost.insert(id),
                 None => event.witness_lost = true,
             }
         }
-        if event.lost.len() == electorate.nodes.len() {
+        if event.lost.len() == model.nodes.len() {
             return Err(Misasked::NobodyLeft);
         }
         for link in &asked.cut {
-            event.cut.insert(link_of(electorate, link)?);
+            event.cut.insert(link_of(model, link)?);
         }
         if let Some(partition) = &asked.partition {
-            event.parts = parts(electorate, &event, partition)?;
+            event.parts = parts(model, &event, partition)?;
         }
         Ok(event)
     }
 
-    /// One node is lost, or several.
+    /// Creates an event in which these nodes are lost.
     fn lost(lost: impl IntoIterator<Item = NodeId>) -> Self {
         Self { lost: lost.into_iter().collect(), ..Self::default() }
     }
 
-    /// Who still hears whom.
-    pub(super) fn sides(&self, electorate: &VoteModel) -> Vec<Side> {
-        let left: BTreeSet<_> = electorate.ids().difference(&self.lost).copied().collect();
+    /// Returns the partitions after the event.
+    pub(super) fn sides(&self, model: &VoteModel) -> Vec<Side> {
+        let left: BTreeSet<_> = model.ids().difference(&self.lost).copied().collect();
         let all = Side { members: left, reaches_witness: true };
         let parts = if self.parts.is_empty() { vec![all] } else { self.parts.clone() };
-        // knet goes on over the links that are left, of whatever mode or priority (corosync.md 6.3).
-        let is_cut_off = !self.cut.is_empty() && electorate.links.is_subset(&self.cut);
+        // knet uses any remaining link, regardless of link mode or priority (corosync.md 6.3).
+        let is_cut_off = !self.cut.is_empty() && model.links.is_subset(&self.cut);
         let reach = |side: Side| {
             let reaches_witness = side.reaches_witness && !self.witness_lost;
             let alone = is_cut_off.then(|| side.members.iter().map(|id| BTreeSet::from([*id])));
@@ -118,7 +119,7 @@ impl Event {
             }
         };
         let mut sides: Vec<Side> = parts.into_iter().flat_map(reach).collect();
-        if let Some(member) = electorate.qnetd_member {
+        if let Some(member) = model.qnetd_member {
             for side in &mut sides {
                 side.reaches_witness &= side.members.contains(&member);
             }
@@ -126,10 +127,10 @@ impl Event {
         sides
     }
 
-    /// The event in a few words: `n1 lost`, `link 0 cut`.
+    /// Returns a short label, such as `n1 lost` or `link 0 cut`.
     #[must_use]
-    pub fn called<'a>(&'a self, electorate: &'a VoteModel) -> impl fmt::Display + 'a {
-        Called(self, electorate)
+    pub fn called<'a>(&'a self, model: &'a VoteModel) -> impl fmt::Display + 'a {
+        Called(self, model)
     }
 }
 
@@ -137,45 +138,47 @@ struct Called<'a>(&'a Event, &'a VoteModel);
 
 impl fmt::Display for Called<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self(Event { lost, witness_lost, cut, parts }, electorate) = self;
-        let mut said = Vec::new();
-        let mut gone: Vec<String> = names(electorate, lost);
-        gone.extend(witness_lost.then(|| format!("the {WITNESS}")));
-        if !gone.is_empty() {
-            said.push(format!("{} lost", gone.join(", ")));
+        let Self(Event { lost, witness_lost, cut, parts }, model) = self;
+        let mut clauses = Vec::new();
+        let mut failed: Vec<String> = names(model, lost);
+        failed.extend(witness_lost.then(|| format!("the {WITNESS}")));
+        if !failed.is_empty() {
+            clauses.push(format!("{} lost", failed.join(", ")));
         }
         if !cut.is_empty() {
             let links: Vec<String> = cut.iter().map(|link| format!("link {link}")).collect();
-            said.push(format!("{} cut", links.join(", ")));
+            clauses.push(format!("{} cut", links.join(", ")));
         }
         if !parts.is_empty() {
-            let everybody = parts.iter().all(|side| side.reaches_witness);
+            let all_reach_witness = parts.iter().all(|side| side.reaches_witness);
             let part = |side: &Side| {
-                let mut names = names(electorate, &side.members);
-                names.extend((side.reaches_witness && !everybody).then(|| WITNESS.to_owned()));
+                let mut names = names(model, &side.members);
+                names.extend(
+                    (side.reaches_witness && !all_reach_witness).then(|| WITNESS.to_owned()),
+                );
                 names.join(",")
             };
-            said.push(format!("{} apart", parts.iter().map(part).collect::<Vec<_>>().join(" / ")));
+            clauses
+                .push(format!("{} apart", parts.iter().map(part).collect::<Vec<_>>().join(" / ")));
         }
-        f.pad(&said.join(", "))
+        f.pad(&clauses.join(", "))
     }
 }
 
-/// Everything that can fail alone: each node, each link, the witness.
+/// Returns every single failure: each node, each link, and the witness.
 #[must_use]
-pub fn singles(electorate: &VoteModel) -> Vec<Event> {
-    let nodes = electorate.nodes.iter().filter(|_| electorate.nodes.len() > 1);
+pub fn singles(model: &VoteModel) -> Vec<Event> {
+    let nodes = model.nodes.iter().filter(|_| model.nodes.len() > 1);
     let nodes = nodes.map(|node| Event::lost([node.id]));
     let link = |link: &LinkNumber| Event { cut: BTreeSet::from([*link]), ..Event::default() };
-    let witness =
-        electorate.device.iter().map(|_| Event { witness_lost: true, ..Event::default() });
-    nodes.chain(electorate.links.iter().map(link)).chain(witness).collect()
+    let witness = model.device.iter().map(|_| Event { witness_lost: true, ..Event::default() });
+    nodes.chain(model.links.iter().map(link)).chain(witness).collect()
 }
 
-/// Every two nodes that can be lost together with somebody left.
+/// Returns the loss of each pair of nodes, if at least one node remains.
 #[must_use]
-pub fn pairs(electorate: &VoteModel) -> Vec<Event> {
-    let nodes = &electorate.nodes;
+pub fn pairs(model: &VoteModel) -> Vec<Event> {
+    let nodes = &model.nodes;
     let first = nodes.iter().enumerate().filter(|_| nodes.len() > 2);
     let pair = |(at, one): (usize, &super::Voter)| {
         let one = one.id;
@@ -184,43 +187,43 @@ pub fn pairs(electorate: &VoteModel) -> Vec<Event> {
     first.flat_map(pair).collect()
 }
 
-/// The names of these nodes, by id.
-pub(super) fn names(electorate: &VoteModel, ids: &BTreeSet<NodeId>) -> Vec<String> {
-    let named = electorate.nodes.iter().filter(|node| ids.contains(&node.id));
+/// Returns the names of these nodes, sorted by ID.
+pub(super) fn names(model: &VoteModel, ids: &BTreeSet<NodeId>) -> Vec<String> {
+    let named = model.nodes.iter().filter(|node| ids.contains(&node.id));
     named.map(|node| node.name.clone()).collect()
 }
 
-/// The node of this name; `None`: the witness.
-fn find(electorate: &VoteModel, name: &str) -> Result<Option<NodeId>, Misasked> {
-    let node = electorate.nodes.iter().find(|node| node.name == name);
+/// Returns the ID of the node with this name, or `None` for the witness.
+fn find(model: &VoteModel, name: &str) -> Result<Option<NodeId>, Misasked> {
+    let node = model.nodes.iter().find(|node| node.name == name);
     match (node, name == WITNESS) {
-        (Some(_), true) if electorate.device.is_some() => Err(Misasked::TwoWitnesses),
+        (Some(_), true) if model.device.is_some() => Err(Misasked::TwoWitnesses),
         (Some(node), _) => Ok(Some(node.id)),
-        (None, true) if electorate.device.is_some() => Ok(None),
+        (None, true) if model.device.is_some() => Ok(None),
         (None, true) => Err(Misasked::NoWitness),
         (None, false) => {
-            let all = names(electorate, &electorate.ids()).join(", ");
+            let all = names(model, &model.ids()).join(", ");
             Err(Misasked::NoNode(name.to_owned(), all))
         }
     }
 }
 
-fn link_of(electorate: &VoteModel, text: &str) -> Result<LinkNumber, Misasked> {
+fn link_of(model: &VoteModel, text: &str) -> Result<LinkNumber, Misasked> {
     let number = text.strip_prefix("link:").and_then(|number| number.parse::<u32>().ok());
     let link = number.and_then(|number| LinkNumber::try_from(number).ok());
     let known = || {
-        let all: Vec<String> = electorate.links.iter().map(|link| format!("link {link}")).collect();
+        let all: Vec<String> = model.links.iter().map(|link| format!("link {link}")).collect();
         Misasked::NoLink(text.to_owned(), all.join(", "))
     };
-    link.filter(|link| electorate.links.contains(link)).ok_or_else(known)
+    link.filter(|link| model.links.contains(link)).ok_or_else(known)
 }
 
-fn parts(electorate: &VoteModel, event: &Event, text: &str) -> Result<Vec<Side>, Misasked> {
+fn parts(model: &VoteModel, event: &Event, text: &str) -> Result<Vec<Side>, Misasked> {
     let (mut sides, mut seen, mut witness) = (Vec::new(), BTreeSet::new(), None);
     for (at, part) in text.split('/').enumerate() {
         let mut members = BTreeSet::new();
         for name in part.split(',').map(str::trim).filter(|name| !name.is_empty()) {
-            let is_first = match find(electorate, name)? {
+            let is_first = match find(model, name)? {
                 Some(id) if event.lost.contains(&id) => {
                     return Err(Misasked::LostInPart(name.to_owned()));
                 }
@@ -240,10 +243,10 @@ fn parts(electorate: &VoteModel, event: &Event, text: &str) -> Result<Vec<Side>,
     if sides.len() < 2 {
         return Err(Misasked::OnePart);
     }
-    let left: BTreeSet<_> = electorate.ids().difference(&event.lost).copied().collect();
+    let left: BTreeSet<_> = model.ids().difference(&event.lost).copied().collect();
     let missing: BTreeSet<_> = left.difference(&seen).copied().collect();
     if missing.is_empty() {
         return Ok(sides);
     }
-    Err(Misasked::InNoPart(names(electorate, &missing).join(", ")))
+    Err(Misasked::InNoPart(names(model, &missing).join(", ")))
 }

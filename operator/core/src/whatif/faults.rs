@@ -1,4 +1,5 @@
-//! The faults that a running cluster already has. A prediction for that cluster adds them to every failure.
+//! The faults that a running cluster already has. A prediction for that cluster adds them to every
+//! failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,18 +43,16 @@ pub struct Faults {
 impl Faults {
     /// Reads the faults from the reports of the [`quorate_partition`].
     #[must_use]
-    pub fn of(electorate: &VoteModel, partition: &[&HostView]) -> Self {
+    pub fn of(model: &VoteModel, partition: &[&HostView]) -> Self {
         let is_member = |id: &NodeId| partition.iter().any(|host| host.members.contains(id));
         let mut faults = Self::default();
-        for node in electorate.nodes() {
+        for node in model.nodes() {
             if !is_member(&node.id) {
                 faults.offline.insert(node.id);
                 continue;
             }
             let report = partition.iter().find(|host| host.hostname == node.name);
-            if electorate.device().is_some()
-                && !report.is_some_and(|host| host.device.is_reliable())
-            {
+            if model.device().is_some() && !report.is_some_and(|host| host.device.is_reliable()) {
                 faults.without_device.insert(node.id);
             }
             let broken = report.iter().flat_map(|host| &host.link_faults);
@@ -66,28 +65,29 @@ impl Faults {
 
     /// Whether an event loses a node or a witness that is already lost.
     #[must_use]
-    pub fn overlaps(&self, electorate: &VoteModel, event: &Event) -> bool {
-        let lacks_device = self.without_device.len() + self.offline.len() == electorate.nodes.len();
+    pub fn overlaps(&self, model: &VoteModel, event: &Event) -> bool {
+        let lacks_device = self.without_device.len() + self.offline.len() == model.nodes.len();
         !event.lost.is_disjoint(&self.offline) || event.witness_lost && lacks_device
     }
 
-    /// The event together with these faults. The witness counts as lost if any remaining node lacks its vote.
+    /// The event together with these faults. The witness counts as lost if any remaining node lacks
+    /// its vote.
     #[must_use]
-    pub fn added_to(&self, electorate: &VoteModel, event: &Event) -> Event {
+    pub fn added_to(&self, model: &VoteModel, event: &Event) -> Event {
         let lost = &event.lost | &self.offline;
-        let remaining = &electorate.ids() - &lost;
+        let remaining = &model.ids() - &lost;
         let witness_lost = event.witness_lost || !self.without_device.is_disjoint(&remaining);
-        let links = &electorate.links - &event.cut;
+        let links = &model.links - &event.cut;
         let split = |side: Side| {
             let groups = self.connected_groups(&(&side.members & &remaining), &links);
             groups.map(move |members| Side { members, reaches_witness: side.reaches_witness })
         };
-        let parts = event.sides(electorate).into_iter().flat_map(split).collect();
+        let parts = event.sides(model).into_iter().flat_map(split).collect();
         Event { lost, witness_lost, cut: event.cut.clone(), parts }
     }
 
-    /// Groups the nodes that reach exactly the same nodes over these links. A ring needs a link between every pair, so a
-    /// node that reaches only some of the others is not counted with them.
+    /// Groups the nodes that reach exactly the same nodes over these links. A ring needs a link
+    /// between every pair, so a node that reaches only some of the others is not counted with them.
     fn connected_groups(
         &self,
         nodes: &BTreeSet<NodeId>,
@@ -106,16 +106,16 @@ impl Faults {
 
     /// Describes each fault.
     #[must_use]
-    pub fn describe(&self, electorate: &VoteModel) -> Vec<String> {
-        let offline = names(electorate, &self.offline).into_iter();
+    pub fn describe(&self, model: &VoteModel) -> Vec<String> {
+        let offline = names(model, &self.offline).into_iter();
         let mut lines: Vec<_> = offline.map(|name| format!("{name} is offline")).collect();
         if !self.without_device.is_empty() {
-            let nodes = names(electorate, &self.without_device).join(", ");
+            let nodes = names(model, &self.without_device).join(", ");
             lines.push(format!("the QDevice's vote is missing or unknown on {nodes}"));
         }
         let mut pairs: BTreeMap<LinkNumber, Vec<String>> = BTreeMap::new();
         for (link, a, b) in &self.broken {
-            let pair = names(electorate, &BTreeSet::from([*a, *b])).join(" and ");
+            let pair = names(model, &BTreeSet::from([*a, *b])).join(" and ");
             pairs.entry(*link).or_default().push(pair);
         }
         for (link, pairs) in pairs {

@@ -1,4 +1,4 @@
-//! How many further nodes may fail, from where a cluster stands now.
+//! Computes how many more nodes may fail in a cluster's current state.
 
 use std::collections::BTreeSet;
 
@@ -7,48 +7,49 @@ use super::outcome::Outcome;
 use super::vote_model::VoteModel;
 use crate::ids::NodeId;
 
-/// Where a cluster stands, as its quorate part counts.
+/// The current state of a cluster, as its quorate partition reports it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Standing {
-    /// The nodes that are there.
+    /// The current members.
     pub members: BTreeSet<NodeId>,
-    /// The device's votes are counted.
+    /// Whether the QDevice's votes are counted.
     pub has_device: bool,
-    /// The votes that are there.
+    /// The total votes.
     pub present: u64,
-    /// The votes that there would be with everybody there.
+    /// The expected votes.
     pub expected: u64,
-    /// The votes that are needed.
+    /// The votes needed for quorum.
     pub needed: u64,
 }
 
-/// How many further nodes may fail, the worst first, before somebody who is left loses quorum.
+/// The number of further nodes that may fail, in the worst case, while all remaining nodes keep
+/// quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Margin {
-    /// With the device as it is now.
+    /// The margin with the QDevice in its current state.
     pub nodes: usize,
-    /// When the device's votes are gone as well; `None`: there is no device.
+    /// The margin if the QDevice's votes are also lost. `None` if there is no QDevice.
     pub without_device: Option<usize>,
 }
 
 impl Margin {
-    /// Foretells it. `None` where the cluster does not stand as its file says it should: somebody told the daemons
-    /// something else, and the file foretells nothing.
+    /// Predicts the margin. Returns `None` if the running vote counts do not match the file, for
+    /// example after `pvecm expected`.
     #[must_use]
-    pub fn of(electorate: &VoteModel, now: &Standing) -> Option<Self> {
+    pub fn of(model: &VoteModel, now: &Standing) -> Option<Self> {
         let is_lost = !now.has_device;
-        if !stands(electorate, now) {
+        if !matches_model(model, now) {
             return None;
         }
-        let without_device = electorate.device().map(|_| survived(electorate, now, true));
-        Some(Self { nodes: survived(electorate, now, is_lost), without_device })
+        let without_device = model.device().map(|_| survived(model, now, true));
+        Some(Self { nodes: survived(model, now, is_lost), without_device })
     }
 }
 
-/// Whether the model has the votes that are counted.
-fn stands(electorate: &VoteModel, now: &Standing) -> bool {
-    let event = lost(electorate, now, &[], !now.has_device);
-    let Ok(outcome) = Outcome::of(electorate, &event) else { return false };
+/// Whether the model's vote counts match the running ones.
+fn matches_model(model: &VoteModel, now: &Standing) -> bool {
+    let event = lost(model, now, &[], !now.has_device);
+    let Ok(outcome) = Outcome::of(model, &event) else { return false };
     let same = |part: &super::Part| {
         let present = part.members.iter().all(|member| member.present == now.present);
         present && part.expected == now.expected && part.needed == now.needed
@@ -56,32 +57,33 @@ fn stands(electorate: &VoteModel, now: &Standing) -> bool {
     matches!(&outcome.parts[..], [part] if same(part))
 }
 
-/// So many nodes as may be lost whichever they are.
-fn survived(electorate: &VoteModel, now: &Standing, witness_lost: bool) -> usize {
-    let holds = |gone: &[NodeId]| {
-        let event = lost(electorate, now, gone, witness_lost);
-        Outcome::of(electorate, &event).is_ok_and(|outcome| outcome.is_survived())
+/// Returns the largest number of nodes that may fail, whichever nodes they are.
+fn survived(model: &VoteModel, now: &Standing, witness_lost: bool) -> usize {
+    let survives = |failed: &[NodeId]| {
+        let event = lost(model, now, failed, witness_lost);
+        Outcome::of(model, &event).is_ok_and(|outcome| outcome.is_survived())
     };
-    let all = |several: usize| choices(electorate, now, several).iter().all(|gone| holds(gone));
-    (0..now.members.len()).take_while(|several| all(*several)).count().saturating_sub(1)
+    let all = |count: usize| choices(model, now, count).iter().all(|failed| survives(failed));
+    (0..now.members.len()).take_while(|count| all(*count)).count().saturating_sub(1)
 }
 
-/// The worst choices of so many that are there: those with the most votes, as they are and with each node that breaks a
-/// tie. Nothing else tells nodes apart, and to go through all choices of sixteen takes a tenth of a second.
-fn choices(electorate: &VoteModel, now: &Standing, several: usize) -> Vec<Vec<NodeId>> {
-    let there = electorate.nodes.iter().filter(|node| now.members.contains(&node.id));
-    let mut there: Vec<_> = there.map(|node| (node.votes, node.id)).collect();
-    there.sort_unstable_by(|one, other| other.cmp(one));
+/// Returns the worst sets of `count` members to lose: those with the most votes, plus a variant
+/// with each tie-breaking node.
+/// No other property distinguishes nodes, and trying all subsets of 16 nodes would take 0.1 s.
+fn choices(model: &VoteModel, now: &Standing, count: usize) -> Vec<Vec<NodeId>> {
+    let online = model.nodes.iter().filter(|node| now.members.contains(&node.id));
+    let mut online: Vec<_> = online.map(|node| (node.votes, node.id)).collect();
+    online.sort_unstable_by(|one, other| other.cmp(one));
     let with = |first: Option<NodeId>| {
-        let others = there.iter().map(|(_, id)| *id).filter(|id| Some(*id) != first);
-        first.into_iter().chain(others).take(several).collect()
+        let others = online.iter().map(|(_, id)| *id).filter(|id| Some(*id) != first);
+        first.into_iter().chain(others).take(count).collect()
     };
-    let decisive = electorate.decisive_nodes().filter(|id| now.members.contains(id)).map(Some);
+    let decisive = model.decisive_nodes().filter(|id| now.members.contains(id)).map(Some);
     decisive.chain([None]).map(with).collect()
 }
 
-fn lost(electorate: &VoteModel, now: &Standing, gone: &[NodeId], witness_lost: bool) -> Event {
-    let absent = electorate.ids().into_iter().filter(|id| !now.members.contains(id));
-    let lost = absent.chain(gone.iter().copied()).collect();
+fn lost(model: &VoteModel, now: &Standing, failed: &[NodeId], witness_lost: bool) -> Event {
+    let absent = model.ids().into_iter().filter(|id| !now.members.contains(id));
+    let lost = absent.chain(failed.iter().copied()).collect();
     Event { lost, witness_lost, ..Event::default() }
 }

@@ -1,15 +1,18 @@
-//! What becomes of quorum when something fails: who keeps it, who loses it, and whether two parts could
-//! have it at once.
+//! Predicts quorum after a failure: which nodes keep it, which lose it, and whether two partitions
+//! can have it at once.
 //!
-//! Owns votequorum's rules with all their options and those by which QNetd gives its vote away, from the
-//! text of a corosync.conf alone: [`VoteModel`] (who votes, by which rules), [`Event`] (what fails),
-//! [`Outcome`] (the parts that are left), [`Margin`] (how many further nodes may fail). It starts from a cluster that is up as a whole and quorate, and
-//! tells what holds once everything has settled, windows included. [`Faults`] adds what is broken on a running cluster. It never guesses:
-//! an option whose effect depends on what a host remembers is refused in words ([`Unclear`]).
+//! The module models votequorum's options and QNetd's algorithms from a corosync.conf alone.
+//! [`VoteModel`] has the votes and rules, [`Event`] the failure, and [`Outcome`] the resulting
+//! partitions. [`Margin`] says how many more nodes may fail.
 //!
-//! Every rule is held against real corosync and QNetd daemons by the scenario `whatif` of the lab; where both
-//! disagree this model is wrong. Read in exec/votequorum.c of corosync 3.1.7 and in qnetd-algo-ffsplit.c and
-//! qnetd-algo-lms.c of corosync-qdevice 3.0.3, besides facts/corosync.md 5.7, 5.8 and 8.
+//! A prediction starts from a complete, quorate cluster and describes the state after all timeouts
+//! have passed. [`Faults`] adds the existing faults of a running cluster. An option whose effect
+//! depends on state stored on the hosts yields [`Unclear`] instead of a guess.
+//!
+//! The lab scenario `whatif` checks every rule against real corosync and QNetd daemons. If they
+//! disagree, this model is wrong.
+//! The rules come from `exec/votequorum.c` of corosync 3.1.7, `qnetd-algo-ffsplit.c` and
+//! `qnetd-algo-lms.c` of corosync-qdevice 3.0.3, and facts/corosync.md 5.7, 5.8 and 8.
 
 mod display;
 mod event;

@@ -1,4 +1,4 @@
-//! What is left: the parts, their votes, and who is quorate.
+//! The result of a failure: the partitions, their votes, and which nodes are quorate.
 
 use std::collections::BTreeSet;
 
@@ -10,34 +10,35 @@ use super::vote_model::{TieBreaker, Unclear, VoteModel};
 use crate::ids::NodeId;
 use crate::quorum::needed_by;
 
-/// What an event leads to, once everything has settled.
+/// The stable state after an event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Outcome {
-    /// The nodes that run, by those who hear each other.
+    /// The partitions of the running nodes.
     pub parts: Vec<Part>,
-    /// The names of those that are lost.
+    /// The names of the lost nodes.
     pub lost: Vec<String>,
-    /// Nodes wait until all have been seen before they are quorate again: `wait_for_all`.
+    /// Whether `wait_for_all` is on, so that nodes regain quorum only after they have seen all
+    /// others.
     pub waits_for_all: bool,
 }
 
-/// Nodes that hear each other and nobody else.
+/// A partition: nodes that reach each other and no other node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Part {
-    /// Its nodes, by id.
+    /// The nodes, sorted by ID.
     pub members: Vec<Member>,
-    /// The votes that it expects.
+    /// The expected votes.
     pub expected: u64,
-    /// The votes that it needs.
+    /// The votes needed for quorum.
     pub needed: u64,
-    /// `last_man_standing` has lowered what it expects, this long after the event.
+    /// The time after the event at which `last_man_standing` lowers the expected votes, if it does.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lowered_after_millis: Option<u64>,
 }
 
-/// One node that runs.
+/// A running node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Member {
@@ -45,124 +46,127 @@ pub struct Member {
     pub id: NodeId,
     /// `name`.
     pub name: String,
-    /// The votes that it counts: those of its part, and the device's where it has them.
+    /// The total votes that this node counts: those of its partition, plus the QDevice's if it gets
+    /// them.
     pub present: u64,
-    /// Whether it counts the device's votes.
+    /// Whether it counts the QDevice's votes.
     pub has_device: bool,
     /// Whether it is quorate.
     pub quorate: bool,
 }
 
 impl Outcome {
-    /// Foretells what an event leads to.
-    pub fn of(electorate: &VoteModel, event: &Event) -> Result<Self, Unclear> {
-        let sides = event.sides(electorate);
-        let counted = match electorate.device() {
-            Some(device) => device.counted_by(electorate, &sides)?,
+    /// Predicts the outcome of an event.
+    pub fn of(model: &VoteModel, event: &Event) -> Result<Self, Unclear> {
+        let sides = event.sides(model);
+        let counted = match model.device() {
+            Some(device) => device.counted_by(model, &sides)?,
             None => BTreeSet::new(),
         };
-        let parts = sides.iter().map(|side| Part::of(electorate, side, &counted)).collect();
-        let lost = names(electorate, &event.lost);
-        Ok(Self { parts, lost, waits_for_all: electorate.wait_for_all })
+        let parts = sides.iter().map(|side| Part::of(model, side, &counted)).collect();
+        let lost = names(model, &event.lost);
+        Ok(Self { parts, lost, waits_for_all: model.wait_for_all })
     }
 
-    /// The parts in which somebody is quorate.
+    /// Returns the partitions that have a quorate node.
     pub fn quorate(&self) -> impl Iterator<Item = &Part> {
         self.parts.iter().filter(|part| part.is_quorate())
     }
 
-    /// Whether exactly one part goes on, and all of its members do.
+    /// Whether exactly one partition has quorum, on all of its members.
     #[must_use]
     pub fn is_survived(&self) -> bool {
-        let going: Vec<_> = self.quorate().collect();
-        matches!(going[..], [part] if part.members.iter().all(|member| member.quorate))
+        let with_quorum: Vec<_> = self.quorate().collect();
+        matches!(with_quorum[..], [part] if part.members.iter().all(|member| member.quorate))
     }
 
-    /// Whether two parts are quorate at once: each starts the guests of the other.
+    /// Whether two partitions are quorate at once, so that each starts the guests of the other.
     #[must_use]
     pub fn is_split_brain(&self) -> bool {
         self.quorate().count() > 1
     }
 }
 
-/// Whether the rules of a cluster let two parts be quorate at once.
+/// Whether a cluster's rules allow two partitions to be quorate at once.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SplitBrain {
-    /// In no way in which it can fall in two.
+    /// No split into two partitions causes a split brain.
     Impossible,
-    /// When it falls apart like this.
+    /// This split causes a split brain.
     Possible(Event),
     /// The nodes have so many different vote counts that the splits cannot all be checked.
     Unknown,
 }
 
 impl SplitBrain {
-    /// Goes through every way in which a cluster can fall in two.
+    /// Checks every split of the cluster into two partitions.
     #[must_use]
-    pub fn of(electorate: &VoteModel) -> Self {
-        let Some(mut splits) = two_way_splits(electorate) else { return Self::Unknown };
-        // Where it is not foretold which half QNetd votes for, it is still one of them.
-        let both_go_on =
-            |event: &Event| Outcome::of(electorate, event).is_ok_and(|told| told.is_split_brain());
-        splits.find(both_go_on).map_or(Self::Impossible, Self::Possible)
+    pub fn of(model: &VoteModel) -> Self {
+        let Some(mut splits) = two_way_splits(model) else { return Self::Unknown };
+        // Even if QNetd's choice cannot be predicted, it votes for only one half.
+        let both_are_quorate =
+            |event: &Event| Outcome::of(model, event).is_ok_and(|outcome| outcome.is_split_brain());
+        splits.find(both_are_quorate).map_or(Self::Impossible, Self::Possible)
     }
 }
 
 impl Part {
-    /// Whether somebody in it is quorate.
+    /// Whether any member is quorate.
     #[must_use]
     pub fn is_quorate(&self) -> bool {
         self.members.iter().any(|member| member.quorate)
     }
 
-    fn of(electorate: &VoteModel, side: &Side, counted: &BTreeSet<NodeId>) -> Self {
-        let votes = electorate.votes(&side.members);
-        let device = electorate.device().map_or(0, |device| device.votes);
-        let needed = electorate.needed_by(side.members.len());
-        let at_first = Rule { electorate, side, expected: electorate.expected, needed };
-        // votequorum never lowers what it expects by itself, but for `last_man_standing`.
-        let window = electorate.last_man_standing.filter(|_| at_first.will_be_lowered(votes));
-        let rule = if window.is_some() { at_first.lowered() } else { at_first };
+    fn of(model: &VoteModel, side: &Side, counted: &BTreeSet<NodeId>) -> Self {
+        let votes = model.votes(&side.members);
+        let device = model.device().map_or(0, |device| device.votes);
+        let needed = model.needed_by(side.members.len());
+        let initial = Rule { model, side, expected: model.expected, needed };
+        // votequorum lowers the expected votes by itself only with `last_man_standing`.
+        let window = model.last_man_standing.filter(|_| initial.will_be_lowered(votes));
+        let rule = if window.is_some() { initial.lowered() } else { initial };
         let member = |(id, name): (NodeId, &String)| {
             let has_device = counted.contains(&id);
             let present = votes + if has_device { device } else { 0 };
-            let quorate = rule.holds(present);
+            let quorate = rule.is_met(present);
             Member { id, name: name.clone(), present, has_device, quorate }
         };
-        let inside = electorate.nodes.iter().filter(|node| side.members.contains(&node.id));
+        let inside = model.nodes.iter().filter(|node| side.members.contains(&node.id));
         let members = inside.map(|node| member((node.id, &node.name))).collect();
         Self { members, expected: rule.expected, needed: rule.needed, lowered_after_millis: window }
     }
 }
 
-/// What a part measures its votes by.
+/// The quorum rule for one partition.
 #[derive(Clone, Copy)]
 struct Rule<'a> {
-    electorate: &'a VoteModel,
+    model: &'a VoteModel,
     side: &'a Side,
     expected: u64,
     needed: u64,
 }
 
 impl Rule<'_> {
-    fn holds(&self, present: u64) -> bool {
+    fn is_met(&self, present: u64) -> bool {
         present >= self.needed || self.breaks_the_tie(present)
     }
 
-    /// `are_we_quorate`: exactly half of the votes, rounded down, when the others are fewer nodes than votes are
-    /// needed. With an odd number of votes that are not one per node the other part can be quorate as well.
+    /// Follows `are_we_quorate`. The tie breaker applies with exactly half of the votes, rounded
+    /// down, if the number of other nodes is below the quorum.
+    /// With an odd total and unequal votes, the other partition can be quorate too.
     fn breaks_the_tie(&self, present: u64) -> bool {
-        let Self { electorate, side, .. } = self;
-        let others = electorate.nodes.len() - side.members.len();
+        let Self { model, side, .. } = self;
+        let others = model.nodes.len() - side.members.len();
         let others = u64::try_from(others).unwrap_or(u64::MAX);
         let has = |id: Option<NodeId>| id.is_some_and(|id| side.members.contains(&id));
-        let is_ours = match &electorate.tie_breaker {
+        let is_ours = match &model.tie_breaker {
             None => false,
-            Some(TieBreaker::Lowest) => has(electorate.nodes.first().map(|node| node.id)),
-            Some(TieBreaker::Highest) => has(electorate.nodes.last().map(|node| node.id)),
-            // An earlier one of the list that was there before may be up on the other side.
+            Some(TieBreaker::Lowest) => has(model.nodes.first().map(|node| node.id)),
+            Some(TieBreaker::Highest) => has(model.nodes.last().map(|node| node.id)),
+            // Only the first listed member counts, because it may be running in the other
+            // partition.
             Some(TieBreaker::List(list)) => {
-                let listed = |id: &&u32| electorate.nodes.iter().any(|node| node.id.get() == **id);
+                let listed = |id: &&u32| model.nodes.iter().any(|node| node.id.get() == **id);
                 let first = list.iter().find(listed);
                 first.is_some_and(|first| side.members.iter().any(|id| id.get() == *first))
             }
@@ -170,24 +174,25 @@ impl Rule<'_> {
         is_ours && present == self.expected / 2 && others < self.needed
     }
 
-    /// `votequorum_sync_init` starts the window when somebody left and as many nodes stay as votes were needed, or
-    /// no more than that, with a tie breaker, and the lowest id among them. At its end the part has to be
-    /// quorate.
+    /// Whether `last_man_standing` lowers the expected votes. `votequorum_sync_init` starts its
+    /// window if a node left and the number of remaining nodes reaches the old quorum.
+    /// With a tie breaker, it also starts the window if at most that many remain and they include
+    /// the lowest ID. The partition must be quorate when the window ends.
     fn will_be_lowered(&self, present: u64) -> bool {
-        let Self { electorate, side, .. } = self;
+        let Self { model, side, .. } = self;
         let stay = u64::try_from(side.members.len()).unwrap_or(u64::MAX);
-        let before = electorate.needed_by(electorate.nodes.len());
-        let left = side.members.len() < electorate.nodes.len();
-        let lowest = electorate.nodes.first().is_some_and(|node| side.members.contains(&node.id));
-        let is_half = stay <= before && electorate.tie_breaker.is_some() && lowest;
-        (stay >= before && left || is_half) && self.holds(present)
+        let before = model.needed_by(model.nodes.len());
+        let left = side.members.len() < model.nodes.len();
+        let lowest = model.nodes.first().is_some_and(|node| side.members.contains(&node.id));
+        let is_half = stay <= before && model.tie_breaker.is_some() && lowest;
+        (stay >= before && left || is_half) && self.is_met(present)
     }
 
-    /// Expected is then the number of nodes, whatever their votes.
+    /// Sets the expected votes to the number of nodes, regardless of their votes.
     fn lowered(self) -> Self {
         let nodes = self.side.members.len();
         let expected = u64::try_from(nodes).unwrap_or(u64::MAX);
-        let needed = needed_by(nodes, expected, self.electorate.two_node);
+        let needed = needed_by(nodes, expected, self.model.two_node);
         Self { expected, needed, ..self }
     }
 }

@@ -1,4 +1,4 @@
-//! The device of the `quorum` section, and to whom QNetd gives its vote.
+//! Models the QDevice and the partition that QNetd votes for.
 
 use std::collections::BTreeSet;
 
@@ -11,26 +11,26 @@ use crate::ids::NodeId;
 /// A QDevice.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Device {
-    /// Its votes, which are expected whether they are cast or not.
+    /// The QDevice's votes. They are expected even if it does not provide them.
     pub votes: u64,
-    /// How QNetd chooses.
+    /// The algorithm by which QNetd chooses a partition.
     pub algorithm: Algorithm,
-    /// Whom it chooses when all else is equal.
+    /// The tie breaker between equal partitions.
     pub preferred: Preferred,
-    /// Why every corosync-qdevice ends at start, so that the votes are never cast.
+    /// The reason why every corosync-qdevice exits at start and never votes, if it does.
     pub never_votes: Option<String>,
 }
 
-/// How QNetd chooses the part that gets the vote.
+/// The algorithm by which QNetd chooses the partition that gets the vote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Algorithm {
-    /// The part with more than half of the nodes; of two halves one.
+    /// The partition with more than half of the nodes, or one of two equal halves.
     FfSplit,
-    /// The part of which most nodes reach it.
+    /// The partition with the most nodes that reach QNetd.
     Lms,
 }
 
-/// `tie_breaker` of the device.
+/// The QDevice's `tie_breaker`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Preferred {
     /// The lowest id.
@@ -46,67 +46,74 @@ impl Device {
         let Some(votes) = &quorum.votes.device_votes else { return Ok(None) };
         let value = |key: &str| {
             let row = quorum.device.iter().find(|row| row.key == format!("quorum.device.{key}"));
-            // A row without a line has the words of a default, which are for people.
+            // A row without a line describes a default for display, and is not a real value.
             row.filter(|row| row.line.is_some()).map(|row| row.value.as_str())
         };
-        let not_foretold = |key: &str, value: &str, why| {
+        let unpredictable = |key: &str, value: &str, why| {
             Err(Unclear::NotForetold { key: format!("quorum.device.{key}: {value}"), why })
         };
         match value("model") {
             Some("net") => {}
             other => {
-                let why = "only the model net is known";
-                return not_foretold("model", other.unwrap_or_default(), why);
+                let why = "only the model net is supported";
+                return unpredictable("model", other.unwrap_or_default(), why);
             }
         }
         let algorithm = match value("net.algorithm") {
             None | Some("ffsplit") => Algorithm::FfSplit,
             Some("lms") => Algorithm::Lms,
             Some(other) => {
-                let why = "of QNetd's algorithms Proxmox VE uses ffsplit and lms, and only they are known";
-                return not_foretold("net.algorithm", other, why);
+                let why =
+                    "only ffsplit and lms, the algorithms that Proxmox VE uses, are supported";
+                return unpredictable("net.algorithm", other, why);
             }
         };
         let preferred = match value("net.tie_breaker") {
             None | Some("lowest") => Preferred::Lowest,
             Some("highest") => Preferred::Highest,
-            Some(word) => {
-                let Ok(id) = word.parse() else {
-                    let why = "corosync-qdevice takes lowest, highest or a node id";
-                    return not_foretold("net.tie_breaker", word, why);
+            Some(other) => {
+                let Ok(id) = other.parse() else {
+                    let why = "corosync-qdevice accepts only lowest, highest or a node ID";
+                    return unpredictable("net.tie_breaker", other, why);
                 };
                 Preferred::Node(id)
             }
         };
-        let ends = ["ffsplit-votes", "ffsplit-node-votes", "device-without-host"];
-        let ends =
-            findings.iter().find(|found| ends.iter().any(|code| has(&[(*found).clone()], code)));
-        let never_votes = ends.map(|found| found.message.clone());
+        let fatal = ["ffsplit-votes", "ffsplit-node-votes", "device-without-host"];
+        let fatal =
+            findings.iter().find(|found| fatal.iter().any(|code| has(&[(*found).clone()], code)));
+        let never_votes = fatal.map(|found| found.message.clone());
         Ok(Some(Self { votes: votes.value, algorithm, preferred, never_votes }))
     }
 
-    /// The nodes that count the device's votes once QNetd has heard from everybody that reaches it.
+    /// Returns the nodes that get the QDevice's votes, once all nodes that reach QNetd have
+    /// reported to it.
     pub(super) fn counted_by(
         &self,
-        electorate: &VoteModel,
+        model: &VoteModel,
         sides: &[Side],
     ) -> Result<BTreeSet<NodeId>, Unclear> {
         if self.never_votes.is_some() {
             return Ok(BTreeSet::new());
         }
-        let heard: Vec<&Side> = sides.iter().filter(|side| side.reaches_witness).collect();
+        let connected: Vec<&Side> = sides.iter().filter(|side| side.reaches_witness).collect();
         match self.algorithm {
-            Algorithm::FfSplit => self.of_halves(electorate, &heard),
-            Algorithm::Lms => Ok(self.of_most(&heard)),
+            Algorithm::FfSplit => self.ffsplit_winner(model, &connected),
+            Algorithm::Lms => Ok(self.lms_winner(&connected)),
         }
     }
 
-    /// The part with more than half of the listed nodes, else the better half: with an odd number there are no halves
-    /// (`qnetd_algo_ffsplit_partition_cmp`). Heuristics are taken to pass everywhere.
-    fn of_halves(&self, all: &VoteModel, heard: &[&Side]) -> Result<BTreeSet<NodeId>, Unclear> {
+    /// Applies ffsplit (`qnetd_algo_ffsplit_partition_cmp`). The partition with more than half of
+    /// the nodes wins, or else the preferred one of two equal halves. Heuristics are assumed to
+    /// pass on all nodes.
+    fn ffsplit_winner(
+        &self,
+        all: &VoteModel,
+        connected: &[&Side],
+    ) -> Result<BTreeSet<NodeId>, Unclear> {
         let nodes = all.nodes.len();
         let has_half = |side: &&&Side| side.members.len() * 2 >= nodes + nodes % 2;
-        match heard.iter().filter(has_half).copied().collect::<Vec<_>>()[..] {
+        match connected.iter().filter(has_half).copied().collect::<Vec<_>>()[..] {
             [] => Ok(BTreeSet::new()),
             [one] => Ok(one.members.clone()),
             [first, second, ..] => {
@@ -115,36 +122,39 @@ impl Device {
                     Preferred::Highest => all.nodes.last().map(|node| node.id.get()),
                     Preferred::Node(id) => Some(id),
                 };
-                let holds = |side: &Side| side.members.iter().any(|id| Some(id.get()) == preferred);
-                match [first, second].into_iter().find(|side| holds(side)) {
+                let has_preferred =
+                    |side: &Side| side.members.iter().any(|id| Some(id.get()) == preferred);
+                match [first, second].into_iter().find(|side| has_preferred(side)) {
                     Some(side) => Ok(side.members.clone()),
                     None => Err(Unclear::NotForetold {
                         key: "quorum.device.net.tie_breaker".to_owned(),
-                        why: "it names no node of the list, so that of two halves the one wins whose \
-                              corosync-qdevice came first",
+                        why: "it names no node in the nodelist, so the half whose \
+                              corosync-qdevice connected first wins",
                     }),
                 }
             }
         }
     }
 
-    /// The part of which most nodes reach QNetd, which counts those and no others (`do_lms_algorithm`).
-    fn of_most(&self, heard: &[&Side]) -> BTreeSet<NodeId> {
-        let most = heard.iter().map(|side| side.members.len()).max().unwrap_or_default();
-        let largest: Vec<_> = heard.iter().filter(|side| side.members.len() == most).collect();
+    /// Applies lms (`do_lms_algorithm`). The partition with the most nodes that reach QNetd wins.
+    fn lms_winner(&self, connected: &[&Side]) -> BTreeSet<NodeId> {
+        let most = connected.iter().map(|side| side.members.len()).max().unwrap_or_default();
+        let largest: Vec<_> = connected.iter().filter(|side| side.members.len() == most).collect();
         if let [one] = largest[..] {
             return one.members.clone();
         }
-        let ids = heard.iter().flat_map(|side| side.members.iter().copied());
-        // The part of that node gets it, even when it is smaller than those that are equal.
+        let ids = connected.iter().flat_map(|side| side.members.iter().copied());
+        // The preferred node's partition wins, even if it is smaller than the tied ones.
         let part_of = |id: Option<NodeId>| {
-            let side = heard.iter().find(|side| id.is_some_and(|id| side.members.contains(&id)));
+            let side =
+                connected.iter().find(|side| id.is_some_and(|id| side.members.contains(&id)));
             side.map(|side| side.members.clone()).unwrap_or_default()
         };
         match self.preferred {
             Preferred::Lowest => part_of(ids.min()),
             Preferred::Highest => part_of(ids.max()),
-            // QNetd 3.0.3 answers that node alone: it looks for a node's part only under `lowest` and `highest`.
+            // QNetd 3.0.3 votes only for that node. It looks up a node's partition only for
+            // `lowest` and `highest`.
             Preferred::Node(id) => ids.filter(|other| other.get() == id).collect(),
         }
     }

@@ -1,4 +1,4 @@
-//! Who votes with how much, and by which rules.
+//! The votes and quorum options of a cluster.
 
 use std::collections::BTreeSet;
 
@@ -9,50 +9,51 @@ use crate::conf::{Document, Overview};
 use crate::ids::{LinkNumber, NodeId};
 use crate::quorum::{expected_in_force, needed_by};
 
-/// Why nothing can be foretold from a file.
+/// The reason why no prediction can be made from a file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Unclear {
-    /// A cluster with this file does not exist.
+    /// corosync rejects the file.
     #[error("corosync does not start with this file: {0}")]
     Refused(String),
-    /// A value that corosync would not read.
-    #[error("line {line}: `{key}` is `{value}`, which is no number: corosync refuses the file")]
+    /// A numeric key has an invalid value.
+    #[error("line {line}: `{key}` is `{value}`, which is not a number; corosync rejects the file")]
     NoNumber {
         /// Counted from 1.
         line: usize,
-        /// With its sections.
+        /// The full path of the key.
         key: String,
         /// As written.
         value: String,
     },
-    /// Nothing counts votes.
+    /// The file has no quorum provider.
     #[error(
-        "the file has no `provider: corosync_votequorum`: no votes are counted, and Proxmox VE does not work"
+        "the file has no `provider: corosync_votequorum`: no votes are counted, and Proxmox VE \
+         does not work"
     )]
     NoProvider,
-    /// Nobody to speak of.
-    #[error("the nodelist names no node")]
+    /// The nodelist is empty.
+    #[error("the nodelist is empty")]
     NoNodes,
-    /// Nodes are told apart by both.
-    #[error("node {0} of the nodelist has no name or no nodeid: write both")]
+    /// A node lacks its name or its ID. The model needs both.
+    #[error("node {0} of the nodelist has no name or no nodeid; set both")]
     Nameless(usize),
-    /// Its effect is not in the text.
-    #[error("`{key}` is not foretold: {why}")]
+    /// The effect of a key cannot be derived from the file.
+    #[error("cannot predict the effect of `{key}`: {why}")]
     NotForetold {
-        /// With its sections, and the value where that matters.
+        /// The full path of the key, with its value if that matters.
         key: String,
-        /// What it hangs on.
+        /// The reason.
         why: &'static str,
     },
-    /// There is nothing to lose.
+    /// The cluster has no quorum even without a failure.
     #[error(
-        "even with all nodes up nobody has quorum: {present} votes are there, {needed} are needed; \
-         see `kubectl pvecm conf lint`"
+        "the cluster has no quorum even with all nodes up: it has {present} votes and needs \
+         {needed}; see `kubectl pvecm conf lint`"
     )]
     NeverQuorate {
-        /// The votes of everybody.
+        /// The total votes.
         present: u64,
-        /// What it takes; with `wait_for_all` all that are expected.
+        /// The votes needed for quorum. With `wait_for_all`, these are all expected votes.
         needed: u64,
     },
 }
@@ -68,41 +69,41 @@ pub struct Voter {
     pub votes: u64,
 }
 
-/// Which half goes on when votes are even, without a device.
+/// The half that keeps quorum after an even split, without a QDevice.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TieBreaker {
-    /// The one with the lowest id of all.
+    /// The half with the lowest node ID.
     Lowest,
-    /// The one with the highest id of all.
+    /// The half with the highest node ID.
     Highest,
-    /// The one with the first of these that there is.
+    /// The half with the first of these IDs that is in the nodelist.
     List(Vec<u32>),
 }
 
 /// The votes and rules of a corosync.conf that all its nodes run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VoteModel {
-    /// By id. Never empty.
+    /// Sorted by ID. Never empty.
     pub(super) nodes: Vec<Voter>,
     /// The links that the nodes have addresses on.
     pub(super) links: BTreeSet<LinkNumber>,
-    /// The votes that are expected once everybody has been there.
+    /// The expected votes after all nodes have joined once.
     pub(super) expected: u64,
-    /// The device of the `quorum` section.
+    /// The QDevice.
     pub(super) device: Option<Device>,
-    /// `two_node`, where nothing turns it off.
+    /// `two_node`, unless corosync disables it.
     pub(super) two_node: bool,
-    /// `wait_for_all`, written or brought along by `two_node`.
+    /// `wait_for_all`, either explicit or implied by `two_node`.
     pub(super) wait_for_all: bool,
-    /// `last_man_standing` with its window in milliseconds, where nothing turns it off.
+    /// The window of `last_man_standing` in milliseconds, unless corosync disables it.
     pub(super) last_man_standing: Option<u64>,
-    /// `auto_tie_breaker`, where nothing turns it off.
+    /// `auto_tie_breaker`, unless corosync disables it.
     pub(super) tie_breaker: Option<TieBreaker>,
     /// The member that also runs QNetd.
     pub(super) qnetd_member: Option<NodeId>,
     /// `expected_votes` is so low that partitions which start separately can both be quorate.
     splits_at_start: bool,
-    /// What the file says and corosync does not do.
+    /// Messages about settings that do not work as the file suggests.
     notes: Vec<String>,
 }
 
@@ -119,9 +120,9 @@ impl VoteModel {
             let (key, value, line) = (key.clone(), value.clone(), line.unwrap_or_default());
             return Err(Unclear::NoNumber { line, key, value });
         }
-        let electorate = Self::read(&overview, &findings)?;
-        electorate.is_quorate_as_a_whole()?;
-        Ok(electorate)
+        let model = Self::read(&overview, &findings)?;
+        model.is_quorate_as_a_whole()?;
+        Ok(model)
     }
 
     fn read(overview: &Overview, findings: &[Finding]) -> Result<Self, Unclear> {
@@ -129,16 +130,17 @@ impl VoteModel {
         if quorum.provider.as_deref() != Some("corosync_votequorum") {
             return Err(Unclear::NoProvider);
         }
-        refuse_memory(overview)?;
+        reject_stateful_options(overview)?;
         let nodes = voters(&overview.nodes)?;
         let device = Device::of(quorum, findings)?;
-        let there = quorum.votes.node_votes + device.as_ref().map_or(0, |device| device.votes);
+        let total = quorum.votes.node_votes + device.as_ref().map_or(0, |device| device.votes);
         let written = tie_breaker(overview);
         Ok(Self {
             links: links(overview),
-            expected: expected_in_force(quorum.votes.expected.value, there),
+            expected: expected_in_force(quorum.votes.expected.value, total),
             device,
-            // votequorum_readconfig: the tie breaker turns two_node off before it is turned off itself.
+            // In `votequorum_readconfig`, the tie breaker disables `two_node` before it is disabled
+            // itself.
             two_node: quorum.two_node && written.is_none(),
             wait_for_all: quorum.wait_for_all.value,
             last_man_standing: last_man_standing(overview, &nodes),
@@ -150,19 +152,19 @@ impl VoteModel {
         })
     }
 
-    /// The nodes, by id.
+    /// Returns the nodes, sorted by ID.
     #[must_use]
     pub fn nodes(&self) -> &[Voter] {
         &self.nodes
     }
 
-    /// The device of the `quorum` section.
+    /// Returns the QDevice, if there is one.
     #[must_use]
     pub fn device(&self) -> Option<&Device> {
         self.device.as_ref()
     }
 
-    /// What the file says and corosync does not do, in sentences.
+    /// Returns messages about settings that do not work as the file suggests.
     #[must_use]
     pub fn notes(&self) -> &[String] {
         &self.notes
@@ -202,7 +204,7 @@ impl VoteModel {
         ids.filter(move |(at, id)| *at == 0 || *at == last || is_named(*id)).map(|(_, id)| id)
     }
 
-    /// What a part of so many nodes needs, before any window has passed.
+    /// Returns the quorum for a partition of this size, before `last_man_standing` lowers it.
     pub(super) fn needed_by(&self, nodes: usize) -> u64 {
         needed_by(nodes, self.expected, self.two_node)
     }
@@ -210,7 +212,7 @@ impl VoteModel {
     fn is_quorate_as_a_whole(&self) -> Result<(), Unclear> {
         let cast = self.device.as_ref().filter(|device| device.never_votes.is_none());
         let present = self.votes(&self.ids()) + cast.map_or(0, |device| device.votes);
-        // are_we_quorate: from a start on, `wait_for_all` wants every vote that is expected.
+        // In `are_we_quorate`, `wait_for_all` requires all expected votes after a start.
         let all = if self.wait_for_all { self.expected } else { 0 };
         let needed = self.needed_by(self.nodes.len()).max(all);
         if present < needed { Err(Unclear::NeverQuorate { present, needed }) } else { Ok(()) }
@@ -221,12 +223,13 @@ pub(super) fn has(findings: &[Finding], code: &str) -> bool {
     findings.iter().any(|found| found.code.name == code)
 }
 
-/// Both take `expected_votes` from a file of each host's own, which remembers the highest number that it saw.
-fn refuse_memory(overview: &Overview) -> Result<(), Unclear> {
+/// Rejects the options that read `expected_votes` from a file on each host, which stores the
+/// highest value seen.
+fn reject_stateful_options(overview: &Overview) -> Result<(), Unclear> {
     for key in ["quorum.allow_downscale", "quorum.expected_votes_tracking"] {
         let is_on = written(overview, key).is_some_and(|value| value != "0");
         if is_on {
-            let why = "what is expected then hangs on what each host remembers in \
+            let why = "the expected votes then depend on what each host has stored in \
                        /var/lib/corosync/ev_tracking";
             return Err(Unclear::NotForetold { key: key.to_owned(), why });
         }
@@ -265,7 +268,8 @@ fn links(overview: &Overview) -> BTreeSet<LinkNumber> {
     used.filter_map(|link| LinkNumber::try_from(link.number).ok()).collect()
 }
 
-/// votequorum turns it off as soon as it hears of a node with more than one vote.
+/// Returns the window of `last_man_standing`. votequorum disables the option if any node has more
+/// than one vote.
 fn last_man_standing(overview: &Overview, nodes: &[Voter]) -> Option<u64> {
     const WINDOW_MILLIS: u64 = 10_000;
     let QuorumView { last_man_standing, .. } = &overview.quorum;
@@ -274,8 +278,8 @@ fn last_man_standing(overview: &Overview, nodes: &[Voter]) -> Option<u64> {
     is_on.then(|| window.and_then(|window| window.parse().ok()).unwrap_or(WINDOW_MILLIS))
 }
 
-/// What is written. A word that is neither of the two nor begins with a number turns it off
-/// (`parse_atb_string`).
+/// Returns the configured tie breaker. Any value other than `lowest`, `highest` or a list that
+/// starts with an ID disables it (`parse_atb_string`).
 fn tie_breaker(overview: &Overview) -> Option<TieBreaker> {
     if !overview.quorum.auto_tie_breaker {
         return None;
@@ -291,7 +295,7 @@ fn tie_breaker(overview: &Overview) -> Option<TieBreaker> {
     }
 }
 
-/// The findings about votes that explain an outcome which the file does not promise.
+/// Returns the lint messages about votes that explain an unexpected outcome.
 fn notes(findings: &[Finding]) -> Vec<String> {
     const CODES: [&str; 10] = [
         "tie-breaker-off",
@@ -305,6 +309,6 @@ fn notes(findings: &[Finding]) -> Vec<String> {
         "expected-votes-too-low",
         "device-on-member",
     ];
-    let told = findings.iter().filter(|found| CODES.contains(&found.code.name));
-    told.map(|found| found.message.clone()).collect()
+    let relevant = findings.iter().filter(|found| CODES.contains(&found.code.name));
+    relevant.map(|found| found.message.clone()).collect()
 }

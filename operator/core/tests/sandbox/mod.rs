@@ -1,5 +1,5 @@
-//! A place to put files before the real `corosync -t`. It starts nothing, opens no socket and needs
-//! no root.
+//! Runs the real `corosync -t` in a temporary directory. That command starts no daemon, opens no
+//! socket and does not need root.
 
 use std::fs;
 use std::io::Write as _;
@@ -11,7 +11,7 @@ use pvecm_core::conf::{Document, SectionPath};
 
 const COROSYNC: &str = "/usr/sbin/corosync";
 
-/// A directory with an authkey, gone when dropped.
+/// A temporary directory with an authkey. It is removed on drop.
 pub struct Sandbox(PathBuf);
 
 impl Drop for Sandbox {
@@ -21,13 +21,14 @@ impl Drop for Sandbox {
 }
 
 impl Sandbox {
-    /// Fails the test if corosync is not installed. Under `cargo xtask check` it returns `None` instead, and
-    /// prints the line by which xtask counts the test as skipped.
+    /// Fails the test if corosync is not installed. Under `cargo xtask check` it returns `None`
+    /// instead, and prints the line by which xtask counts the test as skipped.
     pub fn new(name: &str) -> Option<Self> {
         if !Path::new(COROSYNC).exists() {
             assert!(
                 std::env::var_os("PVECM_SKIP_MISSING").is_some(),
-                "this test needs {COROSYNC}: install corosync, or run `cargo xtask check`, which skips it"
+                "this test needs {COROSYNC}: install corosync, or run `cargo xtask check`, which \
+                 skips it"
             );
             let test = std::thread::current().name().unwrap_or(name).to_owned();
             // The test runner would capture `println!`.
@@ -41,8 +42,8 @@ impl Sandbox {
         Some(Self(directory))
     }
 
-    /// Exit code (`None`: a signal ended it) and stderr of `corosync -t` on these bytes. A name that
-    /// the host does not know fails within a second.
+    /// Returns the exit code and stderr of `corosync -t` for this file. The code is `None` if a
+    /// signal ended it. Name resolution times out after one second.
     pub fn verdict(&self, bytes: &[u8]) -> (Option<i32>, String) {
         let file = self.0.join("corosync.conf");
         fs::write(&file, bytes).unwrap();
@@ -52,12 +53,13 @@ impl Sandbox {
         (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
     }
 
-    /// The key file that every document on this desk must name.
+    /// Returns the path of the key file, which every checked document must use.
     pub fn key_file(&self) -> String {
         self.0.join("authkey").to_str().unwrap().to_owned()
     }
 
-    /// Asserts that corosync takes the document, given a key file and stderr for its messages.
+    /// Asserts that corosync accepts the document, after setting the key file and logging to
+    /// stderr.
     #[track_caller]
     pub fn accepts(&self, document: &Document) {
         let totem = SectionPath::top("totem");

@@ -1,7 +1,7 @@
-//! Files for corosync: sound ones of every shape, and what becomes of them by a few changes.
+//! Generates valid corosync.conf files and mutates them.
 //!
-//! Owns chance: a seed makes the same file for ever. Addresses are numeric, node 1 is found by
-//! 127.0.0.1, so that corosync asks the host as little as possible.
+//! A seed always produces the same file. Addresses are numeric and node 1 is at 127.0.0.1, so that
+//! the result depends on the host as little as possible.
 
 use std::fmt::Write as _;
 
@@ -37,7 +37,7 @@ impl Rng {
     }
 }
 
-/// Values that have hurt somebody, or are at a bound.
+/// Boundary values, and values that are known to cause problems.
 const NASTY: &[&str] = &[
     "",
     "0",
@@ -133,7 +133,7 @@ const NASTY: &[&str] = &[
     "max",
 ];
 
-/// Lines that no key of the inventory makes.
+/// Lines that cannot be generated from the key table.
 const LINES: &[&str] = &[
     "{",
     "}",
@@ -184,41 +184,39 @@ const LINES: &[&str] = &[
 /// A file as lines without their ends.
 pub type Lines = Vec<Vec<u8>>;
 
-/// What the desk lends: paths that exist.
+/// Paths that exist in the sandbox.
 pub struct SandboxPaths {
     pub key_file: String,
 }
 
-/// A file that makes sense: 1 to 5 nodes on 1 to 3 links, with options.
-pub fn sound(chance: &mut Rng, lent: &SandboxPaths) -> Lines {
-    let transport = if chance.once_in(4) { chance.one(&["udp", "udpu"]) } else { "knet" };
+/// Generates a valid file with 1 to 5 nodes, 1 to 3 links and random options.
+pub fn valid(rng: &mut Rng, paths: &SandboxPaths) -> Lines {
+    let transport = if rng.once_in(4) { rng.one(&["udp", "udpu"]) } else { "knet" };
     let is_knet = transport == "knet";
-    let nodes = 1 + chance.below(5);
-    let links = if is_knet { 1 + chance.below(3) } else { 1 };
-    let mut text = format!(
-        "totem {{\nversion: 2\ncluster_name: lab\nconfig_version: {}\n",
-        1 + chance.below(99)
-    );
-    writeln!(text, "transport: {transport}\nkeyfile: {}", lent.key_file).unwrap();
+    let nodes = 1 + rng.below(5);
+    let links = if is_knet { 1 + rng.below(3) } else { 1 };
+    let mut text =
+        format!("totem {{\nversion: 2\ncluster_name: lab\nconfig_version: {}\n", 1 + rng.below(99));
+    writeln!(text, "transport: {transport}\nkeyfile: {}", paths.key_file).unwrap();
     if is_knet {
-        text.push_str(chance.one(&[
+        text.push_str(rng.one(&[
             "secauth: on\n",
             "",
             "crypto_cipher: aes128\ncrypto_hash: sha512\n",
         ]));
     }
-    options(chance, "totem", &mut text);
+    options(rng, "totem", &mut text);
     for link in 0..links {
-        if chance.once_in(2) {
+        if rng.once_in(2) {
             writeln!(text, "interface {{\nlinknumber: {link}").unwrap();
             if is_knet {
-                options(chance, "totem.interface", &mut text);
+                options(rng, "totem.interface", &mut text);
             }
             text.push_str("}\n");
         }
     }
     text.push_str("}\nnodelist {\n");
-    let is_v6: Vec<bool> = (0..links).map(|link| link > 0 && chance.once_in(4)).collect();
+    let is_v6: Vec<bool> = (0..links).map(|link| link > 0 && rng.once_in(4)).collect();
     for id in 1..=nodes {
         writeln!(text, "node {{\nname: pvecm-test-{id}\nnodeid: {id}").unwrap();
         for (link, is_v6) in is_v6.iter().enumerate() {
@@ -226,25 +224,25 @@ pub fn sound(chance: &mut Rng, lent: &SandboxPaths) -> Lines {
                 if *is_v6 { format!("fd00:{link}::{id}") } else { format!("127.0.{link}.{id}") };
             writeln!(text, "ring{link}_addr: {address}").unwrap();
         }
-        if chance.once_in(3) {
-            writeln!(text, "quorum_votes: {}", chance.below(3)).unwrap();
+        if rng.once_in(3) {
+            writeln!(text, "quorum_votes: {}", rng.below(3)).unwrap();
         }
         text.push_str("}\n");
     }
     text.push_str("}\nquorum {\nprovider: corosync_votequorum\n");
-    options(chance, "quorum", &mut text);
-    if chance.once_in(3) {
+    options(rng, "quorum", &mut text);
+    if rng.once_in(3) {
         text.push_str(
             "device {\nmodel: net\nvotes: 1\nnet {\nhost: 10.0.0.200\nalgorithm: ffsplit\n}\n}\n",
         );
     }
     text.push_str("}\nlogging {\nto_stderr: yes\nto_syslog: no\n");
-    options(chance, "logging", &mut text);
+    options(rng, "logging", &mut text);
     text.push_str("}\n");
     text.lines().map(|line| line.as_bytes().to_vec()).collect()
 }
 
-/// Keys that the host has the say over, or that a sound file has already.
+/// Keys that depend on the host, or that a valid file already sets.
 const LEFT_OUT: &[&str] = &[
     "version",
     "config_version",
@@ -267,56 +265,55 @@ const LEFT_OUT: &[&str] = &[
     "to_logfile",
 ];
 
-fn options(chance: &mut Rng, section: &str, text: &mut String) {
+fn options(rng: &mut Rng, section: &str, text: &mut String) {
     let keys = sections().filter(|known| known.path == section).flat_map(|known| known.keys);
     let keys: Vec<&Key> = keys.filter(|key| !LEFT_OUT.contains(&key.name)).collect();
-    for _ in 0..chance.below(4) {
-        let key = chance.one(&keys);
+    for _ in 0..rng.below(4) {
+        let key = rng.one(&keys);
         if matches!(key.standing, Standing::InUse | Standing::OldName) {
-            writeln!(text, "{}: {}", key.name, fitting(chance, &key.kind)).unwrap();
+            writeln!(text, "{}: {}", key.name, fitting(rng, &key.kind)).unwrap();
         }
     }
 }
 
-/// A value that the key takes, often at a bound.
-fn fitting(chance: &mut Rng, kind: &Kind) -> String {
+/// Returns a valid value for the key, often a boundary value.
+fn fitting(rng: &mut Rng, kind: &Kind) -> String {
     match kind {
         Kind::Number(Number { sensible, .. }) => {
-            let inner = sensible.least + i128::try_from(chance.below(5000)).unwrap();
+            let inner = sensible.least + i128::try_from(rng.below(5000)).unwrap();
             let numbers =
                 [sensible.least, sensible.most, inner.min(sensible.most), inner.min(sensible.most)];
-            numbers[chance.below(4)].to_string()
+            numbers[rng.below(4)].to_string()
         }
-        Kind::OneOf(words) | Kind::Words { known: words, .. } => chance.one(words).to_owned(),
-        Kind::Address => format!("10.9.8.{}", chance.below(200)),
+        Kind::OneOf(words) | Kind::Words { known: words, .. } => rng.one(words).to_owned(),
+        Kind::Address => format!("10.9.8.{}", rng.below(200)),
         Kind::Text(_) => "word".to_owned(),
     }
 }
 
-/// One change to the file, for the worse more often than not.
-pub fn mutate(chance: &mut Rng, lines: &mut Lines) {
+/// Applies one random mutation, which usually makes the file invalid.
+pub fn mutate(rng: &mut Rng, lines: &mut Lines) {
     if lines.is_empty() {
         lines.push(b"totem {".to_vec());
     }
-    let (at, other) = (chance.below(lines.len()), chance.below(lines.len()));
-    match chance.below(16) {
+    let (at, other) = (rng.below(lines.len()), rng.below(lines.len()));
+    match rng.below(16) {
         0 => drop(lines.remove(at)),
         1 => lines.insert(other, lines[at].clone()),
         2 => lines.swap(at, other),
-        3..=6 => with_value(lines, at, chance.one(NASTY)),
-        7 | 13 => any_key(chance, lines),
+        3..=6 => with_value(lines, at, rng.one(NASTY)),
+        7 | 13 => any_key(rng, lines),
         8 => {
-            let line = chance.one(LINES);
+            let line = rng.one(LINES);
             insert(lines, at, line);
         }
-        9 => any_byte(chance, &mut lines[at]),
-        10 => odd_space(chance, &mut lines[at]),
-        11 => whole_section(chance, lines, at),
-        12 => known_setting(chance, lines),
-        14 => lines[at].extend_from_slice(
-            chance.one(&[" # a comment", "\t", ":", " }", " {", "\r"]).as_bytes(),
-        ),
-        _ => everywhere(chance, lines),
+        9 => any_byte(rng, &mut lines[at]),
+        10 => odd_space(rng, &mut lines[at]),
+        11 => whole_section(rng, lines, at),
+        12 => known_setting(rng, lines),
+        14 => lines[at]
+            .extend_from_slice(rng.one(&[" # a comment", "\t", ":", " }", " {", "\r"]).as_bytes()),
+        _ => everywhere(rng, lines),
     }
 }
 
@@ -333,23 +330,22 @@ fn with_value(lines: &mut Lines, at: usize, value: &str) {
     lines[at].extend_from_slice(value.as_bytes());
 }
 
-/// A key of the inventory, where it belongs, with a value that fits or does not.
-fn any_key(chance: &mut Rng, lines: &mut Lines) {
+/// Adds a key from the key table to its section, with a valid or invalid value.
+fn any_key(rng: &mut Rng, lines: &mut Lines) {
     let all: Vec<_> = sections()
         .flat_map(|section| section.keys.iter().map(move |key| (section.path, key)))
         .collect();
-    let (path, key) = all[chance.below(all.len())];
+    let (path, key) = all[rng.below(all.len())];
     if matches!(key.name, "logfile" | "state_dir") {
         return;
     }
-    let value =
-        if chance.once_in(2) { chance.one(NASTY).to_owned() } else { fitting(chance, &key.kind) };
-    let name = key.name.replace("ringX", &format!("ring{}", chance.below(9))).replace('*', "x");
+    let value = if rng.once_in(2) { rng.one(NASTY).to_owned() } else { fitting(rng, &key.kind) };
+    let name = key.name.replace("ringX", &format!("ring{}", rng.below(9))).replace('*', "x");
     let line = format!("{name}: {value}").into_bytes();
     let last = path.rsplit('.').next().unwrap();
     let opening = format!("{last} {{").into_bytes();
     let places: Vec<usize> = (0..lines.len()).filter(|at| lines[*at] == opening).collect();
-    if let Some(at) = (!places.is_empty()).then(|| places[chance.below(places.len())]) {
+    if let Some(at) = (!places.is_empty()).then(|| places[rng.below(places.len())]) {
         return lines.insert(at + 1, line);
     }
     let steps: Vec<&str> = path.split('.').collect();
@@ -358,31 +354,31 @@ fn any_key(chance: &mut Rng, lines: &mut Lines) {
     lines.extend(steps.iter().map(|_| b"}".to_vec()));
 }
 
-fn any_byte(chance: &mut Rng, line: &mut Vec<u8>) {
-    let at = chance.below(line.len() + 1);
+fn any_byte(rng: &mut Rng, line: &mut Vec<u8>) {
+    let at = rng.below(line.len() + 1);
     let bytes = [0, 0xa0, b'\t', b'\r', b'{', b'}', b'#', b':', 0xff, 0x0b, b' ', b'.'];
-    if at < line.len() && chance.once_in(3) {
+    if at < line.len() && rng.once_in(3) {
         line.remove(at);
     } else {
-        line.insert(at, bytes[chance.below(bytes.len())]);
+        line.insert(at, bytes[rng.below(bytes.len())]);
     }
 }
 
-fn odd_space(chance: &mut Rng, line: &mut Vec<u8>) {
+fn odd_space(rng: &mut Rng, line: &mut Vec<u8>) {
     let text = String::from_utf8_lossy(line).into_owned();
-    let odd = match chance.below(6) {
+    let odd = match rng.below(6) {
         0 => text.replace(": ", ":"),
         1 => text.replace(": ", " :\t "),
         2 => text.replace(" {", "{"),
         3 => format!("  \t{text}\t "),
-        4 => format!("{text} #{}", "x".repeat(460 + chance.below(80))),
-        _ => format!("#{}", "x".repeat(500 + chance.below(30))),
+        4 => format!("{text} #{}", "x".repeat(460 + rng.below(80))),
+        _ => format!("#{}", "x".repeat(500 + rng.below(30))),
     };
     *line = odd.into_bytes();
 }
 
-/// Takes a section out, or puts it in a second time.
-fn whole_section(chance: &mut Rng, lines: &mut Lines, at: usize) {
+/// Removes or duplicates a section.
+fn whole_section(rng: &mut Rng, lines: &mut Lines, at: usize) {
     let Some(start) = (0..=at).rev().find(|at| lines[*at].ends_with(b"{")) else { return };
     let mut depth = 0_i32;
     let end = (start..lines.len()).find(|at| {
@@ -390,17 +386,17 @@ fn whole_section(chance: &mut Rng, lines: &mut Lines, at: usize) {
         depth == 0
     });
     let Some(end) = end else { return };
-    if chance.once_in(2) {
+    if rng.once_in(2) {
         lines.drain(start..=end);
     } else {
         let copy = lines[start..=end].to_vec();
-        let to = if chance.once_in(2) { end + 1 } else { lines.len() };
+        let to = if rng.once_in(2) { end + 1 } else { lines.len() };
         lines.splice(to..to, copy);
     }
 }
 
-/// Settings that others depend on.
-fn known_setting(chance: &mut Rng, lines: &mut Lines) {
+/// Adds a setting that other settings depend on.
+fn known_setting(rng: &mut Rng, lines: &mut Lines) {
     let settings = [
         "transport: udp",
         "transport: udpu",
@@ -426,25 +422,25 @@ fn known_setting(chance: &mut Rng, lines: &mut Lines) {
         "vsftype: none",
     ];
     if let Some(at) = lines.iter().position(|line| line == b"totem {") {
-        let setting = chance.one(&settings);
+        let setting = rng.one(&settings);
         let key = setting.split(':').next().unwrap();
-        lines.retain(|line| !line.starts_with(key.as_bytes()) || chance.once_in(4));
+        lines.retain(|line| !line.starts_with(key.as_bytes()) || rng.once_in(4));
         lines.insert(at + 1, setting.as_bytes().to_vec());
     }
 }
 
-fn everywhere(chance: &mut Rng, lines: &mut Lines) {
-    match chance.below(3) {
+fn everywhere(rng: &mut Rng, lines: &mut Lines) {
+    match rng.below(3) {
         0 => lines.iter_mut().for_each(|line| line.push(b'\r')),
-        1 => lines.truncate(lines.len() - chance.below(4).min(lines.len() - 1)),
+        1 => lines.truncate(lines.len() - rng.below(4).min(lines.len() - 1)),
         _ => lines.iter_mut().for_each(|line| line.splice(0..0, *b"  \t").for_each(drop)),
     }
 }
 
-/// The bytes, now and then without a line end at the last line.
-pub fn bytes(chance: &mut Rng, lines: &Lines) -> Vec<u8> {
+/// Joins the lines, and sometimes omits the final newline.
+pub fn bytes(rng: &mut Rng, lines: &Lines) -> Vec<u8> {
     let mut bytes = lines.join(&b'\n');
-    if !chance.once_in(5) {
+    if !rng.once_in(5) {
         bytes.push(b'\n');
     }
     bytes

@@ -1,7 +1,7 @@
-//! What corosync says about a refused file, and the finding that says the same.
+//! The errors that corosync prints for invalid files, with the matching lint codes.
 
-/// A sound file: three nodes on one link, found by 127.0.0.1. `KEY` is the key file.
-pub const SOUND: &str = "\
+/// A valid file with three nodes on one link. Node 1 is at 127.0.0.1, and `KEY` is the key file.
+pub const VALID: &str = "\
 totem {
   version: 2
   cluster_name: lab
@@ -38,8 +38,8 @@ logging {
 }
 ";
 
-/// What is replaced in the sound file (an empty text: the end), by what, corosync's words, and our
-/// code.
+/// The string to replace in the valid file (empty to append), its replacement, corosync's error,
+/// and the lint code.
 pub type Message = (&'static str, &'static str, &'static str, &'static str);
 
 pub const MESSAGES: &[Message] = &[
@@ -279,8 +279,9 @@ pub const MESSAGES: &[Message] = &[
     ("127.0.0.2", "fd00::2", "Nodes for link 0 have different IP families", "families-mixed"),
     (
         "",
-        "totem {\ntransport: udpu\n}\nnodelist.node.0 {\nring1_addr: 127.0.1.1\n}\nnodelist.node.1 {\n\
-         ring1_addr: 127.0.1.2\n}\nnodelist.node.2 {\nring1_addr: 127.0.1.3\n}\n",
+        "totem {\ntransport: udpu\n}\nnodelist.node.0 {\nring1_addr: \
+         127.0.1.1\n}\nnodelist.node.1 {\nring1_addr: 127.0.1.2\n}\nnodelist.node.2 \
+         {\nring1_addr: 127.0.1.3\n}\n",
         "2 is too many configured interfaces for non-Knet transport.",
         "one-link-only",
     ),

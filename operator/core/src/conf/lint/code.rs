@@ -1,19 +1,19 @@
-//! A kind of finding, with the page that explains it.
+//! Lint codes and their help texts.
 
 use std::fmt;
 
 use serde::{Serialize, Serializer};
 
-/// A kind of finding. Codes are stable: people write them into scripts.
+/// A kind of finding. Codes are stable because scripts depend on them.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Code {
-    /// Words with dashes, such as `comment-in-value`.
+    /// The kebab-case name, such as `comment-in-value`.
     pub name: &'static str,
-    /// What it is, in one line.
+    /// A one-line summary.
     pub title: &'static str,
-    /// What the reader does, what follows for the cluster, and what to do, in a few sentences.
+    /// The reader's behaviour, the consequence for the cluster, and the fix.
     pub explanation: &'static str,
-    /// Where this is known from: measured on corosync 3.1.7, or a source file of a named version.
+    /// The evidence: a measurement, or a source file of a specific version.
     pub source: &'static str,
 }
 
@@ -24,7 +24,7 @@ impl fmt::Display for Code {
 }
 
 impl Serialize for Code {
-    /// The name alone.
+    /// Serialises only the name.
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(self.name)
     }

@@ -1,8 +1,8 @@
-//! What each reader of a corosync.conf makes of it: refuses it, reads it differently, or takes it and
-//! harms the cluster.
+//! Lints a corosync.conf for each program that reads it. A reader can reject the file, misread it,
+//! or accept it with harmful results.
 //!
-//! Owns the words of a finding: its code, whom it concerns, what follows. Judges the text alone: never a
-//! host's addresses, names or keys, which `corosync -t` looks at as well.
+//! The lints check only the file. Unlike `corosync -t`, they do not check a host's addresses, names
+//! or keys.
 
 mod code;
 mod corosync2;
@@ -25,25 +25,26 @@ use serde::Serialize;
 
 use super::Document;
 
-/// Somebody who reads corosync.conf.
+/// A program that reads corosync.conf.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Reader {
-    /// corosync 3, Proxmox VE 6 and later. Measured with 3.1.7, the rest read in 3.1.10's source.
+    /// corosync 3, in Proxmox VE 6 and later. Measured with 3.1.7, otherwise based on the source
+    /// of 3.1.10.
     Corosync3,
     /// corosync 2, Proxmox VE 4 and 5.
     Corosync2,
     /// Proxmox VE's own parser in Perl: `pvecm`, the API, the web interface.
     Pve,
-    /// pmxcfs, which compares versions before it spreads the file.
+    /// pmxcfs, which compares versions before it distributes the file.
     Pmxcfs,
 }
 
 impl Reader {
-    /// All readers, in the order in which findings are told.
+    /// All readers, in the order in which their findings are reported.
     pub const ALL: [Self; 4] = [Self::Corosync3, Self::Corosync2, Self::Pve, Self::Pmxcfs];
 
-    /// The readers of a Proxmox VE host of today.
+    /// The readers on a current Proxmox VE host.
     pub const TODAY: [Self; 3] = [Self::Corosync3, Self::Pve, Self::Pmxcfs];
 
     /// The name, as on the command line.
@@ -64,9 +65,9 @@ impl fmt::Display for Reader {
     }
 }
 
-/// Not a reader's name.
+/// The error for an unknown reader name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is no reader: corosync3, corosync2, pve or pmxcfs")]
+#[error("unknown reader `{0}`; use corosync3, corosync2, pve or pmxcfs")]
 pub struct UnknownReader(String);
 
 impl FromStr for Reader {
@@ -77,17 +78,17 @@ impl FromStr for Reader {
     }
 }
 
-/// What a finding means for its reader. The order is that of harm.
+/// The effect of a finding on its reader, from most to least severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Effect {
-    /// The reader takes nothing of the file.
+    /// The reader rejects the whole file.
     Refuses,
-    /// The reader takes it and the cluster is harmed.
+    /// The reader accepts the file, and the cluster is harmed.
     Breaks,
-    /// The reader takes another meaning than the one that stands there.
+    /// The reader interprets the file differently than it appears to read.
     Misreads,
-    /// Nothing is wrong, but a person would want to know.
+    /// The file works, but the administrator should know about this.
     Advice,
 }
 
@@ -102,22 +103,22 @@ impl fmt::Display for Effect {
     }
 }
 
-/// One thing that one reader makes of a file.
+/// A problem that one reader has with a file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// What it is, for `--explain`.
+    /// The lint code, as accepted by `--explain`.
     pub code: &'static Code,
-    /// Whom it concerns.
+    /// The affected reader.
     pub reader: Reader,
-    /// What follows.
+    /// The effect on that reader.
     pub effect: Effect,
-    /// The line, counted from 1; `None`: the file as a whole.
+    /// The line number, starting at 1. `None` if the finding is about the whole file.
     pub line: Option<usize>,
-    /// What, where, why and what to do, in one sentence of this file's own names and values.
+    /// The problem, its consequence and the fix, with the names and values from the file.
     pub message: String,
 }
 
-/// What these readers make of a file, by line, then reader, then code.
+/// Returns the findings of these readers, sorted by line, reader and code.
 #[must_use]
 pub fn lint(document: &Document, readers: &[Reader]) -> Vec<Finding> {
     let chosen = Reader::ALL.into_iter().filter(|reader| readers.contains(reader));
@@ -135,7 +136,7 @@ fn read(reader: Reader, document: &Document) -> Vec<Finding> {
     }
 }
 
-/// Every code that some reader has, by name, each once.
+/// Returns the codes of all readers, sorted by name and without duplicates.
 pub fn codes() -> impl Iterator<Item = &'static Code> {
     let all = syntax::CODES.iter().chain(corosync2::CODES).copied().chain(corosync3::codes());
     let all = all.chain(pve::CODES.iter().chain(pmxcfs::CODES).copied());

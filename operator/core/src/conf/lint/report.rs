@@ -1,4 +1,4 @@
-//! Where a reader's findings come together.
+//! Collects the findings of one reader.
 
 use super::{Code, Effect, Finding, Reader};
 
@@ -17,7 +17,7 @@ impl Report {
         self.findings
     }
 
-    /// Whether the reader refuses the file, as far as it is judged yet.
+    /// Whether any finding so far makes the reader reject the file.
     pub(super) fn is_refused(&self) -> bool {
         self.findings.iter().any(|finding| finding.effect == Effect::Refuses)
     }
@@ -48,11 +48,11 @@ impl Report {
     }
 }
 
-/// Bytes of the file in back quotes, fit for a message: one line, at most 60 characters of it.
+/// Quotes bytes of the file for a message: in backticks, escaped, and cut after 60 characters.
 pub(super) fn quoted(bytes: &[u8]) -> String {
-    const LONGEST: usize = 60;
+    const MAX_CHARS: usize = 60;
     let text = String::from_utf8_lossy(bytes);
-    let shown: String = text.chars().take(LONGEST).flat_map(char::escape_debug).collect();
-    let more = if text.chars().count() > LONGEST { "..." } else { "" };
+    let shown: String = text.chars().take(MAX_CHARS).flat_map(char::escape_debug).collect();
+    let more = if text.chars().count() > MAX_CHARS { "..." } else { "" };
     format!("`{shown}{more}`")
 }

@@ -1,6 +1,4 @@
-//! The lines at which corosync's parser stops, in words that say what to do.
-//!
-//! Owns the words. What a line is decides [`Document::problems`].
+//! Turns the syntax errors from [`Document::problems`] into findings that say how to fix them.
 
 use super::Code;
 use super::report::{Report, quoted};
@@ -11,68 +9,67 @@ const MEASURED: &str = "measured on corosync 3.1.7; exec/coroparse.c:parse_secti
 
 static LINE_TOO_LONG: Code = Code {
     name: "line-too-long",
-    title: "A line is longer than corosync's buffer, or holds a NUL byte",
-    explanation: "corosync reads lines of at most 510 bytes, comments included, and says `Line too \
-                  long`. No node that reads such a file starts; a running one keeps its old \
-                  configuration. Break the comment into several lines, or take the NUL byte out.",
+    title: "A line exceeds corosync's buffer or contains a NUL byte",
+    explanation: "corosync reads lines of at most 510 bytes, including comments, and otherwise \
+                  reports `Line too long`. No node starts with such a file, and a running node \
+                  keeps its old configuration. Split the line, or remove the NUL byte.",
     source: MEASURED,
 };
 static SECTION_WITHOUT_NAME: Code = Code {
     name: "section-without-name",
     title: "A brace opens a section that has no name",
-    explanation: "corosync says `Missing section name before opening bracket '{'`. It wants name \
-                  and brace on one line, as in `totem {`.",
+    explanation: "corosync reports `Missing section name before opening bracket '{'`. The name \
+                  and the brace must be on the same line, as in `totem {`.",
     source: MEASURED,
 };
 static TEXT_BEHIND_BRACE: Code = Code {
     name: "text-behind-brace",
-    title: "There is text behind an opening brace",
-    explanation: "corosync says `Extra characters after opening bracket '{'`. It takes one \
-                  statement per line, and a `#` behind a statement opens no comment. A brace \
-                  inside a value or a key also counts as an opening one.",
+    title: "There is text after an opening brace",
+    explanation: "corosync reports `Extra characters after opening bracket '{'`. It accepts one \
+                  statement per line, and a `#` after a statement does not start a comment. A \
+                  brace inside a key or value also counts as an opening brace.",
     source: MEASURED,
 };
 static TEXT_BESIDE_BRACE: Code = Code {
     name: "text-beside-brace",
-    title: "There is text beside a closing brace",
-    explanation: "corosync says `Extra characters before or after closing bracket '}'`. The \
-                  closing brace stands alone on its line, without a comment behind it.",
+    title: "A closing brace shares its line with other text",
+    explanation: "corosync reports `Extra characters before or after closing bracket '}'`. A \
+                  closing brace must be alone on its line, without a trailing comment.",
     source: MEASURED,
 };
 static CLOSING_WITHOUT_OPENING: Code = Code {
     name: "closing-without-opening",
     title: "A brace closes a section that was never opened",
-    explanation: "corosync says `Unexpected closing brace`. One brace too many, or the line that \
-                  should open the section is a comment.",
+    explanation: "corosync reports `Unexpected closing brace`. Either there is an extra brace, or \
+                  the line that should open the section is commented out.",
     source: MEASURED,
 };
 static SECTION_NOT_CLOSED: Code = Code {
     name: "section-not-closed",
     title: "The file ends inside a section",
-    explanation: "corosync says `Missing closing brace` and names the last line. Proxmox VE's \
-                  parser does not notice, it nests all that follows into the open section.",
+    explanation: "corosync reports `Missing closing brace` at the last line. Proxmox VE's parser \
+                  reports nothing and nests the rest of the file in the open section.",
     source: MEASURED,
 };
 static NAME_NOT_STORABLE: Code = Code {
     name: "name-not-storable",
     title: "A key's name cannot be stored",
-    explanation: "corosync keeps every key under its sections' names joined by dots, 3 to 253 \
-                  characters of letters, digits and `._/:-`. For any other it says `Can't store \
-                  key`.",
+    explanation: "corosync stores each key under its full path, with section names joined by \
+                  dots. The path must have 3 to 253 characters: letters, digits and `._/:-`. \
+                  Otherwise corosync reports `Can't store key`.",
     source: MEASURED,
 };
 static PATH_TOO_LONG: Code = Code {
     name: "path-too-long",
-    title: "Section names together are longer than corosync's 254 bytes",
+    title: "The section path exceeds corosync's limit of 254 bytes",
     explanation: "corosync says `Start of section makes total cmap path too long`.",
     source: MEASURED,
 };
 static NOT_A_STATEMENT: Code = Code {
     name: "not-a-statement",
     title: "A line is neither section, key nor comment",
-    explanation: "corosync says `Line is not opening or closing section or key value`. Keys are \
-                  written `key: value`; a comment has its `#` as the first character that is not \
-                  blank.",
+    explanation: "corosync reports `Line is not opening or closing section or key value`. Write \
+                  keys as `key: value`. In a comment, `#` must be the first non-blank character.",
     source: MEASURED,
 };
 
@@ -88,13 +85,13 @@ pub(super) static CODES: &[&Code] = &[
     &NOT_A_STATEMENT,
 ];
 
-/// Everything at which corosync's parser stops. It stops at the first, a person wants them all.
-pub(super) fn judge(document: &Document, report: &mut Report) {
-    judge_some(document, report, |_| true);
+/// Reports every syntax error, although corosync's parser stops at the first.
+pub(super) fn check(document: &Document, report: &mut Report) {
+    check_some(document, report, |_| true);
 }
 
-/// The same for a parser that stops at some of it.
-pub(super) fn judge_some(
+/// Reports the syntax errors selected by `stops`, for a parser that tolerates the others.
+pub(super) fn check_some(
     document: &Document,
     report: &mut Report,
     stops: impl Fn(&Problem) -> bool,
@@ -103,58 +100,67 @@ pub(super) fn judge_some(
     for problem in document.problems().iter().filter(|problem| stops(problem)) {
         let text =
             all.get(problem.line.wrapping_sub(1)).map_or(b"".as_slice(), |line| line.trim_ascii());
-        let (code, message) = words(problem, text);
+        let (code, message) = describe(problem, text);
         report.refuses(code, Some(problem.line), message);
     }
 }
 
-fn words(problem: &Problem, text: &[u8]) -> (&'static Code, String) {
+fn describe(problem: &Problem, text: &[u8]) -> (&'static Code, String) {
     let text = quoted(text);
-    let told =
-        |what: &str, todo: &str| format!("{what}: {text}; corosync refuses the file; {todo}");
+    let with_fix =
+        |what: &str, fix: &str| format!("{what}: {text}; corosync rejects the file; {fix}");
     match problem.kind {
         ProblemKind::TooLong => (
             &LINE_TOO_LONG,
-            told("more than 510 bytes or a NUL byte in one line", "break it into shorter lines"),
+            with_fix(
+                "the line exceeds 510 bytes or contains a NUL byte",
+                "break it into shorter lines",
+            ),
         ),
         ProblemKind::NoSectionName => (
             &SECTION_WITHOUT_NAME,
-            told("a section without a name", "write the name before the brace, on the same line"),
+            with_fix(
+                "the section has no name",
+                "write the name before the brace, on the same line",
+            ),
         ),
         ProblemKind::TextAfterOpening => {
-            (&TEXT_BEHIND_BRACE, told("text behind `{`", "put it on a line of its own"))
+            (&TEXT_BEHIND_BRACE, with_fix("text after `{`", "put it on a line of its own"))
         }
         ProblemKind::TextBesideClosing => {
-            (&TEXT_BESIDE_BRACE, told("text beside `}`", "leave the brace alone on its line"))
+            (&TEXT_BESIDE_BRACE, with_fix("text next to `}`", "leave the brace alone on its line"))
         }
         ProblemKind::UnexpectedClosing => (
             &CLOSING_WITHOUT_OPENING,
-            told(
+            with_fix(
                 "no section is open here",
-                "take the brace out, or open the section that it closes",
+                "remove the brace, or open the section that it closes",
             ),
         ),
         ProblemKind::MissingClosing { opened_at } => (
             &SECTION_NOT_CLOSED,
             format!(
-                "the file ends, but the section opened in line {opened_at} is not closed; corosync \
-                 refuses the file; add the missing `}}`"
+                "the section opened on line {opened_at} is never closed; corosync rejects the \
+                 file; add the missing `}}`"
             ),
         ),
         ProblemKind::BadKey => (
             &NAME_NOT_STORABLE,
-            told(
-                "the key with its sections is no name of 3 to 253 letters, digits and `._/:-`",
-                "write a key that corosync knows",
+            with_fix(
+                "the key's full path must have 3 to 253 characters (letters, digits and `._/:-`)",
+                "use a key that corosync knows",
             ),
         ),
         ProblemKind::PathTooLong => (
             &PATH_TOO_LONG,
-            told("the section names together pass 254 bytes", "no key needs such a depth"),
+            with_fix("the section path exceeds 254 bytes", "shorten the names or nest less"),
         ),
         ProblemKind::Neither => (
             &NOT_A_STATEMENT,
-            told("no section, key or comment", "write `key: value`, or begin the line with `#`"),
+            with_fix(
+                "not a section, key or comment",
+                "write `key: value`, or begin the line with `#`",
+            ),
         ),
     }
 }

@@ -1,5 +1,4 @@
-//! Single rules by name, and what holds for all configurations. The scenario `whatif` holds the same rules
-//! against real daemons.
+//! Tests of the quorum rules. The lab scenario `whatif` checks the same rules against real daemons.
 
 mod margin;
 mod properties;
@@ -14,7 +13,8 @@ use crate::conf::Document;
 const FFSPLIT: &str = "device { model: net; votes: 1; net { host: w; } }";
 const LMS: &str = "device { model: net; net { host: w; algorithm: lms; } }";
 
-/// A file of nodes n1, n2, ... on two links with these votes and lines of `quorum`, which semicolons end.
+/// Returns a file with nodes n1, n2, ... on two links. `quorum` has the lines of that section,
+/// separated by semicolons.
 fn conf(votes: &[u64], quorum: &str) -> String {
     let node = |(id, votes): (usize, &u64)| {
         format!(
@@ -35,7 +35,7 @@ fn read(votes: &[u64], quorum: &str) -> Result<VoteModel, Unclear> {
     VoteModel::of(&Document::parse(conf(votes, quorum).as_bytes()))
 }
 
-fn electorate(votes: &[u64], quorum: &str) -> VoteModel {
+fn model(votes: &[u64], quorum: &str) -> VoteModel {
     read(votes, quorum).unwrap_or_else(|why| panic!("{why}\n{}", conf(votes, quorum)))
 }
 
@@ -47,13 +47,13 @@ fn apart(parts: &str) -> Asked {
     Asked { partition: Some(parts.to_owned()), ..Asked::default() }
 }
 
-fn outcome(electorate: &VoteModel, asked: &Asked) -> Outcome {
-    Outcome::of(electorate, &Event::read(electorate, asked).unwrap()).unwrap()
+fn outcome(model: &VoteModel, asked: &Asked) -> Outcome {
+    Outcome::of(model, &Event::read(model, asked).unwrap()).unwrap()
 }
 
-/// Who is quorate then, parts with slashes between them.
+/// Returns the quorate nodes after the failure, with slashes between partitions.
 fn quorate(votes: &[u64], quorum: &str, asked: &Asked) -> String {
-    let outcome = outcome(&electorate(votes, quorum), asked);
+    let outcome = outcome(&model(votes, quorum), asked);
     let names = |part: &super::Part| {
         let quorate = part.members.iter().filter(|member| member.quorate);
         quorate.map(|member| member.name.as_str()).collect::<Vec<_>>().join(",")
@@ -64,7 +64,7 @@ fn quorate(votes: &[u64], quorum: &str, asked: &Asked) -> String {
 const ONES: [u64; 6] = [1; 6];
 
 #[test]
-fn a_majority_goes_on_and_half_does_not() {
+fn a_majority_keeps_quorum_and_a_half_does_not() {
     assert_eq!(quorate(&ONES[..3], "", &lose("n1")), "n2,n3");
     assert_eq!(quorate(&ONES[..3], "", &apart("n1/n2,n3")), "n2,n3");
     assert_eq!(quorate(&ONES[..2], "", &apart("n1/n2")), "");
@@ -73,7 +73,7 @@ fn a_majority_goes_on_and_half_does_not() {
 }
 
 #[test]
-fn a_link_is_missed_only_when_it_was_the_last() {
+fn only_losing_the_last_link_loses_quorum() {
     let cut = |links: &[&str]| Asked {
         cut: links.iter().map(|link| (*link).to_owned()).collect(),
         ..Asked::default()
@@ -83,7 +83,7 @@ fn a_link_is_missed_only_when_it_was_the_last() {
 }
 
 #[test]
-fn a_written_number_of_votes_counts_only_above_those_that_are_there() {
+fn expected_votes_apply_only_above_the_total() {
     assert_eq!(quorate(&ONES[..4], "expected_votes: 2;", &apart("n1,n2/n3,n4")), "");
     assert_eq!(quorate(&ONES[..4], "expected_votes: 6;", &lose("n1")), "");
     assert_eq!(quorate(&ONES[..4], "expected_votes: 5;", &lose("n1")), "n2,n3,n4");
@@ -91,7 +91,7 @@ fn a_written_number_of_votes_counts_only_above_those_that_are_there() {
 
 /// Both halves then start the other's guests.
 #[test]
-fn two_node_lets_both_halves_go_on() {
+fn two_node_keeps_both_halves_quorate() {
     assert_eq!(quorate(&ONES[..2], "two_node: 1;", &lose("n1")), "n2");
     assert_eq!(quorate(&ONES[..2], "two_node: 1;", &apart("n1/n2")), "n1/n2");
     assert_eq!(quorate(&ONES[..4], "two_node: 1;", &apart("n1,n2/n3,n4")), "n1,n2/n3,n4");
@@ -99,10 +99,10 @@ fn two_node_lets_both_halves_go_on() {
 }
 
 #[test]
-fn last_man_standing_lowers_what_is_expected_where_a_majority_stays() {
+fn last_man_standing_lowers_expected_votes_if_a_majority_remains() {
     let last_man = "last_man_standing: 1;";
     let part = |votes: &[u64], quorum: &str, asked: &Asked| {
-        let part = outcome(&electorate(votes, quorum), asked).parts[0].clone();
+        let part = outcome(&model(votes, quorum), asked).parts[0].clone();
         (part.expected, part.needed, part.is_quorate())
     };
     assert_eq!(part(&ONES[..5], last_man, &lose("n1,n2")), (3, 2, true));
@@ -133,9 +133,9 @@ fn a_tie_breaker_gives_quorum_to_one_half() {
     assert_eq!(quorate(&ONES[..5], "wait_for_all: 1; auto_tie_breaker: 1;", &five), "n3,n4,n5");
 }
 
-/// The half is rounded down, and the look at the other side counts nodes, not votes.
+/// The half is rounded down, and the check of the other partition counts nodes instead of votes.
 #[test]
-fn a_tie_breaker_beside_a_node_with_many_votes_can_give_quorum_to_both_parts() {
+fn a_tie_breaker_with_unequal_votes_allows_a_split_brain() {
     let rules = "wait_for_all: 1; auto_tie_breaker: 1;";
     let with_two_node = "two_node: 1; auto_tie_breaker: 1;";
     assert_eq!(quorate(&[1, 1, 3], rules, &apart("n1,n2/n3")), "n1,n2/n3");
@@ -143,7 +143,7 @@ fn a_tie_breaker_beside_a_node_with_many_votes_can_give_quorum_to_both_parts() {
 }
 
 #[test]
-fn ffsplit_votes_for_the_larger_part_or_the_better_half() {
+fn ffsplit_votes_for_the_majority_or_the_preferred_half() {
     let four = |net: &str, asked: &Asked| {
         let device = FFSPLIT.replace("host: w;", &format!("host: w; {net}"));
         quorate(&ONES[..4], &device, asked)
@@ -163,7 +163,7 @@ fn ffsplit_votes_for_the_larger_part_or_the_better_half() {
 }
 
 #[test]
-fn lms_votes_for_those_of_whom_most_reach_it() {
+fn lms_votes_for_the_largest_connected_partition() {
     let four = |net: &str, asked: &Asked| {
         quorate(&ONES[..4], &LMS.replace("algorithm", &format!("{net} algorithm")), asked)
     };
@@ -175,7 +175,7 @@ fn lms_votes_for_those_of_whom_most_reach_it() {
     assert_eq!(
         four("tie_breaker: 3;", &apart("n1,n2/n3,n4")),
         "n3",
-        "QNetd answers that node alone"
+        "QNetd votes only for that node"
     );
     assert_eq!(four("", &lose("witness")), "n1,n2,n3,n4");
     assert_eq!(four("", &lose("witness,n1")), "");
@@ -184,27 +184,27 @@ fn lms_votes_for_those_of_whom_most_reach_it() {
 }
 
 #[test]
-fn a_device_that_never_votes_is_missed_in_every_count_and_said() {
+fn notes_a_qdevice_that_never_votes() {
     let mute = FFSPLIT.replace("votes: 1;", "");
-    let two = electorate(&ONES[..2], &mute);
+    let two = model(&ONES[..2], &mute);
     assert!(!outcome(&two, &lose("n1")).is_survived());
     assert!(two.notes()[0].contains("never cast"), "{:?}", two.notes());
 }
 
 #[test]
-fn two_quorate_parts_are_told_loudly() {
-    let said = outcome(&electorate(&ONES[..2], "two_node: 1;"), &apart("n1/n2"));
-    assert!(said.is_split_brain() && !said.is_survived());
-    assert!(said.verdict(&BTreeMap::new()).starts_with("SPLIT BRAIN: [n1] and [n2] keep quorum"));
+fn reports_a_split_brain_in_the_verdict() {
+    let result = outcome(&model(&ONES[..2], "two_node: 1;"), &apart("n1/n2"));
+    assert!(result.is_split_brain() && !result.is_survived());
+    assert!(result.verdict(&BTreeMap::new()).starts_with("SPLIT BRAIN: [n1] and [n2] keep quorum"));
 }
 
-/// Nobody has to ask about the partition: it is the file that is dangerous.
+/// The danger is in the file, so it must be found without a query for that partition.
 #[test]
-fn rules_that_allow_two_quorate_parts_are_found_by_going_through_all_of_them() {
+fn finds_a_split_brain_by_checking_all_splits() {
     let found = |votes: &[u64], quorum: &str| {
-        let electorate = electorate(votes, quorum);
-        match SplitBrain::of(&electorate) {
-            SplitBrain::Possible(event) => event.called(&electorate).to_string(),
+        let model = model(votes, quorum);
+        match SplitBrain::of(&model) {
+            SplitBrain::Possible(event) => event.called(&model).to_string(),
             SplitBrain::Impossible => "never".to_owned(),
             SplitBrain::Unknown => "unknown".to_owned(),
         }

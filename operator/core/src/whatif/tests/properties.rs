@@ -1,4 +1,4 @@
-//! What holds for all small clusters, in whatever way they fall apart.
+//! Properties of all small clusters under every partition.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ fn lists() -> Vec<Vec<u64>> {
     all
 }
 
-/// The rules that let no two parts be quorate, and the others.
+/// The quorum settings that never allow a split brain.
 const SAFE: [&str; 8] = [
     "",
     "expected_votes: 3;",
@@ -33,7 +33,7 @@ const SAFE: [&str; 8] = [
     LMS,
 ];
 
-/// Every way in which so many nodes fall apart.
+/// Returns every partitioning of this many nodes.
 fn partitions(nodes: u32) -> Vec<Vec<BTreeSet<NodeId>>> {
     let mut all: Vec<Vec<BTreeSet<NodeId>>> = vec![Vec::new()];
     for id in (1..=nodes).map(|id| NodeId::try_from(id).unwrap()) {
@@ -51,9 +51,10 @@ fn partitions(nodes: u32) -> Vec<Vec<BTreeSet<NodeId>>> {
     all
 }
 
-/// Every outcome of every partition, with each part once as the only one that reaches the witness.
-fn outcomes(electorate: &VoteModel) -> Vec<Outcome> {
-    let nodes = u32::try_from(electorate.nodes().len()).unwrap();
+/// Returns the outcome of every partitioning, once with the witness reachable from all partitions
+/// and once from each alone.
+fn outcomes(model: &VoteModel) -> Vec<Outcome> {
+    let nodes = u32::try_from(model.nodes().len()).unwrap();
     let events = partitions(nodes).into_iter().flat_map(|parts| {
         let reach = (0..=parts.len()).map(move |only| {
             let side = |(at, members): (usize, &BTreeSet<NodeId>)| Side {
@@ -64,28 +65,28 @@ fn outcomes(electorate: &VoteModel) -> Vec<Outcome> {
         });
         reach.map(|parts| Event { parts, ..Event::default() }).collect::<Vec<_>>()
     });
-    events.map(|event| Outcome::of(electorate, &event).unwrap()).collect()
+    events.map(|event| Outcome::of(model, &event).unwrap()).collect()
 }
 
 #[test]
-fn no_two_parts_are_quorate_under_rules_that_do_not_allow_it() {
-    let mut seen = 0;
+fn safe_rules_never_allow_a_split_brain() {
+    let mut checked = 0;
     for votes in lists() {
         for quorum in SAFE {
-            let Ok(electorate) = read(&votes, quorum) else { continue };
-            for outcome in outcomes(&electorate) {
-                seen += 1;
+            let Ok(model) = read(&votes, quorum) else { continue };
+            for outcome in outcomes(&model) {
+                checked += 1;
                 assert!(!outcome.is_split_brain(), "{votes:?} {quorum}: {outcome:#?}");
             }
         }
     }
-    assert!(seen > 10_000, "{seen}");
+    assert!(checked > 10_000, "{checked}");
 }
 
 #[test]
-fn rules_that_allow_two_quorate_parts_are_found_out() {
+fn unsafe_rules_allow_a_split_brain() {
     let splits = |votes: &[u64], quorum: &str| {
-        outcomes(&electorate(votes, quorum)).iter().any(Outcome::is_split_brain)
+        outcomes(&model(votes, quorum)).iter().any(Outcome::is_split_brain)
     };
     assert!(splits(&[1, 1], "two_node: 1;"));
     assert!(splits(&[1, 1, 1], "two_node: 1;"));
@@ -93,33 +94,34 @@ fn rules_that_allow_two_quorate_parts_are_found_out() {
     assert!(!splits(&[1, 1, 1], "wait_for_all: 1; auto_tie_breaker: 1;"));
 }
 
-/// Every set of nodes with somebody left.
+/// Returns every set of lost nodes that leaves at least one running.
 fn losses(nodes: usize) -> impl Iterator<Item = BTreeSet<NodeId>> {
     let id = |at: usize| NodeId::try_from(u32::try_from(at + 1).unwrap()).unwrap();
     let of = move |set: usize| (0..nodes).filter(move |at| set >> at & 1 == 1).map(id);
     (0..(1_usize << nodes) - 1).map(move |set| of(set).collect())
 }
 
-/// `last_man_standing` may gain (a node without votes more, and what is expected falls), a tie breaker
-/// may (exactly half), and `two_node` (two nodes left need one vote).
+/// This excludes three options that can gain quorum from a further loss: `last_man_standing`
+/// (expected votes fall when a node without votes leaves), a tie breaker (exactly half remain), and
+/// `two_node` (two nodes need one vote).
 #[test]
-fn who_loses_more_nodes_never_gains_quorum_by_it() {
-    let mut seen = 0;
+fn losing_more_nodes_never_gains_quorum() {
+    let mut checked = 0;
     for votes in lists() {
         for quorum in ["", "expected_votes: 3;", "wait_for_all: 1;", FFSPLIT, LMS] {
-            let Ok(electorate) = read(&votes, quorum) else { continue };
-            let goes_on = |lost: &BTreeSet<NodeId>| {
+            let Ok(model) = read(&votes, quorum) else { continue };
+            let survives = |lost: &BTreeSet<NodeId>| {
                 let event = Event { lost: lost.clone(), ..Event::default() };
-                Outcome::of(&electorate, &event).unwrap().is_survived()
+                Outcome::of(&model, &event).unwrap().is_survived()
             };
-            let all: Vec<_> = losses(votes.len()).map(|lost| (goes_on(&lost), lost)).collect();
-            for (fewer, few) in all.iter().filter(|(goes_on, _)| !goes_on) {
+            let all: Vec<_> = losses(votes.len()).map(|lost| (survives(&lost), lost)).collect();
+            for (fewer, few) in all.iter().filter(|(survives, _)| !survives) {
                 for (more, many) in all.iter().filter(|(_, many)| many.is_superset(few)) {
-                    seen += 1;
+                    checked += 1;
                     assert!(fewer == more, "{votes:?} {quorum}: {few:?} {many:?}");
                 }
             }
         }
     }
-    assert!(seen > 1000, "{seen}");
+    assert!(checked > 1000, "{checked}");
 }

@@ -1,27 +1,27 @@
-//! What can be asked, and what cannot.
+//! Tests of valid and invalid queries.
 
 use super::super::{Misasked, pairs, singles};
 use super::*;
 
-fn called(electorate: &VoteModel, events: &[Event]) -> Vec<String> {
-    events.iter().map(|event| event.called(electorate).to_string()).collect()
+fn called(model: &VoteModel, events: &[Event]) -> Vec<String> {
+    events.iter().map(|event| event.called(model).to_string()).collect()
 }
 
 #[test]
-fn everything_that_can_fail_alone_is_asked_about_without_a_word() {
-    let two = electorate(&ONES[..2], FFSPLIT);
+fn lists_all_single_and_double_failures() {
+    let two = model(&ONES[..2], FFSPLIT);
     let all = ["n1 lost", "n2 lost", "link 0 cut", "link 1 cut", "the witness lost"];
     assert_eq!(called(&two, &singles(&two)), all);
-    assert_eq!(called(&two, &pairs(&two)), [""; 0], "nobody would be left");
-    let one = electorate(&ONES[..1], "");
+    assert_eq!(called(&two, &pairs(&two)), [""; 0], "no node would remain");
+    let one = model(&ONES[..1], "");
     assert_eq!(called(&one, &singles(&one)), ["link 0 cut", "link 1 cut"]);
-    let three = electorate(&ONES[..3], "");
+    let three = model(&ONES[..3], "");
     assert_eq!(called(&three, &pairs(&three)), ["n1, n2 lost", "n1, n3 lost", "n2, n3 lost"]);
 }
 
 #[test]
-fn a_question_is_told_back_in_its_own_words() {
-    let four = electorate(&ONES[..4], FFSPLIT);
+fn labels_an_event_like_its_query() {
+    let four = model(&ONES[..4], FFSPLIT);
     let asked = Asked {
         lose: vec!["n4".to_owned()],
         cut: vec!["link:1".to_owned()],
@@ -32,8 +32,8 @@ fn a_question_is_told_back_in_its_own_words() {
 }
 
 #[test]
-fn a_question_that_makes_no_sense_is_refused() {
-    let four = electorate(&ONES[..4], FFSPLIT);
+fn rejects_invalid_queries() {
+    let four = model(&ONES[..4], FFSPLIT);
     let refused = |asked: &Asked| Event::read(&four, asked).unwrap_err();
     let text = str::to_owned;
     assert_eq!(refused(&lose("n9")), Misasked::NoNode(text("n9"), text("n1, n2, n3, n4")));
@@ -49,12 +49,12 @@ fn a_question_that_makes_no_sense_is_refused() {
     assert_eq!(refused(&apart("n1/n4")), Misasked::InNoPart(text("n2, n3")));
     let both = Asked { lose: vec![text("n1")], ..apart("n1/n2,n3,n4") };
     assert_eq!(refused(&both), Misasked::LostInPart(text("n1")));
-    let three = electorate(&ONES[..3], "");
+    let three = model(&ONES[..3], "");
     assert_eq!(Event::read(&three, &lose("witness")), Err(Misasked::NoWitness));
 }
 
 #[test]
-fn a_node_that_is_called_witness_is_no_witness() {
+fn handles_a_node_named_witness() {
     let named = |quorum: &str| {
         let text = conf(&ONES[..2], quorum).replace("name: n2", "name: witness");
         VoteModel::of(&Document::parse(text.as_bytes())).unwrap()

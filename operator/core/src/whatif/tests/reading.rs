@@ -1,4 +1,4 @@
-//! Files about which nothing is foretold.
+//! Tests of files that allow no prediction.
 
 use super::*;
 
@@ -7,48 +7,53 @@ fn why(votes: &[u64], quorum: &str) -> String {
 }
 
 #[test]
-fn a_file_that_corosync_does_not_start_with_is_refused_with_the_reason() {
-    let said = why(&ONES[..2], &format!("two_node: 1; {FFSPLIT}"));
-    assert!(said.starts_with("corosync does not start with this file: line "), "{said}");
-    assert!(said.contains("exclude each other"), "{said}");
+fn rejects_a_file_that_corosync_rejects() {
+    let message = why(&ONES[..2], &format!("two_node: 1; {FFSPLIT}"));
+    assert!(message.starts_with("corosync does not start with this file: line "), "{message}");
+    assert!(message.contains("exclude each other"), "{message}");
 }
 
 #[test]
-fn what_hosts_remember_is_not_foretold() {
+fn rejects_options_that_depend_on_host_state() {
     for key in ["allow_downscale", "expected_votes_tracking"] {
-        let said = why(&ONES[..3], &format!("{key}: 1;"));
-        assert!(said.starts_with(&format!("`quorum.{key}` is not foretold")), "{said}");
+        let message = why(&ONES[..3], &format!("{key}: 1;"));
+        assert!(
+            message.starts_with(&format!("cannot predict the effect of `quorum.{key}`")),
+            "{message}"
+        );
         assert!(read(&ONES[..3], &format!("{key}: 0;")).is_ok());
     }
 }
 
 #[test]
-fn an_algorithm_or_a_model_that_is_not_known_is_not_foretold() {
-    let said = why(&ONES[..2], &LMS.replace("lms", "2nodelms"));
-    assert!(said.contains("`quorum.device.net.algorithm: 2nodelms`"), "{said}");
-    let said = why(&ONES[..2], &LMS.replace("model: net", "model: disk"));
-    assert!(said.contains("`quorum.device.model: disk`"), "{said}");
+fn rejects_an_unknown_algorithm_or_model() {
+    let message = why(&ONES[..2], &LMS.replace("lms", "2nodelms"));
+    assert!(message.contains("`quorum.device.net.algorithm: 2nodelms`"), "{message}");
+    let message = why(&ONES[..2], &LMS.replace("model: net", "model: disk"));
+    assert!(message.contains("`quorum.device.model: disk`"), "{message}");
 }
 
-/// Whichever corosync-qdevice came first wins: nobody can tell from a file.
+/// The corosync-qdevice that connected first wins, which the file does not show.
 #[test]
-fn a_tie_breaker_that_names_nobody_is_not_foretold() {
-    let two = electorate(&ONES[..2], &FFSPLIT.replace("host: w;", "host: w; tie_breaker: 7;"));
+fn cannot_predict_a_tie_breaker_that_names_no_node() {
+    let two = model(&ONES[..2], &FFSPLIT.replace("host: w;", "host: w; tie_breaker: 7;"));
     let event = |asked: &Asked| Event::read(&two, asked).unwrap();
     let why = Outcome::of(&two, &event(&apart("n1/n2"))).unwrap_err().to_string();
-    assert!(why.contains("it names no node of the list"), "{why}");
+    assert!(why.contains("it names no node in the nodelist"), "{why}");
     assert!(Outcome::of(&two, &event(&lose("n1"))).unwrap().is_survived());
 }
 
 #[test]
-fn a_cluster_that_never_had_quorum_has_none_to_lose() {
-    let said = why(&ONES[..4], "expected_votes: 9;");
+fn rejects_a_cluster_that_can_never_have_quorum() {
+    let message = why(&ONES[..4], "expected_votes: 9;");
     assert!(
-        said.starts_with("even with all nodes up nobody has quorum: 4 votes are there, 5"),
-        "{said}"
+        message.starts_with(
+            "the cluster has no quorum even with all nodes up: it has 4 votes and needs 5"
+        ),
+        "{message}"
     );
-    let said = why(&ONES[..4], "expected_votes: 5; wait_for_all: 1;");
-    assert!(said.contains("4 votes are there, 5 are needed"), "{said}");
+    let message = why(&ONES[..4], "expected_votes: 5; wait_for_all: 1;");
+    assert!(message.contains("it has 4 votes and needs 5"), "{message}");
 }
 
 #[test]

@@ -1,8 +1,8 @@
-//! What corosync 3 keeps of a file: names joined by dots, each with a text or a number.
+//! Models cmap, where corosync 3 stores a parsed file as dotted keys with string or number values.
 //!
-//! Owns the way from sections to cmap as 3.1.7 goes it, with its quirks (`exec/coroparse.c`):
-//! interface sections are stored under their link, nodes under their place, log subsystems under
-//! their name. Reports what stops corosync on that way. Never judges what the values mean.
+//! The model follows `exec/coroparse.c` of 3.1.7, including its quirks. Interface sections are
+//! stored by link, nodes by index, and log subsystems by name.
+//! This module reports the errors that stop corosync while parsing. It does not interpret values.
 
 use std::collections::BTreeMap;
 
@@ -17,78 +17,78 @@ const PARSER: &str = "exec/coroparse.c:main_config_parser_cb of 3.1.7; measured 
 
 static FOREIGN_KEY: Code = Code {
     name: "foreign-key",
-    title: "A section holds a key that it must not hold",
-    explanation: "In `uidgid` corosync takes only `uid` and `gid`, in `interface { member }` only \
-                  `memberaddr`; anything else there and it refuses the file.",
+    title: "A key is not allowed in its section",
+    explanation: "corosync accepts only `uid` and `gid` in `uidgid`, and only `memberaddr` in \
+                  `interface { member }`. Any other key there makes it reject the file.",
     source: PARSER,
 };
 static LOGGER_WITHOUT_NAME: Code = Code {
     name: "logger-without-name",
-    title: "A logger section does not say for whom it is",
-    explanation: "`logger_subsys` needs a `subsys`, `logging_daemon` a `name`. Without it corosync \
-                  says `No subsys key in logger_subsys directive` (or `No name key ...`) and \
-                  refuses the file.",
+    title: "A logger section does not name its subsystem or daemon",
+    explanation: "`logger_subsys` needs a `subsys`, and `logging_daemon` needs a `name`. \
+                  Otherwise corosync reports `No subsys key in logger_subsys directive` (or `No \
+                  name key ...`) and rejects the file.",
     source: PARSER,
 };
 static LOGGER_NAME: Code = Code {
     name: "logger-name",
     title: "A logger's name cannot be stored",
-    explanation: "The name becomes part of a cmap name: letters, digits and `._/:-`. For any \
-                  other, such as one with a comment behind it, corosync says `Can't store key` and \
-                  refuses the file.",
+    explanation: "The name becomes part of a cmap key, which allows letters, digits and `._/:-`. \
+                  For any other character, such as in a trailing comment, corosync reports `Can't \
+                  store key` and rejects the file.",
     source: PARSER,
 };
 static NESTED_SECTION: Code = Code {
     name: "nested-section",
-    title: "A section stands inside a node",
-    explanation: "corosync 3.1.7 takes the end of the inner section for the end of the node: what \
-                  follows belongs to the next node. 3.1.10 keeps the node open. No section belongs \
-                  there; a brace may be missing above.",
+    title: "A section is nested inside a node",
+    explanation: "corosync 3.1.7 treats the end of the nested section as the end of the node, so \
+                  the following keys belong to the next node. 3.1.10 keeps the node open. A node \
+                  has no valid subsections. Check for a missing brace above.",
     source: "exec/coroparse.c of 3.1.7 and 3.1.10; measured with `corosync -t` of 3.1.7",
 };
 pub(in super::super) static CODES: &[&Code] =
     &[&FOREIGN_KEY, &LOGGER_WITHOUT_NAME, &LOGGER_NAME, &NESTED_SECTION];
 
-/// More sections inside each other than corosync's names have room for: a hostile file cannot nest
-/// us to death.
+/// The nesting limit, which protects the stack from hostile files. corosync's key names are too
+/// short for deeper nesting.
 pub(super) const DEEPEST: usize = 128;
 
 /// A value in cmap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in super::super) struct Entry<'a> {
-    /// As written.
+    /// The value as written in the file.
     pub(in super::super) text: &'a [u8],
-    /// The number, where corosync reads one.
+    /// The parsed value, if corosync reads the key as a number.
     pub(in super::super) number: Option<i128>,
     /// The line, counted from 1.
     pub(in super::super) line: usize,
-    /// Whether a finding stands against it already.
+    /// Whether the value already has a finding.
     pub(in super::super) faulty: bool,
 }
 
-/// Whether the parser itself dies of this, so that what follows in the file does not matter.
+/// Whether this finding crashes the parser, so that the rest of the file does not matter.
 pub(in super::super) fn is_abort(code: &Code) -> bool {
     double_free::is_abort(code) || values::is_abort(code)
 }
 
-/// All that corosync keeps.
+/// All keys that corosync stores.
 #[derive(Debug, Default)]
 pub(in super::super) struct Cmap<'a> {
     entries: BTreeMap<String, Entry<'a>>,
-    /// The lines that open the nodes, by place.
+    /// The opening line of each node, by index.
     node_lines: BTreeMap<u32, usize>,
 }
 
 impl<'a> Cmap<'a> {
-    /// Walks a document. Of one with problems of syntax only what aborts before the first of them
-    /// is worth anything.
+    /// Builds the cmap of a document. If the document has syntax errors, only crashes reported
+    /// before the first error are meaningful.
     pub(in super::super) fn read(
         document: &'a Document,
         dialect: Dialect,
         report: &mut Report,
     ) -> Self {
         let mut walk = Walk { stored: Self::default(), dialect, report, node: 0, depth: 0 };
-        walk.section(&document.root(), "", Place::Plain);
+        walk.section(&document.root(), "", SectionKind::Plain);
         walk.stored
     }
 
@@ -110,7 +110,7 @@ impl<'a> Cmap<'a> {
         self.get(name).map(|entry| entry.line)
     }
 
-    /// The entries whose name begins so, with the rest of the name.
+    /// Returns the entries whose names have this prefix, with the prefix removed.
     pub(in super::super) fn below<'s>(
         &'s self,
         start: &'s str,
@@ -119,14 +119,14 @@ impl<'a> Cmap<'a> {
         from.map_while(move |(name, entry)| Some((name.strip_prefix(start)?, entry)))
     }
 
-    pub(in super::super) fn node_line(&self, place: u32) -> Option<usize> {
-        self.node_lines.get(&place).copied()
+    pub(in super::super) fn node_line(&self, index: u32) -> Option<usize> {
+        self.node_lines.get(&index).copied()
     }
 }
 
-/// What the section around means for its keys, sections inside it included.
+/// The kind of the enclosing section. It determines how keys are read, also in subsections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum SectionKind {
     Plain,
     Interface,
     Member,
@@ -137,8 +137,8 @@ enum Place {
     Polled,
 }
 
-impl Place {
-    /// Only these names change the place; any other section is read like the one around it.
+impl SectionKind {
+    /// Returns the kind of the subsection at `path`. Unlisted paths inherit their parent's kind.
     fn inside(self, path: &str) -> Self {
         match path {
             "totem.interface" => Self::Interface,
@@ -161,14 +161,14 @@ struct Walk<'a, 'r> {
     stored: Cmap<'a>,
     dialect: Dialect,
     report: &'r mut Report,
-    /// The place of the node that is read or comes next.
+    /// The index of the current or next node.
     node: u32,
-    /// How many sections are around.
+    /// The current nesting depth.
     depth: usize,
 }
 
 impl<'a> Walk<'a, '_> {
-    fn section(&mut self, section: &SectionView<'a>, path: &str, place: Place) {
+    fn section(&mut self, section: &SectionView<'a>, path: &str, place: SectionKind) {
         if self.depth > DEEPEST {
             return;
         }
@@ -177,18 +177,22 @@ impl<'a> Walk<'a, '_> {
             self.node = 0;
         }
         match place {
-            Place::Interface => self.interface(section, path),
-            Place::Logger => self.logger(section, path),
-            Place::Node => self.node(section, path),
-            Place::Plain | Place::Member | Place::Uidgid | Place::Resources | Place::Polled => {
+            SectionKind::Interface => self.interface(section, path),
+            SectionKind::Logger => self.logger(section, path),
+            SectionKind::Node => self.node(section, path),
+            SectionKind::Plain
+            | SectionKind::Member
+            | SectionKind::Uidgid
+            | SectionKind::Resources
+            | SectionKind::Polled => {
                 self.statements(section, path, place);
             }
         }
         self.depth -= 1;
     }
 
-    /// Keys and sections in file order.
-    fn statements(&mut self, section: &SectionView<'a>, path: &str, place: Place) {
+    /// Visits keys and sections in file order.
+    fn statements(&mut self, section: &SectionView<'a>, path: &str, place: SectionKind) {
         let mut inner = section.all_sections().peekable();
         let mut keys = section.keys().peekable();
         loop {
@@ -207,26 +211,26 @@ impl<'a> Walk<'a, '_> {
         }
     }
 
-    fn key(&mut self, (path, name): (&str, &str), value: Value<'a>, place: Place) {
+    fn key(&mut self, (path, name): (&str, &str), value: Value<'a>, place: SectionKind) {
         match place {
-            Place::Node => {
+            SectionKind::Node => {
                 let stored = format!("nodelist.node.{}.{name}", self.node);
                 let entry = self.entry("nodelist.node", name, value);
                 self.store(stored, entry);
             }
-            Place::Uidgid => self.uidgid(name, value),
-            Place::Member if name != "memberaddr" => {
+            SectionKind::Uidgid => self.uidgid(name, value),
+            SectionKind::Member if name != "memberaddr" => {
                 let message = format!(
-                    "{} in a `member` section, which takes `memberaddr` alone; corosync does not \
-                     start; list the nodes in `nodelist` instead",
+                    "{} is not allowed in a `member` section, only `memberaddr` is; corosync does \
+                     not start; list the nodes in `nodelist` instead",
                     quoted(name.as_bytes())
                 );
                 self.report.refuses(&FOREIGN_KEY, Some(value.line), message);
             }
-            Place::Member => {}
-            Place::Resources => self.typed("resources", (path, name), value),
-            Place::Polled => self.typed("resources.system.memory_used", (path, name), value),
-            Place::Plain | Place::Interface | Place::Logger => {
+            SectionKind::Member => {}
+            SectionKind::Resources => self.typed("resources", (path, name), value),
+            SectionKind::Polled => self.typed("resources.system.memory_used", (path, name), value),
+            SectionKind::Plain | SectionKind::Interface | SectionKind::Logger => {
                 self.typed(path, (path, name), value);
             }
         }
@@ -242,7 +246,7 @@ impl<'a> Walk<'a, '_> {
         self.stored.entries.insert(name, entry);
     }
 
-    /// Reads the value as the key wants it, and reports where that stops corosync.
+    /// Parses a value according to its key's type, and reports values that corosync rejects.
     fn entry(&mut self, path: &str, name: &str, value: Value<'a>) -> Entry<'a> {
         let entry = Entry { text: value.bytes, number: None, line: value.line, faulty: false };
         if name == "ringnumber" && self.dialect == Dialect::Two {
@@ -255,11 +259,11 @@ impl<'a> Walk<'a, '_> {
             }
             Kind::OneOf(words) if values::is_word_checked_at_once(path, name) => {
                 let words = self.dialect.words(name, words);
-                let taken = words.iter().any(|word| word.as_bytes() == value.bytes);
-                if !taken {
+                let is_valid = words.iter().any(|word| word.as_bytes() == value.bytes);
+                if !is_valid {
                     values::refuse_word(&joined(path, name), words, value, self.report);
                 }
-                Entry { faulty: !taken, ..entry }
+                Entry { faulty: !is_valid, ..entry }
             }
             Kind::Number(_)
             | Kind::OneOf(_)
@@ -283,8 +287,8 @@ impl<'a> Walk<'a, '_> {
             return;
         }
         let message = format!(
-            "{} in a `uidgid` section, which takes `uid` and `gid` alone; corosync does not start; \
-             take it out",
+            "{} is not allowed in a `uidgid` section, only `uid` and `gid` are; corosync does not \
+             start; remove the key",
             quoted(name.as_bytes())
         );
         self.report.refuses(&FOREIGN_KEY, Some(value.line), message);
@@ -292,11 +296,11 @@ impl<'a> Walk<'a, '_> {
 
     fn node(&mut self, section: &SectionView<'a>, path: &str) {
         self.stored.node_lines.entry(self.node).or_insert(section.line());
-        self.statements(section, path, Place::Node);
+        self.statements(section, path, SectionKind::Node);
         if let Some(inner) = section.all_sections().next() {
             let message = format!(
-                "section {} inside a node: corosync 3.1.7 takes its end for the end of the node, \
-                 and what follows for the next one; take it out",
+                "section {} is nested inside a node; corosync 3.1.7 ends the node with it and \
+                 assigns the following keys to the next node; remove the section",
                 quoted(inner.name())
             );
             self.report.misreads(&NESTED_SECTION, Some(inner.line()), message);
@@ -304,7 +308,8 @@ impl<'a> Walk<'a, '_> {
         self.node += 1;
     }
 
-    /// The known keys go under the link that `linknumber` names last, wherever it stands.
+    /// Stores the link options under the last `linknumber` in the section, regardless of its
+    /// position.
     fn interface(&mut self, section: &SectionView<'a>, path: &str) {
         let mut link = 0;
         let mut options = BTreeMap::new();
@@ -332,15 +337,15 @@ impl<'a> Walk<'a, '_> {
         }
         for inner in section.all_sections() {
             let path = joined(path, &String::from_utf8_lossy(inner.name()));
-            self.section(&inner, &path, Place::Interface.inside(&path));
+            self.section(&inner, &path, SectionKind::Interface.inside(&path));
             self.members(&inner, link);
         }
         if path == "totem.interface" && self.dialect == Dialect::Three {
-            double_free::judge_interface(section, self.report);
+            double_free::check_interface(section, self.report);
         }
     }
 
-    /// The `memberaddr` of a `member` section; an interface of corosync 2 has several.
+    /// Stores each `memberaddr` of a `member` section. In corosync 2 an interface has several.
     fn members(&mut self, section: &SectionView<'a>, link: i128) {
         if section.name() != b"member" {
             return;
@@ -356,7 +361,7 @@ impl<'a> Walk<'a, '_> {
         let key = if path == "logging.logging_daemon" { "name" } else { "subsys" };
         let Some(name) = section.value(key) else {
             let message = format!(
-                "a {} section without `{key}`; corosync does not start; say for whom it is",
+                "a {} section has no `{key}`; corosync does not start; add the key",
                 quoted(section.name())
             );
             return self.report.refuses(&LOGGER_WITHOUT_NAME, Some(section.line()), message);
@@ -365,8 +370,8 @@ impl<'a> Walk<'a, '_> {
         parts.extend(section.value("subsys").filter(|_| key == "name"));
         if let Some(bad) = parts.iter().find(|part| !crate::conf::scan::is_storable(part.bytes)) {
             let message = format!(
-                "{} cannot be part of a name; corosync does not start; letters, digits and `._/:-` \
-                 can",
+                "{} is not a valid logger name; corosync does not start; use only letters, digits \
+                 and `._/:-`",
                 quoted(bad.bytes)
             );
             return self.report.refuses(&LOGGER_NAME, Some(bad.line), message);
@@ -378,11 +383,11 @@ impl<'a> Walk<'a, '_> {
             let entry = Entry { text: value.bytes, number: None, line: value.line, faulty: false };
             self.store(joined(&base, &name), entry);
         }
-        double_free::judge_logger(section, self.report);
+        double_free::check_logger(section, self.report);
     }
 }
 
-/// Where a logger's keys go. corosync itself is the daemon without a name of its own.
+/// Returns the cmap prefix of a logger's keys. The daemon name `corosync` is left out of it.
 fn logger_base(key: &str, parts: &[std::borrow::Cow<'_, str>]) -> String {
     match (key, parts) {
         ("name", [daemon]) if daemon == "corosync" => "logging".to_owned(),
@@ -395,7 +400,7 @@ fn logger_base(key: &str, parts: &[std::borrow::Cow<'_, str>]) -> String {
     }
 }
 
-/// The keys of an interface section that belong to its link.
+/// Whether this key of an `interface` section is stored per link.
 fn is_link_option(name: &str) -> bool {
     let options =
         ["bindnetaddr", "mcastaddr", "broadcast", "mcastport", "ttl", "knet_link_priority"];

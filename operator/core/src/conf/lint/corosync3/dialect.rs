@@ -1,9 +1,9 @@
-//! Which corosync reads: 2.4 or 3. Both walk through a file alike; what differs are the keys.
+//! The differences between the parsers of corosync 2.4 and 3, which know different keys.
 
 use crate::conf::keys::{self, Key};
 
-/// Whose keys count. Two reads as three does, as far as this walk is concerned
-/// (`exec/coroparse.c` of 2.4.6, read, not measured).
+/// The corosync version whose keys apply. Both versions traverse a file in the same order (based on
+/// `exec/coroparse.c` of 2.4.6, not measured).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum Dialect {
     /// corosync 2.4.
@@ -20,7 +20,7 @@ impl Dialect {
         (self == Self::Three || !is_newer).then_some(key)
     }
 
-    /// The key that says which link an interface section is for.
+    /// Returns the key that names the link of an `interface` section.
     pub(in super::super) const fn link_key(self) -> &'static str {
         match self {
             Self::Two => "ringnumber",
@@ -28,7 +28,7 @@ impl Dialect {
         }
     }
 
-    /// The words that corosync's parser takes for a key.
+    /// Returns the values that this version's parser accepts for an enum key.
     pub(super) fn words(
         self,
         name: &str,

@@ -1,7 +1,5 @@
-//! The rules for transports and `interface` sections.
-//!
-//! Owns what corosync 3 refuses of them: what only knet or only multicast can do, ports, multicast
-//! addresses, more links than the transport has.
+//! Lints for transports and `interface` sections: options that need knet or multicast, ports,
+//! multicast addresses, and the number of links.
 
 use super::nodes::{Host, IpVersion, LINKS};
 use super::{Facts, Transport, quoted};
@@ -13,9 +11,9 @@ const VALIDATE: &str =
 
 static ONE_LINK_ONLY: Code = Code {
     name: "one-link-only",
-    title: "udp and udpu have one link",
-    explanation: "corosync says `N is too many configured interfaces for non-Knet transport.` The \
-                  redundant rings of corosync 2 are gone: several links need knet.",
+    title: "udp and udpu support only one link",
+    explanation: "corosync reports `N is too many configured interfaces for non-Knet transport.` \
+                  corosync 3 dropped the redundant rings of corosync 2. Multiple links need knet.",
     source: "measured on corosync 3.1.7",
 };
 static KNET_ONLY_OPTION: Code = Code {
@@ -28,41 +26,42 @@ static KNET_ONLY_OPTION: Code = Code {
 static MULTICAST_ONLY_OPTION: Code = Code {
     name: "multicast-only-option",
     title: "A `ttl` without multicast",
-    explanation: "corosync says `Can only set ttl on multicast transport types for interface N`. \
-                  Only udp sends multicast; knet and udpu take no `ttl` other than 1.",
+    explanation: "corosync reports `Can only set ttl on multicast transport types for interface \
+                  N`. Only udp uses multicast. With knet and udpu, `ttl` must be 1.",
     source: VALIDATE,
 };
 static PORT_MISSING: Code = Code {
     name: "port-missing",
     title: "A link's port is 0",
-    explanation: "corosync says `No multicast port specified for interface N` when the node has no \
-                  address on that link. Where it has, 0 stands for the default, 5405 plus the \
-                  link's number.",
+    explanation: "corosync reports `No multicast port specified for interface N` if the node has \
+                  no address on that link. Otherwise 0 selects the default, 5405 plus the link \
+                  number.",
     source: VALIDATE,
 };
 static MULTICAST_ADDRESS: Code = Code {
     name: "multicast-address",
-    title: "The multicast address is missing or is none",
-    explanation: "With udp corosync says `No multicast address specified for interface N` (no \
-                  `mcastaddr` and no `cluster_name` to make one of), `mcastaddr is not a correct \
+    title: "The multicast address is missing or invalid",
+    explanation: "With udp, corosync reports `No multicast address specified for interface N` (no \
+                  `mcastaddr`, and no `cluster_name` to derive one), `mcastaddr is not a correct \
                   multicast address`, or `Multicast address family does not match bind address \
-                  family`. With every transport it says `failed to parse mcast address` for a text \
-                  that is no address.",
+                  family`. With any transport, it reports `failed to parse mcast address` for a \
+                  value that is not an address.",
     source: VALIDATE,
 };
 static BINDNETADDR_UNUSABLE: Code = Code {
     name: "bindnetaddr-unusable",
-    title: "A `bindnetaddr` is no address",
-    explanation: "corosync says `failed to parse bindnet address 'A'` and does not start, although \
-                  it takes the node's own address of the nodelist wherever there is one.",
+    title: "A `bindnetaddr` is not a valid address",
+    explanation: "corosync reports `failed to parse bindnet address 'A'` and does not start. If \
+                  the nodelist has an address for the node on that link, corosync uses that \
+                  address instead.",
     source: VALIDATE,
 };
 static ZERO_PRIORITY: Code = Code {
     name: "zero-priority",
-    title: "Priority 0 is priority 1",
-    explanation: "The link with the higher number is preferred; corosync makes 1 of 0, so 0 does \
-                  not put a link behind one of priority 1, nor behind one without. Proxmox VE \
-                  drops it.",
+    title: "Link priority 0 is treated as 1",
+    explanation: "corosync prefers the link with the highest priority and treats 0 as 1. Priority \
+                  0 therefore does not rank a link below one with priority 1 or without a \
+                  priority. Proxmox VE drops the value.",
     source: "measured on corosync 3.1.7; src/PVE/Corosync.pm of pve-cluster 9.1.6",
 };
 
@@ -76,11 +75,12 @@ pub(super) static CODES: &[&Code] = &[
     &ZERO_PRIORITY,
 ];
 
-pub(super) fn judge(facts: &Facts<'_, '_>, report: &mut Report) {
+pub(super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
     let links = facts.links();
     if facts.transport != Transport::Knet && links.len() > 1 {
         let message = format!(
-            "{} links, but transport {} has one; corosync does not start; use knet, or one link",
+            "there are {} links, but transport {} supports only one; corosync does not start; use \
+             knet, or keep one link",
             links.len(),
             facts.transport.name()
         );
@@ -93,10 +93,10 @@ pub(super) fn judge(facts: &Facts<'_, '_>, report: &mut Report) {
             }
             continue;
         }
-        judge_options(link, facts, report);
-        judge_addresses(link, facts, report);
+        check_options(link, facts, report);
+        check_addresses(link, facts, report);
         if facts.transport == Transport::Udp && !uses_broadcast(facts) {
-            judge_multicast(link, facts, report);
+            check_multicast(link, facts, report);
         }
     }
 }
@@ -105,7 +105,7 @@ fn option(link: u32, name: &str) -> String {
     format!("totem.interface.{link}.{name}")
 }
 
-fn judge_options(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
+fn check_options(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
     let number = |name: &str| {
         let name = option(link, name);
         Some((facts.stored.number(&name)?, facts.stored.line(&name)))
@@ -113,23 +113,23 @@ fn judge_options(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
     let ttl = number("ttl").filter(|(ttl, _)| *ttl != 1);
     if let Some((ttl, at)) = ttl.filter(|_| facts.transport != Transport::Udp) {
         let message = format!(
-            "`ttl: {ttl}` on link {link}, but only transport udp has a ttl; corosync does not \
-             start; take it out"
+            "link {link} has `ttl: {ttl}`, which only transport udp supports; corosync does not \
+             start; remove the key"
         );
         report.refuses(&MULTICAST_ONLY_OPTION, at, message);
     }
     match number("knet_link_priority") {
         Some((0, at)) => {
             let message = format!(
-                "priority 0 of link {link} is 1 to corosync; to put the link behind others, raise \
-                 theirs"
+                "corosync treats priority 0 of link {link} as 1; to rank this link lower, raise \
+                 the priority of the others"
             );
             report.misreads(&ZERO_PRIORITY, at, message);
         }
         Some((priority, at)) if priority != 1 && facts.transport != Transport::Knet => {
             let message = format!(
-                "priority {priority} of link {link}, but transport {} has no priorities; corosync \
-                 does not start; take it out",
+                "link {link} has priority {priority}, but transport {} does not support \
+                 priorities; corosync does not start; remove the key",
                 facts.transport.name()
             );
             report.refuses(&KNET_ONLY_OPTION, at, message);
@@ -139,15 +139,15 @@ fn judge_options(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
     if let Some((0, at)) = number("mcastport").filter(|_| !facts.nodes.links().contains_key(&link))
     {
         let message = format!(
-            "port 0 on link {link}, on which no node has an address; corosync does not start; take \
-             the section out"
+            "link {link} has port 0 and no node addresses; corosync does not start; remove the \
+             section"
         );
         report.refuses(&PORT_MISSING, at, message);
     }
 }
 
-fn judge_addresses(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
-    // The node's own address replaces it wherever the nodelist has the link.
+fn check_addresses(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
+    // If the nodelist has this link, corosync uses the node's address instead of `bindnetaddr`.
     if !facts.nodes.links().contains_key(&link) {
         unusable(link, "bindnetaddr", &BINDNETADDR_UNUSABLE, (facts, report));
     }
@@ -163,8 +163,8 @@ fn unusable(
     let Some(entry) = facts.stored.get(&option(link, name)) else { return };
     if Host::read(entry.text).under(facts.ip_version).is_none() {
         let message = format!(
-            "`{name}` of link {link} is {}, no address that corosync can use; it does not start; \
-             write an address or take the key out",
+            "`{name}` of link {link} is {}, which is not a usable address; corosync does not \
+             start; correct or remove the key",
             quoted(entry.text)
         );
         report.refuses(code, Some(entry.line), message);
@@ -175,12 +175,12 @@ fn uses_broadcast(facts: &Facts<'_, '_>) -> bool {
     (0..LINKS).any(|link| facts.stored.text(&option(link, "broadcast")) == Some(b"yes"))
 }
 
-fn judge_multicast(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
+fn check_multicast(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
     let Some(entry) = facts.stored.get(&option(link, "mcastaddr")) else {
         if facts.stored.text("totem.cluster_name").is_none() {
             let message = format!(
-                "transport udp without `mcastaddr` for link {link} and without `cluster_name` to \
-                 make one of; corosync does not start; write the cluster's name"
+                "transport udp needs a `mcastaddr` for link {link}, or a `cluster_name` to derive \
+                 one; corosync does not start; set `cluster_name`"
             );
             report.refuses(&MULTICAST_ADDRESS, facts.stored.line("totem.transport"), message);
         }
@@ -188,25 +188,21 @@ fn judge_multicast(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
     };
     let host = Host::read(entry.text).under(facts.ip_version);
     let wrong = match host {
-        Some(Host::V4(address)) if !address.is_multicast() => "no multicast address",
-        Some(Host::V6(address)) if !address.is_multicast() => "no multicast address",
-        Some(Host::V4(_)) if facts.is_link_v6(link) == Some(true) => {
-            "of another family than the nodes"
-        }
-        Some(Host::V6(_)) if facts.is_link_v6(link) == Some(false) => {
-            "of another family than the nodes"
-        }
+        Some(Host::V4(address)) if !address.is_multicast() => "not a multicast address",
+        Some(Host::V6(address)) if !address.is_multicast() => "not a multicast address",
+        Some(Host::V4(_)) if facts.is_link_v6(link) == Some(true) => "not in the nodes' IP family",
+        Some(Host::V6(_)) if facts.is_link_v6(link) == Some(false) => "not in the nodes' IP family",
         Some(Host::V4(_) | Host::V6(_) | Host::Name | Host::Impossible) | None => return,
     };
     let message = format!(
-        "`mcastaddr` of link {link} is {}, {wrong}; corosync does not start; take it out, corosync \
-         makes one of the cluster's name",
+        "`mcastaddr` of link {link} is {}, which is {wrong}; corosync does not start; remove the \
+         key to derive the address from the cluster name",
         quoted(entry.text)
     );
     report.refuses(&MULTICAST_ADDRESS, Some(entry.line), message);
 }
 
-/// What `totem.ip_version` and the transport allow.
+/// Returns the IP families that `totem.ip_version` and the transport allow.
 pub(super) fn ip_version(written: Option<&[u8]>, transport: Transport) -> IpVersion {
     match written {
         Some(b"ipv4") => IpVersion::Only4,

@@ -1,9 +1,8 @@
-//! corosync 3 as a reader: everything at which 3.1.7 refuses a file, and what it takes but reads
-//! otherwise or is harmed by.
+//! Lints for corosync 3: everything that 3.1.7 rejects, misreads, or accepts with harmful results.
 //!
-//! Owns the judgement of the text. What `corosync -t` asks the host (its addresses and names, the
-//! key file, log files, users) is not in the text and not judged; that it agrees on all else is
-//! measured (`operator/core/tests/verdicts.rs`). Where 3.1.10 differs, the code's page says so.
+//! `corosync -t` also checks the host's addresses and names, the key file, log files and users.
+//! These lints do not. `operator/core/tests/verdicts.rs` checks that both agree on everything else.
+//! Where 3.1.10 differs, the code's explanation says so.
 
 pub(super) mod cmap;
 mod crypto;
@@ -41,11 +40,11 @@ pub(super) fn codes() -> impl Iterator<Item = &'static Code> {
     all.into_iter().chain(more).flatten().copied()
 }
 
-/// What corosync 3 makes of a file. A file that it cannot parse is judged no further: with a brace
-/// missing every other finding would be noise.
+/// Returns the findings for corosync 3. A file with syntax errors gets only those and earlier
+/// parser crashes, because one missing brace would cause many misleading findings.
 pub(super) fn findings(document: &Document) -> Vec<Finding> {
     let mut report = Report::new(Reader::Corosync3);
-    syntax::judge(document, &mut report);
+    syntax::check(document, &mut report);
     if let Some(first) = document.problems().first() {
         let mut walked = Report::new(Reader::Corosync3);
         Cmap::read(document, Dialect::Three, &mut walked);
@@ -56,17 +55,17 @@ pub(super) fn findings(document: &Document) -> Vec<Finding> {
     }
     let stored = Cmap::read(document, Dialect::Three, &mut report);
     let facts = Facts::read(document, Dialect::Three, &stored);
-    values::judge(&stored, &mut report);
-    nodelist::judge(&facts, &mut report);
-    links::judge(&facts, &mut report);
-    crypto::judge(&facts, &mut report);
-    timers::judge(&facts, &mut report);
-    quorum::judge(&facts, &mut report);
-    text::judge(document, &facts, &mut report);
+    values::check(&stored, &mut report);
+    nodelist::check(&facts, &mut report);
+    links::check(&facts, &mut report);
+    crypto::check(&facts, &mut report);
+    timers::check(&facts, &mut report);
+    quorum::check(&facts, &mut report);
+    text::check(document, &facts, &mut report);
     report.into_findings()
 }
 
-/// How nodes talk to each other.
+/// The totem transport.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Transport {
     Knet,
@@ -75,7 +74,8 @@ pub(super) enum Transport {
 }
 
 impl Transport {
-    /// corosync 2 takes every other word for udp; of one that corosync 3 refuses, knet is judged.
+    /// corosync 2 treats unknown values as udp. corosync 3 rejects them, and the remaining lints
+    /// assume knet.
     const fn read(word: Option<&[u8]>, dialect: Dialect) -> Self {
         match (word, dialect) {
             (Some(b"udpu"), _) => Self::Udpu,
@@ -93,7 +93,7 @@ impl Transport {
     }
 }
 
-/// What several rules ask of the file.
+/// Data from the file that several lints need.
 pub(super) struct Facts<'a, 's> {
     pub(super) dialect: Dialect,
     pub(super) stored: &'s Cmap<'a>,
@@ -102,7 +102,7 @@ pub(super) struct Facts<'a, 's> {
     pub(super) ip_version: IpVersion,
     pub(super) nodelist_line: Option<usize>,
     pub(super) device_line: Option<usize>,
-    /// The lines of the `interface` sections with the links that they name.
+    /// The link number and line of each `interface` section.
     interface_lines: Vec<(u32, usize)>,
 }
 
@@ -122,7 +122,7 @@ impl<'a, 's> Facts<'a, 's> {
         }
     }
 
-    /// The links that corosync configures: those with addresses and those of interface sections.
+    /// Returns the links that corosync configures: those with an address or an `interface` section.
     pub(super) fn links(&self) -> BTreeSet<u32> {
         let of_nodes = self.nodes.links().into_keys();
         let of_interfaces = nodes::interface_links(self.stored, self.transport == Transport::Udp);
@@ -138,7 +138,7 @@ impl<'a, 's> Facts<'a, 's> {
         self.interface_lines.iter().find(|(of, _)| *of == link).map(|(_, line)| *line)
     }
 
-    /// Whether the addresses of a link are IPv6; `None`: they are names, or there are none.
+    /// Whether a link's addresses are IPv6. `None` if it has only host names or no addresses.
     pub(super) fn is_link_v6(&self, link: u32) -> Option<bool> {
         let all = self.nodes.all.iter().flat_map(|node| &node.addresses);
         let mut hosts = all.filter(|(of, _)| *of == link).map(|(_, entry)| Host::read(entry.text));

@@ -1,20 +1,18 @@
-//! The nodes as corosync 3 takes them out of its cmap, and the links that they make.
-//!
-//! Owns the way from `nodelist.node.N.*` to nodes and links. Judges nothing.
+//! Reads nodes and links from the `nodelist.node.N.*` keys in cmap, as corosync 3 does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::cmap::{Cmap, Entry};
 
-/// The number of links that corosync has room for.
+/// The maximum number of links in corosync 3.
 pub(in super::super) const LINKS: u32 = 8;
 
-/// What the file says about one node.
+/// One node entry.
 #[derive(Debug, Default)]
 pub(in super::super) struct Node<'a> {
-    /// Its place in the nodelist, from 0.
-    pub(in super::super) place: u32,
+    /// The index in the nodelist, starting at 0.
+    pub(in super::super) index: u32,
     /// The line that opens it.
     pub(in super::super) line: Option<usize>,
     pub(in super::super) id: Option<Entry<'a>>,
@@ -29,45 +27,45 @@ impl Node<'_> {
         self.votes.and_then(|votes| votes.number).unwrap_or(1)
     }
 
-    /// How a person knows it: by its name, else by its place.
-    pub(in super::super) fn called(&self) -> String {
+    /// Returns a label for messages: the node's name, or else its position.
+    pub(in super::super) fn label(&self) -> String {
         match &self.name {
             Some(name) => format!("node {}", super::quoted(name.text)),
-            None => format!("the {}. node", self.place + 1),
+            None => format!("node entry {}", self.index + 1),
         }
     }
 }
 
-/// All nodes with what they have in common.
+/// The nodelist.
 #[derive(Debug)]
 pub(in super::super) struct Nodes<'a> {
-    /// In the order of their places.
+    /// Sorted by index.
     pub(in super::super) all: Vec<Node<'a>>,
-    /// Whether corosync looks at the list at all: it does when the first node has a name or a
+    /// Whether corosync reads the nodelist. It does if the first node has a `name` or a
     /// `ring0_addr` (`exec/totemconfig.c:totem_config_read`).
-    pub(in super::super) is_looked_at: bool,
+    pub(in super::super) is_read: bool,
 }
 
 impl<'a> Nodes<'a> {
     pub(in super::super) fn read(stored: &Cmap<'a>) -> Self {
         let mut nodes: BTreeMap<u32, Node<'a>> = BTreeMap::new();
         for (rest, entry) in stored.below("nodelist.node.") {
-            let Some((place, key)) = rest.split_once('.') else { continue };
-            let Ok(place) = place.parse() else { continue };
+            let Some((index, key)) = rest.split_once('.') else { continue };
+            let Ok(index) = index.parse() else { continue };
             if key.is_empty() {
                 continue;
             }
-            let line = stored.node_line(place);
+            let line = stored.node_line(index);
             let node =
-                nodes.entry(place).or_insert_with(|| Node { place, line, ..Node::default() });
-            take(node, key, *entry);
+                nodes.entry(index).or_insert_with(|| Node { index, line, ..Node::default() });
+            set_key(node, key, *entry);
         }
         let first = ["nodelist.node.0.name", "nodelist.node.0.ring0_addr"];
-        let is_looked_at = first.into_iter().any(|name| stored.text(name).is_some());
-        Self { all: nodes.into_values().collect(), is_looked_at }
+        let is_read = first.into_iter().any(|name| stored.text(name).is_some());
+        Self { all: nodes.into_values().collect(), is_read }
     }
 
-    /// The links that nodes have addresses on, with the number of addresses.
+    /// Returns the number of addresses on each link that has any.
     pub(in super::super) fn links(&self) -> BTreeMap<u32, usize> {
         let mut links = BTreeMap::new();
         for (link, _) in self.all.iter().flat_map(|node| &node.addresses) {
@@ -81,7 +79,7 @@ impl<'a> Nodes<'a> {
     }
 }
 
-fn take<'a>(node: &mut Node<'a>, key: &str, entry: Entry<'a>) {
+fn set_key<'a>(node: &mut Node<'a>, key: &str, entry: Entry<'a>) {
     match key {
         "nodeid" => node.id = Some(entry),
         "name" => node.name = Some(entry),
@@ -90,8 +88,8 @@ fn take<'a>(node: &mut Node<'a>, key: &str, entry: Entry<'a>) {
     }
 }
 
-/// The link in `ringN_addr` as `sscanf` with `%u` reads it: a sign and leading zeros are taken,
-/// too large a number wraps around.
+/// Parses the link number in `ringN_addr` like `sscanf` with `%u`. A sign and leading zeros are
+/// accepted, and large numbers wrap around.
 pub(in super::super) fn address_link(key: &str) -> Option<u32> {
     let number = key.strip_prefix("ring")?.strip_suffix("_addr")?;
     let (negative, digits) = match number.strip_prefix('-') {
@@ -106,12 +104,12 @@ pub(in super::super) fn address_link(key: &str) -> Option<u32> {
     u32::try_from(wrapped & u64::from(u32::MAX)).ok()
 }
 
-/// An address as `getaddrinfo` takes it.
+/// An address as `getaddrinfo` interprets it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum Host {
     V4(Ipv4Addr),
     V6(Ipv6Addr),
-    /// To be resolved on the host; what comes out is not in the text.
+    /// A host name. Only the host knows what it resolves to.
     Name,
     /// Neither an address nor a possible name.
     Impossible,
@@ -131,7 +129,8 @@ impl Host {
         }
     }
 
-    /// What is left of it under `totem.ip_version`; `None`: corosync cannot parse it.
+    /// Returns the address as parsed under `totem.ip_version`, or `None` if corosync cannot parse
+    /// it.
     pub(in super::super) fn under(self, version: IpVersion) -> Option<Self> {
         match (self, version) {
             (Self::V4(_), IpVersion::Only6) | (Self::Impossible, _) => None,
@@ -145,7 +144,8 @@ impl Host {
     }
 }
 
-/// What `totem.ip_version` allows. Which family is preferred matters for names alone.
+/// The IP families that `totem.ip_version` allows. The preferred family matters only for host
+/// names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum IpVersion {
     Only4,
@@ -158,15 +158,16 @@ pub(in super::super) enum IpVersion {
 /// The last label of a host name is never numeric (RFC 1123, section 2.1), so `192.0.2.300` is a
 /// mistyped address and not a name.
 fn is_name(text: &str) -> bool {
-    let taken = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
     let name = text.split_once('%').map_or(text, |(name, _)| name);
     let last_label = name.trim_end_matches('.').rsplit('.').next().unwrap_or_default();
     let is_numeric = last_label.bytes().all(|byte| byte.is_ascii_digit());
-    (!is_numeric && name.bytes().all(taken)) || (name != text && name.parse::<Ipv6Addr>().is_ok())
+    (!is_numeric && name.bytes().all(is_allowed))
+        || (name != text && name.parse::<Ipv6Addr>().is_ok())
 }
 
-/// The forms of `inet_aton`: 1 to 4 parts, decimal, octal or hexadecimal, the last one filling
-/// what is left.
+/// Parses the forms of `inet_aton`: 1 to 4 decimal, octal or hexadecimal parts. The last part fills
+/// the remaining bytes.
 fn historic_v4(text: &str) -> Option<Ipv4Addr> {
     let parts: Vec<u32> = text.split('.').map(historic_part).collect::<Option<_>>()?;
     let (last, first) = parts.split_last()?;
@@ -192,8 +193,8 @@ fn historic_part(part: &str) -> Option<u32> {
     }
 }
 
-/// The links that some `totem.interface` entry configures, as corosync scans their names; with
-/// udp only those with a `bindnetaddr` (`exec/totemconfig.c:get_interface_params`).
+/// Returns the links that `totem.interface` keys configure. With udp, only links with a
+/// `bindnetaddr` count (`exec/totemconfig.c:get_interface_params`).
 pub(in super::super) fn interface_links(stored: &Cmap<'_>, is_udp: bool) -> BTreeSet<u32> {
     let link = |(rest, _): (&str, &Entry<'_>)| {
         let (link, key) = rest.split_once('.')?;
@@ -203,7 +204,7 @@ pub(in super::super) fn interface_links(stored: &Cmap<'_>, is_udp: bool) -> BTre
     stored.below("totem.interface.").filter_map(link).collect()
 }
 
-/// C's `atoi`, taken as unsigned: digits as far as they go, 0 without any.
+/// C's `atoi`, cast to unsigned. Parses the leading digits and returns 0 if there are none.
 fn atoi(text: &str) -> u32 {
     let (negative, rest) = text.strip_prefix('-').map_or((false, text), |rest| (true, rest));
     let digits = rest.bytes().take_while(u8::is_ascii_digit).count();

@@ -15,28 +15,28 @@ static DEVICE_WITHOUT_HOST: Code = Code {
 static DEVICE_ON_MEMBER: Code = Code {
     name: "device-on-member",
     title: "QNetd runs on a member of the cluster",
-    explanation: "When that member fails, the cluster loses its vote and the QDevice's vote at the \
-                  same time. A cluster of two nodes then loses quorum, as it would without a \
+    explanation: "When that member fails, the cluster loses its vote and the QDevice's vote at \
+                  the same time. A cluster of two nodes then loses quorum, as it would without a \
                   QDevice. Run corosync-qnetd on a machine outside the cluster.",
     source: "corosync-qnetd(8)",
 };
 
 pub(super) static CODES: &[&Code] = &[&DEVICE_WITHOUT_HOST, &DEVICE_ON_MEMBER];
 
-pub(super) fn judge(facts: &Facts<'_, '_>, report: &mut Report) {
+pub(super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
     if facts.stored.text("quorum.device.model") != Some(b"net") {
         return;
     }
     let host = facts.stored.get("quorum.device.net.host").filter(|host| !host.text.is_empty());
     let Some(host) = host else {
-        let message = "a network device without `net { host: ... }`: its votes are expected, and \
-                       corosync-qdevice does not start; write the host";
+        let message = "the QDevice has no `net { host: ... }`; its votes are expected, but \
+                       corosync-qdevice does not start; add the host";
         return report.breaks(&DEVICE_WITHOUT_HOST, facts.device_line, message.to_owned());
     };
     if Host::read(host.text) == Host::Impossible {
         let message = format!(
-            "the QNetd host {} is neither an address nor a host name, so the QDevice never \
-             votes; correct it",
+            "the QNetd host {} is neither an address nor a host name, so the QDevice never votes; \
+             correct it",
             quoted(host.text)
         );
         report.breaks(&DEVICE_WITHOUT_HOST, Some(host.line), message);
@@ -45,7 +45,7 @@ pub(super) fn judge(facts: &Facts<'_, '_>, report: &mut Report) {
             "the QNetd host {} is {}, so the QDevice's vote is lost when that node fails; run \
              corosync-qnetd on a machine outside the cluster",
             quoted(host.text),
-            node.called()
+            node.label()
         );
         report.advises(&DEVICE_ON_MEMBER, Some(host.line), message);
     }

@@ -1,7 +1,7 @@
-//! The rules for `quorum` and its device.
+//! Lints for `quorum` and the QDevice.
 //!
-//! Owns what corosync refuses only when it starts for real, which `corosync -t` does not look at,
-//! and what it takes although votes are then missing.
+//! They cover settings that pass `corosync -t` but stop a real start, and settings that corosync
+//! accepts although they cost votes.
 
 use super::nodes::Node;
 use super::{Facts, qnetd_host, quoted};
@@ -13,68 +13,71 @@ const VOTEQUORUM: &str =
 
 static NO_QUORUM_PROVIDER: Code = Code {
     name: "no-quorum-provider",
-    title: "No quorum is counted",
-    explanation: "Without `provider: corosync_votequorum` corosync runs without a quorum service: \
-                  Proxmox VE cannot work. A reload of such a file takes the service away from a \
-                  running node, and no reload brings it back: corosync on that node must be \
-                  restarted.",
+    title: "There is no quorum provider",
+    explanation: "Without `provider: corosync_votequorum`, corosync runs without a quorum service \
+                  and Proxmox VE does not work. Reloading such a file removes the service from a \
+                  running node. Only a restart of corosync on that node brings it back.",
     source: "measured on corosync 3.1.7",
 };
 static PROVIDER_UNKNOWN: Code = Code {
     name: "provider-unknown",
     title: "The quorum provider does not exist",
-    explanation: "corosync says `Invalid quorum provider` and does not start; `corosync -t` takes \
-                  the file. A reload logs that the key cannot be changed and takes the rest.",
+    explanation: "corosync reports `Invalid quorum provider` and does not start, although \
+                  `corosync -t` accepts the file. A reload logs that the key cannot be changed \
+                  and applies the rest.",
     source: "measured on a real start of corosync 3.1.7",
 };
 static PRIORITY_INVALID: Code = Code {
     name: "system-priority",
-    title: "`system.priority` is no priority",
-    explanation: "corosync says `Priority value V is invalid` and does not start; `corosync -t` \
-                  takes the file.",
+    title: "`system.priority` is invalid",
+    explanation: "corosync reports `Priority value V is invalid` and does not start, although \
+                  `corosync -t` accepts the file.",
     source: "measured on a real start of corosync 3.1.7; exec/main.c",
 };
 static QUORUM_CONFLICT: Code = Code {
     name: "quorum-conflict",
     title: "Two quorum options exclude each other",
-    explanation: "corosync says `configuration error: ...` and does not start: a device together \
-                  with `two_node`, `last_man_standing`, `auto_tie_breaker` or `allow_downscale`; a \
-                  device without `votes` beside `expected_votes` or beside nodes whose votes are \
-                  not 1; `expected_votes` less than 2 above the device's; `auto_tie_breaker` with \
-                  `last_man_standing` and an odd number of votes. A reload turns the device off \
-                  instead. `corosync -t` does not look.",
+    explanation: "corosync reports `configuration error: ...` and does not start in these cases. \
+                  A QDevice is combined with `two_node`, `last_man_standing`, `auto_tie_breaker` \
+                  or `allow_downscale`. A QDevice has no `votes`, while `expected_votes` is set \
+                  or a node's votes are not 1. `expected_votes` is less than the QDevice's votes \
+                  plus 2. `auto_tie_breaker` is combined with `last_man_standing` and an odd \
+                  number of votes. A reload disables the QDevice instead. `corosync -t` checks \
+                  none of this.",
     source: VOTEQUORUM,
 };
 static TWO_NODE_IGNORED: Code = Code {
     name: "two-node-ignored",
-    title: "`two_node` beside a tie breaker, or with one node",
-    explanation: "Beside `auto_tie_breaker` corosync turns it off. With one node it does nothing. But \
-                  `wait_for_all` comes along: after a cold start no guest starts before every node has \
-                  been seen once.",
+    title: "`two_node` has no effect with a tie breaker or a single node",
+    explanation: "corosync disables `two_node` if `auto_tie_breaker` is set. With a single node \
+                  it has no effect. It still enables `wait_for_all`, so after a cold start no \
+                  guest starts until every node has been seen once.",
     source: "measured on corosync 3.1.7; exec/votequorum.c",
 };
 static TWO_NODE_SPLITS: Code = Code {
     name: "two-node-splits",
     title: "`two_node` with more than 2 nodes",
-    explanation: "The quorum looks like that of all nodes while they are together. A part of one or two \
-                  nodes needs a single vote, whatever the cluster has: of three nodes apart, one and \
-                  two go on at once, and each part starts the guests of the other.",
-    source: "measured on corosync 3.1.7 (3 and 4 nodes, packets dropped between parts); \
+    explanation: "The quorum looks normal while all nodes are connected. However, a partition of \
+                  one or two nodes needs only one vote, whatever the cluster's size. If three \
+                  nodes split into one and two, both partitions are quorate and each starts the \
+                  guests of the other.",
+    source: "measured on corosync 3.1.7 (3 and 4 nodes, packets dropped between partitions); \
              exec/votequorum.c:calculate_quorum",
 };
 static TIE_BREAKER_OFF: Code = Code {
     name: "tie-breaker-off",
     title: "`auto_tie_breaker` is switched off",
-    explanation: "With an odd number of votes and without `wait_for_all` corosync turns it off and \
-                  logs that. On an even number Proxmox VE supports a QDevice instead.",
+    explanation: "With an odd number of votes and without `wait_for_all`, corosync disables the \
+                  tie breaker and logs this. For an even number, Proxmox VE supports a QDevice \
+                  instead.",
     source: VOTEQUORUM,
 };
 static EXPECTED_TOO_HIGH: Code = Code {
     name: "expected-votes-too-high",
     title: "The nodes together cannot reach the quorum",
-    explanation: "`expected_votes` overrides the sum of the nodelist. A reload that raises it \
-                  above twice the votes that are there takes the quorum away at once, on every \
-                  node, and reports success.",
+    explanation: "`expected_votes` overrides the sum of the nodelist's votes. A reload that \
+                  raises it above twice the available votes reports success, and every node \
+                  immediately loses quorum.",
     source: "measured on corosync 3.1.7",
 };
 static EXPECTED_TOO_LOW: Code = Code {
@@ -90,49 +93,50 @@ static EXPECTED_TOO_LOW: Code = Code {
 static EXPECTED_WRITTEN: Code = Code {
     name: "expected-votes-written",
     title: "`expected_votes` overrides the nodelist",
-    explanation: "corosync adds up the nodelist by itself. A number beside it goes stale when a \
-                  node comes or goes. `pvecm expected` does not write it: what that sets is gone \
-                  at the next reload.",
+    explanation: "corosync adds up the nodelist's votes itself. An explicit number becomes \
+                  outdated when a node is added or removed. `pvecm expected` does not write this \
+                  key, and its value lasts only until the next reload.",
     source: "votequorum(5); pvecm(1) of pve-cluster 9.1.6",
 };
 static VOTES_ALL_ZERO: Code = Code {
     name: "votes-zero",
     title: "A node has no vote",
-    explanation: "corosync takes `quorum_votes: 0`; the node then counts for nothing when a \
-                  majority is sought. pve8to9 warns about votes other than 1.",
+    explanation: "corosync accepts `quorum_votes: 0`. The node then does not count towards \
+                  quorum. pve8to9 warns about votes other than 1.",
     source: "measured on corosync 3.1.7; pve8to9 of pve-manager",
 };
 static FFSPLIT_VOTES: Code = Code {
     name: "ffsplit-votes",
     title: "ffsplit without `votes: 1`",
-    explanation: "corosync takes the file and counts the votes that the device would have by \
-                  default, one less than the nodes; every corosync-qdevice ends at start with \
+    explanation: "corosync accepts the file and expects the QDevice's default number of votes, \
+                  one less than the number of nodes. Every corosync-qdevice exits at start with \
                   `50:50 split algorithm works only if quorum.device.votes configuration key is \
-                  set to 1!`. The device's votes are expected and never cast: two nodes lose \
-                  quorum when one stops. Neither a reload nor `corosync -t` notices.",
+                  set to 1!`. The votes are never cast, so a two-node cluster loses quorum when \
+                  one node stops. Neither a reload nor `corosync -t` detects this.",
     source: "measured with corosync 3.1.7 and corosync-qdevice 3.0.3",
 };
 static FFSPLIT_NODE_VOTES: Code = Code {
     name: "ffsplit-node-votes",
     title: "ffsplit with a node whose votes are not 1",
-    explanation: "corosync-qdevice ends with `50:50 split algorithm works only if ... Node N has M \
-                  votes!` on every node; the device's vote is expected and never cast.",
+    explanation: "corosync-qdevice exits on every node with `50:50 split algorithm works only if \
+                  ... Node N has M votes!`. The QDevice's vote is expected but never cast.",
     source: "measured with corosync-qdevice 3.0.3; corosync-qdevice(8)",
 };
 static DEVICE_WITHOUT_MODEL: Code = Code {
     name: "device-without-model",
-    title: "A device without a model is none",
-    explanation: "corosync looks at `quorum.device` only when it has a `model`; corosync-qdevice \
-                  says `Can't read quorum.device.model cmap key.` and ends.",
+    title: "A QDevice without a model is ignored",
+    explanation: "corosync reads `quorum.device` only if it has a `model`. corosync-qdevice \
+                  reports `Can't read quorum.device.model cmap key.` and exits.",
     source: "exec/votequorum.c:votequorum_qdevice_is_configured",
 };
 static DEVICE_ON_ODD: Code = Code {
     name: "device-on-odd",
-    title: "A quorum device on an odd number of nodes",
-    explanation: "With an even number a device can only help. With an odd one and `lms` it has one \
-                  vote less than the nodes, and its host becomes a single point of failure: while \
-                  it is down, no node may stop.",
-    source: "corosync-qdevice(8); the chapter on the external vote in Proxmox VE's administration guide",
+    title: "A QDevice with an odd number of nodes",
+    explanation: "With an even number of nodes, a QDevice can only help. With an odd number and \
+                  `lms`, it has one vote less than the nodes together. Its host is then a single \
+                  point of failure: while it is down, no node may stop.",
+    source: "corosync-qdevice(8); the chapter on the external vote in Proxmox VE's administration \
+             guide",
 };
 
 pub(in super::super) static CODES: &[&Code] = &[
@@ -153,36 +157,36 @@ pub(in super::super) static CODES: &[&Code] = &[
     &DEVICE_ON_ODD,
 ];
 
-pub(in super::super) fn judge(facts: &Facts<'_, '_>, report: &mut Report) {
-    judge_priority(facts, report);
+pub(in super::super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
+    check_priority(facts, report);
     let line = facts.stored.line("quorum.provider");
     match facts.stored.text("quorum.provider") {
-        Some(b"corosync_votequorum") => judge_votes(&Votes::read(facts), facts, report),
+        Some(b"corosync_votequorum") => check_votes(&Votes::read(facts), facts, report),
         Some(other) => {
             let message = format!(
-                "`quorum.provider` is {}, which does not exist; corosync does not start (`corosync \
-                 -t` does not look); write corosync_votequorum",
+                "`quorum.provider` is {}, which does not exist; corosync does not start \
+                 (`corosync -t` does not check this); use corosync_votequorum",
                 quoted(other)
             );
             report.refuses(&PROVIDER_UNKNOWN, line, message);
         }
         None => {
-            let message = "no `quorum { provider: corosync_votequorum }`; a node that starts or \
-                           reloads this file runs without a quorum service until corosync is \
-                           restarted; write it"
+            let message = "`quorum { provider: corosync_votequorum }` is missing; a node that \
+                           starts with or reloads this file has no quorum service until corosync \
+                           is restarted; add it"
                 .to_owned();
             report.breaks(&NO_QUORUM_PROVIDER, line, message);
         }
     }
 }
 
-fn judge_priority(facts: &Facts<'_, '_>, report: &mut Report) {
+fn check_priority(facts: &Facts<'_, '_>, report: &mut Report) {
     let Some(entry) = facts.stored.get("system.priority") else { return };
     let number = std::str::from_utf8(entry.text).ok().and_then(|text| text.parse::<i32>().ok());
     if number.is_none() && !matches!(entry.text, b"max" | b"min") {
         let message = format!(
-            "`system.priority` is {}; corosync does not start (`corosync -t` does not look); write \
-             max, min or a number",
+            "`system.priority` is {}; corosync does not start (`corosync -t` does not check \
+             this); use max, min or a number",
             quoted(entry.text)
         );
         report.refuses(&PRIORITY_INVALID, Some(entry.line), message);
@@ -195,7 +199,7 @@ struct Votes {
     of_nodes: i128,
     expected: i128,
     has_device: bool,
-    /// `None`: not written.
+    /// `None` if the file does not set it.
     of_device: Option<i128>,
     is_ffsplit: bool,
 }
@@ -220,24 +224,24 @@ fn is_on(facts: &Facts<'_, '_>, name: &str) -> bool {
     facts.stored.number(&format!("quorum.{name}")).is_some_and(|number| number != 0)
 }
 
-fn judge_votes(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
+fn check_votes(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
     if votes.has_device {
-        judge_conflicts(votes, facts, report);
-        judge_device(votes, facts, report);
+        check_conflicts(votes, facts, report);
+        check_device(votes, facts, report);
     } else if let Some(line) = facts.device_line {
-        let message = "a `device` section without a `model`: corosync takes no notice of it, and \
-                       corosync-qdevice does not start; write `model: net`"
+        let message = "the `device` section has no `model`; corosync ignores it, and \
+                       corosync-qdevice does not start; add `model: net`"
             .to_owned();
         report.misreads(&DEVICE_WITHOUT_MODEL, Some(line), message);
     }
-    judge_two_nodes(votes, facts, report);
-    judge_tie_breaker(votes, facts, report);
-    judge_expected(votes, facts, report);
+    check_two_nodes(votes, facts, report);
+    check_tie_breaker(votes, facts, report);
+    check_expected(votes, facts, report);
     for node in facts.nodes.all.iter().filter(|node| node.votes() == 0) {
         let message = format!(
-            "{} has no vote; it counts for nothing where a majority is sought; write 1, or take \
-             the key out",
-            node.called()
+            "{} has no vote and does not count towards quorum; set `quorum_votes: 1`, or remove \
+             the key",
+            node.label()
         );
         report.advises(&VOTES_ALL_ZERO, node.votes.map(|votes| votes.line), message);
     }
@@ -245,38 +249,38 @@ fn judge_votes(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
 
 fn conflict(what: &str, line: Option<usize>, report: &mut Report) {
     let message = format!(
-        "{what}; corosync does not start (`corosync -t` does not look), and a reload turns the \
-         device off; keep one of the two"
+        "{what}; corosync does not start (`corosync -t` does not check this), and a reload \
+         disables the QDevice; keep only one of the two"
     );
     report.refuses(&QUORUM_CONFLICT, line, message);
 }
 
-fn judge_conflicts(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
+fn check_conflicts(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
     for other in ["two_node", "last_man_standing", "allow_downscale"] {
         if is_on(facts, other) {
             let line = facts.stored.line(&format!("quorum.{other}"));
-            conflict(&format!("`{other}` and a quorum device exclude each other"), line, report);
+            conflict(&format!("`{other}` and a QDevice exclude each other"), line, report);
         }
     }
     if is_on(facts, "auto_tie_breaker") && !is_tie_breaker_off(votes, facts) {
         let line = facts.stored.line("quorum.auto_tie_breaker");
-        conflict("`auto_tie_breaker` and a quorum device exclude each other", line, report);
+        conflict("`auto_tie_breaker` and a QDevice exclude each other", line, report);
     }
     let line = facts.stored.line("quorum.expected_votes");
     match votes.of_device {
         None if votes.expected > 0 => {
-            conflict("`expected_votes` beside a device without `votes`", line, report);
+            conflict("`expected_votes` is set, but the QDevice has no `votes`", line, report);
         }
         None if i128::try_from(votes.nodes) != Ok(votes.of_nodes) => {
             conflict(
-                "a device without `votes` beside nodes that have other votes than 1",
+                "the QDevice has no `votes`, but a node's votes are not 1",
                 facts.device_line,
                 report,
             );
         }
         Some(device) if device > 0 && votes.expected > 0 && votes.expected - device < 2 => {
             let what = format!(
-                "`expected_votes: {}` is less than 2 above the device's {device}",
+                "`expected_votes: {}` is less than the QDevice's votes ({device}) plus 2",
                 votes.expected
             );
             conflict(&what, line, report);
@@ -285,81 +289,81 @@ fn judge_conflicts(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
     }
 }
 
-fn judge_device(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
+fn check_device(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
     let line = facts.stored.line("quorum.device.votes").or(facts.device_line);
     if votes.is_ffsplit && votes.of_device != Some(1) {
-        let message = "a device with ffsplit and without `votes: 1`: every corosync-qdevice ends \
-                       at start, the device's votes are expected and never cast; write `votes: 1` \
-                       into `device`"
+        let message = "ffsplit needs `votes: 1`; without it every corosync-qdevice exits at \
+                       start, and the QDevice's votes are expected but never cast; set `votes: 1` \
+                       in `device`"
             .to_owned();
         report.breaks(&FFSPLIT_VOTES, line, message);
     }
     if let Some(node) = facts.nodes.all.iter().find(|node| votes.is_ffsplit && node.votes() != 1) {
         let message = format!(
-            "ffsplit needs exactly 1 vote for every node, but {} has {}: every corosync-qdevice \
-             ends at start; take `quorum_votes` out",
-            node.called(),
+            "ffsplit needs exactly 1 vote per node, but {} has {}; every corosync-qdevice exits \
+             at start; remove `quorum_votes`",
+            node.label(),
             node.votes()
         );
         report.breaks(&FFSPLIT_NODE_VOTES, node.votes.map(|votes| votes.line), message);
     }
-    qnetd_host::judge(facts, report);
+    qnetd_host::check(facts, report);
     if votes.nodes % 2 == 1 {
         let message = format!(
-            "a quorum device beside {} nodes, an odd number: with lms its host is a single point \
-             of failure; use a device with an even number",
+            "the cluster has a QDevice and an odd number of nodes ({}); with lms the QNetd host \
+             is a single point of failure; use a QDevice only with an even number",
             votes.nodes
         );
         report.advises(&DEVICE_ON_ODD, facts.device_line, message);
     }
 }
 
-fn judge_two_nodes(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
+fn check_two_nodes(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
     if !is_on(facts, "two_node") || votes.has_device {
         return;
     }
     let line = facts.stored.line("quorum.two_node");
     if is_on(facts, "auto_tie_breaker") {
-        let message = "`two_node` beside `auto_tie_breaker`: corosync turns `two_node` off; keep \
+        let message = "corosync disables `two_node` because `auto_tie_breaker` is set; keep only \
                        one of the two"
             .to_owned();
         report.misreads(&TWO_NODE_IGNORED, line, message);
     } else if votes.nodes > 2 {
         let message = format!(
-            "`two_node` with {} nodes: a part of one or two nodes is then quorate with a single vote, \
-             beside another part that is as well; take it out",
+            "`two_node` with {} nodes makes any partition of one or two nodes quorate, so two \
+             partitions can be quorate at once (split brain); remove the key",
             votes.nodes
         );
         report.breaks(&TWO_NODE_SPLITS, line, message);
     } else if votes.nodes < 2 {
-        let message =
-            "`two_node` with one node does nothing, but `wait_for_all` comes along; take it out";
+        let message = "`two_node` with one node only enables `wait_for_all`; remove the key";
         report.misreads(&TWO_NODE_IGNORED, line, message.to_owned());
     }
 }
 
-/// `two_node` brings `wait_for_all` along also where the tie breaker turns it off itself (measured).
+/// Whether corosync disables the tie breaker. `two_node` implies `wait_for_all` even if the tie
+/// breaker disables `two_node` (measured).
 fn is_tie_breaker_off(votes: &Votes, facts: &Facts<'_, '_>) -> bool {
     let is_written = facts.stored.number("quorum.wait_for_all").is_some();
     let waits = is_on(facts, if is_written { "wait_for_all" } else { "two_node" });
     votes.of_nodes % 2 == 1 && !waits
 }
 
-fn judge_tie_breaker(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
+fn check_tie_breaker(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
     if !is_on(facts, "auto_tie_breaker") || !is_tie_breaker_off(votes, facts) {
         return;
     }
     let line = facts.stored.line("quorum.auto_tie_breaker");
     if is_on(facts, "last_man_standing") {
         conflict(
-            "`auto_tie_breaker` and `last_man_standing` with an odd number of votes and without \
-             `wait_for_all`",
+            "`auto_tie_breaker` and `last_man_standing` conflict with an odd number of votes and \
+             no `wait_for_all`",
             line,
             report,
         );
     } else {
-        let message = "`auto_tie_breaker` with an odd number of votes and without `wait_for_all`: \
-                       corosync turns it off; add `wait_for_all: 1`, or take it out"
+        let message = "corosync disables `auto_tie_breaker` with an odd number of votes and no \
+                       `wait_for_all`; add `wait_for_all: 1`, or remove the key"
             .to_owned();
         report.misreads(&TIE_BREAKER_OFF, line, message);
     }
@@ -372,24 +376,24 @@ fn allows_split_at_start(expected: i128, total: i128, facts: &Facts<'_, '_>) -> 
     2 * needed <= total && needed <= total - largest
 }
 
-fn judge_expected(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
-    // Without a nodelist, in corosync 2, nothing else says how many votes there are.
+fn check_expected(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
+    // corosync 2 can run without a nodelist, and then only `expected_votes` gives the total.
     if votes.expected == 0 || votes.nodes == 0 {
         return;
     }
     let device = if votes.has_device { votes.of_device.unwrap_or(0) } else { 0 };
-    let (there, quorum) = (votes.of_nodes + device, votes.expected / 2 + 1);
+    let (total, quorum) = (votes.of_nodes + device, votes.expected / 2 + 1);
     let line = facts.stored.line("quorum.expected_votes");
-    if quorum > there {
+    if quorum > total {
         let message = format!(
-            "`expected_votes: {}` makes a quorum of {quorum}, but all nodes and the device have \
-             {there} together; a reload takes the quorum away at once; take the key out",
+            "`expected_votes: {}` needs {quorum} votes for quorum, but the cluster has only \
+             {total}; a reload loses quorum immediately; remove the key",
             votes.expected
         );
         report.breaks(&EXPECTED_TOO_HIGH, line, message);
-    } else if allows_split_at_start(votes.expected, there, facts) {
+    } else if allows_split_at_start(votes.expected, total, facts) {
         let message = format!(
-            "`expected_votes: {}` is lower than the cluster's {there} votes; if corosync starts \
+            "`expected_votes: {}` is lower than the cluster's {total} votes; if corosync starts \
              while the network is partitioned, two partitions can be quorate (split brain); \
              remove the key",
             votes.expected
@@ -397,8 +401,8 @@ fn judge_expected(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
         report.breaks(&EXPECTED_TOO_LOW, line, message);
     } else {
         let message = format!(
-            "`expected_votes: {}` overrides the nodelist's {}; it goes stale with the next node; \
-             take it out",
+            "`expected_votes: {}` overrides the nodelist's total of {} and becomes outdated when \
+             nodes change; remove the key",
             votes.expected, votes.of_nodes
         );
         report.advises(&EXPECTED_WRITTEN, line, message);

@@ -1,7 +1,7 @@
-//! What stands in the text and does not reach corosync 3 as a person reads it.
+//! Lints for content that corosync 3 reads differently than it looks: trailing comments, repeated
+//! keys and sections, unknown names, and leftovers from corosync 2.
 //!
-//! Owns the walk over the document itself: comments in values, repeated keys and sections, names
-//! that nobody reads, leftovers of corosync 2.
+//! These lints inspect the document, because cmap no longer shows most of these problems.
 
 use std::collections::BTreeMap;
 
@@ -16,46 +16,46 @@ const PARSER: &str = "measured on corosync 3.1.7";
 
 static COMMENT_IN_VALUE: Code = Code {
     name: "comment-in-value",
-    title: "A comment behind a value is part of it",
-    explanation: "For corosync only a line that begins with `#` is a comment. `secauth: on # x` is \
-                  the value `on # x`, which is not `on`: the cluster runs unencrypted, while \
-                  Proxmox VE, which strips the comment, shows it encrypted. Put comments on lines \
-                  of their own.",
+    title: "A trailing comment becomes part of the value",
+    explanation: "corosync treats only lines that begin with `#` as comments. `secauth: on # x` \
+                  has the value `on # x`, which is not `on`. The cluster then runs unencrypted, \
+                  while Proxmox VE strips the comment and shows it as encrypted. Put comments on \
+                  their own lines.",
     source: "measured on corosync 3.1.7",
 };
 static KEY_TWICE: Code = Code {
     name: "key-twice",
-    title: "A key stands twice in a section",
-    explanation: "The last one counts, for corosync and for Proxmox VE. pmxcfs compares the first \
+    title: "A key appears twice in a section",
+    explanation: "corosync and Proxmox VE both use the last value. pmxcfs compares the first \
                   `config_version`.",
     source: PARSER,
 };
 static SECTION_TWICE: Code = Code {
     name: "section-twice",
-    title: "A section stands twice",
-    explanation: "corosync merges sections of one name, later keys win. Proxmox VE refuses every \
-                  file in which another section than `node` and `interface` is repeated.",
+    title: "A section appears twice",
+    explanation: "corosync merges sections with the same name, and later keys win. Proxmox VE \
+                  rejects a file that repeats any section other than `node` and `interface`.",
     source: PARSER,
 };
 static NODELIST_TWICE: Code = Code {
     name: "nodelist-twice",
     title: "A second nodelist overwrites the first",
-    explanation: "corosync numbers the nodes of a second `nodelist` from 0 again: its first node \
-                  takes the place, and the keys, of the first list's first node. Nodes are lost or \
-                  mixed without a message.",
+    explanation: "corosync numbers the nodes of a second `nodelist` from 0 again, so their keys \
+                  overwrite those of the first list. Nodes are silently lost or mixed up.",
     source: "measured on corosync 3.1.7",
 };
 static INTERFACE_TWICE: Code = Code {
     name: "interface-twice",
-    title: "Two interface sections speak of one link",
-    explanation: "Their keys are merged, the last wins. Sections with a `ringnumber`, or without \
-                  `linknumber`, all speak of link 0.",
+    title: "Two interface sections configure the same link",
+    explanation: "corosync merges their keys, and the last value wins. Every section without a \
+                  `linknumber` configures link 0, even if it has a `ringnumber`.",
     source: "measured on corosync 3.1.7",
 };
 static INTERFACE_WITHOUT_LINK: Code = Code {
     name: "interface-without-link",
-    title: "An interface section does not say for which link it is",
-    explanation: "corosync 3 takes it for link 0. Proxmox VE keeps it under an empty name.",
+    title: "An interface section has no link number",
+    explanation: "corosync 3 applies the section to link 0. Proxmox VE stores it under an empty \
+                  name.",
     source: "measured on corosync 3.1.7; src/PVE/Corosync.pm (parse_conf)",
 };
 static RINGNUMBER_IGNORED: Code = Code {
@@ -68,60 +68,60 @@ static RINGNUMBER_IGNORED: Code = Code {
 };
 static LINK_ADDR_IGNORED: Code = Code {
     name: "link-addr-ignored",
-    title: "`linkN_addr` is no address to corosync",
-    explanation: "Proxmox VE takes `linkN_addr` for `ringN_addr`; corosync stores it and does not \
-                  look at it.",
+    title: "corosync ignores `linkN_addr`",
+    explanation: "Proxmox VE treats `linkN_addr` like `ringN_addr`. corosync stores the key but \
+                  never uses it.",
     source: "src/PVE/Corosync.pm of pve-cluster 9.1.6; exec/totemconfig.c of 3.1.7",
 };
 static UNKNOWN_KEY: Code = Code {
     name: "unknown-key",
     title: "A key that corosync does not know",
-    explanation: "corosync stores any key and says nothing. A misspelt one leaves the default in \
-                  force: `tokn: 10000` changes nothing.",
+    explanation: "corosync silently stores any key. If a key is misspelt, the default still \
+                  applies: `tokn: 10000` changes nothing.",
     source: "measured on corosync 3.1.7",
 };
 static UNKNOWN_SECTION: Code = Code {
     name: "unknown-section",
     title: "A section that corosync does not know",
-    explanation: "corosync stores what is in it, looks at none of it and says nothing. A misspelt \
-                  name leaves the defaults in force.",
+    explanation: "corosync silently stores the section's keys and never uses them. If a section \
+                  name is misspelt, the defaults still apply.",
     source: "measured on corosync 3.1.7",
 };
 static STRAY_KEY: Code = Code {
     name: "stray-key",
-    title: "A key outside of every section",
-    explanation: "corosync stores it under its bare name, where nobody looks. Perhaps a brace \
-                  closed the section too early.",
+    title: "A key is outside any section",
+    explanation: "corosync stores the key at the top level and never uses it. Check for a brace \
+                  that closes the section too early.",
     source: "measured on corosync 3.1.7",
 };
 static LEFTOVER: Code = Code {
     name: "leftover",
-    title: "A key of corosync 2, or of another transport",
-    explanation: "corosync 3 ignores `rrp_mode` and its group, `vsftype` and `totem.nodeid`; with \
-                  knet it takes the nodelist's address in place of `bindnetaddr` and ignores \
-                  `mcastaddr` and `broadcast`. It logs `Please migrate config file to nodelist.` \
-                  for some of them.",
+    title: "A key only applies to corosync 2 or to another transport",
+    explanation: "corosync 3 ignores `rrp_mode` and the related keys, `vsftype` and \
+                  `totem.nodeid`. With knet it uses the nodelist address instead of \
+                  `bindnetaddr`, and ignores `mcastaddr` and `broadcast`. It logs `Please migrate \
+                  config file to nodelist.` for some of these keys.",
     source: "measured on corosync 3.1.7",
 };
 static NOT_IN_COROSYNC_2: Code = Code {
     name: "not-in-corosync-2",
     title: "A key that corosync 2 does not know",
-    explanation: "corosync 2 stores it and nobody reads it: `linknumber` leaves a section on ring \
-                  0, the knet keys have no effect.",
+    explanation: "corosync 2 stores the key and never uses it. A section with `linknumber` stays \
+                  on ring 0, and the knet keys have no effect.",
     source: "exec/coroparse.c of 2.4.6, read, not measured",
 };
 static VERSION_UNCHECKED: Code = Code {
     name: "version-unchecked",
-    title: "No `config_version`, or 0",
-    explanation: "0 turns off the check that keeps a node with a stale file out of the cluster, \
-                  and pmxcfs spreads no file without a version.",
+    title: "`config_version` is missing or 0",
+    explanation: "0 disables the check that keeps a node with an outdated file out of the \
+                  cluster. pmxcfs does not distribute a file without a version.",
     source: "measured on corosync 3.1.7; pmxcfs (dcdb.c) of pve-cluster 9.1.6",
 };
 static CLUSTER_NAMELESS: Code = Code {
     name: "cluster-nameless",
     title: "No `cluster_name`",
-    explanation: "corosync 3 with knet takes that. Proxmox VE, corosync-qdevice and multicast need \
-                  the name.",
+    explanation: "corosync 3 with knet accepts this. Proxmox VE, corosync-qdevice and multicast \
+                  need the name.",
     source: "measured on corosync 3.1.7",
 };
 
@@ -143,37 +143,37 @@ pub(in super::super) static CODES: &[&Code] = &[
     &CLUSTER_NAMELESS,
 ];
 
-pub(in super::super) fn judge(document: &Document, facts: &Facts<'_, '_>, report: &mut Report) {
+pub(in super::super) fn check(document: &Document, facts: &Facts<'_, '_>, report: &mut Report) {
     for (_, value) in document.root().keys() {
-        let message = "a key outside of every section; nobody reads it; move it into its section, \
-                       or take it out"
+        let message = "this key is outside any section and has no effect; move it into its \
+                       section, or remove it"
             .to_owned();
         report.misreads(&STRAY_KEY, Some(value.line), message);
     }
     let mut walk = Walk { facts, report };
     walk.sections(&document.root(), "");
-    judge_missing(facts, report);
+    check_missing(facts, report);
 }
 
-fn judge_missing(facts: &Facts<'_, '_>, report: &mut Report) {
+fn check_missing(facts: &Facts<'_, '_>, report: &mut Report) {
     let version = facts.stored.get("totem.config_version");
     if !version.is_some_and(|entry| entry.faulty || entry.number.is_some_and(|number| number != 0))
     {
-        let message = "without a `config_version` above 0 corosync does not notice a node that \
-                       comes with a stale file; write one, and raise it with every \
-                       change"
+        let message = "without a `config_version` above 0, corosync does not detect a node that \
+                       joins with an outdated file; set it, and increment it with every change"
             .to_owned();
         report.advises(&VERSION_UNCHECKED, version.map(|entry| entry.line), message);
     }
     if facts.stored.text("totem.cluster_name").is_none_or(<[u8]>::is_empty) {
-        let message = "no `cluster_name`; corosync takes that, Proxmox VE and corosync-qdevice do \
-                       not; write one"
+        let message = "`cluster_name` is missing; corosync accepts this, but Proxmox VE and \
+                       corosync-qdevice need it; set it"
             .to_owned();
         report.advises(&CLUSTER_NAMELESS, facts.stored.line("totem.cluster_name"), message);
     }
 }
 
-/// `logging_daemon` is not in the table of keys: no manual page has it any more.
+/// Whether corosync knows this section. `logging_daemon` is missing from the key table because the
+/// manual pages no longer list it.
 fn is_known(path: &str, dialect: Dialect) -> bool {
     match dialect {
         Dialect::Two => path == "qb" || (path != "system" && keys::is_section(path)),
@@ -187,7 +187,7 @@ struct Walk<'f, 'a, 's, 'r> {
 }
 
 impl Walk<'_, '_, '_, '_> {
-    /// The sections directly inside, each with all that is in it.
+    /// Checks the subsections of `parent` recursively.
     fn sections(&mut self, parent: &SectionView<'_>, path: &str) {
         self.repeated(parent, path);
         for section in parent.all_sections() {
@@ -195,8 +195,7 @@ impl Walk<'_, '_, '_, '_> {
             let path = if path.is_empty() { name.into_owned() } else { format!("{path}.{name}") };
             if !is_known(&path, self.facts.dialect) {
                 let message = format!(
-                    "section {} is unknown; nobody reads what is in it; correct its name, or take \
-                     it out",
+                    "section {} is unknown and has no effect; correct its name, or remove it",
                     quoted(section.name())
                 );
                 self.report.misreads(&UNKNOWN_SECTION, Some(section.line()), message);
@@ -221,14 +220,14 @@ impl Walk<'_, '_, '_, '_> {
             };
             if path.is_empty() && name == b"nodelist" {
                 let message = format!(
-                    "a second `nodelist` beside that of line {line}: corosync numbers its nodes \
-                     from 0 again, over those of the first; keep one list"
+                    "`nodelist` already appears on line {line}; corosync overwrites the nodes of \
+                     the first list with these; keep one list"
                 );
                 self.report.breaks(&NODELIST_TWICE, Some(section.line()), message);
             } else {
                 let message = format!(
-                    "section {} stands in line {line} already; corosync merges the two, later keys \
-                     win; keep one",
+                    "section {} already appears on line {line}; corosync merges the two, and \
+                     later keys win; keep one",
                     quoted(name)
                 );
                 self.report.misreads(&SECTION_TWICE, Some(section.line()), message);
@@ -249,7 +248,7 @@ impl Walk<'_, '_, '_, '_> {
                 continue;
             }
             let message = format!(
-                "{} stands in line {} already with another value; this one counts; keep one",
+                "{} already has a different value on line {}; this later value wins; keep one",
                 quoted(name),
                 first.line
             );
@@ -261,8 +260,8 @@ impl Walk<'_, '_, '_, '_> {
         let Some(key) = keys::find(path, name) else { return self.unknown_key(path, name, value) };
         if self.facts.dialect.key(path, name).is_none() {
             let message = format!(
-                "`{path}.{name}` came with corosync {}, corosync 2 does not look at it; take it \
-                 out, or run corosync 3",
+                "`{path}.{name}` was added in corosync {}, so corosync 2 ignores it; remove it, \
+                 or run corosync 3",
                 key.since.unwrap_or("3.0")
             );
             return self.report.misreads(&NOT_IN_COROSYNC_2, Some(value.line), message);
@@ -272,20 +271,20 @@ impl Walk<'_, '_, '_, '_> {
             return;
         }
         self.comment(path, name, (key, value));
-        let is_left = match key.standing {
+        let is_leftover = match key.standing {
             Standing::InUse | Standing::OldName => false,
             Standing::Deprecated => true,
             Standing::Corosync2Only => self.facts.dialect == Dialect::Three,
             Standing::UdpOnly => self.facts.transport == Transport::Knet,
         };
-        if is_left {
-            let message = format!("`{path}.{name}` has no effect on corosync 3 here; take it out");
+        if is_leftover {
+            let message = format!("`{path}.{name}` has no effect on corosync 3 here; remove it");
             self.report.advises(&LEFTOVER, Some(value.line), message);
         }
     }
 
     fn comment(&mut self, path: &str, name: &str, (key, value): (&keys::Key, Value<'_>)) {
-        // Where corosync refuses the value anyway, that finding says so.
+        // If corosync rejects the value, that finding already mentions the comment.
         let refused = matches!(key.kind, Kind::Number(_) | Kind::OneOf(_) | Kind::Address);
         if refused || !value.bytes.contains(&b'#') {
             return;
@@ -296,8 +295,8 @@ impl Walk<'_, '_, '_, '_> {
             ""
         };
         let message = format!(
-            "`{name}` is {} with all that stands behind `#`{consequence}; put the comment on a \
-             line of its own",
+            "the value of `{name}` includes the comment and is {}{consequence}; put the comment \
+             on its own line",
             quoted(value.bytes)
         );
         self.report.misreads(&COMMENT_IN_VALUE, Some(value.line), message);
@@ -307,18 +306,18 @@ impl Walk<'_, '_, '_, '_> {
         let is_link = name.strip_prefix("link").and_then(|rest| rest.strip_suffix("_addr"));
         if let Some(link) = is_link.filter(|_| path == "nodelist.node") {
             let message = format!(
-                "`{name}` is no address to corosync, only to Proxmox VE; write `ring{link}_addr`"
+                "only Proxmox VE reads `{name}`, corosync ignores it; use `ring{link}_addr`"
             );
             return self.report.misreads(&LINK_ADDR_IGNORED, Some(value.line), message);
         }
-        // corosync refuses a foreign key there; loggers and the IPC have keys outside of the table.
+        // `foreign-key` covers `uidgid` and `member`. Loggers and IPC have valid keys that the
+        // table lacks.
         let elsewhere = ["uidgid", "totem.interface.member", "logging.logging_daemon", "qb"];
         if elsewhere.contains(&path) {
             return;
         }
         let message = format!(
-            "{} is unknown in `{path}`; corosync stores it and nobody reads it; correct its name, \
-             or take it out",
+            "{} is not a known key in `{path}` and has no effect; correct its name, or remove it",
             quoted(name.as_bytes())
         );
         self.report.misreads(&UNKNOWN_KEY, Some(value.line), message);
@@ -330,8 +329,8 @@ impl Walk<'_, '_, '_, '_> {
         let Some(ring) = ring else { return };
         let line = Some(ring.line);
         if section.value("linknumber").is_some() {
-            let message = "corosync 3 ignores `ringnumber` and uses `linknumber`; the key can be \
-                           removed";
+            let message =
+                "corosync 3 ignores `ringnumber` and uses `linknumber`; the key can be removed";
             self.report.advises(&RINGNUMBER_IGNORED, line, message.to_owned());
         } else if ring.bytes == b"0" {
             let message = "corosync 3 ignores `ringnumber`, but applies this section to link 0 \
@@ -351,8 +350,7 @@ impl Walk<'_, '_, '_, '_> {
             let link = section.value(key);
             if link.is_none() && section.value("ringnumber").is_none() {
                 let message = format!(
-                    "an `interface` section without `{key}` speaks of link 0; write which link is \
-                     meant"
+                    "an `interface` section without `{key}` applies to link 0; add `{key}`"
                 );
                 self.report.advises(&INTERFACE_WITHOUT_LINK, Some(section.line()), message);
             }
@@ -360,9 +358,8 @@ impl Walk<'_, '_, '_, '_> {
             let number = link.and_then(|link| keys::Width::U8.read(link.bytes)).unwrap_or(0);
             if let Some(line) = first.insert(number, section.line()) {
                 let message = format!(
-                    "a second `interface` section for link {number} beside that of line {line}; \
-                     corosync merges them, the last value wins; write `{key}` into each, or keep \
-                     one"
+                    "link {number} already has an `interface` section on line {line}; corosync \
+                     merges the two, and the last value wins; set `{key}` in each, or keep one"
                 );
                 self.report.misreads(&INTERFACE_TWICE, Some(section.line()), message);
             }

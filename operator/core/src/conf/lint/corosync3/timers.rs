@@ -1,4 +1,4 @@
-//! The rules for the timers of totem, those derived from others included.
+//! Lints for the totem timers, including derived ones.
 
 use super::dialect::Dialect;
 use super::{Facts, Transport};
@@ -11,7 +11,7 @@ use crate::ha::MAX_STALL_MILLIS;
 
 static TIMER_TOO_SHORT: Code = Code {
     name: "timer-too-short",
-    title: "A time that follows from others is too short",
+    title: "A derived timer is too short",
     explanation: "corosync says `Not appropriate token or token_retransmits_before_loss_const \
                   value set` when token / (retransmits + 0.2) is below 30 ms, and `The token hold \
                   timeout parameter (N ms) may not be less than (14 ms)`.",
@@ -29,33 +29,34 @@ static CONSENSUS_BELOW_JOIN: Code = Code {
 static TOKEN_SHORT: Code = Code {
     name: "token-short",
     title: "The token timeout is below a second",
-    explanation: "corosync checks no more than 30 ms. With a short token every pause of a host (a \
-                  backup, a migration, a busy switch) costs a membership change, and with HA a \
-                  reset. 3000 ms is the default since 3.1.0, 1000 ms before.",
+    explanation: "corosync only enforces a minimum of 30 ms. With a short token timeout, any \
+                  pause of a host (a backup, a migration, a busy switch) causes a membership \
+                  change, and with HA a reset. The default is 3000 ms since 3.1.0, and was 1000 \
+                  ms before.",
     source: "measured on corosync 3.1.7; corosync.conf(5)",
 };
 static TOKEN_OUTLASTS_WATCHDOG: Code = Code {
     name: "token-outlasts-watchdog",
     title: "One failure stalls the cluster for longer than the HA watchdog waits",
-    explanation: "After a node fails, /etc/pve stalls for the token timeout plus `consensus`. The HA \
-                  watchdog expires 60 s after its last update, which can be 10 s old by then. With \
-                  a sum above 50 s, one failure can reset every node that runs HA guests.",
+    explanation: "After a node fails, /etc/pve stalls for the token timeout plus `consensus`. The \
+                  HA watchdog expires 60 s after its last update, which can be 10 s old by then. \
+                  With a sum above 50 s, one failure can reset every node that runs HA guests.",
     source: "src/watchdog-mux.c and src/PVE/HA/LRM.pm of pve-ha-manager 5.2.0",
 };
 static TOKEN_WITHOUT_LINK_0: Code = Code {
     name: "token-without-link-0",
-    title: "The token does not grow with the nodes",
-    explanation: "`token_coefficient` counts the nodes that have a `ring0_addr`. Without link 0 it \
-                  counts none: the token of 32 nodes is 3000 ms, not 22500 ms, without a message.",
+    title: "The token timeout does not grow with the number of nodes",
+    explanation: "`token_coefficient` counts only nodes that have a `ring0_addr`. Without link 0, \
+                  the token timeout of 32 nodes silently stays at 3000 ms instead of 22500 ms.",
     source: "measured on corosync 3.1.7",
 };
 static PINGS_TOO_RARE: Code = Code {
     name: "pings-too-rare",
-    title: "A link is pinged less often than an answer is due",
-    explanation: "corosync takes this without a word, and a link that works goes down between two \
-                  pings and comes back, again and again; with a long interval the nodes never \
-                  meet. A time that is not written follows from the token: set \
-                  `knet_ping_interval` and `knet_ping_timeout` together, or neither.",
+    title: "A link's ping interval is not shorter than its ping timeout",
+    explanation: "corosync silently accepts this. A working link then flaps, going down between \
+                  pings. With a long interval, the nodes never form a membership. A timer that is \
+                  not set is derived from the token timeout, so set both `knet_ping_interval` and \
+                  `knet_ping_timeout`, or neither.",
     source: "measured on corosync 3.1.7",
 };
 
@@ -68,47 +69,47 @@ pub(in super::super) static CODES: &[&Code] = &[
     &PINGS_TOO_RARE,
 ];
 
-/// The shortest of the times that corosync checks, in ms.
-const SHORTEST: u32 = 30;
-/// The shortest hold, in ms: 0.8 of [`SHORTEST`] less a tick of 10 ms.
-const SHORTEST_HOLD: u32 = 14;
+/// The minimum that corosync enforces for timers, in ms.
+const MIN_MILLIS: u32 = 30;
+/// The minimum token hold time in ms: 0.8 times [`MIN_MILLIS`], minus one tick of 10 ms.
+const MIN_HOLD_MILLIS: u32 = 14;
 
-pub(in super::super) fn judge(facts: &Facts<'_, '_>, report: &mut Report) {
+pub(in super::super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
     let on_link_0 = facts.members_of_link_0();
     let token = token(facts, on_link_0);
-    judge_token(facts, (token, on_link_0), report);
-    let retransmits = set(facts, "token_retransmits_before_loss_const").unwrap_or(4);
+    check_token(facts, (token, on_link_0), report);
+    let retransmits = configured(facts, "token_retransmits_before_loss_const").unwrap_or(4);
     let derived = as_int(f64::from(token) / (f64::from(retransmits) + 0.2));
-    let retransmit = set(facts, "token_retransmit").unwrap_or(derived);
-    let hold = set(facts, "hold").unwrap_or(as_int(f64::from(retransmit) * 0.8 - 10.0));
-    if set(facts, "token_retransmit").is_none() && retransmit < SHORTEST {
+    let retransmit = configured(facts, "token_retransmit").unwrap_or(derived);
+    let hold = configured(facts, "hold").unwrap_or(as_int(f64::from(retransmit) * 0.8 - 10.0));
+    if configured(facts, "token_retransmit").is_none() && retransmit < MIN_MILLIS {
         let message = format!(
-            "a token of {token} ms over {retransmits} retransmits makes {retransmit} ms between \
-             them, below 30 ms; corosync does not start; raise `token`"
+            "a token timeout of {token} ms with {retransmits} retransmits leaves {retransmit} ms \
+             between them, below the minimum of 30 ms; corosync does not start; raise `token`"
         );
         report.refuses(
             &TIMER_TOO_SHORT,
             line(facts, &["token_retransmits_before_loss_const", "token"]),
             message,
         );
-    } else if hold < SHORTEST_HOLD {
+    } else if hold < MIN_HOLD_MILLIS {
         let message = format!(
-            "the token hold time is {hold} ms, below 14 ms; corosync does not start; take `hold` \
-             out, or raise `token_retransmit`"
+            "the token hold time is {hold} ms, below the minimum of 14 ms; corosync does not \
+             start; remove `hold`, or raise `token_retransmit`"
         );
         report.refuses(&TIMER_TOO_SHORT, line(facts, &["hold", "token_retransmit"]), message);
     }
-    judge_consensus(facts, token, report);
+    check_consensus(facts, token, report);
     if facts.transport == Transport::Knet {
-        judge_pings(facts, token, report);
+        check_pings(facts, token, report);
     }
 }
 
-fn judge_consensus(facts: &Facts<'_, '_>, token: u32, report: &mut Report) {
-    let join = set(facts, "join").unwrap_or(50);
+fn check_consensus(facts: &Facts<'_, '_>, token: u32, report: &mut Report) {
+    let join = configured(facts, "join").unwrap_or(50);
     #[expect(clippy::cast_possible_truncation, reason = "corosync goes through a C float here")]
     let derived = as_int(f64::from((1.2 * f64::from(token)) as f32));
-    let consensus = set(facts, "consensus").unwrap_or(derived);
+    let consensus = configured(facts, "consensus").unwrap_or(derived);
     let stall = u64::from(token) + u64::from(consensus);
     if stall > MAX_STALL_MILLIS {
         let message = format!(
@@ -121,8 +122,8 @@ fn judge_consensus(facts: &Facts<'_, '_>, token: u32, report: &mut Report) {
     }
     if consensus < join {
         let message = format!(
-            "consensus is {consensus} ms (1.2 times the token where it is not written), less than \
-             join, {join} ms; corosync does not start; raise `consensus`, or lower `join`"
+            "`consensus` is {consensus} ms (by default 1.2 times `token`), less than `join` \
+             ({join} ms); corosync does not start; raise `consensus`, or lower `join`"
         );
         report.refuses(
             &CONSENSUS_BELOW_JOIN,
@@ -132,30 +133,30 @@ fn judge_consensus(facts: &Facts<'_, '_>, token: u32, report: &mut Report) {
     }
 }
 
-fn judge_pings(facts: &Facts<'_, '_>, token: u32, report: &mut Report) {
+fn check_pings(facts: &Facts<'_, '_>, token: u32, report: &mut Report) {
     for link in facts.links() {
         let of_link = |name: &str| format!("interface.{link}.{name}");
         let (interval, timeout) = (of_link("knet_ping_interval"), of_link("knet_ping_timeout"));
-        let pongs = set(facts, &of_link("knet_pong_count")).unwrap_or(PONG_COUNT);
+        let pongs = configured(facts, &of_link("knet_pong_count")).unwrap_or(PONG_COUNT);
         let derived = pings_millis(token, pongs);
-        let every = set(facts, &interval).unwrap_or(derived.0);
-        let within = set(facts, &timeout).unwrap_or(derived.1);
+        let every = configured(facts, &interval).unwrap_or(derived.0);
+        let within = configured(facts, &timeout).unwrap_or(derived.1);
         if every >= within {
             let message = format!(
-                "link {link} is pinged every {every} ms, and an answer is due within {within} ms: \
-                 the link goes down and comes back without end; write a `knet_ping_interval` of \
-                 half the `knet_ping_timeout`, or take both out"
+                "link {link} has a ping interval of {every} ms and a ping timeout of {within} ms, \
+                 so it flaps constantly; set `knet_ping_interval` to half of `knet_ping_timeout`, \
+                 or remove both"
             );
             report.breaks(&PINGS_TOO_RARE, line(facts, &[&interval, &timeout]), message);
         }
     }
 }
 
-fn judge_token(facts: &Facts<'_, '_>, (token, on_link_0): (u32, u32), report: &mut Report) {
-    if (SHORTEST..1000).contains(&token) {
+fn check_token(facts: &Facts<'_, '_>, (token, on_link_0): (u32, u32), report: &mut Report) {
+    if (MIN_MILLIS..1000).contains(&token) {
         let message = format!(
-            "the token is {token} ms for {on_link_0} nodes; any pause of a host longer than that \
-             costs a membership change; write at least 1000"
+            "the token timeout is {token} ms for {on_link_0} nodes; any longer pause of a host \
+             causes a membership change; set at least 1000"
         );
         report.advises(&TOKEN_SHORT, line(facts, &["token", "token_coefficient"]), message);
     }
@@ -163,19 +164,19 @@ fn judge_token(facts: &Facts<'_, '_>, (token, on_link_0): (u32, u32), report: &m
     let nodes = facts.nodes.all.len();
     if on_link_0 == 0 && nodes > 2 && coefficient > 0 {
         let message = format!(
-            "{nodes} nodes without a `ring0_addr`: the token stays at {token} ms instead of \
-             growing by {coefficient} ms for every node beyond the second; keep link 0, or raise \
-             `token`"
+            "none of the {nodes} nodes has a `ring0_addr`, so the token timeout stays at {token} \
+             ms instead of growing by {coefficient} ms per node beyond the second; keep link 0, \
+             or raise `token`"
         );
         report.misreads(&TOKEN_WITHOUT_LINK_0, facts.nodelist_line, message);
     }
 }
 
-/// The token in ms that corosync works with.
+/// Returns the effective token timeout in ms.
 fn token(facts: &Facts<'_, '_>, nodes: u32) -> u32 {
     let is_old = facts.dialect == Dialect::Two;
     let default = if is_old { OLD_TOKEN_MILLIS } else { TOKEN_MILLIS };
-    let token = set(facts, "token").unwrap_or(default);
+    let token = configured(facts, "token").unwrap_or(default);
     let coefficient = u32::try_from(coefficient(facts)).unwrap_or(0);
     token.wrapping_add(nodes.saturating_sub(2).wrapping_mul(coefficient))
 }
@@ -185,8 +186,8 @@ fn coefficient(facts: &Facts<'_, '_>) -> i128 {
     written.unwrap_or(i128::from(TOKEN_COEFFICIENT_MILLIS))
 }
 
-/// A number of `totem` that is written and is not 0, which stands for the default.
-fn set(facts: &Facts<'_, '_>, name: &str) -> Option<u32> {
+/// Returns a number in `totem` unless it is missing or 0, which selects the default.
+fn configured(facts: &Facts<'_, '_>, name: &str) -> Option<u32> {
     let number = facts.stored.number(&format!("totem.{name}"))?;
     u32::try_from(number).ok().filter(|number| *number != 0)
 }
@@ -195,7 +196,8 @@ fn line(facts: &Facts<'_, '_>, names: &[&str]) -> Option<usize> {
     names.iter().find_map(|name| facts.stored.line(&format!("totem.{name}")))
 }
 
-/// A C double made an `int` and then unsigned, as amd64 does it: out of range is 2^31.
+/// Casts a C `double` to `int` and then to unsigned, as amd64 does. Out-of-range values become
+/// 2^31.
 fn as_int(value: f64) -> u32 {
     const OUT_OF_RANGE: u32 = 1 << 31;
     let whole = value.trunc();

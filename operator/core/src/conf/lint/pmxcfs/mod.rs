@@ -1,7 +1,7 @@
-//! pmxcfs, which compares versions and hands corosync.conf out to every node.
+//! Lints for pmxcfs, which compares versions and distributes corosync.conf to every node.
 //!
-//! Owns what pmxcfs does with a text before corosync or Proxmox VE see it. It never parses the file: it
-//! searches for one number (pve.md 3.3, pmxcfs.md 2).
+//! pmxcfs handles the file before corosync or Proxmox VE see it. It does not parse the file, but
+//! only searches it for the version number (pve.md 3.3, pmxcfs.md 2).
 
 use std::ops::Range;
 
@@ -12,85 +12,88 @@ use crate::conf::values::{text, version_digits};
 #[cfg(test)]
 mod tests;
 
-/// The largest file that pmxcfs takes, in bytes: since Proxmox VE 7, and before.
+/// The maximum file size in bytes since Proxmox VE 7.
 const LARGEST: usize = 1024 * 1024;
 const LARGEST_BEFORE_7: usize = 512 * 1024;
 
 static EMPTY: Code = Code {
     name: "pmxcfs-empty",
     title: "the file is empty",
-    explanation: "pmxcfs stores an empty corosync.conf and hands it to nobody, without a word in any log. \
-        /etc/pve/corosync.conf is empty then, the nodes keep running with the file on their disks, and \
-        every tool of Proxmox VE finds no cluster. Put the last good text back with a higher \
-        config_version.",
+    explanation: "pmxcfs stores an empty corosync.conf, but does not distribute it and logs \
+                  nothing. The nodes keep running with their local copies, while the Proxmox VE \
+                  tools find no cluster. Restore the last good configuration with a higher \
+                  config_version.",
     source: "pmxcfs of pve-cluster 9.1.6, measured; src/pmxcfs/dcdb.c",
 };
 
 static TOO_LARGE: Code = Code {
     name: "pmxcfs-too-large",
-    title: "the file is larger than pmxcfs stores",
-    explanation: "pmxcfs takes files of up to 1 MiB (1 048 576 bytes) and answers a write beyond that with \
-        `File too large`; before Proxmox VE 7 the limit was 512 KiB. Shorten the file: corosync needs a \
-        few hundred bytes per node.",
+    title: "the file exceeds the size limit of pmxcfs",
+    explanation: "pmxcfs accepts files of up to 1 MiB (1 048 576 bytes). A larger write fails \
+                  with `File too large`. Before Proxmox VE 7 the limit was 512 KiB. Shorten the \
+                  file. corosync needs only a few hundred bytes per node.",
     source: "pmxcfs of pve-cluster 9.1.6, measured; the older limit from its history",
 };
 
 static NOT_UTF8: Code = Code {
     name: "pmxcfs-not-utf8",
     title: "a byte that is not UTF-8 hides the version from pmxcfs",
-    explanation: "pmxcfs searches config_version with a regular expression that takes the whole file as \
-        UTF-8. One byte that is not, such as an umlaut in Latin-1 in a comment, and nothing matches: \
-        pmxcfs logs `unable to parse cluster config_version` and hands the file to no node. corosync and \
-        Proxmox VE do not mind such bytes. Save the file as UTF-8.",
-    source: "GRegex of GLib 2.74.6 with pmxcfs's expression, measured; src/pmxcfs/cfs-utils.c of pve-cluster 9.1.6",
+    explanation: "pmxcfs searches for config_version with a regular expression that requires the \
+                  whole file to be UTF-8. One invalid byte, such as a Latin-1 umlaut in a \
+                  comment, prevents the match. pmxcfs then logs `unable to parse cluster \
+                  config_version` and does not distribute the file. corosync and Proxmox VE \
+                  accept such bytes. Save the file as UTF-8.",
+    source: "GRegex of GLib 2.74.6 with pmxcfs's expression, measured; src/pmxcfs/cfs-utils.c of \
+             pve-cluster 9.1.6",
 };
 
 static NO_VERSION: Code = Code {
     name: "pmxcfs-no-version",
     title: "pmxcfs finds no version, or 0",
-    explanation: "Without a match of `config_version: N`, or with N = 0, pmxcfs logs `unable to parse \
-        cluster config_version` and hands the file to no node, though the write itself succeeds. Put \
-        `config_version: N` into totem, one higher than the version that runs.",
+    explanation: "If `config_version: N` is missing or N is 0, the write succeeds, but pmxcfs \
+                  logs `unable to parse cluster config_version` and does not distribute the file. \
+                  Set `config_version` in totem to the running version plus one.",
     source: "pmxcfs of pve-cluster 9.1.6, measured; src/pmxcfs/dcdb.c",
 };
 
 static OTHER_VERSION: Code = Code {
     name: "pmxcfs-other-version",
-    title: "pmxcfs compares another number than corosync",
-    explanation: "pmxcfs takes the first `config_version: N` of the text, wherever it stands: in a comment, \
-        in another section, at the end of a longer name. corosync takes the last one inside totem. When \
-        the number that pmxcfs sees is the higher one, every later file counts as older than the one on \
-        the disks and is not handed out (`local corosync.conf is newer`); when it is the lower one, this \
-        file itself is held back. Leave the name config_version out of comments.",
+    title: "pmxcfs and corosync read different versions",
+    explanation: "pmxcfs uses the first `config_version: N` in the file, even in a comment, in \
+                  another section or at the end of a longer key. corosync uses the last one in \
+                  totem. If pmxcfs sees the higher number, later files count as outdated and are \
+                  not distributed (`local corosync.conf is newer`). If it sees the lower number, \
+                  this file is not distributed. Do not write config_version in comments.",
     source: "pmxcfs of pve-cluster 9.1.6, measured",
 };
 
 static PREFIX: Code = Code {
     name: "pmxcfs-version-prefix",
-    title: "pmxcfs takes the digits of a version that corosync cannot take",
-    explanation: "pmxcfs reads `4a`, `4.5` or `4 # new` as 4, hands the file to every node and has it \
-        reloaded. For corosync a config_version that is not a plain number is no error but an assertion: \
-        every corosync that reloads the file aborts, the whole cluster at once. Write digits alone.",
+    title: "pmxcfs accepts a version that crashes corosync",
+    explanation: "pmxcfs reads `4a`, `4.5` or `4 # new` as 4, distributes the file and triggers a \
+                  reload. In corosync, a config_version that is not a plain number fails an \
+                  assertion, so corosync aborts on all nodes at once. Use only digits.",
     source: "corosync 3.1.7 and pmxcfs of pve-cluster 9.1.6, measured",
 };
 
 static VERSION_TOO_LARGE: Code = Code {
     name: "pmxcfs-version-too-large",
     title: "the version leaves no room for a higher one",
-    explanation: "A number of 2^64 or more counts as 18446744073709551615 for pmxcfs. It writes the file to \
-        every disk, and from then on every file is older than that one and is not handed out. corosync \
-        aborts when it reloads such a number. Use the version that runs, plus one.",
-    source: "GLib 2.74.6 with pmxcfs's expression, measured; src/pmxcfs/cfs-utils.c of pve-cluster 9.1.6; corosync 3.1.7, measured",
+    explanation: "pmxcfs reads a number of 2^64 or more as 18446744073709551615 and distributes \
+                  the file. Every later file then counts as older and is not distributed. \
+                  corosync aborts when it reloads such a number. Use the running version plus one.",
+    source: "GLib 2.74.6 with pmxcfs's expression, measured; src/pmxcfs/cfs-utils.c of \
+             pve-cluster 9.1.6; corosync 3.1.7, measured",
 };
 
 pub(super) static CODES: &[&Code] =
     &[&EMPTY, &TOO_LARGE, &NOT_UTF8, &NO_VERSION, &OTHER_VERSION, &PREFIX, &VERSION_TOO_LARGE];
 
-/// What pmxcfs makes of a file.
+/// Returns the findings for pmxcfs.
 pub(super) fn findings(document: &Document) -> Vec<Finding> {
     let bytes = document.as_bytes();
     if bytes.is_empty() {
-        let message = "the file is empty: pmxcfs hands it to no node and says nothing";
+        let message = "the file is empty, so pmxcfs does not distribute it and logs no error";
         return vec![finding(&EMPTY, Effect::Refuses, None, message.to_owned())];
     }
     size(bytes.len()).into_iter().chain(version(document)).collect()
@@ -102,9 +105,9 @@ fn finding(code: &'static Code, effect: Effect, line: Option<usize>, message: St
 
 fn size(bytes: usize) -> Option<Finding> {
     let (effect, limit) = if bytes > LARGEST {
-        (Effect::Refuses, "pmxcfs takes 1048576 at most and answers `File too large`")
+        (Effect::Refuses, "pmxcfs accepts at most 1048576 and fails with `File too large`")
     } else if bytes > LARGEST_BEFORE_7 {
-        (Effect::Advice, "before Proxmox VE 7 pmxcfs took 524288 at most")
+        (Effect::Advice, "before Proxmox VE 7 the limit of pmxcfs was 524288")
     } else {
         return None;
     };
@@ -118,32 +121,33 @@ fn version(document: &Document) -> Option<Finding> {
         Err(error) => {
             let at = error.valid_up_to();
             let message = format!(
-                "the byte {:#04x} is not UTF-8, so pmxcfs finds no config_version and hands the file to no node",
+                "the byte {:#04x} is not UTF-8, so pmxcfs finds no config_version and does not \
+                 distribute the file",
                 bytes[at]
             );
             return Some(finding(&NOT_UTF8, Effect::Refuses, Some(line_of(bytes, at)), message));
         }
     };
     let Some(digits) = version_digits(whole) else {
-        let message = "there is no `config_version: N`, so pmxcfs hands the file to no node";
+        let message = "there is no `config_version: N`, so pmxcfs does not distribute the file";
         return Some(finding(&NO_VERSION, Effect::Refuses, None, message.to_owned()));
     };
     let line = Some(line_of(bytes, digits.start));
     let Ok(number) = whole[digits.clone()].parse::<u64>() else {
         let message = format!(
-            "pmxcfs takes `{}` as 18446744073709551615, and no later file can have a higher version",
+            "pmxcfs reads `{}` as 18446744073709551615, so no later file can have a higher version",
             &whole[digits]
         );
         return Some(finding(&VERSION_TOO_LARGE, Effect::Breaks, line, message));
     };
     if number == 0 {
-        let message = "pmxcfs takes version 0 for none and hands the file to no node";
+        let message = "pmxcfs treats version 0 as missing and does not distribute the file";
         return Some(finding(&NO_VERSION, Effect::Refuses, line, message.to_owned()));
     }
     disagreement(document, &digits, number)
 }
 
-/// Whether the number that pmxcfs takes is the one that corosync takes.
+/// Returns a finding if pmxcfs and corosync read different versions.
 fn disagreement(document: &Document, digits: &Range<usize>, number: u64) -> Option<Finding> {
     let bytes = document.as_bytes();
     let line = line_of(bytes, digits.start);
@@ -154,25 +158,24 @@ fn disagreement(document: &Document, digits: &Range<usize>, number: u64) -> Opti
         Some((value, _)) if plain(&value) == Some(number) => return None,
         Some((value, at)) if at == line && plain(&value).is_none() => {
             let message = format!(
-                "pmxcfs reads config_version `{value}` as {number} and hands the file out; every corosync \
-                 that reloads it aborts"
+                "pmxcfs reads config_version `{value}` as {number} and distributes the file; \
+                 every corosync that reloads it aborts"
             );
             return Some(finding(&PREFIX, Effect::Breaks, Some(line), message));
         }
         Some((value, at)) => format!(
-            "pmxcfs compares version {number}, the first one in the text{}, but corosync takes \
-             `{value}` of line {at}",
-            if in_comment(bytes, digits.start) { ", though it stands in a comment" } else { "" },
+            "pmxcfs uses version {number}, the first in the file{}, but corosync uses `{value}` \
+             from line {at}",
+            if in_comment(bytes, digits.start) { " (in a comment)" } else { "" },
         ),
         None => format!(
-            "pmxcfs compares version {number} of this line, but it is not in totem and corosync does \
-             not take it"
+            "pmxcfs uses version {number} from this line, but corosync ignores it outside totem"
         ),
     };
     Some(finding(&OTHER_VERSION, Effect::Misreads, Some(line), message))
 }
 
-/// Whether corosync takes the line of this byte for a comment.
+/// Whether corosync treats the line that contains this byte as a comment.
 fn in_comment(bytes: &[u8], at: usize) -> bool {
     let start = bytes[..at].iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
     bytes[start..at].trim_ascii_start().starts_with(b"#")

@@ -1,95 +1,96 @@
-//! pmxcfs's verdicts, and that a good file has none.
+//! Tests of the pmxcfs lints.
 
 use super::findings;
 use crate::conf::Document;
 
-fn told(bytes: &[u8]) -> Vec<String> {
-    let tell = |finding: super::Finding| {
+fn messages(bytes: &[u8]) -> Vec<String> {
+    let describe = |finding: super::Finding| {
         let line = finding.line.map_or_else(|| "-".to_owned(), |line| line.to_string());
         format!("{line} {} {}: {}", finding.effect, finding.code, finding.message)
     };
-    findings(&Document::parse(bytes)).into_iter().map(tell).collect()
+    findings(&Document::parse(bytes)).into_iter().map(describe).collect()
 }
 
 #[track_caller]
-fn assert_told(text: &str, expected: &str) {
-    assert_eq!(told(text.as_bytes()), [expected], "{text}");
+fn assert_message(text: &str, expected: &str) {
+    assert_eq!(messages(text.as_bytes()), [expected], "{text}");
 }
 
 #[test]
-fn a_plain_version_in_totem_is_nothing_to_tell() {
+fn a_plain_version_in_totem_has_no_findings() {
     for text in [
         "totem {\n  config_version: 4\n}\n",
         "totem {\r\n\tconfig_version:4\r\n}\r\n",
         "# Zürich\ntotem {\n  config_version: 007\n}\n",
         "# the config_version goes up\ntotem {\n  config_version: 18446744073709551615\n}\n",
     ] {
-        assert_eq!(told(text.as_bytes()), [""; 0], "{text}");
+        assert_eq!(messages(text.as_bytes()), [""; 0], "{text}");
     }
 }
 
 #[test]
-fn a_version_in_a_comment_is_the_one_that_pmxcfs_compares() {
-    assert_told(
+fn pmxcfs_reads_a_version_in_a_comment() {
+    assert_message(
         "# was config_version: 9\ntotem {\n  config_version: 4\n}\n",
-        "1 misreads pmxcfs-other-version: pmxcfs compares version 9, the first one in the text, though it \
-         stands in a comment, but corosync takes `4` of line 3",
+        "1 misreads pmxcfs-other-version: pmxcfs uses version 9, the first in the file (in a \
+         comment), but corosync uses `4` from line 3",
     );
 }
 
 #[test]
-fn of_two_versions_pmxcfs_takes_the_first_and_corosync_the_last() {
-    assert_told(
+fn pmxcfs_uses_the_first_version_and_corosync_the_last() {
+    assert_message(
         "totem {\n  config_version: 4\n  config_version: 5\n}\n",
-        "2 misreads pmxcfs-other-version: pmxcfs compares version 4, the first one in the text, but \
-         corosync takes `5` of line 3",
+        "2 misreads pmxcfs-other-version: pmxcfs uses version 4, the first in the file, but \
+         corosync uses `5` from line 3",
     );
 }
 
 #[test]
-fn a_version_outside_of_totem_counts_for_pmxcfs_alone() {
-    assert_told(
+fn only_pmxcfs_reads_a_version_outside_totem() {
+    assert_message(
         "quorum {\n  config_version: 4\n}\n",
-        "2 misreads pmxcfs-other-version: pmxcfs compares version 4 of this line, but it is not in totem \
-         and corosync does not take it",
+        "2 misreads pmxcfs-other-version: pmxcfs uses version 4 from this line, but corosync \
+         ignores it outside totem",
     );
 }
 
 #[test]
-fn digits_of_a_version_that_aborts_every_corosync_are_handed_out() {
+fn pmxcfs_distributes_a_version_that_crashes_corosync() {
     for value in ["4a", "4.5", "4 # new"] {
-        assert_told(
+        assert_message(
             &format!("totem {{\n  config_version: {value}\n}}\n"),
             &format!(
-                "2 breaks pmxcfs-version-prefix: pmxcfs reads config_version `{value}` as 4 and hands the \
-                 file out; every corosync that reloads it aborts"
+                "2 breaks pmxcfs-version-prefix: pmxcfs reads config_version `{value}` as 4 and \
+                 distributes the file; every corosync that reloads it aborts"
             ),
         );
     }
 }
 
 #[test]
-fn a_version_of_twenty_digits_ends_all_versions() {
-    assert_told(
+fn an_overflowing_version_blocks_later_versions() {
+    assert_message(
         "totem {\n  config_version: 18446744073709551616\n}\n",
-        "2 breaks pmxcfs-version-too-large: pmxcfs takes `18446744073709551616` as 18446744073709551615, \
-         and no later file can have a higher version",
+        "2 breaks pmxcfs-version-too-large: pmxcfs reads `18446744073709551616` as \
+         18446744073709551615, so no later file can have a higher version",
     );
 }
 
 #[test]
-fn without_a_version_the_file_is_handed_to_nobody() {
+fn a_file_without_a_version_is_not_distributed() {
     for value in ["", ": -1", ": four", " 4"] {
-        assert_told(
+        assert_message(
             &format!("totem {{\n  config_version{value}\n}}\n"),
-            "- refuses pmxcfs-no-version: there is no `config_version: N`, so pmxcfs hands the file to no \
-             node",
+            "- refuses pmxcfs-no-version: there is no `config_version: N`, so pmxcfs does not \
+             distribute the file",
         );
     }
     for value in ["0", "0x5"] {
-        assert_told(
+        assert_message(
             &format!("totem {{\n  config_version: {value}\n}}\n"),
-            "2 refuses pmxcfs-no-version: pmxcfs takes version 0 for none and hands the file to no node",
+            "2 refuses pmxcfs-no-version: pmxcfs treats version 0 as missing and does not \
+             distribute the file",
         );
     }
 }
@@ -97,42 +98,37 @@ fn without_a_version_the_file_is_handed_to_nobody() {
 #[test]
 fn a_byte_that_is_not_utf8_hides_the_version() {
     assert_eq!(
-        told(b"totem {\n  config_version: 4\n}\n# Z\xfcrich\n"),
-        [
-            "4 refuses pmxcfs-not-utf8: the byte 0xfc is not UTF-8, so pmxcfs finds no config_version and \
-          hands the file to no node"
-        ]
+        messages(b"totem {\n  config_version: 4\n}\n# Z\xfcrich\n"),
+        ["4 refuses pmxcfs-not-utf8: the byte 0xfc is not UTF-8, so pmxcfs finds no \
+          config_version and does not distribute the file"]
     );
 }
 
 #[test]
-fn an_empty_file_is_handed_to_nobody_in_silence() {
-    assert_told(
+fn an_empty_file_is_not_distributed() {
+    assert_message(
         "",
-        "- refuses pmxcfs-empty: the file is empty: pmxcfs hands it to no node and says nothing",
+        "- refuses pmxcfs-empty: the file is empty, so pmxcfs does not distribute it and logs no \
+         error",
     );
 }
 
 #[test]
-fn a_file_beyond_the_limit_is_refused_and_one_beyond_the_older_limit_is_told() {
+fn reports_the_current_and_the_old_size_limit() {
     let file = |bytes: usize| {
         let text = "totem {\nconfig_version: 4\n}\n";
-        told(&(text.to_owned() + &"#\n".repeat(bytes)).as_bytes()[..bytes])
+        messages(&(text.to_owned() + &"#\n".repeat(bytes)).as_bytes()[..bytes])
     };
     assert_eq!(file(524_288), [""; 0]);
     assert_eq!(
         file(524_289),
-        [
-            "- advice pmxcfs-too-large: the file has 524289 bytes: before Proxmox VE 7 pmxcfs took 524288 \
-          at most"
-        ]
+        ["- advice pmxcfs-too-large: the file has 524289 bytes: before Proxmox VE 7 the limit of \
+          pmxcfs was 524288"]
     );
     assert!(file(1_048_576)[0].starts_with("- advice"));
     assert_eq!(
         file(1_048_577),
-        [
-            "- refuses pmxcfs-too-large: the file has 1048577 bytes: pmxcfs takes 1048576 at most and \
-          answers `File too large`"
-        ]
+        ["- refuses pmxcfs-too-large: the file has 1048577 bytes: pmxcfs accepts at most 1048576 \
+          and fails with `File too large`"]
     );
 }

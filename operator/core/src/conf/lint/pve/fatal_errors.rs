@@ -1,5 +1,5 @@
-//! What Proxmox VE refuses a whole file for. Every request that needs the file fails then: `pvecm`, the
-//! cluster pages of the web interface, joining and removing.
+//! Errors that make Proxmox VE reject the whole file. Every request that needs the file then fails:
+//! `pvecm`, the cluster pages of the web interface, and adding or removing a node.
 
 use super::codes;
 use super::parser::{NoColon, Refusal, Tree, Word};
@@ -7,27 +7,27 @@ use super::{Finding, finding, shown};
 use crate::conf::lint::{Code, Effect};
 
 pub(super) fn findings(tree: &Tree<'_>) -> Vec<Finding> {
-    let told = tree.refusals.iter().map(|refusal| {
-        let (code, line, message) = tell(refusal);
+    let errors = tree.refusals.iter().map(|refusal| {
+        let (code, line, message) = describe(refusal);
         finding(code, Effect::Refuses, line, message)
     });
-    told.collect()
+    errors.collect()
 }
 
-fn tell(refusal: &Refusal<'_>) -> (&'static Code, usize, String) {
+fn describe(refusal: &Refusal<'_>) -> (&'static Code, usize, String) {
     match refusal {
         Refusal::NoColon { word, because } => no_colon(*word, because),
         Refusal::NoValue { key } => (
             &codes::NO_VALUE,
             key.line,
-            format!("the file ends behind `{}:`, which has no value", shown(key.text)),
+            format!("the file ends after `{}:`, which has no value", shown(key.text)),
         ),
         Refusal::Repeated { name, first } => (
             &codes::REPEATED_SECTION,
             name.line,
             format!(
-                "`{}` is there a second time, after line {first}: corosync merges the two, Proxmox VE \
-                 takes only node and interface more than once",
+                "`{}` already appears on line {first}: corosync merges the two, but Proxmox VE \
+                 allows only node and interface to repeat",
                 shown(name.text)
             ),
         ),
@@ -40,7 +40,8 @@ fn tell(refusal: &Refusal<'_>) -> (&'static Code, usize, String) {
             &codes::NOT_A_SECTION,
             value.line,
             format!(
-                "`{}` is a key with the value `{}` here, but Proxmox VE needs a section of that name",
+                "`{}` is a key with the value `{}` here, but Proxmox VE needs a section of that \
+                 name",
                 shown(name),
                 shown(value.text)
             ),
@@ -51,37 +52,38 @@ fn tell(refusal: &Refusal<'_>) -> (&'static Code, usize, String) {
 fn no_colon(word: Word<'_>, because: &NoColon<'_>) -> (&'static Code, usize, String) {
     let text = shown(word.text);
     let (code, message) = match because {
-        NoColon::BraceAtName => (
-            &codes::BRACE_AT_NAME,
-            format!("`{text}` needs white space before `{{`, which must be a word of its own"),
-        ),
-        NoColon::NoSpaceBehind => {
-            (&codes::NO_SPACE, format!("`{text}` needs a space behind the colon that ends the key"))
+        NoColon::BraceAtName => {
+            (&codes::BRACE_AT_NAME, format!("`{text}` needs white space before `{{`"))
+        }
+        NoColon::NoSpaceAfter => {
+            (&codes::NO_SPACE, format!("`{text}` needs a space after the colon that ends the key"))
         }
         NoColon::SpaceBefore => (
             &codes::SPACE_BEFORE_COLON,
-            format!("`{text} :` needs its colon right behind the key, without a space"),
+            format!("`{text} :` must not have a space before the colon"),
         ),
         NoColon::SecondWord { key } => (
             &codes::VALUE_WITH_SPACES,
             format!(
-                "the value of `{}` has more than one word: Proxmox VE takes the first and expects a key \
-                 in `{text}`",
+                "the value of `{}` has more than one word: Proxmox VE uses the first and reads \
+                 `{text}` as a key",
                 shown(key.text)
             ),
         ),
-        NoColon::BehindEmptyValue { key } => (
+        NoColon::AfterEmptyValue { key } => (
             &codes::EMPTY_VALUE,
             format!(
-                "`{}` of line {} has no value, so Proxmox VE takes the next word for it, and then \
-                 expects a key in `{text}`",
+                "`{}` on line {} has no value, so Proxmox VE uses the next word as its value and \
+                 then reads `{text}` as a key",
                 shown(key.text),
                 key.line
             ),
         ),
         NoColon::Stray => (
             &codes::NO_COLON,
-            format!("`{text}` opens no section, closes none, and is no key, which ends in a colon"),
+            format!(
+                "`{text}` is not a section name, a closing brace or a key that ends in a colon"
+            ),
         ),
     };
     (code, word.line, message)

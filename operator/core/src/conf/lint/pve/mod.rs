@@ -1,8 +1,8 @@
-//! Proxmox VE's parser in Perl, behind `pvecm`, the API and the web interface.
+//! Lints for Proxmox VE's Perl parser, which `pvecm`, the API and the web interface use.
 //!
-//! Owns what Proxmox VE refuses, what it reads differently from corosync, what its own check says when a
-//! node is added, and what its next write does to the file. The facts are pve.md 2.1 to 2.3; the verdicts
-//! were compared with the original parser of pve-cluster 9.1.6.
+//! They cover what Proxmox VE rejects, what it reads differently from corosync, its validation when
+//! a node is added, and what its next write drops.
+//! See pve.md 2.1 to 2.3. The results were compared with the original parser of pve-cluster 9.1.6.
 
 mod codes;
 mod fatal_errors;
@@ -20,7 +20,7 @@ use super::{Code, Effect, Finding, Reader};
 use crate::conf::Document;
 use parser::Tree;
 
-/// What Proxmox VE makes of a file, in the order of its lines.
+/// Returns the findings for Proxmox VE, sorted by line.
 pub(super) fn findings(document: &Document) -> Vec<Finding> {
     let tree = Tree::parse(document.as_bytes());
     let mut found = fatal_errors::findings(&tree);
@@ -42,11 +42,11 @@ fn finding(
     Finding { code, reader: Reader::Pve, effect, line: line.into(), message }
 }
 
-/// Bytes of the file as they are shown in a message, cut where nobody would read on.
+/// Formats bytes of the file for a message, cut after 60 characters.
 fn shown(bytes: &[u8]) -> String {
-    const MOST: usize = 60;
+    const MAX_CHARS: usize = 60;
     let text = String::from_utf8_lossy(bytes);
-    match text.char_indices().nth(MOST) {
+    match text.char_indices().nth(MAX_CHARS) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.into_owned(),
     }

@@ -1,18 +1,19 @@
-//! The tree that Proxmox VE's own parser makes of a corosync.conf (pve.md 2.1).
+//! A model of Proxmox VE's corosync.conf parser (pve.md 2.1).
 //!
-//! Owns its grammar: words, not lines. A `#` ends its line wherever it stands, all white space is alike, a
-//! section needs `{` as a word of its own, a key is a word that ends in `:` and takes the very next word.
-//! Goes on behind whatever Proxmox VE stops at, so that a person hears of everything at once; the tree is
-//! Proxmox VE's only when nothing was refused.
+//! Its grammar is based on words and ignores line ends. A `#` starts a comment anywhere. A section
+//! needs `{` as a separate word. A key is a word that ends in `:`, and the next word is its value.
+//!
+//! Unlike the original, this parser continues after an error so that all errors are reported at
+//! once. The tree matches Proxmox VE's only if there was no error.
 
 use std::collections::BTreeMap;
 
 use crate::text::is_perl_space;
 
-/// Nobody reads more complaints than this about one file, and a hostile one must not fill the memory.
-const MOST_REFUSALS: usize = 50;
+/// The maximum number of errors per file. It keeps the output readable and bounds memory use.
+const MAX_REFUSALS: usize = 50;
 
-/// The sections that may be there more than once.
+/// The sections that may repeat.
 const LISTS: [&[u8]; 2] = [b"node", b"interface"];
 
 /// A word of the file.
@@ -23,7 +24,7 @@ pub(super) struct Word<'a> {
     pub(super) line: usize,
 }
 
-/// What a name stands for inside a section. Keys and sections share their names.
+/// The content stored under a name in a section. Keys and sections share one namespace.
 #[derive(Debug)]
 enum Slot<'a> {
     Value(Word<'a>),
@@ -46,56 +47,56 @@ struct Section<'a> {
     slots: BTreeMap<&'a [u8], Slot<'a>>,
 }
 
-/// What Proxmox VE stops at.
+/// An error that stops Proxmox VE's parser.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Refusal<'a> {
     /// A word that should be a key has no colon at its end.
     NoColon { word: Word<'a>, because: NoColon<'a> },
-    /// The file ends behind a key.
+    /// The file ends after a key.
     NoValue { key: Word<'a> },
-    /// A section, other than `node` and `interface`, whose name is taken, since `first`.
+    /// A section other than `node` and `interface` reuses a name from line `first`.
     Repeated { name: Word<'a>, first: usize },
     /// `}` with nothing open.
     UnexpectedClosing { line: usize },
-    /// A key stands where a section has to.
+    /// A key has the name of a required section.
     NotASection { name: &'a [u8], value: Word<'a> },
 }
 
-/// How a word without a colon came to stand where a key has to.
+/// The reason why a word without a colon appears where a key is expected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NoColon<'a> {
     /// `totem{`.
     BraceAtName,
     /// `key:value`.
-    NoSpaceBehind,
+    NoSpaceAfter,
     /// `key : value`.
     SpaceBefore,
     /// `key: one two`.
     SecondWord { key: Word<'a> },
-    /// The key before it had no value and took the word before this one.
-    BehindEmptyValue { key: Word<'a> },
-    /// Just a word.
+    /// The previous key had no value and consumed the key of this word.
+    AfterEmptyValue { key: Word<'a> },
+    /// Any other word.
     Stray,
 }
 
-/// What Proxmox VE makes of a file.
+/// A file as Proxmox VE parses it.
 #[derive(Debug)]
 pub(super) struct Tree<'a> {
-    /// The file itself at 0.
+    /// Index 0 is the root.
     sections: Vec<Section<'a>>,
     /// Every key with its value, in the order of the file.
     pub(super) entries: Vec<Entry<'a>>,
-    /// What it stops at; it stops at the first.
+    /// All errors. Proxmox VE stops at the first.
     pub(super) refusals: Vec<Refusal<'a>>,
     /// The names of sections that end in a colon.
     pub(super) names_with_colon: Vec<Word<'a>>,
     /// The names of the sections that are still open at the end of the file, outermost first.
     pub(super) unclosed: Vec<Word<'a>>,
-    /// What a later key of the same name takes the place of.
+    /// The values and sections that a later key of the same name replaces.
     pub(super) replaced: Vec<Replaced<'a>>,
 }
 
-/// A value or section whose place a later key takes.
+/// A value or section that a later key replaces.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Replaced<'a> {
     pub(super) name: &'a [u8],
@@ -115,8 +116,8 @@ pub(super) struct View<'t, 'a> {
 impl<'a> Tree<'a> {
     pub(super) fn parse(bytes: &'a [u8]) -> Self {
         let mut parser = Parser::new(words(bytes));
-        // Perl takes the text "0" for no text.
-        while bytes != b"0" && parser.tree.refusals.len() < MOST_REFUSALS && parser.step() {}
+        // In Perl the string "0" is false, so that file counts as empty.
+        while bytes != b"0" && parser.tree.refusals.len() < MAX_REFUSALS && parser.step() {}
         parser.finish()
     }
 
@@ -130,7 +131,7 @@ impl<'t, 'a> View<'t, 'a> {
         &self.tree.sections[self.at]
     }
 
-    /// The line of its name; 0 for the file itself.
+    /// Returns the line of the section's name, or 0 for the root.
     pub(super) fn line(&self) -> usize {
         self.section().name.line
     }
@@ -157,7 +158,7 @@ impl<'t, 'a> View<'t, 'a> {
         }
     }
 
-    /// Everything inside that is a section.
+    /// Returns all direct subsections.
     #[cfg(test)]
     pub(super) fn sections(&self) -> Vec<Self> {
         let inner = self.section().slots.values().flat_map(|slot| match slot {
@@ -184,7 +185,7 @@ impl<'t, 'a> View<'t, 'a> {
     }
 }
 
-/// The words of a file. No word is longer than a line.
+/// Splits a file into words and drops comments.
 fn words(bytes: &[u8]) -> Vec<Word<'_>> {
     let lines = bytes.split(|byte| *byte == b'\n').enumerate();
     let words = lines.flat_map(|(at, line)| {
@@ -198,7 +199,7 @@ fn words(bytes: &[u8]) -> Vec<Word<'_>> {
 struct Parser<'a> {
     words: Vec<Word<'a>>,
     next: usize,
-    /// The sections that are open, outermost first, without the file itself.
+    /// The open sections, outermost first, without the root.
     open: Vec<usize>,
     tree: Tree<'a>,
 }
@@ -227,11 +228,11 @@ impl<'a> Parser<'a> {
         self.words.get(self.next).copied()
     }
 
-    /// Takes one section's name, closing brace or key; whether there was one.
+    /// Consumes one section opening, closing brace or key. Returns false at the end of the file.
     fn step(&mut self) -> bool {
         let Some(word) = self.take() else { return false };
-        let behind = self.peek();
-        if behind.is_some_and(|behind| behind.text == b"{") {
+        let following = self.peek();
+        if following.is_some_and(|following| following.text == b"{") {
             self.next += 1;
             self.open(word);
         } else if word.text == b"}" {
@@ -289,21 +290,21 @@ impl<'a> Parser<'a> {
     fn key(&mut self, entry: Entry<'a>) {
         let (current, Entry { key, value }) = (self.current(), entry);
         let slots = &mut self.tree.sections[current].slots;
-        let gone = slots.insert(key.text, Slot::Value(value));
-        let line = gone.as_ref().map(|slot| match slot {
+        let previous = slots.insert(key.text, Slot::Value(value));
+        let line = previous.as_ref().map(|slot| match slot {
             Slot::Value(value) => value.line,
             Slot::Section(at) => self.tree.sections[*at].name.line,
             Slot::List(all) => self.tree.sections[all[0]].name.line,
         });
         if let Some(line) = line {
-            let is_section = !matches!(gone, Some(Slot::Value(_)));
+            let is_section = !matches!(previous, Some(Slot::Value(_)));
             let replaced = Replaced { name: key.text, line, by: key.line, is_section };
             self.tree.replaced.push(replaced);
         }
         self.tree.entries.push(entry);
     }
 
-    /// Notes a word without a colon, and skips what belongs to it, as a person sees it.
+    /// Records a word without a colon, and skips the rest of its statement.
     fn no_colon(&mut self, word: Word<'a>) {
         let because = self.why_no_colon(word);
         self.tree.refusals.push(Refusal::NoColon { word, because });
@@ -318,7 +319,7 @@ impl<'a> Parser<'a> {
                 let same_line = |next: &&Word<'_>| next.line == word.line && next.text != b"}";
                 self.next += rest.take_while(same_line).count();
             }
-            NoColon::NoSpaceBehind | NoColon::BehindEmptyValue { .. } => {}
+            NoColon::NoSpaceAfter | NoColon::AfterEmptyValue { .. } => {}
         }
     }
 
@@ -327,7 +328,7 @@ impl<'a> Parser<'a> {
             return NoColon::BraceAtName;
         }
         if word.text.contains(&b':') {
-            return NoColon::NoSpaceBehind;
+            return NoColon::NoSpaceAfter;
         }
         let colon = |next: Word<'_>| next.line == word.line && next.text.starts_with(b":");
         if self.peek().is_some_and(colon) {
@@ -338,7 +339,7 @@ impl<'a> Parser<'a> {
                 NoColon::SecondWord { key: *key }
             }
             Some(Entry { key, value }) if value.line == word.line => {
-                NoColon::BehindEmptyValue { key: *key }
+                NoColon::AfterEmptyValue { key: *key }
             }
             Some(_) | None => NoColon::Stray,
         }
@@ -354,7 +355,8 @@ impl<'a> Parser<'a> {
         self.tree
     }
 
-    /// Proxmox VE looks into `nodelist` and `totem` of every file that it could parse.
+    /// Finds a key that has the name of a required section. Proxmox VE accesses `nodelist` and
+    /// `totem` in every file that it parses.
     fn misplaced(&self) -> Option<Refusal<'a>> {
         let root = self.tree.root();
         [("nodelist", "node"), ("totem", "interface")].into_iter().find_map(|(section, list)| {

@@ -1,4 +1,4 @@
-//! What Proxmox VE takes a file for that corosync takes for something else.
+//! Lints for content that Proxmox VE and corosync parse differently.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::conf::{Document, SectionView, Value};
 /// Keys whose value says whether traffic is encrypted.
 const CRYPTO: [&[u8]; 3] = [b"secauth", b"crypto_cipher", b"crypto_hash"];
 
-/// A key as corosync takes it.
+/// A key and its value, as corosync parses them.
 type Key<'a> = (&'a [u8], Value<'a>);
 
 pub(super) fn findings(document: &Document, tree: &Tree<'_>) -> Vec<Finding> {
@@ -26,7 +26,7 @@ pub(super) fn findings(document: &Document, tree: &Tree<'_>) -> Vec<Finding> {
     values.chain(unclosed).chain(tree.names_with_colon.iter().map(name_with_colon)).collect()
 }
 
-/// Every section of corosync's view, the file itself first.
+/// Returns every section that corosync sees, starting with the root.
 fn sections(root: SectionView<'_>) -> Vec<SectionView<'_>> {
     let mut all = vec![root];
     let mut done = 0;
@@ -46,17 +46,18 @@ fn keys_by_line(document: &Document) -> BTreeMap<usize, Key<'_>> {
 
 fn value(entry: &Entry<'_>, corosync: Option<Key<'_>>) -> Option<Finding> {
     let Entry { key, value } = entry;
-    let (name, taken) = (shown(key.text), shown(value.text));
+    let (name, parsed) = (shown(key.text), shown(value.text));
     let Some((other_key, other)) = corosync else {
         let message = format!(
-            "Proxmox VE reads `{name}` with the value `{taken}`, corosync sees no key in this line"
+            "Proxmox VE reads `{name}` with the value `{parsed}`, but corosync sees no key on \
+             this line"
         );
         return Some(finding(&codes::OTHER_VALUE, Effect::Misreads, key.line, message));
     };
     if value.line != key.line {
         let message = format!(
-            "`{name}` is `{}` for corosync, but Proxmox VE sees no value and takes the next word, `{taken}` \
-             of line {}",
+            "`{name}` is `{}` for corosync, but Proxmox VE sees no value and uses the next word, \
+             `{parsed}` on line {}",
             shown(other.bytes),
             value.line
         );
@@ -71,21 +72,22 @@ fn value(entry: &Entry<'_>, corosync: Option<Key<'_>>) -> Option<Finding> {
         let tail =
             if crypto { "; Proxmox VE does not see that encryption depends on it" } else { "" };
         let message = format!(
-            "`{name}` is `{taken}` for Proxmox VE, which cuts the comment off, but `{}` for corosync, \
-             which does not{tail}",
+            "`{name}` is `{parsed}` for Proxmox VE, which strips the comment, but `{}` for \
+             corosync{tail}",
             shown(other.bytes)
         );
         return Some(finding(&codes::COMMENT_CUT, Effect::Misreads, key.line, message));
     }
     let message = format!(
-        "Proxmox VE reads `{name}` with the value `{taken}`, corosync `{}` with the value `{}`",
+        "Proxmox VE reads `{name}` with the value `{parsed}`, but corosync reads `{}` with the \
+         value `{}`",
         shown(other_key),
         shown(other.bytes)
     );
     Some(finding(&codes::OTHER_VALUE, Effect::Misreads, key.line, message))
 }
 
-/// One finding for the outermost section, whatever is open inside: everything behind it is misplaced.
+/// Reports only the outermost unclosed section, because everything after it is misplaced.
 fn unclosed(open: &[Word<'_>]) -> Option<Finding> {
     let name = open.first()?;
     let count = match open.len() {
@@ -93,8 +95,8 @@ fn unclosed(open: &[Word<'_>]) -> Option<Finding> {
         more => format!(" ({more} closing braces are missing)"),
     };
     let message = format!(
-        "the section `{}` is never closed{count}: Proxmox VE takes everything behind it for a part of it \
-         and says nothing",
+        "the section `{}` is never closed{count}: Proxmox VE silently nests the rest of the file \
+         in it",
         shown(name.text)
     );
     Some(finding(&codes::UNCLOSED, Effect::Misreads, name.line, message))
@@ -102,10 +104,10 @@ fn unclosed(open: &[Word<'_>]) -> Option<Finding> {
 
 /// `totem: {` opens `totem` for corosync and `totem:` for Proxmox VE.
 fn name_with_colon(name: &Word<'_>) -> Finding {
-    let taken = shown(name.text);
+    let parsed = shown(name.text);
     let message = format!(
-        "`{taken} {{` opens `{}` for corosync, but Proxmox VE takes the colon into the name",
-        taken.trim_end_matches(':')
+        "`{parsed} {{` opens `{}` for corosync, but Proxmox VE includes the colon in the name",
+        parsed.trim_end_matches(':')
     );
     finding(&codes::NAME_WITH_COLON, Effect::Misreads, name.line, message)
 }

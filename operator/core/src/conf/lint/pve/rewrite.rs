@@ -1,4 +1,4 @@
-//! What the next write of Proxmox VE takes out of a file: it writes the whole text anew (pve.md 2.1).
+//! Lints for content that is lost when Proxmox VE next rewrites the file (pve.md 2.1).
 
 use super::parser::{Replaced, Tree};
 use super::{Finding, codes, finding, shown};
@@ -27,11 +27,10 @@ fn replaced(replaced: &Replaced<'_>) -> Finding {
     let name = shown(name);
     if *is_section {
         let message = format!(
-            "the section `{name}` is gone for Proxmox VE: the key of the same name in line {by} takes its \
-             place"
+            "Proxmox VE replaces the section `{name}` with the key of the same name on line {by}"
         );
         return finding(&codes::SECTION_REPLACED, Effect::Misreads, *line, message);
     }
-    let message = format!("`{name}` is set again in line {by}, which counts");
+    let message = format!("`{name}` is overridden on line {by}");
     finding(&codes::REPEATED_KEY, Effect::Advice, *line, message)
 }

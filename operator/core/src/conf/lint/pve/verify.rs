@@ -1,5 +1,5 @@
-//! What Proxmox VE makes of nodes, links and totem once it has read a file: its own check before a node is
-//! added (pve.md 2.3), and what its lists by name silently drop.
+//! Lints for Proxmox VE's validation before it adds a node (pve.md 2.3), and for duplicate nodes
+//! and interfaces that it silently drops.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -9,7 +9,7 @@ use super::{Finding, codes, finding, shown};
 use crate::conf::lint::{Code, Effect};
 use crate::ids::{ClusterName, LinkNumber, NodeName};
 
-/// A node or interface section under the name that Proxmox VE keeps it by.
+/// A node or interface section, with the name by which Proxmox VE identifies it.
 type Named<'t, 'a> = (&'a [u8], View<'t, 'a>);
 
 pub(super) fn findings(tree: &Tree<'_>) -> Vec<Finding> {
@@ -18,7 +18,7 @@ pub(super) fn findings(tree: &Tree<'_>) -> Vec<Finding> {
     let (Some(nodelist), Some(totem)) = (nodelist, totem) else {
         let missing = |code, name| {
             let message =
-                format!("there is no section `{name}` at the top: Proxmox VE adds no node");
+                format!("there is no top-level `{name}` section: Proxmox VE cannot add nodes");
             finding(code, Effect::Breaks, None, message)
         };
         let nodelist = nodelist.is_none().then(|| missing(&codes::NO_NODELIST, "nodelist"));
@@ -41,15 +41,15 @@ fn named<'t, 'a>(sections: &[View<'t, 'a>], key: &str, or: &str) -> Vec<Named<'t
     sections.iter().map(|view| (name(view).map_or(&b""[..], |name| name.text), *view)).collect()
 }
 
-/// Sections that a later one of the same name hides.
+/// Reports each section that hides an earlier one of the same name.
 fn same(sections: &[Named<'_, '_>], code: &'static Code, what: &str) -> Vec<Finding> {
     let mut last: BTreeMap<&[u8], usize> = BTreeMap::new();
     let mut found = Vec::new();
     for (name, view) in sections {
         let Some(hidden) = last.insert(name, view.line()) else { continue };
         let message = format!(
-            "there is a second {what} `{}`, after line {hidden}: Proxmox VE sees this one alone, and its \
-             next write takes the other one out of the file",
+            "{what} `{}` already appears on line {hidden}: Proxmox VE sees only this one, and its \
+             next write removes the other from the file",
             shown(name)
         );
         found.push(finding(code, Effect::Breaks, view.line(), message));
@@ -57,14 +57,14 @@ fn same(sections: &[Named<'_, '_>], code: &'static Code, what: &str) -> Vec<Find
     found
 }
 
-/// What a node says, taken by itself.
+/// Checks a single node.
 fn node((name, view): &Named<'_, '_>) -> Vec<Finding> {
     let shown_name = shown(name);
     let mut found = Vec::new();
     match view.value("name") {
         None => {
             let message = if name.is_empty() {
-                "this node has neither name nor ring0_addr: Proxmox VE keeps it without a name"
+                "this node has neither name nor ring0_addr: Proxmox VE stores it without a name"
                     .to_owned()
             } else {
                 format!("this node has no name: Proxmox VE calls it `{shown_name}`, its ring0_addr")
@@ -73,8 +73,8 @@ fn node((name, view): &Named<'_, '_>) -> Vec<Finding> {
         }
         Some(word) if shown_name.parse::<NodeName>().is_err() => {
             let message = format!(
-                "`{shown_name}` is no node name for Proxmox VE, which takes letters, digits and inner \
-                 dashes: no command can name this node"
+                "`{shown_name}` is not a valid node name (letters, digits and inner dashes): no \
+                 Proxmox VE command can refer to this node"
             );
             found.push(finding(&codes::NODE_NAME, Effect::Breaks, word.line, message));
         }
@@ -93,8 +93,8 @@ fn address(node: &str, key: &[u8], value: Word<'_>) -> Option<Finding> {
     let (key, value_shown) = (shown(key), shown(value.text));
     if kind == Kind::Link {
         let message = format!(
-            "Proxmox VE takes `{key}` for the address of node `{node}` on link {number}, corosync does not \
-             know the key"
+            "Proxmox VE reads `{key}` as the address of node `{node}` on link {number}, but \
+             corosync ignores the key"
         );
         return Some(finding(&codes::LINK_ADDR, Effect::Misreads, value.line, message));
     }
@@ -102,8 +102,8 @@ fn address(node: &str, key: &[u8], value: Word<'_>) -> Option<Finding> {
         return None;
     }
     let message = format!(
-        "`{key}` of node `{node}` is the host name `{value_shown}`: Proxmox VE warns, and corosync does not \
-         start where it cannot be resolved"
+        "`{key}` of node `{node}` is the host name `{value_shown}`: Proxmox VE warns, and \
+         corosync does not start where it cannot be resolved"
     );
     Some(finding(&codes::HOST_NAME_ADDRESS, Effect::Advice, value.line, message))
 }
@@ -114,7 +114,7 @@ enum Kind {
     Link,
 }
 
-/// Proxmox VE takes `ringN_addr` and `linkN_addr` for addresses.
+/// Parses `ringN_addr` or `linkN_addr`. Proxmox VE reads both as addresses.
 fn address_key(key: &[u8]) -> Option<(Kind, &str)> {
     let number = |prefix: &[u8]| key.strip_prefix(prefix)?.strip_suffix(b"_addr");
     let (kind, number) = match (number(b"ring"), number(b"link")) {
@@ -131,8 +131,8 @@ fn interface((name, view): &Named<'_, '_>) -> Option<Finding> {
     match (view.value("linknumber"), view.value("ringnumber")) {
         (None, Some(ring)) if ring.text != b"0" => {
             let message = format!(
-                "Proxmox VE takes `ringnumber: {shown_name}` for link {shown_name}, corosync 3 puts the \
-                 section on link 0"
+                "Proxmox VE reads `ringnumber: {shown_name}` as link {shown_name}, but corosync 3 \
+                 applies the section to link 0"
             );
             Some(finding(&codes::RINGNUMBER, Effect::Misreads, ring.line, message))
         }
@@ -146,11 +146,12 @@ fn interface((name, view): &Named<'_, '_>) -> Option<Finding> {
     }
 }
 
-/// With interface sections every link needs one and every section a link; without, nodes must be alike.
+/// Checks that links and interface sections match. Without interface sections, all nodes must have
+/// the same links.
 fn links(nodes: &[Named<'_, '_>], interfaces: &[Named<'_, '_>]) -> Vec<Finding> {
-    let seen: BTreeMap<&[u8], View<'_, '_>> = nodes.iter().copied().collect();
+    let by_name: BTreeMap<&[u8], View<'_, '_>> = nodes.iter().copied().collect();
     let links = LinkNumber::all().map(|link| link.to_string());
-    links.filter_map(|link| one_link(&link, &seen, interfaces)).collect()
+    links.filter_map(|link| one_link(&link, &by_name, interfaces)).collect()
 }
 
 fn one_link(
@@ -172,7 +173,8 @@ fn one_link(
             &codes::LINK_WITHOUT_INTERFACE,
             with.first().map(|(_, view)| view.line()),
             format!(
-                "link {number} has addresses ({}) but no interface section, while totem has such sections",
+                "link {number} has addresses ({}) but no interface section, although totem has \
+                 other interface sections",
                 names(&with)
             ),
         ),
@@ -187,11 +189,15 @@ fn one_link(
         None if !without.is_empty() => (
             &codes::UNEVEN_LINKS,
             without.first().map(|(_, view)| view.line()),
-            format!("link {number} is there for {}, but not for {}", names(&with), names(&without)),
+            format!(
+                "link {number} is configured for {}, but not for {}",
+                names(&with),
+                names(&without)
+            ),
         ),
         Some(_) | None => return None,
     };
-    Some(finding(code, Effect::Breaks, line, format!("{message}: Proxmox VE adds no node")))
+    Some(finding(code, Effect::Breaks, line, format!("{message}: Proxmox VE cannot add nodes")))
 }
 
 fn totem_keys(totem: &View<'_, '_>) -> Vec<Finding> {
@@ -204,8 +210,8 @@ fn totem_keys(totem: &View<'_, '_>) -> Vec<Finding> {
         let text = shown(name.text);
         if text.parse::<ClusterName>().is_err() {
             let message = format!(
-                "`{text}` is no cluster name that Proxmox VE would give: 1 to 15 letters, digits and inner \
-                 dashes"
+                "`{text}` is not a valid Proxmox VE cluster name (1 to 15 letters, digits and \
+                 inner dashes)"
             );
             found.push(finding(&codes::CLUSTER_NAME, Effect::Advice, name.line, message));
         }
@@ -219,8 +225,8 @@ fn encryption(totem: &View<'_, '_>) -> Option<Finding> {
     let cipher = totem.value("crypto_cipher");
     match (on, cipher.map(|cipher| (cipher.text, cipher.line))) {
         (true, Some((b"none", line))) => {
-            let message = "nothing is encrypted, since crypto_cipher is none; Proxmox VE looks at `secauth: \
-                           on` and does not warn";
+            let message = "nothing is encrypted because crypto_cipher is none; Proxmox VE sees \
+                           `secauth: on` and does not warn";
             let code = &codes::CRYPTO_OVERRIDDEN;
             Some(finding(code, Effect::Misreads, line, message.to_owned()))
         }

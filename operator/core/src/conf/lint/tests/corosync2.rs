@@ -5,7 +5,7 @@ use crate::conf::lint::Effect::{Advice, Breaks, Misreads, Refuses};
 use crate::conf::lint::Reader;
 
 /// Two nodes on two rings, as Proxmox VE 5 had them (duties.md G56).
-pub(super) const SOUND: &str = "\
+pub(super) const VALID: &str = "\
 totem {
   version: 2
   cluster_name: lab
@@ -104,20 +104,20 @@ quorum {
 }
 ";
 
-/// Files that are more than a change of the sound one.
+/// Returns files that are not edits of the valid one.
 pub(super) fn more() -> Vec<String> {
     vec![WITHOUT_NODELIST.replace("    bindnetaddr: 10.0.0.0\n", "")]
 }
 
 #[test]
-fn a_sound_file_of_two_rings_has_no_finding() {
-    assert_eq!(all(SOUND, Reader::Corosync2), Vec::<String>::new());
+fn a_valid_file_with_two_rings_has_no_findings() {
+    assert_eq!(all(VALID, Reader::Corosync2), Vec::<String>::new());
 }
 
 #[test]
-fn every_trap_of_corosync_2_is_found_in_its_line_with_its_effect() {
+fn reports_each_corosync_2_case_with_its_line_and_effect() {
     for case in CASES {
-        case.holds(SOUND, Reader::Corosync2);
+        case.assert_found(VALID, Reader::Corosync2);
     }
 }
 
@@ -125,18 +125,20 @@ fn every_trap_of_corosync_2_is_found_in_its_line_with_its_effect() {
 fn a_nodelist_is_optional_and_one_ring_needs_no_rrp_mode() {
     let found = all(WITHOUT_NODELIST, Reader::Corosync2);
     assert!(
-        !found.iter().any(|told| told.contains("refuses") || told.contains("breaks")),
+        !found.iter().any(|finding| finding.contains("refuses") || finding.contains("breaks")),
         "{found:#?}"
     );
     let none = &more()[0];
-    assert!(all(none, Reader::Corosync2).iter().any(|told| told.contains("refuses no-rings")));
+    assert!(
+        all(none, Reader::Corosync2).iter().any(|finding| finding.contains("refuses no-rings"))
+    );
 }
 
 #[test]
 fn rings_on_one_multicast_address_need_ports_two_apart() {
     let with = |port: &str| {
         let first =
-            SOUND.replace("ringnumber: 0", "ringnumber: 0\nmcastaddr: 239.1.1.1\nmcastport: 5405");
+            VALID.replace("ringnumber: 0", "ringnumber: 0\nmcastaddr: 239.1.1.1\nmcastport: 5405");
         first.replace(
             "ringnumber: 1",
             &format!("ringnumber: 1\nmcastaddr: 239.1.1.1\nmcastport: {port}"),
@@ -145,14 +147,14 @@ fn rings_on_one_multicast_address_need_ports_two_apart() {
     assert!(
         all(&with("5406"), Reader::Corosync2)
             .iter()
-            .any(|told| told.contains("refuses ring-option"))
+            .any(|finding| finding.contains("refuses ring-option"))
     );
     assert_eq!(all(&with("5407"), Reader::Corosync2), Vec::<String>::new());
 }
 
 #[test]
-fn the_same_file_is_refused_by_corosync_3_or_read_otherwise() {
-    let found = all(SOUND, Reader::Corosync3).join("\n");
+fn corosync_3_misreads_a_valid_corosync_2_file() {
+    let found = all(VALID, Reader::Corosync3).join("\n");
     for code in ["ringnumber-ignored", "interface-twice", "leftover"] {
         assert!(found.contains(code), "{code}: {found}");
     }

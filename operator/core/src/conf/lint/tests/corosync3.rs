@@ -1,6 +1,6 @@
-//! corosync 3: one file for everything at which it stops, and for everything that it misreads.
+//! Test cases for everything that corosync 3 rejects or misreads.
 
-use super::{Case, SOUND, all, case};
+use super::{Case, VALID, all, case};
 use crate::conf::lint::Effect::{Advice, Breaks, Misreads, Refuses};
 use crate::conf::lint::Reader;
 
@@ -72,7 +72,7 @@ pub(super) const CASES: &[Case] = &[
     case("secauth: on", "secauth: yes", ("word-ignored", Misreads), 5),
     case("secauth: on", "block_unlisted_ips: false", ("word-ignored", Misreads), 5),
     case("linknumber: 0", "knet_ping_timeout: 2147483648", ("number-dropped", Misreads), 7),
-    // On the way to cmap.
+    // Building the cmap.
     case("", "uidgid {\n user: root\n}\n", ("foreign-key", Refuses), 40),
     case("linknumber: 0", "member {\naddr: 10.0.0.1\n}", ("foreign-key", Refuses), 8),
     case("to_syslog: yes", "logger_subsys {\ndebug: on\n}", ("logger-without-name", Refuses), 37),
@@ -178,7 +178,7 @@ pub(super) const CASES: &[Case] = &[
     case("secauth: on", "consensus: 50000", ("token-outlasts-watchdog", Advice), 5),
     case("linknumber: 0", "knet_ping_interval: 1825", ("pings-too-rare", Breaks), 7),
     case("linknumber: 0", "knet_ping_timeout: 500", ("pings-too-rare", Breaks), 7),
-    // Text.
+    // Comments, duplicates and unknown names.
     case("secauth: on", "secauth: on # x", ("comment-in-value", Misreads), 5),
     case("secauth: on", "secauth: off\nsecauth: on", ("key-twice", Misreads), 6),
     case("", "totem {\n token: 5000\n}\n", ("section-twice", Misreads), 39),
@@ -197,31 +197,30 @@ pub(super) const CASES: &[Case] = &[
     case("  cluster_name: lab\n", "", ("cluster-nameless", Advice), 0),
 ];
 
-/// Files that are more than one change of the sound one: addresses under a name that is none, links
-/// without 0, no nodelist.
+/// Returns files that need several edits: only `linkN_addr` keys, no link 0, and no nodelist.
 pub(super) fn more() -> [String; 3] {
-    let unlinked = SOUND.replace("ring0_addr", "link0_addr").replace("ring1_addr", "link1_addr");
+    let unlinked = VALID.replace("ring0_addr", "link0_addr").replace("ring1_addr", "link1_addr");
     let without_0 =
-        SOUND.replace("ring0_addr", "ring2_addr").replace("linknumber: 0", "linknumber: 2");
-    [unlinked, without_0, SOUND.replace("nodelist", "nodes")]
+        VALID.replace("ring0_addr", "ring2_addr").replace("linknumber: 0", "linknumber: 2");
+    [unlinked, without_0, VALID.replace("nodelist", "nodes")]
 }
 
 #[test]
-fn a_sound_file_has_no_finding() {
-    assert_eq!(all(SOUND, Reader::Corosync3), Vec::<String>::new());
+fn a_valid_file_has_no_findings() {
+    assert_eq!(all(VALID, Reader::Corosync3), Vec::<String>::new());
 }
 
 #[test]
-fn every_trap_is_found_in_its_line_with_its_effect() {
+fn reports_each_case_with_its_line_and_effect() {
     for case in CASES {
-        case.holds(SOUND, Reader::Corosync3);
+        case.assert_found(VALID, Reader::Corosync3);
     }
 }
 
 #[test]
-fn a_file_without_nodes_does_not_start_and_its_reload_breaks_the_cluster() {
-    let (head, _) = SOUND.split_once("nodelist {").unwrap();
-    let (_, tail) = SOUND.split_once("quorum {").unwrap();
+fn an_empty_nodelist_fails_at_start_and_breaks_on_reload() {
+    let (head, _) = VALID.split_once("nodelist {").unwrap();
+    let (_, tail) = VALID.split_once("quorum {").unwrap();
     for nodelist in ["", "nodelist {\n}\n"] {
         let file = format!("{head}{nodelist}quorum {{{tail}");
         let found = all(&file, Reader::Corosync3).join("\n");
@@ -233,8 +232,8 @@ fn a_file_without_nodes_does_not_start_and_its_reload_breaks_the_cluster() {
 }
 
 #[test]
-fn the_comment_behind_secauth_is_told_with_what_follows() {
-    let file = SOUND.replace("secauth: on", "secauth: on # x");
+fn a_comment_after_secauth_warns_of_unencrypted_traffic() {
+    let file = VALID.replace("secauth: on", "secauth: on # x");
     let found = all(&file, Reader::Corosync3).join("\n");
     assert!(
         found.contains("`on # x`") && found.contains("unencrypted") && found.contains("Proxmox VE"),
@@ -243,42 +242,50 @@ fn the_comment_behind_secauth_is_told_with_what_follows() {
 }
 
 #[test]
-fn a_number_that_aborts_is_told_even_where_the_file_does_not_parse_but_only_before_that_line() {
+fn reports_a_crashing_number_only_before_the_first_syntax_error() {
     let broken =
-        SOUND.replace("quorum {", "quorum").replace("config_version: 7", "config_version: 4a");
+        VALID.replace("quorum {", "quorum").replace("config_version: 7", "config_version: 4a");
     assert!(
-        all(&broken, Reader::Corosync3).iter().any(|told| told.contains("breaks number-aborts"))
+        all(&broken, Reader::Corosync3)
+            .iter()
+            .any(|finding| finding.contains("breaks number-aborts"))
     );
-    let early = SOUND
+    let early = VALID
         .replace("totem {", "word\ntotem {")
         .replace("config_version: 7", "config_version: 4a");
-    assert!(!all(&early, Reader::Corosync3).iter().any(|told| told.contains("number-aborts")));
+    assert!(
+        !all(&early, Reader::Corosync3).iter().any(|finding| finding.contains("number-aborts"))
+    );
 }
 
 #[test]
-fn a_forgotten_brace_behind_knet_transport_aborts_every_corosync() {
-    let forgotten = SOUND.replace("linknumber: 0\n  }", "linknumber: 0\nknet_transport: udp\n");
+fn a_missing_brace_after_knet_transport_crashes_corosync() {
+    let forgotten = VALID.replace("linknumber: 0\n  }", "linknumber: 0\nknet_transport: udp\n");
     assert!(
         all(&forgotten, Reader::Corosync3)
             .iter()
-            .any(|told| told.contains("breaks nested-section-aborts"))
+            .any(|finding| finding.contains("breaks nested-section-aborts"))
     );
     // Without the key nothing is freed twice.
-    let plain = SOUND.replace("linknumber: 0\n  }", "linknumber: 0\n");
-    assert!(!all(&plain, Reader::Corosync3).iter().any(|told| told.contains("aborts")));
+    let plain = VALID.replace("linknumber: 0\n  }", "linknumber: 0\n");
+    assert!(!all(&plain, Reader::Corosync3).iter().any(|finding| finding.contains("aborts")));
 }
 
 #[test]
-fn no_links_at_all_and_nobody_to_be_found_are_refused() {
+fn rejects_a_nodelist_without_links_or_identifiable_nodes() {
     let [unlinked, ..] = more();
-    assert!(all(&unlinked, Reader::Corosync3).iter().any(|told| told.contains("refuses no-links")));
-    let nameless = SOUND.replace("ring0_addr", "ring2_addr").replace("    name", "    nome");
+    assert!(
+        all(&unlinked, Reader::Corosync3)
+            .iter()
+            .any(|finding| finding.contains("refuses no-links"))
+    );
+    let nameless = VALID.replace("ring0_addr", "ring2_addr").replace("    name", "    nome");
     let found = all(&nameless, Reader::Corosync3);
-    assert!(found.iter().any(|told| told.contains("refuses node-unfindable")), "{found:#?}");
+    assert!(found.iter().any(|finding| finding.contains("refuses node-unfindable")), "{found:#?}");
 }
 
 #[test]
-fn among_more_than_ten_nodes_a_repeated_nodeid_is_overlooked_by_corosync_but_not_here() {
+fn reports_duplicate_node_ids_that_corosync_misses() {
     let list = |ids: &[u32]| -> String {
         let node = |(at, id): (usize, &u32)| {
             format!("node {{\nname: m{at}\nnodeid: {id}\nring0_addr: 10.0.0.{at}\n}}\n")
@@ -287,17 +294,17 @@ fn among_more_than_ten_nodes_a_repeated_nodeid_is_overlooked_by_corosync_but_not
         format!("totem {{\nversion: 2\nsecauth: on\n}}\nnodelist {{\n{nodes}}}\n")
     };
     let ids: Vec<u32> = (1..=12).collect();
-    let seen = [&ids[..11], &[1]].concat();
+    let detected = [&ids[..11], &[1]].concat();
     assert!(
-        all(&list(&seen), Reader::Corosync3)
+        all(&list(&detected), Reader::Corosync3)
             .iter()
-            .any(|told| told.contains("refuses nodeid-twice"))
+            .any(|finding| finding.contains("refuses nodeid-twice"))
     );
     let overlooked = [&ids[..11], &[6]].concat();
     assert!(
         all(&list(&overlooked), Reader::Corosync3)
             .iter()
-            .any(|told| told.contains("breaks nodeid-twice"))
+            .any(|finding| finding.contains("breaks nodeid-twice"))
     );
 }
 
@@ -305,14 +312,17 @@ fn among_more_than_ten_nodes_a_repeated_nodeid_is_overlooked_by_corosync_but_not
 fn without_link_0_the_token_does_not_grow() {
     let [_, file, _] = more();
     let found = all(&file, Reader::Corosync3);
-    assert!(found.iter().any(|told| told.contains("misreads token-without-link-0")), "{found:#?}");
+    assert!(
+        found.iter().any(|finding| finding.contains("misreads token-without-link-0")),
+        "{found:#?}"
+    );
 }
 
 #[test]
-fn repeated_sections_that_may_repeat_are_no_finding() {
+fn repeatable_sections_cause_no_findings() {
     let more = "uidgid {\nuid: 0\n}\nuidgid {\ngid: 0\nuid: 33\nuid: 34\n}\n";
     let loggers =
         "logging {\nlogger_subsys {\nsubsys: A\n}\nlogger_subsys {\nsubsys: B\ndebug: on\n}\n";
-    let file = SOUND.replace("logging {\n", loggers) + more;
+    let file = VALID.replace("logging {\n", loggers) + more;
     assert_eq!(all(&file, Reader::Corosync3), Vec::<String>::new());
 }

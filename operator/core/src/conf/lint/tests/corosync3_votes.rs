@@ -1,6 +1,6 @@
-//! corosync 3: votes, the quorum device, and what only a real start refuses.
+//! corosync 3: votes, the QDevice, and settings that only a real start rejects.
 
-use super::{Case, SOUND, all, case};
+use super::{Case, VALID, all, case};
 use crate::conf::lint::Effect::{Advice, Breaks, Misreads, Refuses};
 use crate::conf::lint::Reader;
 
@@ -22,13 +22,15 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         PROVIDER,
-        "  provider: corosync_votequorum\n device {\n model: net\n net {\n host: 10.1.0.2\n }\n }\n",
+        "  provider: corosync_votequorum\n device {\n model: net\n net {\n host: 10.1.0.2\n }\n \
+         }\n",
         ("device-on-member", Advice),
         38,
     ),
     case(
         PROVIDER,
-        "  provider: corosync_votequorum\n device {\n model: net\n net {\n host: 10.1.0.256\n }\n }\n",
+        "  provider: corosync_votequorum\n device {\n model: net\n net {\n host: 10.1.0.256\n }\n \
+         }\n",
         ("device-without-host", Breaks),
         38,
     ),
@@ -143,15 +145,15 @@ pub(super) const CASES: &[Case] = &[
 ];
 
 #[test]
-fn every_trap_about_votes_is_found_in_its_line_with_its_effect() {
+fn reports_each_vote_case_with_its_line_and_effect() {
     for case in CASES {
-        case.holds(SOUND, Reader::Corosync3);
+        case.assert_found(VALID, Reader::Corosync3);
     }
 }
 
 #[test]
-fn two_nodes_with_two_node_and_four_with_a_device_are_sound() {
-    let (head, tail) = SOUND.split_once("  node {\n    name: n3").unwrap();
+fn accepts_two_node_with_two_nodes_and_a_qdevice_with_four() {
+    let (head, tail) = VALID.split_once("  node {\n    name: n3").unwrap();
     let (_, tail) = tail.split_once("  }\n").unwrap();
     let two = format!("{head}{tail}");
     let two = two.replace(PROVIDER, "provider: corosync_votequorum\ntwo_node: 1\n");
@@ -159,7 +161,7 @@ fn two_nodes_with_two_node_and_four_with_a_device_are_sound() {
     let device = "provider: corosync_votequorum\ndevice {\nmodel: net\nvotes: 1\nnet {\nhost: \
                   10.0.0.9\nalgorithm: ffsplit\ntls: on\n}\n}\n";
     let fourth = "quorum {\n".to_owned();
-    let four = SOUND.replace(
+    let four = VALID.replace(
         "}\nquorum {\n",
         &("node {\nname: n4\nnodeid: 4\nring0_addr: 10.0.0.4\nring1_addr: 10.1.0.4\n}\n}\n"
             .to_owned()
@@ -168,12 +170,12 @@ fn two_nodes_with_two_node_and_four_with_a_device_are_sound() {
     assert_eq!(all(&four.replace(PROVIDER, device), Reader::Corosync3), Vec::<String>::new());
 }
 
-/// Measured: of votes 1, 1 and 3 apart, the two and the one are both quorate.
+/// Measured with votes 1, 1 and 3: after a split into two nodes and one, both are quorate.
 #[test]
-fn two_node_keeps_a_tie_breaker_on_that_it_is_turned_off_by() {
+fn two_node_keeps_the_tie_breaker_enabled() {
     let found = |options: &str| {
         let quorum = format!("{PROVIDER}auto_tie_breaker: 1\n{options}");
-        all(&SOUND.replace(PROVIDER, &quorum), Reader::Corosync3).join("\n")
+        all(&VALID.replace(PROVIDER, &quorum), Reader::Corosync3).join("\n")
     };
     assert!(found("").contains("tie-breaker-off"), "{}", found(""));
     assert!(!found("two_node: 1\n").contains("tie-breaker-off"), "{}", found("two_node: 1\n"));
@@ -181,23 +183,25 @@ fn two_node_keeps_a_tie_breaker_on_that_it_is_turned_off_by() {
 }
 
 #[test]
-fn what_excludes_a_device_is_refused_one_by_one() {
+fn rejects_each_option_that_conflicts_with_a_qdevice() {
     let device = "device {\nmodel: net\nvotes: 1\nnet {\nhost: q\n}\n}\n";
     for option in
         ["two_node", "last_man_standing", "allow_downscale", "wait_for_all: 1\nauto_tie_breaker"]
     {
         let quorum = format!("{PROVIDER}{option}: 1\n{device}");
-        let found = all(&SOUND.replace(PROVIDER, &quorum), Reader::Corosync3);
+        let found = all(&VALID.replace(PROVIDER, &quorum), Reader::Corosync3);
         assert!(
-            found.iter().any(|told| told.contains("refuses quorum-conflict")),
+            found.iter().any(|finding| finding.contains("refuses quorum-conflict")),
             "{option}: {found:#?}"
         );
     }
     let lms = "device {\nmodel: net\nnet {\nhost: q\nalgorithm: lms\n}\n}\n";
-    let uneven = SOUND
+    let uneven = VALID
         .replace(PROVIDER, &format!("{PROVIDER}{lms}"))
         .replace("nodeid: 2", "nodeid: 2\nquorum_votes: 2");
     assert!(
-        all(&uneven, Reader::Corosync3).iter().any(|told| told.contains("refuses quorum-conflict"))
+        all(&uneven, Reader::Corosync3)
+            .iter()
+            .any(|finding| finding.contains("refuses quorum-conflict"))
     );
 }

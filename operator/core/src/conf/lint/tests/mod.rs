@@ -1,4 +1,4 @@
-//! Tests of the readers: every code by a file that it is about.
+//! Tests of the lints. Every code has a file that triggers it.
 
 mod corosync2;
 mod corosync3;
@@ -7,8 +7,8 @@ mod corosync3_votes;
 use super::{Effect, Finding, Reader, codes, lint};
 use crate::conf::Document;
 
-/// Three nodes on two links, encrypted, nothing to find for corosync 3.
-pub(super) const SOUND: &str = "\
+/// An encrypted cluster of three nodes on two links, without findings for corosync 3.
+pub(super) const VALID: &str = "\
 totem {
   version: 2
   cluster_name: lab
@@ -49,14 +49,14 @@ logging {
 }
 ";
 
-/// A file and what one finding about it is.
+/// An edit to the valid file, and one finding that it must cause.
 pub(super) struct Case {
-    /// What is replaced in the sound file, once; an empty text: the new text goes to the end.
+    /// The string to replace once. If it is empty, `new` is appended.
     pub(super) old: &'static str,
     pub(super) new: &'static str,
     pub(super) code: &'static str,
     pub(super) effect: Effect,
-    /// The line of the finding, from 1; 0: none.
+    /// The line of the finding, or 0 if it has none.
     pub(super) line: usize,
 }
 
@@ -70,23 +70,23 @@ pub(super) const fn case(
 }
 
 impl Case {
-    pub(super) fn file(&self, sound: &str) -> String {
+    pub(super) fn file(&self, valid: &str) -> String {
         if self.old.is_empty() {
-            return format!("{sound}{}", self.new);
+            return format!("{valid}{}", self.new);
         }
-        assert!(sound.contains(self.old), "{:?} is not in the sound file", self.old);
-        sound.replacen(self.old, self.new, 1)
+        assert!(valid.contains(self.old), "{:?} is not in the valid file", self.old);
+        valid.replacen(self.old, self.new, 1)
     }
 
-    /// Asserts that the reader finds it, there and with that effect.
+    /// Asserts that the reader reports this code, with this effect and line.
     #[track_caller]
-    pub(super) fn holds(&self, sound: &str, reader: Reader) {
-        let file = self.file(sound);
+    pub(super) fn assert_found(&self, valid: &str, reader: Reader) {
+        let file = self.file(valid);
         let findings = lint(&Document::parse(file.as_bytes()), &[reader]);
         let is_it = |found: &&Finding| found.code.name == self.code && found.effect == self.effect;
         let found =
             findings.iter().find(|found| is_it(found) && found.line.unwrap_or(0) == self.line);
-        let all: Vec<_> = findings.iter().map(told).collect();
+        let all: Vec<_> = findings.iter().map(format_finding).collect();
         let Some(found) = found else {
             panic!(
                 "{} {} in line {} is not among {all:#?}\n{file}",
@@ -98,36 +98,37 @@ impl Case {
     }
 }
 
-pub(super) fn told(found: &Finding) -> String {
+pub(super) fn format_finding(found: &Finding) -> String {
     format!("{:?} {} {}: {}", found.line, found.effect, found.code, found.message)
 }
 
-/// The findings of one reader, told.
+/// Returns the formatted findings of one reader.
 pub(super) fn all(file: &str, reader: Reader) -> Vec<String> {
-    lint(&Document::parse(file.as_bytes()), &[reader]).iter().map(told).collect()
+    lint(&Document::parse(file.as_bytes()), &[reader]).iter().map(format_finding).collect()
 }
 
 #[test]
-fn every_code_has_a_file_that_it_is_about_and_no_file_has_an_unlisted_code() {
+fn every_code_has_a_test_case_and_is_listed() {
     let listed: Vec<_> = codes().map(|code| code.name).collect();
     let mut emitted = std::collections::BTreeSet::new();
     let three = corosync3::CASES.iter().chain(corosync3_votes::CASES);
-    let three = three.map(|case| case.file(SOUND)).chain(corosync3::more());
-    let two = corosync2::CASES.iter().map(|case| case.file(corosync2::SOUND));
+    let three = three.map(|case| case.file(VALID)).chain(corosync3::more());
+    let two = corosync2::CASES.iter().map(|case| case.file(corosync2::VALID));
     let two = two.chain(corosync2::more()).map(|file| (file, Reader::Corosync2));
     for (file, reader) in three.map(|file| (file, Reader::Corosync3)).chain(two) {
         let document = Document::parse(file.as_bytes());
         emitted.extend(lint(&document, &[reader]).iter().map(|found| found.code.name));
     }
-    // The other two readers' tests name what they expect, so a code without a case shows there.
-    let told = [include_str!("../pve/tests.rs"), include_str!("../pmxcfs/tests.rs")].concat();
-    let missing = |name: &&&str| !emitted.contains(**name) && !told.contains(&format!(" {name}: "));
+    // The tests of the other two readers spell out their expected codes, so search their source.
+    let sources = [include_str!("../pve/tests.rs"), include_str!("../pmxcfs/tests.rs")].concat();
+    let missing =
+        |name: &&&str| !emitted.contains(**name) && !sources.contains(&format!(" {name}: "));
     assert_eq!(listed.iter().filter(missing).collect::<Vec<_>>(), Vec::<&&str>::new());
     assert!(emitted.iter().all(|name| listed.contains(name)), "{emitted:?}");
 }
 
 #[test]
-fn codes_are_listed_by_name_each_once_and_explained() {
+fn codes_are_sorted_unique_and_explained() {
     let all: Vec<_> = codes().collect();
     assert!(all.windows(2).all(|pair| pair[0].name < pair[1].name));
     for code in all {
@@ -135,7 +136,7 @@ fn codes_are_listed_by_name_each_once_and_explained() {
         assert!(code.name.bytes().all(plain), "{}", code.name);
         assert!(code.title.len() > 15 && code.explanation.len() > 60, "{}", code.name);
         assert!(!code.title.ends_with('.') && code.explanation.ends_with('.'), "{}", code.name);
-        // What a person can look up: a measurement, a manual page, a file of a project.
+        // A source must be verifiable: a measurement, a manual page or an upstream file.
         let known = ["measured", "exec/", "(5)", "(8)", "src/PVE/", "pmxcfs"];
         assert!(known.iter().any(|word| code.source.contains(word)), "{}", code.name);
         assert!(!code.source.contains(".md"), "{}: {}", code.name, code.source);
@@ -143,8 +144,8 @@ fn codes_are_listed_by_name_each_once_and_explained() {
 }
 
 #[test]
-fn findings_are_told_by_line_then_reader_then_code() {
-    let file = SOUND.replace("secauth: on", "secauth: on # x").replace("version: 7", "version: 4a");
+fn findings_are_sorted_by_line_and_reader() {
+    let file = VALID.replace("secauth: on", "secauth: on # x").replace("version: 7", "version: 4a");
     let readers = [Reader::Corosync2, Reader::Corosync3];
     let findings = lint(&Document::parse(file.as_bytes()), &readers);
     let order: Vec<_> = findings.iter().map(|found| (found.line, found.reader)).collect();
@@ -153,7 +154,7 @@ fn findings_are_told_by_line_then_reader_then_code() {
 }
 
 #[test]
-fn any_depth_of_sections_is_survived() {
+fn handles_deeply_nested_sections() {
     let deep = "totem {\ninterface {\n".to_owned() + &"x {\n".repeat(100_000) + "}\n";
     let empty = "{\n".repeat(100_000);
     for file in [deep, empty] {
