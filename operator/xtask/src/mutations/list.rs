@@ -130,7 +130,7 @@ pub const BUGS: &[Bug] = &[
             (MACHINE, "self.restored && self.setup.in_force != WhichConfig::Back", "false"),
             (
                 GROUND,
-                "!view.drift.is_empty() && is_run(ground) && ground.unstarted.is_none()",
+                "!view.drift.is_empty() && some_member_runs_config(baseline) && baseline.unstarted.is_none()",
                 "false",
             ),
         ],
@@ -167,11 +167,11 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the writer overwrites any configuration",
-        edits: &[(WRITE, "before == wanted || !over(before)", "before == wanted")],
+        edits: &[(WRITE, "before == target || !over(before)", "before == target")],
     },
     Bug {
         name: "the writer does not check the parent configuration",
-        edits: &[(RUN, "parent_is_active(expects, &seen)?", "()")],
+        edits: &[(RUN, "parent_is_active(expects, &observed)?", "()")],
     },
     Bug {
         name: "the probes ignore the running configuration",
@@ -179,7 +179,7 @@ pub const BUGS: &[Bug] = &[
             (PROBE, "every_member_runs(corosync, config.version)?", "()"),
             (
                 PROBE,
-                "seen.disk_conf.as_deref(), config)?;\n    «runs(seen, config.version)?»",
+                "observed.disk_conf.as_deref(), config)?;\n    «runs(observed, config.version)?»",
                 "()",
             ),
             (PROBE, "running == value.as_ref()", "true"),
@@ -195,7 +195,7 @@ pub const BUGS: &[Bug] = &[
             (STALE, "paused || !self.observed.missed_a_reload()", "true"),
             (
                 GROUND,
-                "!view.drift.is_empty() && is_run(ground) && ground.unstarted.is_none()",
+                "!view.drift.is_empty() && some_member_runs_config(baseline) && baseline.unstarted.is_none()",
                 "false",
             ),
         ],
@@ -212,7 +212,7 @@ pub const BUGS: &[Bug] = &[
         name: "a joiner keeps its own database",
         edits: &[(
             ACTION,
-            "host.disk.set_database_aside(task.pending.attempt).map_err(words)?",
+            "host.disk.set_database_aside(task.pending.attempt).map_err(error_message)?",
             "()",
         )],
     },
@@ -220,7 +220,7 @@ pub const BUGS: &[Bug] = &[
         name: "the joiner's corosync.conf remains after a rollback",
         edits: &[(
             ACTION,
-            "stop(Unit::Corosync).await?;\n    «host.disk.remove(DiskFile::Conf).map_err(words)?»;\n    host.disk",
+            "stop(Unit::Corosync).await?;\n    «host.disk.remove(DiskFile::Conf).map_err(error_message)?»;\n    host.disk",
             "()",
         )],
     },
@@ -300,7 +300,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the boot check blocks no host",
-        edits: &[(GATE, "told.iter().all(|told| !self.is_listed(&told.config))", "false")],
+        edits: &[(GATE, "answers.iter().all(|answer| !self.is_listed(&answer.config))", "false")],
     },
     Bug {
         name: "the boot check never installs a newer configuration",
@@ -313,7 +313,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "running nodes are removed as dead",
         edits: &[
-            (GROUND, "refuse_living(&ground, observed.witness.as_ref())?", "()"),
+            (GROUND, "refuse_living(&baseline, observed.witness.as_ref())?", "()"),
             (GROUND, "view.members != *listed", "!listed.is_subset(&view.members)"),
             (GUARD_HOSTS, "view.members != case.members", "!case.members.is_subset(&view.members)"),
             (
@@ -321,7 +321,7 @@ pub const BUGS: &[Bug] = &[
                 "dead.connected || votes || authkey::members(case).into_values().any(sees)",
                 "{ let _ = sees; false }",
             ),
-            (STAGE_LEAVE, "is_seen(corosync, gone.node_id)", "false"),
+            (STAGE_LEAVE, "is_seen(corosync, removed.node_id)", "false"),
             (
                 DRIVE,
                 "rest.find_map(|stage| drops_the_living(stage, hosts))",
@@ -347,8 +347,8 @@ pub const BUGS: &[Bug] = &[
             (GROUND, "view.members != *listed", "!listed.is_subset(&view.members)"),
             (
                 AWAY,
-                "ground.away.iter().find_map(heard)",
-                "{ let _ = heard; None::<(&Member<'_>, String)> }",
+                "baseline.away.iter().find_map(connected)",
+                "{ let _ = connected; None::<(&Member<'_>, String)> }",
             ),
             (GUARD_HOSTS, "view.members != case.members", "!case.members.is_subset(&view.members)"),
             (GUARD_AWAY, "!is_heard(case, parent, listed)", "true"),
@@ -391,10 +391,8 @@ pub const BUGS: &[Bug] = &[
             (GUARD_SEPARATION, "unsaid.next()", "{ let _ = &mut unsaid; None::<&String> }"),
             (
                 SEPARATE,
-                "Some(storage) => «Err(format!(
-            \"the storage {storage} is shared with the cluster, and nobody has said that it may be\"
-        ))»,",
-                "{ let _ = storage; Ok(()) }",
+                "inventory.shared_storages.difference(accepted).next()",
+                "{ let _ = (inventory, accepted); None::<&String> }",
             ),
         ],
     },
