@@ -1,8 +1,8 @@
-# For `promtool test rules`: each alert of the chart when it fires, and when it does not yet or does not at all.
+# Tests for `promtool test rules`: each alert of the chart, with cases that fire and that do not.
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:
-- name: a cluster loses quorum in the fifth minute, and of another one it is not known
+- name: one cluster loses quorum after five minutes, and the quorum of another is unknown
   interval: 1m
   input_series:
   - {series: 'pvecm_operator_cluster_condition{instance="a", namespace="pve", name="prod", condition="Quorate"}', values: '1x4 0x26'}
@@ -19,7 +19,7 @@ tests:
         summary: 'PveCluster pve/prod has no quorum: /etc/pve takes no writes, and HA may fence nodes.'
         runbook_url: operator/docs/runbooks/PvecmClusterNotQuorate.md
 
-- name: a node of three is missing, and a cluster of two never survives a failure
+- name: one of three nodes is missing, and a two-node cluster tolerates no failure
   interval: 1m
   input_series:
   - {series: 'pvecm_operator_cluster_failures_survived{instance="a", namespace="pve", name="prod"}', values: '1x4 0x26'}
@@ -40,7 +40,7 @@ tests:
         summary: 'PveCluster pve/prod misses a node and loses quorum with the next one.'
         runbook_url: operator/docs/runbooks/PvecmClusterNoMargin.md
 
-- name: a cluster is stalled, and another process takes over meanwhile
+- name: a cluster stays stalled across a change of the leader
   interval: 1m
   input_series:
   - {series: 'pvecm_operator_cluster_condition{instance="a", namespace="pve", name="prod", condition="Stalled"}', values: '1x3 stale'}
@@ -57,7 +57,7 @@ tests:
         summary: 'PveCluster pve/prod needs a person before anything more is changed.'
         runbook_url: operator/docs/runbooks/PvecmClusterStalled.md
 
-- name: one cluster is not ready, one is, and of one it is not known
+- name: three clusters are not ready, ready and unknown
   interval: 1m
   input_series:
   - {series: 'pvecm_operator_cluster_condition{instance="a", namespace="pve", name="prod", condition="Ready"}', values: '0x30'}
@@ -97,7 +97,7 @@ tests:
         summary: 'Node n3 of PveCluster pve/prod has not completed its join: CA expires'
         runbook_url: operator/docs/runbooks/PvecmNodeKeysNotShared.md
 
-- name: the operator runs and does not lead
+- name: the operator runs but is not the leader
   interval: 1m
   input_series:
   - {series: 'pvecm_operator_leader{namespace="pvecm-system", instance="a"}', values: '1x5 0x20'}
@@ -125,7 +125,7 @@ tests:
         summary: No operator holds the lease. The Proxmox VE clusters run on as they are; nothing is changed or reported.
         runbook_url: operator/docs/runbooks/PvecmOperatorNoLeader.md
 
-- name: a quarter of the passes fails
+- name: a quarter of the reconciles fail
   interval: 1m
   input_series:
   - {series: 'pvecm_operator_reconciles_total{namespace="pvecm-system", instance="a", outcome="Idle"}', values: '0+30x40'}
@@ -142,7 +142,7 @@ tests:
         summary: 25% of the operator's passes fail.
         runbook_url: operator/docs/runbooks/PvecmOperatorErrors.md
 
-- name: one pass in twenty fails
+- name: one reconcile in twenty fails
   interval: 1m
   input_series:
   - {series: 'pvecm_operator_reconciles_total{namespace="pvecm-system", instance="a", outcome="Idle"}', values: '0+19x40'}

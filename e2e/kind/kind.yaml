@@ -1,4 +1,4 @@
-# One node is enough: the hosts of the scenarios are containers beside it, and reach its API server through a relay.
+# One node is enough: the lab's hosts are separate containers that reach its API server by a relay.
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 name: pvecm

@@ -1,6 +1,6 @@
-//! Things that are made once and kept between runs, outside the tree: the hosts' Debian root and
-//! the control plane's programs. Their names say what they were made from, so nothing here grows
-//! old; what is not wanted any more, a person removes.
+//! Caches build results outside the source tree: the hosts' Debian root and the control plane's
+//! binaries. An entry's name identifies its inputs, so entries never become stale. Unused entries
+//! must be deleted manually.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -10,14 +10,14 @@ use anyhow::{Context, Result, anyhow};
 use nix::fcntl::{Flock, FlockArg};
 use sha2::{Digest, Sha256};
 
-/// The directory in which they are kept.
+/// A cache directory.
 #[derive(Clone, Debug)]
 pub struct Cache {
     directory: PathBuf,
 }
 
 impl Cache {
-    /// The cache of this user, as `XDG_CACHE_HOME` has it.
+    /// Opens the current user's cache, below `XDG_CACHE_HOME` or `~/.cache`.
     pub fn open() -> Result<Self> {
         let chosen = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
         let home = || std::env::var_os("HOME").map(|home| Path::new(&home).join(".cache"));
@@ -25,27 +25,28 @@ impl Cache {
         Self::at(cache.join("pvecm-lab"))
     }
 
-    /// A cache in this directory, which is made where it is missing.
+    /// Opens a cache in this directory, and creates the directory if needed.
     pub fn at(directory: PathBuf) -> Result<Self> {
         fs::create_dir_all(&directory)
             .with_context(|| format!("could not create {}", directory.display()))?;
         Ok(Self { directory })
     }
 
-    /// The directory of this name, filled by `make` where it is missing. One run at a time makes
-    /// it, the others wait; an interrupted or failed one leaves nothing under the final name.
+    /// Returns the directory of an entry, and calls `make` to create it if it is missing.
+    /// Concurrent callers wait for the first one. An interrupted or failed build leaves nothing
+    /// under the final name.
     pub fn once(&self, name: &str, make: impl FnOnce(&Path) -> Result<()>) -> Result<PathBuf> {
         let path = self.directory.join(name);
         if path.is_dir() {
             return Ok(path);
         }
         let lock = File::create(self.directory.join(format!("{name}.lock")))?;
-        let _one_at_a_time = Flock::lock(lock, FlockArg::LockExclusive)
+        let _lock = Flock::lock(lock, FlockArg::LockExclusive)
             .map_err(|(_, errno)| anyhow!("could not lock the cache: {errno}"))?;
         if path.is_dir() {
             return Ok(path);
         }
-        eprintln!("lab: making {name}, once");
+        eprintln!("lab: building {name} (cached for later runs)");
         let began = Instant::now();
         let making = self.directory.join(format!("{name}.making"));
         if making.exists() {
@@ -53,13 +54,14 @@ impl Cache {
                 .with_context(|| format!("could not remove {}", making.display()))?;
         }
         make(&making)?;
-        fs::rename(&making, &path).with_context(|| format!("could not keep {}", path.display()))?;
-        eprintln!("lab: made {name} ({:.0} s)", began.elapsed().as_secs_f64());
+        fs::rename(&making, &path)
+            .with_context(|| format!("could not create {}", path.display()))?;
+        eprintln!("lab: built {name} ({:.0} s)", began.elapsed().as_secs_f64());
         Ok(path)
     }
 }
 
-/// A short name for a text.
+/// Returns a short hash of `text`, for use in an entry's name.
 #[must_use]
 pub fn tag(text: &str) -> String {
     let digest = Sha256::digest(text.as_bytes());
@@ -77,13 +79,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_several_runs_want_at_once_is_made_once() {
+    fn concurrent_callers_build_an_entry_once() {
         let directory = tempfile::tempdir().unwrap();
         let cache = Cache::at(directory.path().to_owned()).unwrap();
         let calls = AtomicUsize::new(0);
         let make = |path: &Path| {
             calls.fetch_add(1, Ordering::SeqCst);
-            // Time for the others to arrive.
+            // Gives the other threads time to reach the lock.
             thread::sleep(Duration::from_millis(100));
             Ok(fs::create_dir(path)?)
         };
@@ -96,14 +98,14 @@ mod tests {
     }
 
     #[test]
-    fn what_could_not_be_made_is_made_anew_the_next_time() {
+    fn a_failed_build_is_retried() {
         let directory = tempfile::tempdir().unwrap();
         let cache = Cache::at(directory.path().to_owned()).unwrap();
-        let half = |path: &Path| {
+        let interrupted = |path: &Path| {
             fs::create_dir(path)?;
             bail!("interrupted")
         };
-        assert!(cache.once("thing", half).is_err());
+        assert!(cache.once("thing", interrupted).is_err());
         assert!(cache.once("thing", |path| Ok(fs::create_dir(path)?)).unwrap().is_dir());
     }
 }

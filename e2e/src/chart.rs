@@ -1,4 +1,4 @@
-//! The chart as helm renders it, and the files of `manifests/` that are made from it.
+//! Renders the Helm chart, and generates files in `manifests/` from it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -12,14 +12,14 @@ use crate::controlplane::OPERATOR_NAMESPACE as NAMESPACE;
 use crate::controlplane::tools::{self, Tool};
 use crate::operator::repository;
 
-/// The chart's release name, which is also the account's.
+/// The chart's release name, which is also the name of the ServiceAccount.
 pub const RELEASE: &str = "pvecm-operator";
 
 const OLDEST_KUBERNETES: &str = "1.33.0";
 
-/// Files of `manifests/` and what helm is told for each. All leave out the definitions, which the base
-/// takes from where they are generated.
-const MADE: [(&str, &[&str]); 4] = [
+/// The generated files in `manifests/`, each with its helm arguments. All omit the CRDs, which the
+/// base includes from the directory where they are generated.
+const GENERATED: [(&str, &[&str]); 4] = [
     ("base/operator.yaml", &[]),
     (
         "components/network-policy/networkpolicy.yaml",
@@ -40,73 +40,75 @@ const MADE: [(&str, &[&str]); 4] = [
     ),
 ];
 
-/// The chart's folder.
+/// Returns the chart's directory.
 #[must_use]
 pub fn folder() -> PathBuf {
     repository().join("charts/pvecm-operator")
 }
 
-/// The chart as helm renders it with its default values.
+/// Renders the chart with its default values.
 pub fn rendered() -> Result<String> {
-    let done = template(&[])?;
-    if done.success() { Ok(done.stdout) } else { Err(refused(&done)) }
+    let output = template(&[])?;
+    if output.success() { Ok(output.stdout) } else { Err(render_error(&output)) }
 }
 
-/// What helm says to these arguments, be it a refusal.
-pub fn template(more: &[&str]) -> Result<Output> {
-    template_of(&folder(), more)
+/// Runs `helm template` with these arguments. A failure is returned in the [`Output`].
+pub fn template(extra_args: &[&str]) -> Result<Output> {
+    template_of(&folder(), extra_args)
 }
 
-fn template_of(chart: &Path, more: &[&str]) -> Result<Output> {
+fn template_of(chart: &Path, extra_args: &[&str]) -> Result<Output> {
     let mut helm = Command::new(tools::path(Tool::Helm)?);
     helm.args(["template", RELEASE]).arg(chart).args(["--namespace", NAMESPACE]);
-    // A helm built from its module does not know what Kubernetes it was made for and says 1.20.
-    helm.args(["--kube-version", OLDEST_KUBERNETES]).args(more);
+    // A helm built from its Go module has no Kubernetes version compiled in, and assumes 1.20.
+    helm.args(["--kube-version", OLDEST_KUBERNETES]).args(extra_args);
     command::output(&mut helm)
 }
 
-/// The objects that helm renders with these arguments.
-pub fn objects(more: &[&str]) -> Result<Vec<Value>> {
-    objects_of(&folder(), more)
+/// Returns the objects that helm renders with these arguments.
+pub fn objects(extra_args: &[&str]) -> Result<Vec<Value>> {
+    objects_of(&folder(), extra_args)
 }
 
-/// The same of another chart.
-pub fn objects_of(chart: &Path, more: &[&str]) -> Result<Vec<Value>> {
-    let done = template_of(chart, more)?;
-    if done.success() { read(&done.stdout) } else { Err(refused(&done)) }
+/// Like [`objects`], for another chart.
+pub fn objects_of(chart: &Path, extra_args: &[&str]) -> Result<Vec<Value>> {
+    let output = template_of(chart, extra_args)?;
+    if output.success() { read(&output.stdout) } else { Err(render_error(&output)) }
 }
 
-/// The objects of a text in YAML.
+/// Parses a YAML stream into objects.
 pub fn read(text: &str) -> Result<Vec<Value>> {
     let documents = serde_yaml::Deserializer::from_str(text).map(Value::deserialize);
     let documents = documents.filter(|document| !matches!(document, Ok(Value::Null)));
-    documents.collect::<Result<_, _>>().context("this is no YAML")
+    documents.collect::<Result<_, _>>().context("invalid YAML")
 }
 
-/// The files of `manifests/` that helm renders, with their texts.
+/// Returns the path and content of each file in `manifests/` that helm renders.
 pub fn made() -> Result<Vec<(PathBuf, String)>> {
     let file = |(path, arguments): &(&str, &[&str])| {
-        let done = template(&[&["--set=crds.enabled=false"], *arguments].concat())?;
-        let text = if done.success() { done.stdout } else { return Err(refused(&done)) };
-        // Helm would otherwise be named as the manager of what it never installs.
+        let output = template(&[&["--set=crds.enabled=false"], *arguments].concat())?;
+        let text =
+            if output.success() { output.stdout } else { return Err(render_error(&output)) };
+        // Helm does not install these files, so the label must not name it.
         let text = text.replace("managed-by: Helm", "managed-by: kustomize");
         Ok((manifests().join(path), text))
     };
-    MADE.iter().map(file).collect()
+    GENERATED.iter().map(file).collect()
 }
 
-/// `install.yaml`, the base in one file, with its text.
+/// Returns the path and content of `install.yaml`, which is the kustomize base in one file.
 pub fn install() -> Result<(PathBuf, String)> {
-    let note = "# The operator in namespace pvecm-system, all in one file. Generated from manifests/base: cargo xtask crds.\n";
+    let note = "# The operator in namespace pvecm-system, all in one file. Generated from \
+                manifests/base: cargo xtask crds.\n";
     Ok((manifests().join("install.yaml"), note.to_owned() + &kustomized("base")?))
 }
 
-/// What kustomize makes of a folder of `manifests/`.
+/// Runs kustomize on a subdirectory of `manifests/`.
 pub fn kustomized(folder: &str) -> Result<String> {
     kustomize(&manifests().join(folder))
 }
 
-/// What kustomize makes of a folder.
+/// Runs kustomize on a directory.
 pub fn kustomize(folder: &Path) -> Result<String> {
     let mut kubectl = Command::new(tools::path(Tool::Kubectl)?);
     command::run(kubectl.arg("kustomize").arg(folder))
@@ -116,6 +118,6 @@ fn manifests() -> PathBuf {
     repository().join("manifests")
 }
 
-fn refused(done: &Output) -> anyhow::Error {
-    anyhow::anyhow!("helm does not render the chart: {}", done.stderr.trim())
+fn render_error(output: &Output) -> anyhow::Error {
+    anyhow::anyhow!("helm failed to render the chart: {}", output.stderr.trim())
 }

@@ -1,4 +1,4 @@
-//! The lab's verbs as a person types them.
+//! The lab's command line.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -16,39 +16,40 @@ use pvecm_e2e::{Lab, Level, Lifetime, Options, binaries, chart, relay};
 
 use crate::demo;
 
-/// A Kubernetes control plane and hosts that boot a real systemd, on this machine.
+/// Runs a Kubernetes control plane and hosts with a real systemd on this machine.
 #[derive(Debug, Parser)]
 #[command(name = "cargo xtask lab", bin_name = "cargo xtask lab")]
 pub struct Arguments {
-    /// The lab's name, by which several run side by side; else `lab`, and `demo` for the demo.
+    /// Name of the lab, so that several can run at once. Defaults to `lab`, or `demo` for the demo.
     #[arg(long, global = true, env = "PVECM_LAB")]
     name: Option<String>,
     #[command(subcommand)]
-    verb: Verb,
+    action: Action,
 }
 
 #[derive(Debug, Subcommand)]
-enum Verb {
-    /// Bring a lab up.
+enum Action {
+    /// Start a lab.
     Up {
         /// Number of hosts, named n1, n2, ...
         #[arg(long, default_value_t = 3)]
         hosts: u8,
-        /// Number of witnesses besides, named w1, w2, ..., that serve QNetd.
+        /// Number of additional hosts that run corosync-qnetd, named w1, w2, ...
         #[arg(long, default_value_t = 0)]
         witnesses: u8,
-        /// Control plane and hosts only: no operator, no agents.
+        /// Start only the control plane and the hosts, without the operator and the agents.
         #[arg(long)]
         bare: bool,
-        /// Use the cluster that KUBECONFIG names in place of a control plane of the lab's own. Namespaces,
-        /// definitions and roles are made there, and go with the lab.
+        /// Use the cluster in KUBECONFIG instead of starting a control plane. The lab creates
+        /// namespaces, CRDs and roles there, and deletes them when it is taken down.
         #[arg(long)]
         use_cluster: bool,
-        /// Stay until standard input ends; the lab goes with this command, even a killed one.
+        /// Keep running until standard input closes. The lab stops when this command exits or is
+        /// killed.
         #[arg(long)]
         bound: bool,
     },
-    /// Bring up a lab of three hosts and show how one apply makes a cluster of them.
+    /// Start a lab with three hosts, and create a cluster from them with one `kubectl apply`.
     Demo,
     /// Show hosts, networks and control plane.
     Status,
@@ -72,56 +73,56 @@ enum Verb {
         #[arg(last = true, required = true)]
         arguments: Vec<String>,
     },
-    /// Start the operator that was installed, in place of one that runs: a lab has no kubelet that would.
+    /// Start or restart the installed operator. The lab has no kubelet to do this.
     Kubelet,
-    /// Cut a host's power: all its processes die at once.
+    /// Cut a host's power, which kills all its processes at once.
     Crash {
         /// Host name.
         host: String,
     },
-    /// Shut a host down in good order.
+    /// Shut a host down cleanly.
     Off {
         /// Host name.
         host: String,
     },
-    /// Power a host on; its disk is as it was.
+    /// Power a host on, with its existing disk.
     Boot {
         /// Host name.
         host: String,
     },
-    /// Pull a host's cable out of a network.
+    /// Disconnect a host from a network.
     Cut {
         /// Host name.
         host: String,
         /// mgmt, net0, net1 or net2.
         network: Network,
     },
-    /// Put a host's cable back into a network.
+    /// Reconnect a host to a network.
     Heal {
         /// Host name.
         host: String,
         /// mgmt, net0, net1 or net2.
         network: Network,
     },
-    /// Take the lab down; nothing of it is left.
+    /// Stop the lab and delete all its state.
     Down,
-    /// Write the files of manifests/ that are made from the chart.
+    /// Generate the files in manifests/ from the chart.
     #[command(hide = true)]
     Render,
-    /// Build the version before this one, where it is not kept from an earlier time.
+    /// Build the previous release, unless it is cached.
     #[command(hide = true)]
     Previous,
-    /// What the lab itself starts as its process 1.
+    /// Run the supervisor, which is PID 1 of the lab. For internal use.
     #[command(hide = true)]
     Supervise {
-        /// End with standard input.
+        /// Exit when standard input closes.
         #[arg(long)]
         bound: bool,
-        /// Keep the machine's own network for the relay.
+        /// Keep the machine's network namespace open for the relay.
         #[arg(long)]
         way_out: bool,
     },
-    /// What the supervisor starts to forward connections to an API server outside.
+    /// Forward connections to an external API server. For internal use.
     #[command(hide = true)]
     Relay {
         /// Address inside the lab.
@@ -134,57 +135,57 @@ enum Verb {
 }
 
 impl Arguments {
-    /// Does what was asked; the exit code is that of the command that ran, where one did.
+    /// Runs the subcommand. One that runs another command exits with that command's code.
     pub fn run(self) -> Result<ExitCode> {
-        let usual = if matches!(self.verb, Verb::Demo) { demo::NAME } else { "lab" };
-        let name = self.name.as_deref().unwrap_or(usual);
-        match self.verb {
-            Verb::Demo => demo::run(name)?,
-            Verb::Up { hosts, witnesses, bare, use_cluster, bound } => {
+        let default_name = if matches!(self.action, Action::Demo) { demo::NAME } else { "lab" };
+        let name = self.name.as_deref().unwrap_or(default_name);
+        match self.action {
+            Action::Demo => demo::run(name)?,
+            Action::Up { hosts, witnesses, bare, use_cluster, bound } => {
                 let level = if bare { Level::Bare } else { Level::Full };
                 let lifetime = if bound { Lifetime::Bound } else { Lifetime::Detached };
                 let use_cluster = use_cluster.then(kubeconfig).transpose()?;
                 let name = name.to_owned();
                 up(Options { name, hosts, witnesses, level, lifetime, use_cluster })?;
             }
-            Verb::Down => Lab::down(name)?,
-            Verb::Render => render()?,
-            Verb::Previous => Previous::find().map(drop)?,
-            Verb::Supervise { bound, way_out } => {
+            Action::Down => Lab::down(name)?,
+            Action::Render => render()?,
+            Action::Previous => Previous::find().map(drop)?,
+            Action::Supervise { bound, way_out } => {
                 supervisor::serve(&StateDir::of(name)?, Life { bound, way_out })?;
             }
-            Verb::Relay { listen, to } => relay::serve(listen, to)?,
-            Verb::Status => status(&Lab::open(name)?)?,
-            Verb::Exec { host, command } => {
-                let words: Vec<&str> = command.iter().map(String::as_str).collect();
-                return exit_as(Lab::open(name)?.host(&host)?.command(&words)?);
+            Action::Relay { listen, to } => relay::serve(listen, to)?,
+            Action::Status => status(&Lab::open(name)?)?,
+            Action::Exec { host, command } => {
+                let argv: Vec<&str> = command.iter().map(String::as_str).collect();
+                return exit_as(Lab::open(name)?.host(&host)?.command(&argv)?);
             }
-            Verb::Kubectl { arguments } => {
-                let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
-                let mut kubectl = Lab::open(name)?.control_plane()?.kubectl_command(&words)?;
+            Action::Kubectl { arguments } => {
+                let argv: Vec<&str> = arguments.iter().map(String::as_str).collect();
+                let mut kubectl = Lab::open(name)?.control_plane()?.kubectl_command(&argv)?;
                 kubectl.env("PATH", binaries::path_with_own()?);
                 return exit_as(kubectl);
             }
-            Verb::Helm { arguments } => {
-                let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
-                return exit_as(Lab::open(name)?.control_plane()?.helm_command(&words)?);
+            Action::Helm { arguments } => {
+                let argv: Vec<&str> = arguments.iter().map(String::as_str).collect();
+                return exit_as(Lab::open(name)?.control_plane()?.helm_command(&argv)?);
             }
-            Verb::Kubelet => Lab::open(name)?.operator()?.start_installed()?,
-            Verb::Crash { host } => Lab::open(name)?.host(&host)?.crash()?,
-            Verb::Off { host } => Lab::open(name)?.host(&host)?.power_off()?,
-            Verb::Boot { host } => Lab::open(name)?.host(&host)?.boot()?,
-            Verb::Cut { host, network } => Lab::open(name)?.host(&host)?.cut(network)?,
-            Verb::Heal { host, network } => Lab::open(name)?.host(&host)?.heal(network)?,
+            Action::Kubelet => Lab::open(name)?.operator()?.start_installed()?,
+            Action::Crash { host } => Lab::open(name)?.host(&host)?.crash()?,
+            Action::Off { host } => Lab::open(name)?.host(&host)?.power_off()?,
+            Action::Boot { host } => Lab::open(name)?.host(&host)?.boot()?,
+            Action::Cut { host, network } => Lab::open(name)?.host(&host)?.cut(network)?,
+            Action::Heal { host, network } => Lab::open(name)?.host(&host)?.heal(network)?,
         }
         Ok(ExitCode::SUCCESS)
     }
 }
 
-/// The one file that KUBECONFIG names.
+/// Returns the file that KUBECONFIG names. A list of files is not supported.
 fn kubeconfig() -> Result<PathBuf> {
     let path = std::env::var_os("KUBECONFIG").map(PathBuf::from).filter(|path| path.is_file());
     let path = path.and_then(|path| path.canonicalize().ok());
-    path.context("--use-cluster needs KUBECONFIG to name the kubeconfig of that cluster, one file")
+    path.context("--use-cluster requires KUBECONFIG to name exactly one existing kubeconfig file")
 }
 
 fn up(options: Options) -> Result<()> {
@@ -196,7 +197,7 @@ fn up(options: Options) -> Result<()> {
     eprintln!("[{:5.1} s] lab `{name}` is up", began.elapsed().as_secs_f64());
     status(&lab)?;
     if lifetime == Lifetime::Bound {
-        io::copy(&mut io::stdin(), &mut io::sink()).context("standard input fails")?;
+        io::copy(&mut io::stdin(), &mut io::sink()).context("cannot read standard input")?;
     }
     Ok(())
 }
@@ -205,7 +206,7 @@ fn render() -> Result<()> {
     for (path, text) in chart::made()? {
         write(&path, &text)?;
     }
-    // Made from what has just been written.
+    // install.yaml is generated from the files written above.
     let (path, text) = chart::install()?;
     write(&path, &text)
 }
@@ -220,8 +221,8 @@ fn status(lab: &Lab) -> Result<()> {
         let mut cables = Vec::new();
         for network in Network::ALL {
             let cable = network::has_cable(lab.supervisor(), host.name(), network)?;
-            let word = if cable { "" } else { " (cut)" };
-            cables.push(format!("  {network} {}{word}", host.address(network)));
+            let suffix = if cable { "" } else { " (cut)" };
+            cables.push(format!("  {network} {}{suffix}", host.address(network)));
         }
         println!("{:<4} {power:<3}{}", host.name(), cables.concat());
     }

@@ -1,4 +1,4 @@
-//! Running commands: one way to do it, with errors that name the command and what it said.
+//! Runs commands. Errors include the command line and its output.
 
 use std::ffi::OsStr;
 use std::io::Write;
@@ -6,10 +6,10 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 
-/// What a command left behind.
+/// The exit code and output of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Output {
-    /// Exit code, or 128 + signal as a shell says it.
+    /// Exit code, or 128 + the signal number, as in a shell.
     pub code: i32,
     /// Standard output as text.
     pub stdout: String,
@@ -25,12 +25,12 @@ impl Output {
     }
 }
 
-/// Runs a command to its end and returns what it said, whatever its exit code.
+/// Runs a command to completion and returns its output, regardless of the exit code.
 pub fn output(command: &mut Command) -> Result<Output> {
     let done = command
         .stdin(Stdio::null())
         .output()
-        .with_context(|| format!("could not start {}", words(command)))?;
+        .with_context(|| format!("could not start {}", command_line(command)))?;
     Ok(captured(&done))
 }
 
@@ -41,11 +41,11 @@ pub fn output_with_input(command: &mut Command, input: &[u8]) -> Result<Output> 
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .with_context(|| format!("could not start {}", words(command)))?;
+        .with_context(|| format!("could not start {}", command_line(command)))?;
     let pipe = child.stdin.take();
     let done = std::thread::scope(|scope| {
-        // On a thread of its own: a child that answers before it has read everything would
-        // otherwise wait for us while we wait for it.
+        // Write from a separate thread. Otherwise a child that prints before it has read all its
+        // input could deadlock with this process.
         scope.spawn(move || pipe.map(|mut pipe| pipe.write_all(input)));
         child.wait_with_output()
     })?;
@@ -68,8 +68,8 @@ fn checked(command: &Command, done: Output) -> Result<String> {
     if done.success() {
         return Ok(done.stdout);
     }
-    let said = if done.stderr.trim().is_empty() { &done.stdout } else { &done.stderr };
-    bail!("`{}` failed with code {}: {}", words(command), done.code, said.trim())
+    let details = if done.stderr.trim().is_empty() { &done.stdout } else { &done.stderr };
+    bail!("`{}` failed with code {}: {}", command_line(command), done.code, details.trim())
 }
 
 fn captured(done: &std::process::Output) -> Output {
@@ -82,7 +82,7 @@ fn captured(done: &std::process::Output) -> Output {
     }
 }
 
-fn words(command: &Command) -> String {
+fn command_line(command: &Command) -> String {
     std::iter::once(command.get_program())
         .chain(command.get_args())
         .map(OsStr::to_string_lossy)
@@ -90,5 +90,5 @@ fn words(command: &Command) -> String {
         .join(" ")
 }
 
-/// The search path for everything that runs in a lab; the caller's own may lead anywhere.
+/// The `PATH` of every process in a lab. The caller's `PATH` could select other binaries.
 pub const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";

@@ -1,7 +1,8 @@
-//! What is written to a lab's etcd: the measure of how quiet operator and agents are. Reads and
-//! watches; writes nothing that anybody reads.
+//! Observes writes to a lab's etcd, to check that the operator and the agents are quiet when idle.
+//! The only key that it writes is unused.
 //!
-//! etcd listens on the loopback of the lab's control network, so every question is asked from within.
+//! etcd listens on the loopback interface of the lab's control network, so all requests are sent
+//! from that network namespace.
 
 use std::future::Future;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::controlplane::ETCD_URL;
 use crate::supervisor::Supervisor;
 
-/// How long a watch may lag behind what is written.
+/// The maximum time that a watch may lag behind the writes.
 const LAG: Duration = Duration::from_secs(10);
 
 /// A handle on a lab's etcd.
@@ -23,71 +24,74 @@ pub struct Etcd<'lab> {
 }
 
 impl<'lab> Etcd<'lab> {
-    /// A handle; asks nothing.
+    /// Creates a handle without connecting.
     #[must_use]
     pub fn new(supervisor: &'lab Supervisor) -> Self {
         Self { supervisor }
     }
 
-    /// The store's revision: one more with every write.
+    /// Returns etcd's revision, which every write increments.
     pub fn revision(&self) -> Result<i64> {
-        self.ask(async |mut client| revision(&mut client).await)
+        self.with_client(async |mut client| revision(&mut client).await)
     }
 
-    /// Every key written from now on until `duration` has passed, once per write, in order.
+    /// Watches for `duration`, and returns the key of each write in order.
     pub fn watch_writes(&self, duration: Duration) -> Result<Vec<String>> {
-        self.ask(async |client| watch(client, duration).await)
+        self.with_client(async |client| watch(client, duration).await)
     }
 
-    /// Counts the store's revision up by so many, as hours of heartbeats would.
+    /// Advances etcd's revision by `writes`, to simulate hours of heartbeats.
     pub fn grow_older(&self, writes: u32) -> Result<()> {
-        self.ask(async |mut client| {
+        self.with_client(async |mut client| {
             for _ in 0..writes {
-                client.put("/lab/age", "", None).await.context("etcd takes no writes")?;
+                client.put("/lab/age", "", None).await.context("cannot write to etcd")?;
             }
             Ok(())
         })
     }
 
-    fn ask<T: Send, F: Future<Output = Result<T>>>(
+    fn with_client<T: Send, F: Future<Output = Result<T>>>(
         self,
-        question: impl FnOnce(Client) -> F + Send,
+        request: impl FnOnce(Client) -> F + Send,
     ) -> Result<T> {
         self.supervisor.within_network(|| {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             runtime.block_on(async {
                 let client = Client::connect([ETCD_URL], None).await;
-                question(client.context("etcd does not answer")?).await
+                request(client.context("cannot connect to etcd")?).await
             })
         })
     }
 }
 
 async fn revision(client: &mut Client) -> Result<i64> {
-    let answer = client.get("revision", None).await.context("etcd does not tell its revision")?;
-    answer.header().map(etcd_client::ResponseHeader::revision).context("etcd sent no header")
+    let response = client.get("revision", None).await.context("cannot read etcd's revision")?;
+    response.header().map(etcd_client::ResponseHeader::revision).context("etcd sent no header")
 }
 
 async fn watch(mut client: Client, duration: Duration) -> Result<Vec<String>> {
     let end = Instant::now() + duration;
     let first = revision(&mut client).await? + 1;
     let options = WatchOptions::new().with_all_keys().with_start_revision(first);
-    let mut stream = client.watch("", Some(options)).await.context("etcd allows no watch")?;
+    let mut stream =
+        client.watch("", Some(options)).await.context("cannot start a watch on etcd")?;
     let mut writes = Vec::new();
     while let Ok(message) = timeout_at(end, stream.message()).await {
         writes.extend(keys(&message?.context("etcd ended the watch")?));
     }
-    // A watch lags behind: what was written until now has to arrive as well.
+    // A watch lags, so wait until it has delivered all writes up to now.
     let last = revision(&mut client).await?;
-    let patience = Instant::now() + LAG;
+    let deadline = Instant::now() + LAG;
     while writes.last().map_or(first - 1, |(at, _)| *at) < last {
-        let message = timeout_at(patience, stream.message()).await.context("the watch lags")??;
+        let message = timeout_at(deadline, stream.message())
+            .await
+            .context("timed out waiting for the etcd watch to catch up")??;
         writes.extend(keys(&message.context("etcd ended the watch")?));
     }
     Ok(writes.into_iter().take_while(|(at, _)| *at <= last).map(|(_, key)| key).collect())
 }
 
-/// Revision and key of every write in a message.
+/// Returns the revision and key of each write in a message.
 fn keys(message: &etcd_client::WatchResponse) -> Vec<(i64, String)> {
     let written = message.events().iter().filter_map(etcd_client::Event::kv);
     written.map(|kv| (kv.mod_revision(), String::from_utf8_lossy(kv.key()).into_owned())).collect()

@@ -1,5 +1,6 @@
 //! The stand-in for Proxmox VE's HA stack: its installation, and what scenarios read from it.
-//! e2e/ha/README.md describes its behaviour. Its package has the name and a version that agents look for.
+//! e2e/ha/README.md describes its behaviour. Its package has the name and a version that agents
+//! look for.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -42,8 +43,8 @@ pub fn install(lab: &Lab) -> Result<()> {
     lab.hosts().iter().filter(|host| !host.is_witness()).try_for_each(install_on)
 }
 
-/// Installs and starts it on one host, and restarts the agent so that it sees the package. A host that has an
-/// HA manager from `PVECM_HOST_OVERLAY` keeps that one and gets an empty package.
+/// Installs and starts it on one host, and restarts the agent so that it sees the package. A host
+/// that has an HA manager from `PVECM_HOST_OVERLAY` keeps that one and gets an empty package.
 pub fn install_on(host: &Host<'_>) -> Result<()> {
     if !host.exec(&["test", "-e", "/usr/sbin/pve-ha-crm"])?.success() {
         for (name, text) in PROGRAMS {
@@ -55,8 +56,8 @@ pub fn install_on(host: &Host<'_>) -> Result<()> {
     }
     host.write_file(&format!("{PACKAGE}/DEBIAN/control"), CONTROL.as_bytes(), 0o644)?;
     host.sh(&format!(
-        "chmod 755 {PACKAGE}/DEBIAN; dpkg-deb --build -Znone {PACKAGE}; dpkg --install {PACKAGE}.deb; \
-         systemctl enable --now pve-ha-crm pve-ha-lrm"
+        "chmod 755 {PACKAGE}/DEBIAN; dpkg-deb --build -Znone {PACKAGE}; dpkg --install \
+         {PACKAGE}.deb; systemctl enable --now pve-ha-crm pve-ha-lrm"
     ))?;
     if host.exec(&["systemctl", "is-active", "pvecm-agent"])?.success() {
         host.run(&["systemctl", "restart", "pvecm-agent"])?;
@@ -102,7 +103,8 @@ pub fn master(host: &Host<'_>) -> Result<String> {
     })
 }
 
-/// Makes one host the master by stopping the other CRMs for a moment. The cluster needs an HA guest.
+/// Makes one host the master by stopping the other CRMs for a moment. The cluster needs an HA
+/// guest.
 pub fn make_master(lab: &Lab, name: &str) -> Result<()> {
     let mut others = running_nodes(lab)?;
     others.retain(|host| host.name() != name);
@@ -117,7 +119,8 @@ pub fn make_master(lab: &Lab, name: &str) -> Result<()> {
     others.iter().try_for_each(|host| host.run(&["systemctl", "start", "pve-ha-crm"]).map(drop))
 }
 
-/// The commands that the CRMs of the running hosts have accepted, oldest first. A repetition counts once.
+/// The commands that the CRMs of the running hosts have accepted, oldest first. A repetition counts
+/// once.
 pub fn commands(lab: &Lab) -> Result<Vec<String>> {
     let mut accepted = Vec::new();
     for host in running_nodes(lab)? {

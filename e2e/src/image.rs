@@ -1,5 +1,5 @@
-//! The operator's image as a container runtime runs it: its own file system, read-only, devices, the user that it names,
-//! and nothing else.
+//! Runs the operator's image as a container runtime would: with only its own read-only file system
+//! and /dev, and as the user that the image specifies.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,12 +12,13 @@ use sha2::{Digest as _, Sha256};
 use crate::command;
 use crate::network::CONTROL_ADDRESS;
 
-/// A name in the certificate of every API server. The image has to look it up without any library.
+/// A name in every API server's certificate. The image must resolve it without shared libraries.
 const SERVER: &str = "kubernetes.default.svc";
-const ACCOUNT: &str = "var/run/secrets/kubernetes.io/serviceaccount";
+const SERVICE_ACCOUNT_DIR: &str = "var/run/secrets/kubernetes.io/serviceaccount";
 
-/// Runs in a mount namespace of its own: `ROOT USER:GROUP PROGRAM ARGUMENTS`. Every runtime gives a container devices:
-/// random numbers come from one of them.
+/// A script that runs in a new mount namespace, with the arguments
+/// `ROOT USER:GROUP PROGRAM ARGUMENTS`. It mounts /dev as every runtime does, because the operator
+/// reads random numbers from there.
 const CONTAINER: &str = r#"set -e
 root=$1 user=$2
 shift 2
@@ -27,7 +28,7 @@ mount --bind /dev "$root/dev"
 mount -o remount,bind,ro "$root"
 exec chroot --userspec="$user" --groups= "$root" "$@""#;
 
-/// An image that is unpacked.
+/// An unpacked image.
 #[derive(Debug)]
 pub struct Image {
     root: PathBuf,
@@ -36,9 +37,9 @@ pub struct Image {
 }
 
 impl Image {
-    /// Unpacks an archive with an OCI layout into an empty folder, and checks every digest on the way.
-    pub fn unpack(archive: &Path, folder: &Path) -> Result<Self> {
-        let (layout, root) = (folder.join("layout"), folder.join("root"));
+    /// Unpacks an OCI layout archive into an empty directory, and verifies every digest.
+    pub fn unpack(archive: &Path, directory: &Path) -> Result<Self> {
+        let (layout, root) = (directory.join("layout"), directory.join("root"));
         untar(archive, &layout)?;
         let index = fs::read(layout.join("index.json")).context("the archive has no index.json")?;
         let index: Value = serde_json::from_slice(&index)?;
@@ -48,25 +49,26 @@ impl Image {
         }
         let config = &json(&layout, &manifest["config"])?["config"];
         let text = |value: &Value| value.as_str().map(str::to_owned);
-        let user = text(&config["User"]).context("the image names no user")?;
+        let user = text(&config["User"]).context("the image specifies no user")?;
         let entrypoint = text(&config["Entrypoint"][0]).context("the image has no entrypoint")?;
         Ok(Self { root, user, entrypoint })
     }
 
-    /// Everything that is in it, by its path.
+    /// Lists the paths in the image.
     pub fn files(&self) -> Result<Vec<PathBuf>> {
         let mut find = Command::new("find");
         let found = command::run(find.arg(&self.root).args(["-mindepth", "1", "-printf", "%P\n"]))?;
         Ok(found.lines().map(PathBuf::from).collect())
     }
 
-    /// Puts there what the kubelet mounts into a pod: the account, and where names are looked up.
+    /// Adds the files that the kubelet mounts into a pod: the ServiceAccount's credentials and
+    /// /etc/hosts.
     pub fn give_account(&self, token: &str, authority: &str) -> Result<()> {
         let hosts = format!("127.0.0.1 localhost\n{CONTROL_ADDRESS} {SERVER}\n");
         for (path, text) in [
-            (format!("{ACCOUNT}/token"), token),
-            (format!("{ACCOUNT}/ca.crt"), authority),
-            (format!("{ACCOUNT}/namespace"), "pvecm-system"),
+            (format!("{SERVICE_ACCOUNT_DIR}/token"), token),
+            (format!("{SERVICE_ACCOUNT_DIR}/ca.crt"), authority),
+            (format!("{SERVICE_ACCOUNT_DIR}/namespace"), "pvecm-system"),
             ("etc/hosts".to_owned(), &hosts),
         ] {
             let path = self.root.join(path);
@@ -77,14 +79,15 @@ impl Image {
         Ok(())
     }
 
-    /// What the kubelet tells a pod of the API server, by its name.
+    /// Returns the environment variables through which a pod finds the API server, here by DNS
+    /// name.
     #[must_use]
     pub fn service() -> [(String, String); 2] {
         [("HOST", SERVER), ("PORT", "6443")]
             .map(|(what, value)| (format!("KUBERNETES_SERVICE_{what}"), value.to_owned()))
     }
 
-    /// The command that runs it with these arguments.
+    /// Returns the command line that runs the image with these arguments.
     #[must_use]
     pub fn command(&self, arguments: &[String]) -> Vec<String> {
         let root = self.root.display().to_string();
@@ -105,17 +108,17 @@ fn untar(archive: &Path, into: &Path) -> Result<()> {
 
 fn json(layout: &Path, descriptor: &Value) -> Result<Value> {
     let text = fs::read(blob(layout, descriptor)?)?;
-    serde_json::from_slice(&text).context("a blob of the image is no JSON")
+    serde_json::from_slice(&text).context("a blob of the image is not valid JSON")
 }
 
-/// The file that a descriptor names, when it has the content that it says.
+/// Returns the path of a descriptor's blob, after verifying its digest.
 fn blob(layout: &Path, descriptor: &Value) -> Result<PathBuf> {
     let digest = descriptor["digest"].as_str().unwrap_or_default();
     let hex = digest.strip_prefix("sha256:").context("a descriptor has no digest")?;
     let path = layout.join("blobs/sha256").join(hex);
     let bytes = fs::read(&path).with_context(|| format!("the image has no {}", path.display()))?;
-    let is: Vec<_> = Sha256::digest(&bytes).iter().map(|byte| format!("{byte:02x}")).collect();
-    let is = is.concat();
-    ensure!(is == hex, "the blob {hex} of the image has the digest {is}");
+    let actual: Vec<_> = Sha256::digest(&bytes).iter().map(|byte| format!("{byte:02x}")).collect();
+    let actual = actual.concat();
+    ensure!(actual == hex, "blob {hex} of the image is corrupt: its digest is {actual}");
     Ok(path)
 }

@@ -1,4 +1,4 @@
-//! The lab as scenarios and verbs use it: up, down, and handles on everything in it.
+//! Starts and stops a lab, and gives scenarios and the command line handles on its parts.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -19,8 +19,8 @@ use crate::previous_release::Previous;
 use crate::state::{self, StateDir};
 use crate::supervisor::{Life, Supervisor};
 
-/// How many hosts a lab may have: more than this and two cores no longer keep corosync in time.
-const MOST_HOSTS: u8 = 16;
+/// The maximum number of hosts. With more, corosync misses its timeouts on two cores.
+const MAX_HOSTS: u8 = 16;
 
 /// How much of a lab to bring up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -29,44 +29,44 @@ pub enum Level {
     Debian,
     /// Hosts with pmxcfs and the recorder, and networks.
     Hosts,
-    /// Hosts and a control plane without anything of ours.
+    /// Hosts and a control plane, without the operator and the agents.
     Bare,
-    /// All of it: operator running, agents installed and enrolled.
+    /// A complete lab, with the operator running and the agents enrolled.
     Full,
 }
 
-/// How long a lab lives.
+/// When a lab stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Lifetime {
-    /// Until `down`, whatever becomes of the process that brought it up.
+    /// The lab runs until `down`, even after the process that started it has exited.
     Detached,
-    /// No longer than the process that brought it up, even when that is killed.
+    /// The lab stops when the process that started it exits or is killed.
     Bound,
 }
 
-/// What lab to bring up.
+/// The options of a lab.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Options {
-    /// Name, by which labs side by side are told apart.
+    /// The name, which distinguishes labs on the same machine.
     pub name: String,
     /// Number of hosts `n1`, `n2`, ...
     pub hosts: u8,
-    /// Number of witnesses `w1`, `w2`, ... besides.
+    /// Number of additional witnesses `w1`, `w2`, ...
     pub witnesses: u8,
     /// How much to bring up.
     pub level: Level,
-    /// How long it lives.
+    /// When the lab stops.
     pub lifetime: Lifetime,
-    /// The kubeconfig of a cluster that is used in place of a control plane of the lab's own.
+    /// The kubeconfig of an external cluster to use instead of the lab's own control plane.
     pub use_cluster: Option<PathBuf>,
 }
 
-/// Names the kubeconfig of the cluster that scenarios use in place of control planes of their own.
+/// The variable that sets [`Options::use_cluster`] for all scenarios.
 const USE_CLUSTER_VARIABLE: &str = "PVECM_USE_CLUSTER";
 
 impl Options {
-    /// A complete lab of three hosts for one scenario; the name keeps it apart from others, and
-    /// `PVECM_LAB` before it keeps two test runs on one machine apart.
+    /// Returns the options for a complete lab of three hosts for one scenario. `PVECM_LAB` is
+    /// prefixed to the name, so that two test runs can share a machine.
     #[must_use]
     pub fn scenario(name: &str) -> Self {
         let run = std::env::var("PVECM_LAB").ok().filter(|run| !run.is_empty());
@@ -80,20 +80,20 @@ impl Options {
         }
     }
 
-    /// The kubeconfig of somebody else's cluster, where this lab needs one.
-    fn foreign(&self) -> Option<&Path> {
+    /// Returns the external cluster's kubeconfig, if one is set and this lab needs a control plane.
+    fn external_kubeconfig(&self) -> Option<&Path> {
         self.use_cluster.as_deref().filter(|_| self.level >= Level::Bare)
     }
 }
 
-/// What the hosts' disks are made of.
+/// The sources of the hosts' disks.
 struct Disk {
     base: PathBuf,
     programs: Option<Programs>,
     overlay: Option<Overlay>,
 }
 
-/// A lab that is up.
+/// A running lab.
 #[derive(Debug)]
 pub struct Lab {
     options: Options,
@@ -103,16 +103,17 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Brings a lab up, after removing what killed runs left behind; `progress` is told each step.
+    /// Removes the leftovers of killed runs and starts a lab. Calls `progress` for each step.
     pub fn up(options: Options, progress: &mut dyn FnMut(&str)) -> Result<Self> {
         ensure!(nix::unistd::geteuid().is_root(), "the lab needs root, for namespaces and mounts");
         ensure!(
-            (1..=MOST_HOSTS).contains(&options.hosts),
-            "a lab has 1 to {MOST_HOSTS} hosts, not {}",
+            (1..=MAX_HOSTS).contains(&options.hosts),
+            "a lab has 1 to {MAX_HOSTS} hosts, not {}",
             options.hosts
         );
         let state = StateDir::of(&options.name)?;
-        // Before anything is up: what is missing is said in words and leaves nothing behind.
+        // Check the prerequisites first, so that a missing one gives a clear error and leaves
+        // nothing behind.
         let programs = (options.level >= Level::Hosts).then(Programs::find).transpose()?;
         let overlay = Overlay::from_environment()?;
         let base = thread::scope(|scope| {
@@ -120,7 +121,7 @@ impl Lab {
             if options.level >= Level::Bare {
                 tools::build_missing()?;
             }
-            base.join().map_err(|_| anyhow!("making the hosts' root panicked"))?
+            base.join().map_err(|_| anyhow!("the thread that builds the hosts' root panicked"))?
         })?;
         let disk = Disk { base, programs, overlay };
         let supervisor = start_supervisor(&state, &options)?;
@@ -130,12 +131,12 @@ impl Lab {
             Ok(()) => Ok(lab),
             Err(error) => {
                 let kept = lab.abandon();
-                Err(error.context(format!("lab did not come up; its logs: {}", kept.display())))
+                Err(error.context(format!("the lab failed to start; logs: {}", kept.display())))
             }
         }
     }
 
-    /// A handle on a lab that is up already; dropping it leaves the lab up.
+    /// Opens a running lab. Dropping the handle does not stop the lab.
     pub fn open(name: &str) -> Result<Self> {
         let state = StateDir::of(name)?;
         let supervisor = Supervisor::find(&state)?;
@@ -146,13 +147,13 @@ impl Lab {
         Ok(Self { options, state, supervisor, machines })
     }
 
-    /// Takes a lab down, in whatever state it is: nothing of it is left.
+    /// Stops a lab in any state, and deletes everything that it left.
     pub fn down(name: &str) -> Result<()> {
         let state = StateDir::of(name)?;
         if let Ok(lab) = Self::open(name) {
             lab.leave_cluster()?;
         }
-        let _one_at_a_time = state::lock_machine()?;
+        let _lock = state::lock_machine()?;
         if let Ok(supervisor) = Supervisor::find(&state) {
             supervisor.kill()?;
         }
@@ -160,7 +161,7 @@ impl Lab {
         state.remove()
     }
 
-    /// What this lab was brought up with.
+    /// The options that the lab was started with.
     #[must_use]
     pub fn options(&self) -> &Options {
         &self.options
@@ -189,7 +190,8 @@ impl Lab {
     pub fn host(&self, name: &str) -> Result<Host<'_>> {
         let known = || self.machines.iter().map(|m| m.name.as_str()).collect::<Vec<_>>().join(", ");
         let found = self.machines.iter().find(|machine| machine.name == name);
-        let machine = found.with_context(|| format!("no host `{name}` here, only {}", known()))?;
+        let machine = found
+            .with_context(|| format!("this lab has no host `{name}`; its hosts are {}", known()))?;
         Ok(Host::new(&self.state, &self.supervisor, machine))
     }
 
@@ -198,14 +200,14 @@ impl Lab {
         if self.options.level < Level::Bare {
             bail!("this lab has no control plane");
         }
-        Ok(ControlPlane::new(&self.state, &self.supervisor, self.options.foreign()))
+        Ok(ControlPlane::new(&self.state, &self.supervisor, self.options.external_kubeconfig()))
     }
 
-    /// The control plane's store.
+    /// The control plane's etcd.
     pub fn etcd(&self) -> Result<Etcd<'_>> {
         ensure!(
-            self.options.foreign().is_none(),
-            "the store of this API server is somebody else's"
+            self.options.external_kubeconfig().is_none(),
+            "cannot access the etcd of an external API server"
         );
         self.control_plane().map(|_| Etcd::new(&self.supervisor))
     }
@@ -226,13 +228,13 @@ impl Lab {
         if let Some(overlay) = &disk.overlay {
             overlay.write(&layer)?;
         }
-        progress("powering the hosts on");
+        progress("powering on the hosts");
         for host in self.hosts() {
             host.create(&disk.base, &layer)?;
             host.power_on()?;
         }
         if self.options.level >= Level::Bare {
-            progress("starting the control plane");
+            progress("starting the Kubernetes control plane");
             self.control_plane()?.start()?;
         }
         for host in self.hosts() {
@@ -242,7 +244,7 @@ impl Lab {
             }
         }
         if self.options.level == Level::Full {
-            progress("installing and enrolling the operator and the agents");
+            progress("installing the operator and enrolling the hosts");
             let operator = self.operator()?;
             operator.install()?;
             operator.start()?;
@@ -257,7 +259,7 @@ impl Lab {
         self.on_every_host(|host| agents::install(&self.supervisor, &control_plane, host))
     }
 
-    /// Installs and enrols the agents of the version before.
+    /// Installs and enrols the agents of the previous release.
     pub fn install_previous_agents(&self, previous: &Previous) -> Result<()> {
         let control_plane = self.control_plane()?;
         self.on_every_host(|host| {
@@ -265,12 +267,12 @@ impl Lab {
         })
     }
 
-    /// Installs an agent's package on a host in the place of another version.
+    /// Installs an agent package on a host, replacing the installed version.
     pub fn put_agent(&self, name: &str, package: &Path) -> Result<()> {
         agents::put(&self.host(name)?, package)
     }
 
-    /// All hosts at once: most of the time goes into dpkg's own fsyncs.
+    /// Runs `install` on all hosts in parallel, because dpkg spends most of its time in fsync.
     fn on_every_host(&self, install: impl Fn(&Host<'_>) -> Result<()> + Sync) -> Result<()> {
         let hosts = self.hosts();
         thread::scope(|scope| {
@@ -284,7 +286,7 @@ impl Lab {
         })
     }
 
-    /// Installs a host that is off from scratch and enrols it again, as another machine of its name.
+    /// Reinstalls a powered-off host and enrols it again, as a new machine with the same name.
     pub fn reinstall(&self, name: &str) -> Result<()> {
         let host = self.host(name)?;
         host.wipe(&root::base()?, &self.state.join("layer"))?;
@@ -292,14 +294,14 @@ impl Lab {
         agents::install(&self.supervisor, &self.control_plane()?, &host)
     }
 
-    /// What `kubectl pvecm host enrol` prints for a host, with more arguments.
-    pub fn enrol(&self, name: &str, more: &[&str]) -> Result<String> {
-        agents::enrol(&self.supervisor, &self.control_plane()?, &self.host(name)?, more)
+    /// Runs `kubectl pvecm host enrol` for a host with extra arguments, and returns its output.
+    pub fn enrol(&self, name: &str, extra_args: &[&str]) -> Result<String> {
+        agents::enrol(&self.supervisor, &self.control_plane()?, &self.host(name)?, extra_args)
     }
 
-    /// Takes away what this lab made in somebody else's cluster.
+    /// Deletes what this lab created in an external cluster.
     fn leave_cluster(&self) -> Result<()> {
-        if self.options.foreign().is_none() {
+        if self.options.external_kubeconfig().is_none() {
             return Ok(());
         }
         if self.supervisor.is_running("operator")? {
@@ -308,7 +310,7 @@ impl Lab {
         self.control_plane()?.give_back()
     }
 
-    /// Kills what came up and keeps the directory for a look at its logs.
+    /// Kills the lab's processes and keeps its directory, so that the logs can be read.
     fn abandon(&self) -> PathBuf {
         let _best_effort = self.state.keep();
         let _best_effort = self.supervisor.kill();
@@ -330,15 +332,15 @@ impl Drop for Lab {
     }
 }
 
-/// Sweeps, makes the state directory and starts the supervisor, all under the machine's lock so
-/// that no other `up` takes the half-made lab for leftovers.
+/// Removes the leftovers of stopped labs, creates the state directory and starts the supervisor.
+/// The machine-wide lock stops a concurrent `up` from deleting the incomplete lab as a leftover.
 fn start_supervisor(state: &StateDir, options: &Options) -> Result<Supervisor> {
-    let _one_at_a_time = state::lock_machine()?;
+    let _lock = state::lock_machine()?;
     ensure!(!state.is_alive(), "lab `{}` is already up (cargo xtask lab down)", state.name());
     let _not_kept = fs::remove_file(state.join("kept"));
     state::sweep()?;
     fs::create_dir_all(state.join("logs"))
         .with_context(|| format!("could not create {}", state.path().display()))?;
     let bound = options.lifetime == Lifetime::Bound;
-    Supervisor::spawn(state, Life { bound, way_out: options.foreign().is_some() })
+    Supervisor::spawn(state, Life { bound, way_out: options.external_kubeconfig().is_some() })
 }

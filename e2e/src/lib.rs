@@ -1,14 +1,13 @@
 //! The lab: a real Kubernetes control plane and hosts that boot a real systemd, for demos and
 //! end-to-end scenarios.
 //!
-//! One lab is one [`supervisor`] process in process, mount and network namespaces of its own;
-//! everything else (hosts, etcd, API server, operator) is its child. When it dies, by whatever
-//! hand, the kernel takes processes, mounts and networks away; only cgroup directories and the
-//! state directory remain, and both carry the lab's name ([`state`]).
+//! Each lab is one [`supervisor`] process with its own PID, mount and network namespaces. The
+//! hosts, etcd, the API server and the operator are its children. When the supervisor exits for any
+//! reason, the kernel removes the lab's processes, mounts and networks. Only the cgroup directories
+//! and the state directory remain, and both are named after the lab ([`state`]).
 //!
-//! Start reading at [`lab::Lab`], which scenarios use. This crate never uses an address of the
-//! machine's own network, but for the API server that a kubeconfig names when it is told to
-//! ([`relay`]).
+//! Start reading at [`lab::Lab`], which scenarios use. This crate uses no address in the machine's
+//! own network, except that of an external API server if one is configured ([`relay`]).
 
 pub mod agents;
 pub mod binaries;

@@ -1,4 +1,4 @@
-//! `pvecm-lab`: the verbs behind `cargo xtask lab`.
+//! `pvecm-lab`: the binary behind `cargo xtask lab`.
 
 mod cli;
 mod demo;
@@ -8,7 +8,7 @@ use clap::Parser;
 use nix::sys::signal::{SigHandler, Signal, signal};
 
 fn main() -> std::process::ExitCode {
-    // `lab status | head` ends quietly, as with every other command.
+    // Restore the default SIGPIPE handling, so that `lab status | head` exits quietly.
     // SAFETY: the default disposition runs no code of ours.
     let _unchanged_on_error = unsafe { signal(Signal::SIGPIPE, SigHandler::SigDfl) };
     match cli::Arguments::parse().run() {

@@ -1,8 +1,8 @@
-//! The lab's networks: four bridges without any way out, and one cable per host and network.
+//! The lab's networks: four isolated bridges, with one veth pair ("cable") per host and network.
 //!
-//! Host number `i` has 10.49.0.i on its management NIC and 10.50.0.i, 10.51.0.i, 10.52.0.i on
-//! the three cluster networks. The NICs live in a network namespace per host that outlives the
-//! host's power, so address and cable stay, as with a real machine.
+//! Host number `i` has 10.49.0.i on its management NIC, and 10.50.0.i, 10.51.0.i and 10.52.0.i on
+//! the three cluster networks. Each host's NICs are in a network namespace that persists while the
+//! host is off, so its addresses and cable states are kept.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,10 +15,10 @@ use crate::supervisor::Supervisor;
 /// The address of the control plane on the management network.
 pub const CONTROL_ADDRESS: &str = "10.49.0.254";
 
-/// One of a host's four networks; named like the NIC on it.
+/// One of a host's four networks. Its name is also the name of the NIC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Network {
-    /// Management: the way to the API server.
+    /// The management network, through which hosts reach the API server.
     Mgmt,
     /// First cluster network, 10.50.0.0/24.
     Net0,
@@ -67,22 +67,23 @@ impl FromStr for Network {
 
     fn from_str(name: &str) -> Result<Self, String> {
         let found = Self::ALL.into_iter().find(|network| network.name() == name);
-        found.ok_or_else(|| format!("`{name}` is no network: mgmt, net0, net1 or net2"))
+        found.ok_or_else(|| format!("unknown network `{name}`; use mgmt, net0, net1 or net2"))
     }
 }
 
-/// Makes the bridges; only the management bridge has an address, that of the control plane.
+/// Creates the bridges. Only the management bridge has an address, [`CONTROL_ADDRESS`].
 pub fn create_bridges(supervisor: &Supervisor) -> Result<()> {
     let bridge = |network| {
-        // Without snooping no bridge holds back a packet that it has not learned about yet.
+        // With snooping, a bridge would drop multicast packets for groups that it has not learned
+        // yet.
         format!("link add br-{network} type bridge mcast_snooping 0\nlink set br-{network} up\n")
     };
     let bridges = Network::ALL.map(bridge).concat();
     let batch = format!("link set lo up\n{bridges}addr add {CONTROL_ADDRESS}/24 dev br-mgmt\n");
-    ip_batch(supervisor, &[], &batch).context("could not make the lab's bridges")
+    ip_batch(supervisor, &[], &batch).context("could not create the lab's bridges")
 }
 
-/// Makes a host's network namespace with its four NICs.
+/// Creates a host's network namespace with its four NICs.
 pub fn create_nics(supervisor: &Supervisor, host: &str, number: u8) -> Result<()> {
     let cable = |network| {
         format!(
@@ -98,10 +99,10 @@ pub fn create_nics(supervisor: &Supervisor, host: &str, number: u8) -> Result<()
     let inside = format!("link set lo up\n{}", Network::ALL.map(nic).concat());
     ip_batch(supervisor, &[], &outside)
         .and_then(|()| ip_batch(supervisor, &["-n", host], &inside))
-        .with_context(|| format!("could not make the NICs of {host}"))
+        .with_context(|| format!("could not create the NICs of {host}"))
 }
 
-/// Pulls a host's cable out (`up` = false) or puts it back: the host sees its carrier go.
+/// Connects or disconnects a host's cable. A disconnected NIC loses its carrier.
 pub fn set_cable(supervisor: &Supervisor, host: &str, network: Network, up: bool) -> Result<()> {
     let state = if up { "up" } else { "down" };
     ip_batch(supervisor, &[], &format!("link set {host}-{network} {state}\n"))
@@ -119,11 +120,11 @@ pub fn set_switch_mtu(
         .with_context(|| format!("could not set the MTU of the switch for {host} on {network}"))
 }
 
-/// Whether a host's cable is in.
+/// Whether a host's cable is connected.
 pub fn has_cable(supervisor: &Supervisor, host: &str, network: Network) -> Result<bool> {
     let cable = format!("{host}-{network}");
-    let said = command::run(supervisor.enter("ip").args(["-o", "link", "show", "dev", &cable]))?;
-    Ok(said.split(['<', '>']).nth(1).is_some_and(|flags| flags.split(',').any(|f| f == "UP")))
+    let output = command::run(supervisor.enter("ip").args(["-o", "link", "show", "dev", &cable]))?;
+    Ok(output.split(['<', '>']).nth(1).is_some_and(|flags| flags.split(',').any(|f| f == "UP")))
 }
 
 fn ip_batch(supervisor: &Supervisor, options: &[&str], batch: &str) -> Result<()> {
@@ -137,15 +138,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_has_its_number_in_every_network() {
+    fn addresses_end_in_the_host_number() {
         let addresses: Vec<_> = Network::ALL.iter().map(|n| n.address(3)).collect();
         assert_eq!(addresses, ["10.49.0.3", "10.50.0.3", "10.51.0.3", "10.52.0.3"]);
     }
 
     #[test]
-    fn an_unknown_network_is_refused_with_the_names_of_the_known_ones() {
+    fn error_for_an_unknown_network_lists_the_valid_ones() {
         assert_eq!("net2".parse(), Ok(Network::Net2));
-        let refusal = "net3".parse::<Network>().unwrap_err();
-        assert_eq!(refusal, "`net3` is no network: mgmt, net0, net1 or net2");
+        let error = "net3".parse::<Network>().unwrap_err();
+        assert_eq!(error, "unknown network `net3`; use mgmt, net0, net1 or net2");
     }
 }

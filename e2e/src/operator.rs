@@ -1,5 +1,5 @@
-//! The operator of a lab: what the chart renders is applied, and the program runs with exactly the
-//! account, the arguments and the environment of the rendered Deployment. Only the kubelet is missing.
+//! Runs the operator in a lab without a kubelet. The rendered chart is applied, and the binary runs
+//! with the ServiceAccount, arguments and environment of the rendered Deployment.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write as _};
@@ -19,7 +19,7 @@ use crate::supervisor::{Process, Supervisor};
 use crate::{binaries, command};
 
 const STOP_WITHIN: Duration = Duration::from_secs(10);
-const ANSWERS_WITHIN: Duration = Duration::from_secs(30);
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A handle on the operator of a lab.
 #[derive(Clone, Copy, Debug)]
@@ -30,7 +30,7 @@ pub struct Operator<'lab> {
 }
 
 impl<'lab> Operator<'lab> {
-    /// A handle; starts nothing.
+    /// Creates a handle without starting anything.
     #[must_use]
     pub fn new(
         lab: &'lab StateDir,
@@ -40,7 +40,7 @@ impl<'lab> Operator<'lab> {
         Self { lab, supervisor, control_plane }
     }
 
-    /// Applies what the chart renders and gives the account a kubeconfig.
+    /// Applies the rendered chart and writes a kubeconfig for the operator's ServiceAccount.
     pub fn install(&self) -> Result<()> {
         self.control_plane.make_namespace(NAMESPACE)?;
         self.control_plane.apply_text(&chart::rendered()?)?;
@@ -48,17 +48,18 @@ impl<'lab> Operator<'lab> {
         self.give_account()
     }
 
-    /// Gives the account that is installed a kubeconfig.
+    /// Writes a kubeconfig for the installed ServiceAccount.
     pub fn give_account(&self) -> Result<()> {
         self.control_plane.write_kubeconfig("operator", &self.token()?).map(|_| ())
     }
 
-    /// Starts the program, as the kubelet would start the container (again).
+    /// Starts the operator, as the kubelet would start or restart its container.
     pub fn start(&self) -> Result<()> {
         self.start_pod(0, &chart::read(&chart::rendered()?)?)
     }
 
-    /// Starts what somebody has installed, in place of what runs: a lab has no kubelet that would.
+    /// Starts the Deployment that is installed in the cluster, and first stops any running
+    /// operator.
     pub fn start_installed(&self) -> Result<()> {
         self.kubectl(&["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"])?;
         let get = ["get", "deployment", RELEASE, "--namespace", NAMESPACE, "--output=json"];
@@ -68,13 +69,13 @@ impl<'lab> Operator<'lab> {
         self.start_pod(0, &[deployment])
     }
 
-    /// Starts one of the pods of the Deployment among these objects. They share the lab's network, so
-    /// that each listens on a port of its own.
+    /// Starts one pod of the Deployment in `objects`. Pods share the lab's network, so each listens
+    /// on a different port.
     pub fn start_pod(&self, pod: u16, objects: &[Value]) -> Result<()> {
         self.start_program(&binaries::find("pvecm-operator")?, pod, objects)
     }
 
-    /// The same with another program than this tree's.
+    /// Like [`Self::start_pod`], with another operator binary.
     pub fn start_program(&self, program: &Path, pod: u16, objects: &[Value]) -> Result<()> {
         let container = container(objects)?;
         let kubeconfig = self.lab.join("kube/operator.kubeconfig").display().to_string();
@@ -84,7 +85,7 @@ impl<'lab> Operator<'lab> {
         self.launch(pod, std::iter::once(program).chain(arguments(container, pod)).collect(), env)
     }
 
-    /// Starts the image in place of the program, with what a pod finds in its file system.
+    /// Starts the operator from its image, with the files that a pod would have mounted.
     pub fn start_image(&self, image: &Image) -> Result<()> {
         let objects = chart::read(&chart::rendered()?)?;
         let container = container(&objects)?;
@@ -96,32 +97,35 @@ impl<'lab> Operator<'lab> {
         self.launch(0, image.command(&arguments(container, 0)), env)
     }
 
-    /// Where a pod listens, in the lab's control network.
+    /// Returns a pod's listen address in the lab's control network.
     #[must_use]
     pub fn address(pod: u16) -> String {
         format!("127.0.0.1:{}", port(pod))
     }
 
-    /// What a pod answers on its HTTP port. No program is started for it: who measures the operator asks all the time.
+    /// Sends an HTTP GET request to a pod and returns the body. It starts no process, because
+    /// benchmarks call it very often.
     pub fn ask(&self, pod: u16, path: &str) -> Result<String> {
-        let answer = self.supervisor.within_network(|| {
-            let mut stream = TcpStream::connect(Self::address(pod)).context("nobody listens")?;
-            stream.set_read_timeout(Some(ANSWERS_WITHIN))?;
+        let response = self.supervisor.within_network(|| {
+            let mut stream =
+                TcpStream::connect(Self::address(pod)).context("cannot connect to the operator")?;
+            stream.set_read_timeout(Some(READ_TIMEOUT))?;
             stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes())?;
-            io::read_to_string(stream).context("no answer")
+            io::read_to_string(stream).context("no response from the operator")
         })?;
-        let (head, body) = answer.split_once("\r\n\r\n").context("the answer is not HTTP")?;
-        ensure!(head.split(' ').nth(1) == Some("200"), "{path} answers: {answer}");
+        let (head, body) =
+            response.split_once("\r\n\r\n").context("the operator's response is not HTTP")?;
+        ensure!(head.split(' ').nth(1) == Some("200"), "GET {path} failed: {response}");
         Ok(body.to_owned())
     }
 
-    /// Has the program stand still, or go on.
-    pub fn hold(&self, held: bool) -> Result<()> {
-        let signal = if held { Signal::SIGSTOP } else { Signal::SIGCONT };
+    /// Suspends the operator with SIGSTOP, or resumes it.
+    pub fn hold(&self, suspended: bool) -> Result<()> {
+        let signal = if suspended { Signal::SIGSTOP } else { Signal::SIGCONT };
         self.supervisor.signal(&process(0), signal)
     }
 
-    /// Ends the program with SIGKILL, and returns when it is gone.
+    /// Kills the operator with SIGKILL, and waits until it has exited.
     pub fn kill(&self) -> Result<()> {
         self.supervisor.signal(&process(0), Signal::SIGKILL)?;
         self.supervisor.wait_for_end(&process(0), STOP_WITHIN)
@@ -150,7 +154,7 @@ pub fn repository() -> PathBuf {
     root
 }
 
-/// The first is the one that every lab has.
+/// Returns a pod's process name. Every lab with an operator has pod 0.
 fn process(pod: u16) -> String {
     if pod == 0 { "operator".to_owned() } else { format!("operator-{pod}") }
 }

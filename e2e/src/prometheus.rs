@@ -1,5 +1,5 @@
-//! Prometheus as Debian has it: the server that scrapes a lab, the exporter on its hosts, and the checker of rules.
-//! Nothing of it is installed: the packages would start their servers.
+//! Runs Debian's Prometheus server, node exporter and promtool in a lab. The packages are only
+//! unpacked, because installing them would start their services.
 
 use std::fs;
 use std::path::PathBuf;
@@ -17,32 +17,32 @@ use crate::operator::Operator;
 use crate::supervisor::Process;
 use crate::{command, wait_until};
 
-/// Where the server listens in the lab's control network.
+/// The server's URL in the lab's control network.
 const SERVER: &str = "http://127.0.0.1:9090";
 
-/// Where the exporter of Debian's package looks for files.
+/// The directory from which Debian's node exporter reads metrics files.
 pub const TEXTFILES: &str = "/var/lib/prometheus/node-exporter";
 
-/// A program of these packages.
+/// A binary from Debian's Prometheus packages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Program {
     /// The server.
     Server,
-    /// The checker of rules, which also asks a server.
+    /// promtool, which checks rules and queries a server.
     Promtool,
-    /// What serves the figures of a machine, and those in files beside it.
+    /// The node exporter, which serves a machine's metrics and those in text files.
     NodeExporter,
 }
 
 impl Program {
-    /// Its path, downloaded first where it is missing.
+    /// Returns the binary's path, and downloads the package if it is not cached.
     pub fn path(self) -> Result<PathBuf> {
         let (package, name) = match self {
             Self::Server => ("prometheus", "prometheus"),
             Self::Promtool => ("prometheus", "promtool"),
             Self::NodeExporter => ("prometheus-node-exporter", "prometheus-node-exporter"),
         };
-        let kept = Cache::open()?.once(&format!("{package}-bookworm"), |making| {
+        let cached = Cache::open()?.once(&format!("{package}-bookworm"), |making| {
             fs::create_dir(making)?;
             command::run(Command::new("apt-get").args(["update", "-qq"]))?;
             let mut apt = Command::new("apt-get");
@@ -52,7 +52,7 @@ impl Program {
             let unpacked = command::run(&mut unpack).map(|_| ());
             unpacked.with_context(|| format!("could not unpack Debian's {package}"))
         })?;
-        Ok(kept.join("usr/bin").join(name))
+        Ok(cached.join("usr/bin").join(name))
     }
 }
 
@@ -61,59 +61,64 @@ impl Program {
 pub struct Prometheus<'lab>(&'lab Lab);
 
 impl<'lab> Prometheus<'lab> {
-    /// Starts one that scrapes operator and hosts and evaluates the alerts, as the Prometheus operator would from these
-    /// objects of the chart.
+    /// Starts a server that scrapes the operator and the hosts and evaluates the alerts. It is
+    /// configured from the chart's `objects`, as the Prometheus operator would do.
     pub fn start(lab: &'lab Lab, objects: &[Value]) -> Result<Self> {
-        let folder = lab.state().join("prometheus");
-        fs::create_dir_all(&folder)?;
+        let directory = lab.state().join("prometheus");
+        fs::create_dir_all(&directory)?;
         let hosts: Vec<String> = lab.hosts().iter().map(exporter).collect();
-        let of_hosts = json!({"job_name": "node", "static_configs": [{"targets": hosts}]});
-        // JSON is YAML as well.
+        let node_job = json!({"job_name": "node", "static_configs": [{"targets": hosts}]});
+        // JSON is valid YAML.
         let config = json!({
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": ["rules.json"],
-            "scrape_configs": [operator(objects)?, of_hosts],
+            "scrape_configs": [operator(objects)?, node_job],
         });
-        fs::write(folder.join("rules.json"), kind(objects, "PrometheusRule")?["spec"].to_string())?;
-        fs::write(folder.join("config.json"), config.to_string())?;
+        fs::write(
+            directory.join("rules.json"),
+            kind(objects, "PrometheusRule")?["spec"].to_string(),
+        )?;
+        fs::write(directory.join("config.json"), config.to_string())?;
         let argv = vec![
             Program::Server.path()?.display().to_string(),
-            format!("--config.file={}", folder.join("config.json").display()),
-            format!("--storage.tsdb.path={}", folder.join("data").display()),
+            format!("--config.file={}", directory.join("config.json").display()),
+            format!("--storage.tsdb.path={}", directory.join("data").display()),
             format!("--web.listen-address={}", SERVER.trim_start_matches("http://")),
         ];
         let (name, log) = ("prometheus".to_owned(), lab.state().log("prometheus"));
         let env = std::iter::empty().collect();
         lab.supervisor().start(&Process { name, argv, env, log, outside: false })?;
         let started = Self(lab);
-        wait_until(Duration::from_secs(20), "a Prometheus that answers", || {
+        wait_until(Duration::from_secs(20), "Prometheus to respond", || {
             started.ask("1").map(drop).map_err(|error| format!("{error:#}"))
         })?;
         Ok(started)
     }
 
-    /// What it answers to an expression: a list of `metric` and `value`. One that it cannot evaluate is an error.
+    /// Evaluates an expression, and returns a list of objects with `metric` and `value`. Fails if
+    /// the expression cannot be evaluated.
     pub fn ask(&self, expression: &str) -> Result<Vec<Value>> {
         let mut promtool =
             self.0.supervisor().enter(&Program::Promtool.path()?.display().to_string());
-        let asks = ["query", "--format=json", "instant", SERVER, expression];
-        let answer = command::run(promtool.args(asks))?;
-        serde_json::from_str(&answer).with_context(|| format!("`{expression}`: {answer}"))
+        let arguments = ["query", "--format=json", "instant", SERVER, expression];
+        let response = command::run(promtool.args(arguments))?;
+        serde_json::from_str(&response).with_context(|| format!("`{expression}`: {response}"))
     }
 
-    /// The alerts that it has loaded, each with its health, its state and its last error.
+    /// Returns the loaded alerting rules, each with its health, state and last error.
     pub fn alerts(&self) -> Result<Vec<Value>> {
         let server = format!("--server={SERVER}");
-        let asks = ["get", &server, "--raw", "/api/v1/rules"];
-        let answer = command::run(&mut self.0.control_plane()?.kubectl_command(&asks)?)?;
-        let answer: Value = serde_json::from_str(&answer)?;
-        let groups = answer["data"]["groups"].as_array().context("no groups of rules")?;
+        let arguments = ["get", &server, "--raw", "/api/v1/rules"];
+        let response = command::run(&mut self.0.control_plane()?.kubectl_command(&arguments)?)?;
+        let response: Value = serde_json::from_str(&response)?;
+        let groups =
+            response["data"]["groups"].as_array().context("the response has no rule groups")?;
         let rules = groups.iter().filter_map(|group| group["rules"].as_array());
         Ok(rules.flatten().cloned().collect())
     }
 }
 
-/// Has a host serve the figures that lie in files there, and nothing else.
+/// Starts a node exporter on a host that serves only the metrics in [`TEXTFILES`].
 pub fn export_textfiles(host: &Host<'_>) -> Result<()> {
     let program = Program::NodeExporter.path()?;
     let bytes = fs::read(&program).with_context(|| format!("cannot read {}", program.display()))?;
@@ -123,7 +128,7 @@ pub fn export_textfiles(host: &Host<'_>) -> Result<()> {
         "systemd-run",
         "--quiet",
         "--unit=node-exporter",
-        // As with Debian's package: what only root may read is not served.
+        // Run unprivileged, like Debian's package, so that root-only files are not served.
         "--uid=nobody",
         "/usr/local/bin/node-exporter",
         "--collector.disable-defaults",
@@ -138,7 +143,8 @@ fn exporter(host: &Host<'_>) -> String {
     format!("{}:9100", host.address(Network::Mgmt))
 }
 
-/// What the chart's monitor asks for, with the labels that every target of a Service gets.
+/// Builds a scrape config from the chart's `ServiceMonitor`, with the labels that every target of a
+/// Service gets.
 fn operator(objects: &[Value]) -> Result<Value> {
     let monitor = kind(objects, "ServiceMonitor")?;
     let endpoint = &monitor["spec"]["endpoints"][0];

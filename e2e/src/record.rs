@@ -1,9 +1,8 @@
-//! Reads what a host's recorder wrote, and answers the questions that scenarios ask of it.
+//! Parses the output of a host's recorder, and provides the queries that scenarios run on it.
 //!
-//! Every question is about a window of real time (milliseconds since the Unix epoch). Whatever the
-//! record does not show counts as trouble: a host is quorate or writable only while its record
-//! says so, so that a recorder that never ran, or died, cannot make a scenario pass. It reads no
-//! file and talks to no host.
+//! Queries cover a window of wall-clock time, in milliseconds since the Unix epoch. Missing data
+//! counts as a failure: a host is quorate or writable only while its record shows that. A recorder
+//! that never ran or that crashed therefore cannot make a scenario pass. This module does no I/O.
 
 #[path = "../recorder/src/event.rs"]
 pub mod event;
@@ -20,61 +19,61 @@ use anyhow::{Context, bail};
 use self::event::{CmapValue, Event, Line};
 use self::timeline::{State, Timeline};
 
-/// What one host saw, in the order of time.
+/// The events that one host recorded, in chronological order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {
     lines: Vec<Line>,
 }
 
-/// A part of a window in which something did not hold. Ends where the window ends if it lasts.
+/// An interval in which a condition was false, clipped to the queried window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Gap {
-    /// First moment, milliseconds since the Unix epoch.
+    /// The start, in milliseconds since the Unix epoch.
     pub from_ms: u64,
-    /// First moment after it; equal to the first where both fell into one millisecond.
+    /// The exclusive end. It equals the start if the gap lasted less than a millisecond.
     pub to_ms: u64,
-    /// What the gap began with.
+    /// The cause at the start of the gap.
     pub cause: Cause,
 }
 
 /// Why a host does not count as quorate, or as writable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cause {
-    /// The recorder was not running, or was silent for too long.
+    /// The recorder was not running, or wrote nothing for too long.
     NotRecorded,
     /// The recorder had no connection to corosync.
     CorosyncDown,
-    /// Corosync was there and said so, or had said nothing yet.
+    /// Corosync was running and reported no quorum, or had not reported yet.
     NotQuorate,
-    /// /etc/pve was missing, dead, or refused writes.
+    /// /etc/pve was not mounted, was disconnected, or was read-only.
     ReadOnly,
 }
 
-/// A moment at which a host came to see another ring or other members.
+/// A change of the ring or the members, as observed by one host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MembershipChange {
     /// Milliseconds since the Unix epoch.
     pub at_ms: u64,
     /// The new ring, `<representative's nodeid>.<sequence>`.
     pub ring_id: String,
-    /// Nodeids that belong to it, ascending.
+    /// The members' node IDs, in ascending order.
     pub members: Vec<u32>,
 }
 
-/// A moment at which a configuration version came into force.
+/// The activation of a configuration version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VersionChange {
     /// Milliseconds since the Unix epoch.
     pub at_ms: u64,
-    /// Whose version: a member's nodeid, or `None` for the host's own `totem.config_version`.
+    /// A member's node ID, or `None` for the host's own `totem.config_version`.
     pub node: Option<u32>,
     /// The version.
     pub version: u64,
 }
 
 impl Record {
-    /// Reads a record. A last line without line end is still being written and is left out; any
-    /// other line that is not understood is an error that names it.
+    /// Parses a record. A last line without a newline is still being written and is ignored. Any
+    /// other invalid line is an error that gives the line number.
     pub fn parse(text: &str) -> anyhow::Result<Self> {
         let finished = text.rfind('\n').map_or("", |end| &text[..end]);
         let parse = |(index, line): (usize, &str)| {
@@ -82,39 +81,38 @@ impl Record {
         };
         let mut lines: Vec<Line> =
             finished.lines().enumerate().map(parse).collect::<anyhow::Result<_>>()?;
-        // The threads of a recorder stamp their lines before they queue them.
+        // The recorder's threads timestamp lines before queueing them, so lines can be out of
+        // order.
         lines.sort_by_key(|line| line.realtime_ms);
         Ok(Self { lines })
     }
 
-    /// The parts of the window in which the host was not quorate. Without a connection to corosync
-    /// it is not.
+    /// Returns the intervals in which the host was not quorate or had no connection to corosync.
     #[must_use]
     pub fn quorum_gaps(&self, from_ms: u64, to_ms: u64) -> Vec<Gap> {
         Timeline::new(&self.lines, to_ms, quorate).gaps(from_ms, to_ms)
     }
 
-    /// The parts of the window in which /etc/pve took no writes.
+    /// Returns the intervals in which /etc/pve was not writable.
     #[must_use]
     pub fn read_only_gaps(&self, from_ms: u64, to_ms: u64) -> Vec<Gap> {
         Timeline::new(&self.lines, to_ms, writable).gaps(from_ms, to_ms)
     }
 
-    /// The first moment from `at_ms` on at which the host was quorate.
+    /// Returns the first time at or after `at_ms` at which the host was quorate.
     #[must_use]
     pub fn first_quorate_after(&self, at_ms: u64) -> Option<u64> {
         Timeline::new(&self.lines, at_ms, quorate).first_good(at_ms)
     }
 
-    /// The first moment from `at_ms` on at which /etc/pve took writes.
+    /// Returns the first time at or after `at_ms` at which /etc/pve was writable.
     #[must_use]
     pub fn first_writable_after(&self, at_ms: u64) -> Option<u64> {
         Timeline::new(&self.lines, at_ms, writable).first_good(at_ms)
     }
 
-    /// The moments in the window at which ring or members became others than they were. What the
-    /// host saw first of all is such a change; seeing the same again after a lost connection is
-    /// none.
+    /// Returns the changes of the ring or the members in the window. The first membership that the
+    /// host observes counts as a change. Observing the same one after a reconnect does not.
     #[must_use]
     pub fn membership_changes(&self, from_ms: u64, to_ms: u64) -> Vec<MembershipChange> {
         let mut known = None;
@@ -127,18 +125,18 @@ impl Record {
             };
             let mut members = members.clone();
             members.sort_unstable();
-            let seen = Some((ring_id, members.clone()));
-            if seen != known && within(line.realtime_ms, from_ms, to_ms) {
+            let current = Some((ring_id, members.clone()));
+            if current != known && within(line.realtime_ms, from_ms, to_ms) {
                 let at_ms = line.realtime_ms;
                 changes.push(MembershipChange { at_ms, ring_id: ring_id.clone(), members });
             }
-            known = seen;
+            known = current;
         }
         changes
     }
 
-    /// The moments in the window at which a version, the host's own or that of a member as the
-    /// host sees it, became another than it was.
+    /// Returns the changes of `config_version` in the window, for the host itself and for each
+    /// member as the host observes it.
     #[must_use]
     pub fn config_versions(&self, from_ms: u64, to_ms: u64) -> Vec<VersionChange> {
         let mut known: BTreeMap<Option<u32>, u64> = BTreeMap::new();
@@ -153,7 +151,8 @@ impl Record {
         changes
     }
 
-    /// Fails with a message that names `host` and every gap, unless it was quorate all the time.
+    /// Checks that the host was quorate throughout the window. The error names `host` and every
+    /// gap.
     pub fn assert_quorate_throughout(
         &self,
         host: &str,
@@ -161,11 +160,11 @@ impl Record {
         to_ms: u64,
     ) -> anyhow::Result<()> {
         let gaps = self.quorum_gaps(from_ms, to_ms);
-        refuse(&format!("{host} was not quorate"), &gaps, from_ms)
+        ensure_empty(&format!("{host} was not quorate"), &gaps, from_ms)
     }
 
-    /// Fails with a message that names `host` and every gap, unless its /etc/pve took writes all
-    /// the time.
+    /// Checks that /etc/pve was writable throughout the window. The error names `host` and every
+    /// gap.
     pub fn assert_writable_throughout(
         &self,
         host: &str,
@@ -173,40 +172,40 @@ impl Record {
         to_ms: u64,
     ) -> anyhow::Result<()> {
         let gaps = self.read_only_gaps(from_ms, to_ms);
-        refuse(&format!("/etc/pve of {host} took no writes"), &gaps, from_ms)
+        ensure_empty(&format!("/etc/pve of {host} was not writable"), &gaps, from_ms)
     }
 
-    /// Fails with a message that names `host` and every change, unless its membership was seen all
-    /// the time and stayed as it was.
+    /// Checks that the membership was recorded throughout the window and did not change. The error
+    /// names `host` and every change.
     pub fn assert_no_membership_change(
         &self,
         host: &str,
         from_ms: u64,
         to_ms: u64,
     ) -> anyhow::Result<()> {
-        let blind = Timeline::new(&self.lines, to_ms, watched).gaps(from_ms, to_ms);
-        refuse(&format!("{host} did not see its membership"), &blind, from_ms)?;
+        let unobserved = Timeline::new(&self.lines, to_ms, watched).gaps(from_ms, to_ms);
+        ensure_empty(&format!("the membership of {host} was not recorded"), &unobserved, from_ms)?;
         let changes = self.membership_changes(from_ms, to_ms);
-        refuse(&format!("{host} saw its membership change"), &changes, from_ms)
+        ensure_empty(&format!("the membership of {host} changed"), &changes, from_ms)
     }
 }
 
-/// An item of a message: what happened, placed by its distance from the start of the window.
-trait Placed {
+/// An item in an error message, described with its offset from the start of the window.
+trait Describe {
     fn describe(&self, from_ms: u64) -> String;
 }
 
-impl Placed for Gap {
+impl Describe for Gap {
     fn describe(&self, from_ms: u64) -> String {
         let Self { from_ms: at_ms, to_ms, cause } = self;
-        format!("{} for {} ms ({cause})", place(*at_ms, from_ms), to_ms - at_ms)
+        format!("{} for {} ms ({cause})", format_time(*at_ms, from_ms), to_ms - at_ms)
     }
 }
 
-impl Placed for MembershipChange {
+impl Describe for MembershipChange {
     fn describe(&self, from_ms: u64) -> String {
         let Self { at_ms, ring_id, members } = self;
-        format!("{} to {members:?} (ring {ring_id})", place(*at_ms, from_ms))
+        format!("{} to {members:?} (ring {ring_id})", format_time(*at_ms, from_ms))
     }
 }
 
@@ -221,7 +220,7 @@ impl Display for Cause {
     }
 }
 
-fn refuse(what: &str, items: &[impl Placed], from_ms: u64) -> anyhow::Result<()> {
+fn ensure_empty(what: &str, items: &[impl Describe], from_ms: u64) -> anyhow::Result<()> {
     if items.is_empty() {
         return Ok(());
     }
@@ -229,7 +228,7 @@ fn refuse(what: &str, items: &[impl Placed], from_ms: u64) -> anyhow::Result<()>
     bail!("{what}: {}", described.join(", "))
 }
 
-fn place(at_ms: u64, from_ms: u64) -> String {
+fn format_time(at_ms: u64, from_ms: u64) -> String {
     format!("at {at_ms} (+{} ms)", at_ms - from_ms)
 }
 
@@ -237,7 +236,7 @@ fn within(at_ms: u64, from_ms: u64, to_ms: u64) -> bool {
     (from_ms..to_ms).contains(&at_ms)
 }
 
-/// Any line is a sign of life of the recorder; these decide about quorum.
+/// Classifies an event for the quorum timeline. Every line shows that the recorder is running.
 fn quorate(event: &Event) -> State {
     match event {
         Event::Started | Event::CorosyncLost => State::Bad(Cause::CorosyncDown),
@@ -249,7 +248,7 @@ fn quorate(event: &Event) -> State {
     }
 }
 
-/// The membership is seen while there is a connection to corosync.
+/// The membership is recorded while the recorder is connected to corosync.
 fn watched(event: &Event) -> State {
     match event {
         Event::Started | Event::CorosyncLost => State::Bad(Cause::CorosyncDown),
@@ -261,7 +260,8 @@ fn watched(event: &Event) -> State {
     }
 }
 
-/// Only a sample is a sign of life here: the others go on while a look into /etc/pve hangs.
+/// Only samples of /etc/pve count as heartbeats here, because other events continue while an access
+/// to /etc/pve hangs.
 fn writable(event: &Event) -> State {
     match event {
         Event::Started => State::Bad(Cause::NotRecorded),
@@ -271,7 +271,7 @@ fn writable(event: &Event) -> State {
         | Event::CorosyncLost
         | Event::Quorum { .. }
         | Event::Membership { .. }
-        | Event::Cmap { .. } => State::Beside,
+        | Event::Cmap { .. } => State::Unrelated,
     }
 }
 

@@ -1,7 +1,8 @@
-//! A lab's only way out: bytes between the control address inside the lab and one API server outside.
+//! Forwards TCP connections from the lab's control address to one external API server. A lab has no
+//! other outside connection.
 //!
-//! The process has a foot in each network. It listens in the lab's, where it was started, and connects
-//! in the machine's, which the supervisor handed over as an open file.
+//! The process listens in the lab's network namespace, where it starts. It connects from the
+//! machine's network namespace, which the supervisor passes as an open file.
 
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::os::fd::{FromRawFd, OwnedFd, RawFd};
@@ -13,18 +14,18 @@ use tokio::net::{TcpListener, TcpStream};
 
 use crate::supervisor::OUTSIDE_VARIABLE;
 
-/// Forwards every connection to `listen` to `to`, until it is killed.
+/// Forwards connections from `listen` to `to` until the process is killed.
 pub fn serve(listen: SocketAddr, to: SocketAddr) -> Result<()> {
     let listener =
         StdListener::bind(listen).with_context(|| format!("cannot listen on {listen}"))?;
     listener.set_nonblocking(true)?;
     setns(outside()?, CloneFlags::CLONE_NEWNET).context("cannot enter the machine's network")?;
-    // One thread: a network namespace belongs to a thread.
+    // Use a single thread, because `setns` only affects the calling thread.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let listener = TcpListener::from_std(listener)?;
         loop {
-            let (inside, _) = listener.accept().await.context("the lab's side fails")?;
+            let (inside, _) = listener.accept().await.context("cannot accept a connection")?;
             tokio::spawn(async move {
                 if let Err(error) = forward(inside, to).await {
                     eprintln!("a connection to {to} ended: {error}");
@@ -40,9 +41,10 @@ async fn forward(mut inside: TcpStream, to: SocketAddr) -> std::io::Result<()> {
 }
 
 fn outside() -> Result<OwnedFd> {
-    let number =
-        std::env::var(OUTSIDE_VARIABLE).context("only the lab's supervisor starts this")?;
-    let number: RawFd = number.parse().context("the machine's network is no file descriptor")?;
+    let number = std::env::var(OUTSIDE_VARIABLE)
+        .context("the relay must be started by the lab's supervisor")?;
+    let number: RawFd =
+        number.parse().context("the supervisor passed an invalid file descriptor number")?;
     // SAFETY: the supervisor opened it for this process alone, and this is the only use of it.
     Ok(unsafe { OwnedFd::from_raw_fd(number) })
 }

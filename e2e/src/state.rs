@@ -1,5 +1,5 @@
-//! What a lab leaves on the machine, all under its name: one state directory, and one cgroup
-//! directory per hierarchy. Owns creating, finding and removing them; starts no process.
+//! Creates, finds and removes what a lab leaves on the machine: one state directory, and one cgroup
+//! directory per hierarchy. All are named after the lab. This module starts no processes.
 
 use std::fs::{self, File};
 use std::os::fd::OwnedFd;
@@ -11,8 +11,8 @@ use nix::fcntl::{Flock, FlockArg};
 
 use crate::wait::wait_until;
 
-/// Below it every lab has a directory. Not under /tmp or a cache: the upper directories of the
-/// hosts' overlays lie here, and those must not be on an overlay themselves.
+/// The parent of all state directories. It is not below /tmp or a cache, because it contains the
+/// upper directories of the hosts' overlays, which must not be on an overlay themselves.
 pub const STATE_ROOT: &str = "/var/lib/pvecm-lab";
 
 const CGROUP_PARENT: &str = "pvecm-lab";
@@ -24,13 +24,13 @@ pub struct StateDir {
 }
 
 impl StateDir {
-    /// The directory of the lab with this name; checks the name only.
+    /// Validates a lab's name and returns its directory, which need not exist.
     pub fn of(name: &str) -> Result<Self> {
         let fits = !name.is_empty() && name.len() <= 24;
         let plain = name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
         ensure!(
             fits && plain,
-            "`{name}` is no name for a lab: 1 to 24 lower case letters, digits and dashes"
+            "invalid lab name `{name}`: use 1 to 24 lower-case letters, digits and dashes"
         );
         Ok(Self { name: name.to_owned() })
     }
@@ -59,8 +59,8 @@ impl StateDir {
         self.join("logs").join(format!("{process}.log"))
     }
 
-    /// Takes the lock that the supervisor holds for its whole life; the kernel frees it at death,
-    /// so it tells a living lab from leftovers without trusting a process id.
+    /// Takes the lock that the supervisor holds while it runs. The kernel releases it on exit, so
+    /// it distinguishes a running lab from leftovers without relying on a PID.
     pub fn lock_alive(&self) -> Result<Flock<File>> {
         let file = File::create(self.join("alive")).context("could not create the lab's lock")?;
         Flock::lock(file, FlockArg::LockExclusiveNonblock)
@@ -74,7 +74,7 @@ impl StateDir {
         Flock::lock(file, FlockArg::LockExclusiveNonblock).is_err()
     }
 
-    /// Keeps the directory (with its logs) from being swept, for a person to look at.
+    /// Excludes the directory from cleanup, so that its logs can be inspected.
     pub fn keep(&self) -> Result<()> {
         fs::write(self.join("kept"), "").context("could not mark the lab's directory as kept")
     }
@@ -89,7 +89,8 @@ impl StateDir {
         hierarchies().into_iter().map(|dir| dir.join(CGROUP_PARENT).join(&self.name)).collect()
     }
 
-    /// Removes what a dead lab left: cgroup directories, and the state directory unless kept.
+    /// Removes a stopped lab's cgroup directories, and its state directory unless that is marked as
+    /// kept.
     pub fn remove(&self) -> Result<()> {
         self.remove_cgroups()?;
         let path = self.path();
@@ -97,14 +98,14 @@ impl StateDir {
             fs::remove_dir_all(&path)
                 .with_context(|| format!("could not remove {}", path.display()))?;
         }
-        // Goes with the last lab only.
+        // This only succeeds for the last lab.
         let _not_empty = fs::remove_dir(STATE_ROOT);
         Ok(())
     }
 
     fn remove_cgroups(&self) -> Result<()> {
         for dir in self.cgroups() {
-            // The kernel needs a moment after the last process's death until a cgroup is empty.
+            // A cgroup becomes empty shortly after its last process has exited.
             wait_until(Duration::from_secs(10), "the lab's cgroups to become empty", || {
                 remove_tree_of_directories(&dir).map_err(|e| e.to_string())
             })?;
@@ -116,7 +117,7 @@ impl StateDir {
     }
 }
 
-/// One creation, removal or sweep at a time on the whole machine.
+/// Takes the machine-wide lock that serialises the creation and removal of labs.
 pub fn lock_machine() -> Result<Flock<OwnedFd>> {
     let dir = Path::new("/run/lock");
     let path = if dir.is_dir() { dir } else { Path::new("/run") }.join("pvecm-lab");
@@ -125,7 +126,8 @@ pub fn lock_machine() -> Result<Flock<OwnedFd>> {
         .map_err(|(_, errno)| anyhow::anyhow!("could not lock {}: {errno}", path.display()))
 }
 
-/// Removes the leftovers of every lab whose supervisor is dead; labs that were kept stay.
+/// Removes the leftovers of every lab whose supervisor has exited, except directories marked as
+/// kept.
 pub fn sweep() -> Result<()> {
     for lab in all()? {
         if !lab.is_alive() {
@@ -135,7 +137,7 @@ pub fn sweep() -> Result<()> {
     Ok(())
 }
 
-/// Every lab with a state directory, alive or not.
+/// Lists all labs that have a state directory, whether they are running or not.
 pub fn all() -> Result<Vec<StateDir>> {
     let entries = match fs::read_dir(STATE_ROOT) {
         Ok(entries) => entries,
@@ -152,8 +154,8 @@ pub fn all() -> Result<Vec<StateDir>> {
     Ok(labs)
 }
 
-/// The hierarchies in which systemd keeps its services: `name=systemd` and `unified` on a hybrid
-/// machine, the one and only on a machine with cgroup v2.
+/// Returns the cgroup hierarchies that systemd uses: `name=systemd` and `unified` on a hybrid
+/// machine, or the single one with cgroup v2.
 fn hierarchies() -> Vec<PathBuf> {
     let root = Path::new("/sys/fs/cgroup");
     let hybrid: Vec<PathBuf> =
@@ -181,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_that_could_leave_the_state_root_is_refused() {
+    fn rejects_names_that_could_escape_the_state_root() {
         for name in ["", "..", "a/b", "A", "a b", "0123456789012345678901234"] {
             assert!(StateDir::of(name).is_err(), "{name}");
         }

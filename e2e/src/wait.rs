@@ -1,30 +1,31 @@
-//! Waiting for conditions with a deadline: the only way in which the lab waits.
+//! Polls a condition until a timeout. All waiting in the lab goes through this module.
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 
-/// The shortest pause between two looks.
+/// The minimum pause between two checks.
 const POLL: Duration = Duration::from_millis(50);
-/// A look may start a kubectl, which takes a core for as long as it runs: who is waited for needs it more.
-const PAUSES_PER_LOOK: u32 = 3;
+/// The pause as a multiple of a check's duration. A check may run kubectl, which competes for CPU
+/// with the processes being waited for.
+const PAUSE_FACTOR: u32 = 3;
 
-/// Polls `look` until it returns `Ok(value)`; the error of the last look says what was seen
-/// instead, and stands in the message when `deadline` passes.
+/// Calls `check` until it returns `Ok(value)`. After `deadline`, fails with a message that includes
+/// the last check's error.
 pub fn wait_until<T>(
     deadline: Duration,
     what: &str,
-    mut look: impl FnMut() -> Result<T, String>,
+    mut check: impl FnMut() -> Result<T, String>,
 ) -> Result<T> {
     let end = Instant::now() + deadline;
     loop {
         let began = Instant::now();
-        match look() {
+        match check() {
             Ok(value) => return Ok(value),
             Err(seen) if Instant::now() >= end => {
                 bail!("waited {:.1} s for {what}; last seen: {seen}", deadline.as_secs_f64())
             }
-            Err(_) => std::thread::sleep(POLL.max(began.elapsed() * PAUSES_PER_LOOK)),
+            Err(_) => std::thread::sleep(POLL.max(began.elapsed() * PAUSE_FACTOR)),
         }
     }
 }
@@ -34,22 +35,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_condition_that_holds_at_once_is_returned_at_once() {
+    fn returns_immediately_if_the_condition_is_true() {
         let began = Instant::now();
         assert_eq!(wait_until(Duration::from_secs(5), "one", || Ok(1)).unwrap(), 1);
         assert!(began.elapsed() < Duration::from_secs(1));
     }
 
     #[test]
-    fn the_message_says_what_was_wanted_and_what_was_last_seen() {
-        let mut looks = 0;
+    fn timeout_message_includes_the_condition_and_the_last_error() {
+        let mut checks = 0;
         let error = wait_until(Duration::from_millis(60), "a member", || {
-            looks += 1;
-            Err::<(), _>(format!("look {looks}"))
+            checks += 1;
+            Err::<(), _>(format!("check {checks}"))
         })
         .unwrap_err()
         .to_string();
-        assert_eq!(error, format!("waited 0.1 s for a member; last seen: look {looks}"));
-        assert!(looks >= 2);
+        assert_eq!(error, format!("waited 0.1 s for a member; last seen: check {checks}"));
+        assert!(checks >= 2);
     }
 }

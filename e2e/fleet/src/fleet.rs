@@ -1,4 +1,5 @@
-//! The operator with a whole fleet: at rest, after a broken watch, started anew, and taking over.
+//! Measures the operator with a whole fleet: when idle, after a broken watch, after a cold start,
+//! and during a leader takeover.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -11,15 +12,15 @@ use crate::objects::{Fleet, with_client};
 use crate::release_operator::ReleaseOperator;
 use crate::{Args, idle_load, row};
 
-/// For whatever takes as long as there are clusters.
+/// The timeout for steps whose duration grows with the number of clusters.
 const LONG: Duration = Duration::from_secs(1800);
 
-/// Writes the fleet and measures.
+/// Creates the fleet's objects and runs the measurements.
 pub fn measure(args: &Args) -> Result<()> {
     let fleet = Fleet::new(args)?;
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("bench-fleet") };
     let lab = Lab::up(options, &mut |_| ())?;
-    // A lab has at least one; here it would only take time from the others.
+    // A lab needs at least one host, but here it would only use CPU time.
     lab.host("n1")?.power_off()?;
     lab.operator()?.install()?;
     let began = Instant::now();
@@ -31,11 +32,12 @@ pub fn measure(args: &Args) -> Result<()> {
     let bench = Bench { lab: &lab, operator: ReleaseOperator::new(&lab)?, args };
     let (end, ended) = watch::channel(false);
     thread::scope(|scope| {
-        let beating = scope.spawn(|| with_client(&lab, |client| fleet.beat(client, ended)));
+        let heartbeats = scope.spawn(|| with_client(&lab, |client| fleet.beat(client, ended)));
         let measured = bench.run();
         end.send_replace(true);
-        let beaten = beating.join().map_err(|_| anyhow!("the heartbeats panicked"))?;
-        measured.and(beaten)
+        let heartbeat_result =
+            heartbeats.join().map_err(|_| anyhow!("the heartbeat thread panicked"))?;
+        measured.and(heartbeat_result)
     })
 }
 
@@ -60,26 +62,26 @@ impl Bench<'_> {
 
     fn rest(&self) -> Result<()> {
         let (process, duration) = (self.operator.process()?, Duration::from_secs(self.args.rest));
-        let (seen, writes) = idle_load::watch(self.lab, &[&process], duration)?;
-        let (now, most) = process.memory()?;
+        let (loads, writes) = idle_load::watch(self.lab, &[&process], duration)?;
+        let (now, peak) = process.memory()?;
         let beat = self.args.heartbeat;
-        row("operator: resident at rest", "120 MiB", &format!("{now:.1} MiB"));
-        row("operator: most until then", "200 MiB", &format!("{most:.1} MiB"));
-        let cpu = seen.first().map(|rest| rest.cpu).unwrap_or_default();
-        let what = format!("operator: of a core at rest, a heartbeat every {beat} s");
+        row("operator: resident memory when idle", "120 MiB", &format!("{now:.1} MiB"));
+        row("operator: peak memory so far", "200 MiB", &format!("{peak:.1} MiB"));
+        let cpu = loads.first().map(|load| load.cpu).unwrap_or_default();
+        let what = format!("operator: CPU when idle, with a heartbeat every {beat} s");
         row(&what, "3 %", &format!("{cpu:.2} %"));
-        // An API server that falls behind would make the operator look thrifty.
+        // If the API server fell behind, the operator's CPU use would look too low.
         let hosts = u64::from(self.args.clusters) * u64::from(self.args.hosts);
-        let due = hosts * self.args.rest / u64::from(beat);
-        row("Leases renewed in that time", &due.to_string(), &writes.leases.to_string());
-        row("writes to the API at rest, Leases aside", "0", &writes.unexpected());
+        let expected = hosts * self.args.rest / u64::from(beat);
+        row("Leases renewed in that time", &expected.to_string(), &writes.leases.to_string());
+        row("API writes when idle, excluding Leases", "0", &writes.unexpected());
         Ok(())
     }
 
-    /// An API server that starts anew knows of no older version: every watch begins with a list again.
+    /// Restarts the API server. It then has no older resource versions, so every watch must relist.
     fn broken_watch(&self) -> Result<()> {
         let process = self.operator.process()?;
-        process.forget_peak()?;
+        process.reset_peak()?;
         let before = self.operator.lists()?;
         self.lab.control_plane()?.stop_api_server()?;
         self.lab.control_plane()?.start_api_server()?;
@@ -89,9 +91,9 @@ impl Bench<'_> {
         })?;
         idle_load::wait(self.lab, LONG)?;
         wait_until(LONG, "every cluster to be ready again", || self.are_ready())?;
-        let (now, most) = process.memory()?;
-        let seen = format!("{most:.1} MiB, {now:.1} afterwards");
-        row("operator: most while everything is listed again", "200 MiB", &seen);
+        let (now, peak) = process.memory()?;
+        let result = format!("{peak:.1} MiB, {now:.1} afterwards");
+        row("operator: peak memory during a relist", "200 MiB", &result);
         Ok(())
     }
 
@@ -99,16 +101,16 @@ impl Bench<'_> {
         self.operator.stop()?;
         let began = Instant::now();
         self.operator.start(0)?;
-        wait_until(LONG, "a pass over every cluster", || self.are_seen(0))?;
-        let (passed, own) = (seconds(began), self.operator.process()?.work()?.cpu_secs);
-        let seen = format!("{passed}, with {own:.1} s of a core for the operator");
-        row("every cluster looked at after a cold start", "10 s", &seen);
+        wait_until(LONG, "a reconcile of every cluster", || self.are_reconciled(0))?;
+        let (elapsed, cpu_secs) = (seconds(began), self.operator.process()?.work()?.cpu_secs);
+        let result = format!("{elapsed}, using {cpu_secs:.1} s of operator CPU time");
+        row("every cluster reconciled after a cold start", "10 s", &result);
         wait_until(LONG, "every cluster to be ready again", || self.are_ready())?;
-        row("every host heard and every cluster found ready after that", "", &seconds(began));
+        row("every host connected and every cluster ready after that", "", &seconds(began));
         idle_load::wait(self.lab, LONG)?;
-        let (now, most) = self.operator.process()?.memory()?;
-        let seen = format!("{most:.1} MiB, {now:.1} afterwards");
-        row("operator: most after a cold start", "200 MiB", &seen);
+        let (now, peak) = self.operator.process()?.memory()?;
+        let result = format!("{peak:.1} MiB, {now:.1} afterwards");
+        row("operator: peak memory after a cold start", "200 MiB", &result);
         Ok(())
     }
 
@@ -119,33 +121,34 @@ impl Bench<'_> {
         let began = Instant::now();
         self.lab.operator()?.kill()?;
         wait_until(LONG, "the second operator to lead", || {
-            self.operator.tells(1, "pvecm_operator_leader 1")
+            self.operator.metrics_with(1, "pvecm_operator_leader 1")
         })?;
         let leads = seconds(began);
-        wait_until(LONG, "a pass over every cluster", || self.are_seen(1))?;
-        let seen = format!("{leads}; every cluster looked at after {}", seconds(began));
-        row("takeover after the leader was killed", "16 s", &seen);
+        wait_until(LONG, "a reconcile of every cluster", || self.are_reconciled(1))?;
+        let result = format!("{leads}; every cluster reconciled after {}", seconds(began));
+        row("takeover after the leader was killed", "16 s", &result);
         Ok(())
     }
 
     fn are_ready(&self) -> Result<(), String> {
-        let told = self.operator.ask(0, "/metrics")?;
+        let metrics = self.operator.ask(0, "/metrics")?;
         let is_ready = |line: &&str| line.contains(r#"condition="Ready"} 1"#);
-        self.all(told.lines().filter(is_ready).count())
+        self.all(metrics.lines().filter(is_ready).count())
     }
 
-    /// The passes are counted as well: in its first moment a leader knows of no cluster that it has not seen.
-    fn are_seen(&self, pod: u16) -> Result<(), String> {
-        let told = self.operator.tells(pod, "pvecm_operator_unseen_clusters 0")?;
-        let passes =
-            told.lines().filter(|line| line.starts_with("pvecm_operator_reconciles_total"));
-        let counts = passes.filter_map(|line| line.rsplit_once(' ')?.1.parse::<usize>().ok());
+    /// Also counts reconciles, because a new leader briefly reports no unseen clusters before it
+    /// has listed any.
+    fn are_reconciled(&self, pod: u16) -> Result<(), String> {
+        let metrics = self.operator.metrics_with(pod, "pvecm_operator_unseen_clusters 0")?;
+        let reconciles =
+            metrics.lines().filter(|line| line.starts_with("pvecm_operator_reconciles_total"));
+        let counts = reconciles.filter_map(|line| line.rsplit_once(' ')?.1.parse::<usize>().ok());
         self.all(counts.sum())
     }
 
     fn all(&self, count: usize) -> Result<(), String> {
-        let wanted = usize::from(self.args.clusters);
-        if count >= wanted { Ok(()) } else { Err(format!("{count} of {wanted}")) }
+        let total = usize::from(self.args.clusters);
+        if count >= total { Ok(()) } else { Err(format!("{count} of {total}")) }
     }
 }
 

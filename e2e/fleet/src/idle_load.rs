@@ -1,4 +1,4 @@
-//! A lab at rest: nobody writes anything but Leases.
+//! Measures an idle lab, in which only Leases should be written.
 
 use std::time::{Duration, Instant};
 
@@ -9,16 +9,16 @@ use crate::process::{Process, Work};
 
 const LEASES: &str = "/registry/leases/";
 
-/// Not ours, or heartbeats: Leases, and the API server's own note of how far it has compacted its store.
+/// Keys that are written even when idle: Leases, and the API server's own compaction marker.
 const EXPECTED: [&str; 3] = [LEASES, "/registry/peerserverleases/", "compact_rev_key"];
 
-/// Silence for so long counts as rest.
-const SILENCE: Duration = Duration::from_secs(10);
+/// The lab counts as idle after this long without other writes.
+const QUIET_PERIOD: Duration = Duration::from_secs(10);
 
-/// What a process did at rest.
+/// The resource use of an idle process.
 #[derive(Debug, Clone, Copy)]
 pub struct IdleLoad {
-    /// Of a core, in percent.
+    /// CPU use, in percent of one core.
     pub cpu: f64,
     /// Whether it started any process.
     pub started: bool,
@@ -26,17 +26,17 @@ pub struct IdleLoad {
     pub written: u64,
 }
 
-/// What was written to the API server in some time.
+/// The writes to the API server during a period.
 #[derive(Debug)]
 pub struct Writes {
-    /// How often a Lease was.
+    /// The number of Lease writes.
     pub leases: usize,
-    /// The keys of everything else.
+    /// The keys of all unexpected writes.
     others: Vec<String>,
 }
 
 impl Writes {
-    /// How many were no Leases, and the first of them.
+    /// Formats the number of unexpected writes, with the first key as an example.
     pub fn unexpected(&self) -> String {
         let first = self.others.first().map(|key| format!(", such as {key}")).unwrap_or_default();
         format!("{}{first}", self.others.len())
@@ -50,20 +50,23 @@ fn writes(lab: &Lab, duration: Duration) -> Result<Writes> {
     Ok(Writes { leases, others: written })
 }
 
-/// Waits until nobody has anything more to say.
+/// Waits until the lab is idle.
 pub fn wait(lab: &Lab, deadline: Duration) -> Result<()> {
     let end = Instant::now() + deadline;
     loop {
-        let written = writes(lab, SILENCE)?.others;
+        let written = writes(lab, QUIET_PERIOD)?.others;
         if written.is_empty() {
             return Ok(());
         }
         let (count, last) = (written.len(), written.last());
-        ensure!(Instant::now() < end, "{count} writes in {SILENCE:?} and no rest, last {last:?}");
+        ensure!(
+            Instant::now() < end,
+            "the lab is not idle: {count} writes in {QUIET_PERIOD:?}, the last to {last:?}"
+        );
     }
 }
 
-/// Watches processes at rest; also what was written to the API server.
+/// Measures the resource use of `processes` and the writes to the API server for `duration`.
 pub fn watch(
     lab: &Lab,
     processes: &[&Process],
@@ -72,11 +75,11 @@ pub fn watch(
     let work = || processes.iter().map(|process| process.work()).collect::<Result<Vec<Work>>>();
     let (before, began) = (work()?, Instant::now());
     let written = writes(lab, duration)?;
-    let (after, passed) = (work()?, began.elapsed().as_secs_f64());
-    let rest = |(before, after): (Work, Work)| IdleLoad {
-        cpu: (after.cpu_secs - before.cpu_secs) / passed * 100.0,
+    let (after, elapsed) = (work()?, began.elapsed().as_secs_f64());
+    let load = |(before, after): (Work, Work)| IdleLoad {
+        cpu: (after.cpu_secs - before.cpu_secs) / elapsed * 100.0,
         started: after.child_faults > before.child_faults,
         written: after.written - before.written,
     };
-    Ok((before.into_iter().zip(after).map(rest).collect(), written))
+    Ok((before.into_iter().zip(after).map(load).collect(), written))
 }

@@ -1,7 +1,8 @@
 //! The objects of a fleet, and the heartbeats of its hosts.
 //!
-//! One cluster is lived through in the simulation, by the production operator and agents; the fleet has copies of
-//! what they wrote. What the operator writes by itself (claims, `Connected`, statuses) is left to it.
+//! The production operator and agents run one cluster in the simulation, and the fleet consists of
+//! copies of the resulting objects. The real operator then writes its own fields: claims,
+//! `Connected` and statuses.
 
 use std::fmt::Debug;
 use std::io::{IsTerminal as _, Write as _, stderr};
@@ -26,47 +27,48 @@ use tokio::time::interval;
 
 use crate::Args;
 
-/// Requests under way at once: enough for two cores of an API server.
-const AT_ONCE: usize = 24;
+/// The number of concurrent requests, which is enough to load an API server on two cores.
+const CONCURRENCY: usize = 24;
 
-/// Heartbeats that are late by less are made up for. An agent gives its call up then, and never sends two for one.
-const MADE_UP_FOR: Duration = Duration::from_secs(10);
+/// Heartbeats that are delayed by less than this are still sent. A real agent times out at this
+/// point, and never sends extra heartbeats to catch up.
+const MAX_HEARTBEAT_DELAY: Duration = Duration::from_secs(10);
 
 const AGENT: &str = "pvecm-agent";
 const OPERATOR: &str = "pvecm-operator";
 
-/// A fleet of equal clusters.
+/// A fleet of identical clusters.
 #[derive(Debug)]
 pub struct Fleet {
-    one: SteadyCluster,
+    template: SteadyCluster,
     clusters: u16,
     heartbeat_secs: u32,
 }
 
-/// Counts on a terminal.
+/// A progress counter that is shown on a terminal.
 struct Progress(AtomicUsize, usize);
 
 impl Progress {
-    fn one_more(&self) {
+    fn increment(&self) {
         let done = self.0.fetch_add(1, Ordering::Relaxed) + 1;
         if stderr().is_terminal() {
-            // A terminal that has gone has nobody who reads.
+            // Ignore errors: the terminal may have been closed.
             let _ = write!(stderr(), "writing clusters: {done} of {}\r", self.1);
         }
     }
 }
 
 impl Fleet {
-    /// Lives through one of its clusters.
+    /// Simulates the cluster that the fleet is copied from.
     pub fn new(args: &Args) -> Result<Self> {
-        let one = settled(args.hosts.into(), args.changes).map_err(|why| anyhow!(why))?;
-        Ok(Self { one, clusters: args.clusters, heartbeat_secs: args.heartbeat })
+        let template = settled(args.hosts.into(), args.changes).map_err(|why| anyhow!(why))?;
+        Ok(Self { template, clusters: args.clusters, heartbeat_secs: args.heartbeat })
     }
 
-    /// The middle of the sizes of its hosts' statuses as JSON, in bytes.
+    /// Returns the median size of the hosts' statuses as JSON, in bytes.
     pub fn status_size(&self) -> usize {
         let mut sizes: Vec<_> =
-            self.one.hosts.iter().map(|host| own_status(host).to_string().len()).collect();
+            self.template.hosts.iter().map(|host| own_status(host).to_string().len()).collect();
         sizes.sort_unstable();
         sizes[sizes.len() / 2]
     }
@@ -76,9 +78,9 @@ impl Fleet {
         let progress = Progress(AtomicUsize::new(0), self.clusters.into());
         let clusters = stream::iter(self.namespaces()).map(anyhow::Ok);
         clusters
-            .try_for_each_concurrent(AT_ONCE, async |namespace| {
+            .try_for_each_concurrent(CONCURRENCY, async |namespace| {
                 self.write_cluster(&client, &namespace).await.with_context(|| namespace.clone())?;
-                progress.one_more();
+                progress.increment();
                 anyhow::Ok(())
             })
             .await
@@ -89,15 +91,15 @@ impl Fleet {
     }
 
     async fn write_cluster(&self, client: &Client, namespace: &str) -> Result<()> {
-        let SteadyCluster { cluster, hosts, changes } = &self.one;
+        let SteadyCluster { cluster, hosts, changes } = &self.template;
         let all = Api::<Namespace>::all(client.clone());
         apply(&all, json!({"metadata": {"name": namespace}}), "user").await?;
-        let wanted = json!({"metadata": named(cluster), "spec": cluster["spec"]});
+        let desired = json!({"metadata": named(cluster), "spec": cluster["spec"]});
         let api = Api::<PveCluster>::namespaced(client.clone(), namespace);
-        let uid = apply(&api, wanted, "user").await?.uid().context("a cluster without a UID")?;
+        let uid = apply(&api, desired, "user").await?.uid().context("a cluster without a UID")?;
         let api = Api::<PveChange>::namespaced(client.clone(), namespace);
         for change in changes {
-            let change = of_cluster(change, cluster, &uid)?;
+            let change = with_cluster_uid(change, cluster, &uid)?;
             let mut metadata = named(&change);
             metadata["labels"] = change["metadata"]["labels"].clone();
             metadata["ownerReferences"] = change["metadata"]["ownerReferences"].clone();
@@ -113,9 +115,11 @@ impl Fleet {
         Ok(())
     }
 
-    /// Renews the Lease of every host as often as its agent would, one after the other, until it is told to end.
+    /// Renews the hosts' Leases in turn at the agents' heartbeat interval, until `end` becomes
+    /// true.
     pub async fn beat(&self, client: Client, mut end: watch::Receiver<bool>) -> Result<()> {
-        let names: Vec<String> = self.one.hosts.iter().map(|host| name(host).to_owned()).collect();
+        let names: Vec<String> =
+            self.template.hosts.iter().map(|host| name(host).to_owned()).collect();
         let hosts = self
             .namespaces()
             .flat_map(|namespace| names.iter().map(move |name| (namespace.clone(), name.clone())));
@@ -123,14 +127,14 @@ impl Fleet {
         let all = u32::try_from(hosts.len()).context("too many hosts")?;
         let ticks = interval(Duration::from_secs(self.heartbeat_secs.into()) / all);
         let ticks = stream::unfold(ticks, async |mut ticks| {
-            if ticks.tick().await.elapsed() > MADE_UP_FOR {
+            if ticks.tick().await.elapsed() > MAX_HEARTBEAT_DELAY {
                 ticks.reset();
             }
             Some(((), ticks))
         });
         let beats = ticks.zip(stream::iter(hosts.iter().cycle()));
-        let beating = beats.for_each_concurrent(AT_ONCE, async |((), (namespace, name))| {
-            // An API server that is away has its agents try again as well.
+        let beating = beats.for_each_concurrent(CONCURRENCY, async |((), (namespace, name))| {
+            // Ignore errors. Real agents also retry while the API server is unreachable.
             let _ = self.renew(&client, namespace, name).await;
         });
         tokio::select! {
@@ -140,7 +144,7 @@ impl Fleet {
         Ok(())
     }
 
-    /// The answer is not parsed: real agents do not work on the operator's cores either.
+    /// Does not parse the response, because real agents would not use the operator's CPU for that.
     async fn renew(&self, client: &Client, namespace: &str, host: &str) -> Result<String> {
         let lease = Patch::Apply(typed::<Lease>(self.lease(host)));
         let leases = Request::new(Lease::url_path(&(), Some(namespace)));
@@ -158,7 +162,7 @@ impl Fleet {
     }
 }
 
-/// Does something in a lab's network with a client of its API server.
+/// Runs `work` in a lab's network, with a client for its API server.
 pub fn with_client<F: Future<Output = Result<()>>>(
     lab: &Lab,
     work: impl FnOnce(Client) -> F + Send,
@@ -182,8 +186,8 @@ fn named(object: &Value) -> Value {
     json!({"name": name(object)})
 }
 
-/// A change of the simulated cluster as one of the cluster that has this UID.
-fn of_cluster(change: &Value, cluster: &Value, uid: &str) -> Result<Value> {
+/// Copies a change of the simulated cluster, and replaces the cluster's UID with `uid`.
+fn with_cluster_uid(change: &Value, cluster: &Value, uid: &str) -> Result<Value> {
     let simulated = cluster["metadata"]["uid"].to_string();
     Ok(serde_json::from_str(&change.to_string().replace(&simulated, &json!(uid).to_string()))?)
 }
@@ -201,7 +205,7 @@ fn own_status(host: &Value) -> Value {
     status
 }
 
-/// What is written here.
+/// The kinds of object that this module writes.
 trait Written: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug {}
 impl<K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug> Written for K {}
 

@@ -1,4 +1,4 @@
-//! One process as the kernel counts it.
+//! Reads the resource use of a process from /proc.
 
 use std::fs;
 use std::path::PathBuf;
@@ -10,19 +10,19 @@ use nix::unistd::{SysconfVar, sysconf};
 #[derive(Debug)]
 pub struct Process(PathBuf);
 
-/// What a process has done since it started.
+/// The cumulative resource use of a process.
 #[derive(Debug, Clone, Copy)]
 pub struct Work {
-    /// Seconds of a core.
+    /// CPU time, in seconds.
     pub cpu_secs: f64,
-    /// Page faults of the children that it waited for: none was started where there are none.
+    /// Page faults of the children that it has waited for. Zero means that it has run no child.
     pub child_faults: u64,
-    /// Bytes that went to a disk.
+    /// Bytes written to disk.
     pub written: u64,
 }
 
 impl Process {
-    /// The process of this directory.
+    /// Creates a handle from the process's directory in /proc.
     #[must_use]
     pub const fn new(directory: PathBuf) -> Self {
         Self(directory)
@@ -33,43 +33,43 @@ impl Process {
         fs::read_to_string(&path).with_context(|| format!("could not read {}", path.display()))
     }
 
-    /// Resident memory in MiB: now, and at most.
+    /// Returns the current and the peak resident memory, in MiB.
     pub fn memory(&self) -> Result<(f64, f64)> {
         let status = self.read("status")?;
-        let mebibytes = |key| Ok::<_, anyhow::Error>(figure(&status, key)? / 1024.0);
+        let mebibytes = |key| Ok::<_, anyhow::Error>(number_after(&status, key)? / 1024.0);
         Ok((mebibytes("VmRSS:")?, mebibytes("VmHWM:")?))
     }
 
-    /// From now on the most is counted anew.
-    pub fn forget_peak(&self) -> Result<()> {
-        fs::write(self.0.join("clear_refs"), "5").context("the peak cannot be forgotten")
+    /// Resets the peak resident memory.
+    pub fn reset_peak(&self) -> Result<()> {
+        fs::write(self.0.join("clear_refs"), "5").context("could not reset the peak memory")
     }
 
-    /// What it has done so far.
+    /// Returns the resource use since the process started.
     pub fn work(&self) -> Result<Work> {
         let (stat, io) = (self.read("stat")?, self.read("io")?);
-        // The name of the program stands in brackets and may hold anything.
-        let (_, rest) = stat.rsplit_once(") ").context("/proc has another format")?;
+        // The command name is in parentheses and may contain any character.
+        let (_, rest) = stat.rsplit_once(") ").context("unexpected format of /proc/PID/stat")?;
         let rest: Vec<&str> = rest.split(' ').collect();
         let field = |number: usize| -> Result<f64> {
-            // Numbered as in proc(5), where the state is the third.
-            Ok(rest.get(number - 3).context("/proc has another format")?.parse()?)
+            // Fields are numbered as in proc(5), where the state is field 3.
+            Ok(rest.get(number - 3).context("unexpected format of /proc/PID/stat")?.parse()?)
         };
-        let ticks = sysconf(SysconfVar::CLK_TCK)?.context("the kernel counts no ticks")?;
-        #[expect(clippy::cast_precision_loss, reason = "it is a hundred")]
+        let ticks = sysconf(SysconfVar::CLK_TCK)?.context("CLK_TCK is not available")?;
+        #[expect(clippy::cast_precision_loss, reason = "the value is 100")]
         let cpu_secs = (field(14)? + field(15)?) / ticks as f64;
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it counts")]
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a counter")]
         let whole = |count: f64| count as u64;
         let child_faults = whole(field(11)?);
-        Ok(Work { cpu_secs, child_faults, written: whole(figure(&io, "write_bytes:")?) })
+        Ok(Work { cpu_secs, child_faults, written: whole(number_after(&io, "write_bytes:")?) })
     }
 }
 
-/// The number after a key.
-fn figure(text: &str, key: &str) -> Result<f64> {
+/// Returns the number that follows `key`.
+fn number_after(text: &str, key: &str) -> Result<f64> {
     let value = text.lines().find_map(|line| line.strip_prefix(key));
     let number = value.and_then(|value| value.split_whitespace().next());
-    Ok(number.with_context(|| format!("/proc tells no {key}"))?.parse()?)
+    Ok(number.with_context(|| format!("{key} is missing in /proc"))?.parse()?)
 }
 
 #[cfg(test)]
@@ -77,13 +77,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn memory_and_children_of_a_process_are_seen() {
+    fn reports_memory_and_child_processes() {
         let own = Process::new("/proc/self".into());
         let before = own.work().unwrap();
         assert!(std::process::Command::new("true").status().unwrap().success());
         let after = own.work().unwrap();
         assert!(after.child_faults > before.child_faults);
-        let (now, most) = own.memory().unwrap();
-        assert!(now > 0.5 && most >= now, "{now} {most}");
+        let (now, peak) = own.memory().unwrap();
+        assert!(now > 0.5 && peak >= now, "{now} {peak}");
     }
 }

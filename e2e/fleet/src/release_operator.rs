@@ -1,4 +1,4 @@
-//! The operator that is measured: the program of its image, started as the chart says.
+//! Runs the measured operator: the release binary from the image, with the chart's arguments.
 
 use std::fs;
 use std::path::PathBuf;
@@ -10,10 +10,10 @@ use serde_json::Value;
 
 use crate::process::Process;
 
-/// What a lab calls the first pod.
+/// The lab's process name for the first pod.
 const FIRST: &str = "operator";
 
-/// That operator in a lab.
+/// The release operator in a lab.
 #[derive(Debug)]
 pub struct ReleaseOperator<'lab> {
     lab: &'lab Lab,
@@ -21,7 +21,7 @@ pub struct ReleaseOperator<'lab> {
 }
 
 impl<'lab> ReleaseOperator<'lab> {
-    /// A handle; starts nothing.
+    /// Creates a handle without starting anything.
     pub fn new(lab: &'lab Lab) -> Result<Self> {
         Ok(Self { lab, rendered: chart::read(&chart::rendered()?)? })
     }
@@ -31,7 +31,7 @@ impl<'lab> ReleaseOperator<'lab> {
         self.lab.operator()?.start_program(&binaries::shipped_operator()?, pod, &self.rendered)
     }
 
-    /// Ends the first pod. It gives its lease back, so that nobody waits for that.
+    /// Stops the first pod gracefully. It releases its Lease, so the next leader need not wait.
     pub fn stop(&self) -> Result<()> {
         self.lab.supervisor().end(FIRST, Signal::SIGTERM)
     }
@@ -42,22 +42,26 @@ impl<'lab> ReleaseOperator<'lab> {
         Ok(Process::new(PathBuf::from(format!("/proc/{pid}"))))
     }
 
-    /// How often the first pod has listed all hosts.
+    /// Counts how often the first pod has listed all hosts.
     pub fn lists(&self) -> Result<usize> {
         let log = fs::read_to_string(self.lab.state().log(FIRST))?;
         let is_list = |line: &&str| line.contains("list complete") && line.contains("PveHost");
         Ok(log.lines().filter(is_list).count())
     }
 
-    /// What a pod answers.
+    /// Sends an HTTP GET request to a pod.
     pub fn ask(&self, pod: u16, path: &str) -> Result<String, String> {
-        let answer = self.lab.operator().and_then(|operator| operator.ask(pod, path));
-        answer.map_err(|error| format!("{error:#}"))
+        let response = self.lab.operator().and_then(|operator| operator.ask(pod, path));
+        response.map_err(|error| format!("{error:#}"))
     }
 
-    /// The metrics of a pod, if this line is among them.
-    pub fn tells(&self, pod: u16, line: &str) -> Result<String, String> {
-        let told = self.ask(pod, "/metrics")?;
-        if told.lines().any(|told| told == line) { Ok(told) } else { Err(format!("no {line}")) }
+    /// Returns a pod's metrics if they contain `line`.
+    pub fn metrics_with(&self, pod: u16, line: &str) -> Result<String, String> {
+        let metrics = self.ask(pod, "/metrics")?;
+        if metrics.lines().any(|found| found == line) {
+            Ok(metrics)
+        } else {
+            Err(format!("no {line}"))
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! One cluster of three real hosts with their agents.
+//! Measures one cluster of three lab hosts with real agents.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,20 +13,22 @@ use crate::{Args, idle_load, row};
 
 const SAMPLE: &str = "manifests/samples/three-nodes.yaml";
 
-/// Measures the agent, and the operator that has nothing else.
+/// Measures the agent, and the operator with only this cluster.
 pub fn measure(args: &Args) -> Result<()> {
     let lab = Lab::up(Options::scenario("bench-one"), &mut |_| ())?;
     let operator = ReleaseOperator::new(&lab)?;
     operator.stop()?;
     operator.start(0)?;
     wait_until(Duration::from_secs(60), "the operator", || operator.ask(0, "/ready"))?;
-    // A lab's agents beat every two seconds, those of a fleet do not.
+    // Replace the lab's two-second heartbeat with the fleet's interval.
     let slower = format!(
-        "sed -i 's/^heartbeatSeconds:.*/heartbeatSeconds: {}/' {BOOTSTRAP_PATH}; systemctl restart pvecm-agent",
+        "sed -i 's/^heartbeatSeconds:.*/heartbeatSeconds: {}/' {BOOTSTRAP_PATH}; systemctl \
+         restart pvecm-agent",
         args.heartbeat
     );
     lab.hosts().iter().try_for_each(|host| host.sh(&slower).map(|_| ()))?;
-    // The very processes that form the cluster are measured, with all that they keep of it.
+    // Measure the same processes that create the cluster, including any memory that they retain
+    // from that.
     let sample = pvecm_e2e::operator::repository().join(SAMPLE);
     kubectl(&lab, &["apply", "-f", &sample.display().to_string()])?;
     kubectl(
@@ -36,30 +38,30 @@ pub fn measure(args: &Args) -> Result<()> {
     idle_load::wait(&lab, Duration::from_secs(120))?;
     let agent = agent(lab.host("n1")?)?;
     let operator = operator.process()?;
-    let (seen, writes) =
+    let (loads, writes) =
         idle_load::watch(&lab, &[&agent, &operator], Duration::from_secs(args.rest))?;
-    let [agent_rest, operator_rest] = seen[..] else { return Ok(()) };
-    let memory = |(now, most): (f64, f64)| format!("{now:.1} MiB (at most {most:.1})");
-    row("operator, 1 cluster: resident", "15 MiB", &memory(operator.memory()?));
-    row("operator, 1 cluster: of a core at rest", "", &format!("{:.2} %", operator_rest.cpu));
-    row("agent: resident", "12 MiB", &memory(agent.memory()?));
-    row("agent: of a core at rest", "0.2 %", &format!("{:.2} %", agent_rest.cpu));
-    let started = if agent_rest.started { "some" } else { "none" };
-    row("agent: processes started at rest", "none", started);
-    row("agent: written to disk at rest", "0 B", &format!("{} B", agent_rest.written));
-    row("1 cluster: writes to the API at rest, Leases aside", "0", &writes.unexpected());
+    let [agent_load, operator_load] = loads[..] else { return Ok(()) };
+    let memory = |(now, peak): (f64, f64)| format!("{now:.1} MiB (peak {peak:.1})");
+    row("operator, 1 cluster: resident memory", "15 MiB", &memory(operator.memory()?));
+    row("operator, 1 cluster: CPU when idle", "", &format!("{:.2} %", operator_load.cpu));
+    row("agent: resident memory", "12 MiB", &memory(agent.memory()?));
+    row("agent: CPU when idle", "0.2 %", &format!("{:.2} %", agent_load.cpu));
+    let started = if agent_load.started { "some" } else { "none" };
+    row("agent: processes started when idle", "none", started);
+    row("agent: written to disk when idle", "0 B", &format!("{} B", agent_load.written));
+    row("1 cluster: API writes when idle, excluding Leases", "0", &writes.unexpected());
     Ok(())
 }
 
-/// The agent of a host, through that host's own /proc.
+/// Finds a host's agent process through that host's /proc.
 fn agent(host: Host<'_>) -> Result<Process> {
     let unit = host.run(&["systemctl", "show", "--property=MainPID", "--value", "pvecm-agent"])?;
-    let pid: u32 = unit.trim().parse().context("systemctl tells no process id")?;
+    let pid: u32 = unit.trim().parse().context("systemctl returned no PID for the agent")?;
     Ok(Process::new(PathBuf::from(format!("/proc/{}/root/proc/{pid}", host.leader()?))))
 }
 
 fn kubectl(lab: &Lab, arguments: &[&str]) -> Result<()> {
-    let said = lab.control_plane()?.kubectl(arguments)?;
-    ensure!(said.success(), "kubectl {}: {}", arguments.join(" "), said.stderr.trim());
+    let output = lab.control_plane()?.kubectl(arguments)?;
+    ensure!(output.success(), "kubectl {}: {}", arguments.join(" "), output.stderr.trim());
     Ok(())
 }

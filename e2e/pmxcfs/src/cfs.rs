@@ -1,7 +1,7 @@
-//! What is mounted, as one shared value: the tree, its counters and how a change gets into it.
+//! The shared state of the mounted file system: the tree and its counters.
 //!
-//! Owns the lock around the tree and the path of an operation from its caller to the tree and the disk. Never talks to the
-//! kernel; the rules are in `tree`.
+//! This module locks the tree, applies operations to it and stores the result. `tree` has the
+//! rules, and `mount` talks to the kernel.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -15,12 +15,12 @@ use crate::status::{self, Counters};
 use crate::store::Store;
 use crate::tree::{self, Op, Origin, Tree};
 
-/// Where a process keeps its things.
+/// The identity and files of this process.
 #[derive(Debug)]
 pub struct Setup {
     /// This host's node name.
     pub host: String,
-    /// The address that this name resolved to at the start.
+    /// The address that this name resolved to at startup.
     pub address: IpAddr,
     /// The host's own corosync.conf.
     pub corosync_conf: PathBuf,
@@ -32,7 +32,7 @@ pub struct Setup {
 pub struct Cfs {
     pub(crate) setup: Setup,
     state: Mutex<State>,
-    /// Something in the state changed that somebody may wait for.
+    /// Notifies waiting threads when the state changes.
     pub(crate) changed: Condvar,
 }
 
@@ -44,7 +44,7 @@ pub(crate) struct State {
     pub(crate) link: Option<Link>,
 }
 
-/// What a path is.
+/// The type of a directory entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Dir,
@@ -70,7 +70,7 @@ pub fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }
 
-/// The target of one of the four links in the root directory.
+/// Returns the target if `path` is one of the four symbolic links in the root directory.
 #[must_use]
 pub fn link(host: &str, path: &str) -> Option<String> {
     match path {
@@ -83,7 +83,8 @@ pub fn link(host: &str, path: &str) -> Option<String> {
 const LINKS: [&str; 4] = ["local", "qemu-server", "lxc", "openvz"];
 
 impl Cfs {
-    /// A file system over a loaded tree; `clustered` when changes go through the process group.
+    /// Creates the file system from a loaded tree. If `clustered`, changes go through the process
+    /// group.
     #[must_use]
     pub fn new(setup: Setup, tree: Tree, clustered: bool) -> Self {
         let link = clustered.then(Link::default);
@@ -91,7 +92,7 @@ impl Cfs {
         Self { setup, state: Mutex::new(state), changed: Condvar::new() }
     }
 
-    /// Carries a change out; when this returns it is in the tree and in the database.
+    /// Performs an operation. On success, the change is in the tree and in the database.
     pub fn submit(&self, op: &Op) -> Result<(), Errno> {
         if reserved(op.paths()) {
             return Err(Errno::EACCES);
@@ -129,8 +130,8 @@ impl Cfs {
         self.state.lock()
     }
 
-    /// Attributes of a path.
-    pub fn look(&self, path: &str) -> Result<Attributes, Errno> {
+    /// Returns the attributes of a path.
+    pub fn attributes(&self, path: &str) -> Result<Attributes, Errno> {
         let state = self.state();
         let writable = state.writable();
         if let Some(target) = link(&self.setup.host, path) {
@@ -138,7 +139,7 @@ impl Cfs {
             return Ok(Attributes { kind: Kind::Link, size: target.len() as u64, mtime: 0, mode });
         }
         if status::NAMES.contains(&path) {
-            let size = self.made_up(&state, path).len() as u64;
+            let size = self.virtual_file(&state, path).len() as u64;
             let mode = if path == ".debug" { 0o640 } else { 0o440 };
             return Ok(Attributes { kind: Kind::File, size, mtime: state.tree.mtime, mode });
         }
@@ -151,12 +152,12 @@ impl Cfs {
         Ok(Attributes { kind, size, mtime: node.mtime, mode })
     }
 
-    /// The content of a file from `offset`, at most `size` bytes.
+    /// Reads at most `size` bytes of a file, starting at `offset`.
     pub fn read(&self, path: &str, offset: u64, size: u32) -> Result<Vec<u8>, Errno> {
         let state = self.state();
         let text;
         let content = if status::NAMES.contains(&path) {
-            text = self.made_up(&state, path);
+            text = self.virtual_file(&state, path);
             text.as_bytes()
         } else {
             let node = state.tree.get(path).ok_or(Errno::ENOENT)?;
@@ -167,7 +168,7 @@ impl Cfs {
         Ok(content[start..end].to_vec())
     }
 
-    /// Names in a directory.
+    /// Lists a directory.
     pub fn list(&self, dir: &str) -> Result<Vec<(String, Kind)>, Errno> {
         let state = self.state();
         let node = state.tree.get(dir).ok_or(Errno::ENOENT)?;
@@ -187,12 +188,12 @@ impl Cfs {
         Ok(names)
     }
 
-    /// The target of a link.
+    /// Returns the target of a symbolic link.
     pub fn target(&self, path: &str) -> Result<String, Errno> {
         link(&self.setup.host, path).ok_or(Errno::EINVAL)
     }
 
-    fn made_up(&self, state: &State, name: &str) -> String {
+    fn virtual_file(&self, state: &State, name: &str) -> String {
         match name {
             ".members" => {
                 let cluster = state.link.as_ref().and_then(Link::cluster);
@@ -217,7 +218,7 @@ impl State {
     }
 }
 
-/// Whether one of the paths is a link or a made-up file, which nobody changes.
+/// Whether one of the paths is a symbolic link or a virtual file, which cannot be changed.
 fn reserved(paths: [&str; 2]) -> bool {
     paths.iter().any(|path| LINKS.contains(path) || status::NAMES.contains(path))
 }

@@ -1,7 +1,8 @@
-//! The life of the tree in a process group: changes go out as messages and are applied on delivery, by all in the same order.
+//! Replicates the tree in a process group. Changes are sent as messages, and all members apply them
+//! in delivery order.
 //!
-//! Owns what is known about the group, and the order of delivery, merge and answer. The rules of the merge are in `merge`, the
-//! connections in `group`.
+//! This module tracks the group's state and orders deliveries, merges and replies. `merge` has the
+//! merge rules, and `group` has the connections.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -22,21 +23,22 @@ use crate::tree::{Op, Origin, Tree};
 use crate::wire::{Message, Reassembly};
 
 const CONF: &str = "corosync.conf";
-/// How long a merge may take before its member asks for another: ten times what it takes on a busy machine.
+/// How long a member waits for a merge before requesting another. This is ten times the duration on
+/// a busy machine.
 const MERGE: Duration = Duration::from_secs(2);
 
-/// What this process knows about its group.
+/// This process's view of its group.
 #[derive(Debug, Default)]
 pub(crate) struct Link {
     quorum: bool,
-    /// `quorum` was read after the last change of the membership. corosync tells the group before it counts the votes anew: a
-    /// host that was just cut off must not take its old answer for the new one.
+    /// Whether `quorum` was read after the last membership change. Corosync notifies the group
+    /// before it recounts the votes, so a host that was just isolated must not trust the old value.
     confirmed: bool,
     me: Option<Member>,
     outlet: Option<Outlet>,
     merge: Merge,
     partial: Reassembly,
-    /// Own operations under way; with an answer when they were delivered.
+    /// This member's pending operations, each with its result once it has been delivered.
     waiting: BTreeMap<u64, Option<Answer>>,
     ticket: u64,
     runtime: Option<Runtime>,
@@ -44,12 +46,12 @@ pub(crate) struct Link {
     addresses: BTreeMap<u32, IpAddr>,
 }
 
-/// What became of an own operation.
+/// The result of one of this member's operations.
 #[derive(Clone, Copy, Debug)]
 enum Answer {
-    /// Applied or refused by the rules; `reload` when corosync is to be told.
+    /// The operation was applied or rejected. With `reload`, corosync must be reloaded.
     Done { result: Result<(), Errno>, reload: bool },
-    /// Delivered while the members' trees differed, and therefore applied by nobody.
+    /// The operation was delivered during a merge, so no member applied it.
     Again,
     /// The connection was lost before it was delivered.
     Lost,
@@ -61,7 +63,7 @@ impl Link {
         self.quorum && self.me.is_some_and(|me| self.merge.view().contains(&me))
     }
 
-    /// What `.members` shows; `None` before corosync was ever reached.
+    /// Returns the data for `.members`, or `None` before the first connection to corosync.
     pub(crate) fn cluster(&self) -> Option<Cluster> {
         let runtime = self.runtime.as_ref()?;
         let online: Vec<u32> = self.merge.view().iter().map(|member| member.node).collect();
@@ -84,10 +86,10 @@ impl Link {
         self.runtime.iter().flat_map(|runtime| runtime.nodes.values()).cloned().collect()
     }
 
-    /// The membership whose members' trees still differ, and the way to them.
+    /// Returns the members and the outlet while this member takes part in an unfinished merge.
     fn merging(&self) -> Option<(Vec<Member>, Outlet)> {
-        let is_in_it = self.me.is_some_and(|me| self.merge.view().contains(&me));
-        let outlet = self.outlet.clone().filter(|_| is_in_it && !self.merge.synced())?;
+        let is_member = self.me.is_some_and(|me| self.merge.view().contains(&me));
+        let outlet = self.outlet.clone().filter(|_| is_member && !self.merge.synced())?;
         Some((self.merge.view(), outlet))
     }
 
@@ -98,10 +100,11 @@ impl Link {
     }
 }
 
-/// Enters the cluster: connects to corosync, now or whenever it starts, and keeps the tree equal on all members.
+/// Joins the cluster. Connects to corosync as soon as it runs, and keeps the tree in sync with the
+/// other members.
 pub fn enter(cfs: &Arc<Cfs>) {
-    let text = cfs.state().tree.file(CONF).unwrap_or_default().to_vec();
-    if confsync::sync(&text, &cfs.setup.corosync_conf) {
+    let config = cfs.state().tree.file(CONF).unwrap_or_default().to_vec();
+    if confsync::sync(&config, &cfs.setup.corosync_conf) {
         confsync::reload();
     }
     let (sender, events) = channel();
@@ -112,13 +115,13 @@ pub fn enter(cfs: &Arc<Cfs>) {
         }
     });
     let merger = Arc::clone(cfs);
-    thread::spawn(move || merger.insist_on_merging());
+    thread::spawn(move || merger.retry_stalled_merges());
     group::connect(sender);
 }
 
 impl Cfs {
-    /// Sends a change to all members and waits for its own delivery. While the members' trees differ it waits, without quorum
-    /// it is refused.
+    /// Sends a change to all members and waits for its local delivery. Blocks during a merge, and
+    /// fails without quorum.
     pub(crate) fn submit_to_group(&self, op: &Op) -> Result<(), Errno> {
         let mut state = self.state();
         loop {
@@ -145,7 +148,7 @@ impl Cfs {
         }
     }
 
-    /// A number for an operation, as soon as it may be sent.
+    /// Waits until an operation may be sent, and assigns it a number.
     fn ticket(&self, state: &mut MutexGuard<'_, State>) -> Result<(u64, Outlet), Errno> {
         loop {
             let link = state.link.as_mut().filter(|link| link.quorate()).ok_or(Errno::EACCES)?;
@@ -172,7 +175,7 @@ impl Cfs {
         }
     }
 
-    /// Takes what corosync told; called by one thread, in corosync's order.
+    /// Handles an event from corosync. A single thread calls this, in corosync's order.
     fn handle(&self, event: Event) {
         let mut state = self.state();
         let Some(link) = state.link.as_mut() else { return };
@@ -182,7 +185,7 @@ impl Cfs {
         match event {
             Event::Joined { me, sender } => (link.me, link.outlet) = (Some(me), Some(sender)),
             Event::Left => leave(&mut state),
-            Event::Quorum => ask_quorum(&mut state),
+            Event::Quorum => query_quorum(&mut state),
             Event::Runtime(runtime) => {
                 link.runtime = Some(runtime);
                 state.counters.note_members();
@@ -196,7 +199,7 @@ impl Cfs {
         }
         let outlet = state.link.as_ref().and_then(|link| link.outlet.clone());
         if state.link.as_ref().is_some_and(|link| link.merge.synced() && !link.confirmed) {
-            ask_quorum(&mut state);
+            query_quorum(&mut state);
         }
         drop(state);
         self.changed.notify_all();
@@ -205,7 +208,7 @@ impl Cfs {
         }
     }
 
-    /// Takes a whole message; gives what is to be sent because of it.
+    /// Handles a complete message, and returns the reply to send, if any.
     fn deliver(&self, state: &mut State, from: Member, message: Message) -> Option<Message> {
         let link = state.link.as_mut()?;
         match message {
@@ -241,7 +244,8 @@ impl Cfs {
                 let answer = if link.merge.synced() {
                     self.apply_delivered(state, &op, Origin { node: from.node, time })
                 } else {
-                    // Some members are about to take another tree: nobody applies it, and its sender sends it again.
+                    // Some members are about to adopt another tree. No member applies the
+                    // operation, and its sender retries.
                     Answer::Again
                 };
                 if let Some(link) = state.link.as_mut().filter(|_| own) {
@@ -271,30 +275,30 @@ impl Cfs {
         );
         state.tree = tree;
         state.counters.note_all();
-        // An error is logged there; the next change tries again.
+        // `save` logs errors, and the next change saves again.
         let _ = self.save(&state.tree);
     }
 
-    /// All members hold the same tree: the disk follows, and nobody reloads.
+    /// Updates the local corosync.conf after a merge, without reloading corosync.
     fn commit(&self, state: &mut State) {
         tracing::info!("[dcdb] notice: all data is up to date");
         confsync::sync(state.tree.file(CONF).unwrap_or_default(), &self.setup.corosync_conf);
     }
 
-    /// Asks for another merge whenever one does not end. corosync may be away so shortly that it tells nobody but this
-    /// member of the change (measured): the others see no reason to speak.
-    fn insist_on_merging(&self) {
+    /// Requests a new merge whenever one times out. After a very short interruption, corosync was
+    /// observed to notify only this member, so the others never send their state.
+    fn retry_stalled_merges(&self) {
         let mut state = self.state();
         loop {
             let Some((view, outlet)) = state.link.as_ref().and_then(Link::merging) else {
                 self.changed.wait(&mut state);
                 continue;
             };
-            let in_vain = |state: &mut State| {
+            let still_merging = |state: &mut State| {
                 state.link.as_ref().and_then(Link::merging).is_some_and(|(now, _)| now == view)
             };
-            if self.changed.wait_while_for(&mut state, in_vain, MERGE).timed_out() {
-                // An error means that the connection is gone, and with it this membership.
+            if self.changed.wait_while_for(&mut state, still_merging, MERGE).timed_out() {
+                // An error means that the connection is lost, which also ends this membership.
                 let _ = MutexGuard::unlocked(&mut state, || outlet.send(&Message::Again { view }));
             }
         }
@@ -315,9 +319,9 @@ fn writes_conf(op: &Op) -> bool {
     }
 }
 
-/// Asks corosync for the quorum. Once the merge is over, its answer is one for the current membership: the standings were sent
-/// after the votes were counted, because nothing can be sent before.
-fn ask_quorum(state: &mut MutexGuard<'_, State>) {
+/// Queries corosync for quorum. After a merge, the result applies to the current membership,
+/// because members can only send their states after the votes were counted.
+fn query_quorum(state: &mut MutexGuard<'_, State>) {
     let quorate = MutexGuard::unlocked(state, group::quorate);
     set_quorum(state, quorate);
 }
@@ -345,7 +349,7 @@ fn leave(state: &mut State) {
     state.counters.note_members();
 }
 
-/// A new membership: everybody says where its tree stands.
+/// Starts the merge for a new membership, and returns this member's state message.
 #[allow(clippy::cognitive_complexity, reason = "the lint counts the branches in tracing's macros")]
 fn change_view(state: &mut State, view: &[Member]) -> Option<Message> {
     let link = state.link.as_mut()?;

@@ -1,6 +1,6 @@
-//! Decides what happens to /etc/corosync/corosync.conf when corosync.conf changes in the tree, and carries the decision out.
+//! Updates /etc/corosync/corosync.conf when corosync.conf changes in the tree.
 //!
-//! Owns the version comparison and the write to the host's disk. Never touches the tree.
+//! This module compares the versions and writes to the host's disk. It never changes the tree.
 
 use std::fs;
 use std::io;
@@ -10,20 +10,22 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-/// What a text from the tree means for the file on this host's disk.
+/// The effect of the tree's corosync.conf on the local file.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// Nothing to do, and nothing to say: the text is empty or is on the disk already.
+    /// The configuration is empty or already on disk. Nothing is written or logged.
     Nothing,
-    /// No `config_version` can be read: the disk keeps its file.
+    /// The configuration has no valid `config_version`, so the local file is kept.
     Unreadable,
-    /// The disk holds a higher version and keeps it.
+    /// The local file has a higher version and is kept.
     LocalIsNewer,
-    /// The text goes to the disk as `version`; `reload` when a notifying caller is to reload corosync afterwards.
+    /// The configuration is written. With `reload`, the node that made the change then reloads
+    /// corosync.
     Write { version: u64, reload: bool },
 }
 
-/// The first `config_version: N` anywhere in the text, comments included, because that is how pmxcfs reads it; 0 when there is none.
+/// Returns the first `config_version: N` in the file, or 0 if there is none. Like pmxcfs, it also
+/// matches in comments.
 #[must_use]
 pub fn config_version(text: &[u8]) -> u64 {
     let text = String::from_utf8_lossy(text);
@@ -38,7 +40,7 @@ fn number_after(rest: &str) -> Option<u64> {
     rest[..end].parse().ok()
 }
 
-/// Compares the text in the tree with the bytes on the disk (empty when there is no file).
+/// Compares the tree's corosync.conf with the local file. `disk` is empty if that is missing.
 #[must_use]
 pub fn decide(tree: &[u8], disk: &[u8]) -> Decision {
     if tree.is_empty() {
@@ -58,8 +60,8 @@ pub fn decide(tree: &[u8], disk: &[u8]) -> Decision {
     Decision::Write { version, reload: old != 0 }
 }
 
-/// Brings `file` in line with the tree's text; true when a notifying caller is to `reload` afterwards, because an existing
-/// configuration was changed.
+/// Updates `file` from the tree's corosync.conf. Returns true if an existing configuration changed,
+/// in which case the node that made the change must call [`reload`].
 #[allow(clippy::cognitive_complexity, reason = "the lint counts the branches in tracing's macros")]
 pub fn sync(tree: &[u8], file: &Path) -> bool {
     let disk = fs::read(file).unwrap_or_default();
@@ -92,11 +94,11 @@ fn replace(file: &Path, text: &[u8]) -> io::Result<()> {
     fs::rename(&temp, file)
 }
 
-/// Waits the fixed second and asks corosync to reload, in the caller's thread: this is what makes the writer's rename take a
-/// second.
+/// Waits one second and then reloads corosync. This runs in the caller's thread, so a rename to
+/// corosync.conf takes a second.
 #[allow(clippy::cognitive_complexity, reason = "the lint counts the branches in tracing's macros")]
 pub fn reload() {
-    // The other members get their second to write their own disks: corosync re-reads each node's own file.
+    // The delay lets the other members write their local files, which each corosync then rereads.
     sleep(Duration::from_secs(1));
     let status = Command::new("corosync-cfgtool")
         .arg("-R")
@@ -125,22 +127,22 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_text_leaves_the_disk_alone() {
+    fn an_empty_config_is_not_written() {
         assert_eq!(decide(b"", b"config_version: 3"), Decision::Nothing);
     }
 
     #[test]
-    fn a_text_without_a_version_is_not_distributed() {
+    fn a_config_without_a_version_is_not_written() {
         assert_eq!(decide(b"totem {}", b"config_version: 3"), Decision::Unreadable);
     }
 
     #[test]
-    fn a_lower_version_is_refused_by_the_disk() {
+    fn a_lower_version_is_not_written() {
         assert_eq!(decide(b"config_version: 2", b"config_version: 3"), Decision::LocalIsNewer);
     }
 
     #[test]
-    fn an_equal_version_with_other_bytes_is_written_and_reloaded() {
+    fn an_equal_version_with_different_content_is_written_and_reloaded() {
         let written = decide(b"config_version: 3\n", b"config_version: 3");
         assert_eq!(written, Decision::Write { version: 3, reload: true });
     }

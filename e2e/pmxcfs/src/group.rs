@@ -1,7 +1,8 @@
 //! The connections to corosync: process group, quorum service and running configuration.
 //!
-//! Owns the threads that wait on corosync and the reconnecting. Everything that they hear goes into one channel, because
-//! libcpg's order must be kept and its callbacks must not call back into the library. Never looks at a message.
+//! This module runs the threads that wait for corosync, and reconnects them. They send all events
+//! into one channel, because libcpg's order must be preserved and its callbacks must not call the
+//! library. Messages are not interpreted here.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::Sender;
@@ -15,29 +16,29 @@ use rust_corosync::{CsError, DispatchFlags, NodeId, TrackFlags, cmap, cpg, quoru
 use crate::merge::Member;
 use crate::wire::Message;
 
-/// A group of its own: a real pmxcfs must never hear these messages.
+/// A separate group name, so that a real pmxcfs never receives these messages.
 const GROUP: &str = "pmxcfs_standin_v1";
-/// Between two tries to reach corosync.
+/// The delay between attempts to connect to corosync.
 const RETRY: Duration = Duration::from_millis(200);
-/// What `.members` shows of cmap: name and version of the cluster, and its nodes.
-const READ: [&str; 2] = ["totem.c", "nodelist.node."];
-/// How long a reload may take to tell of all its changes.
+/// The cmap prefixes that `.members` needs: the cluster's name, version and nodes.
+const PREFIXES: [&str; 2] = ["totem.c", "nodelist.node."];
+/// The time allowed for all change notifications of a reload to arrive.
 const SETTLE: Duration = Duration::from_millis(20);
-/// Between two tries to send while corosync is busy with a membership change.
+/// The delay between attempts to send while corosync is busy with a membership change.
 const BUSY: Duration = Duration::from_millis(2);
 
-/// What corosync told.
+/// A notification from corosync.
 #[derive(Debug)]
 pub enum Event {
     /// This process is in the group, as `me`.
     Joined { me: Member, sender: Outlet },
     /// The members of the group changed.
     View(Vec<Member>),
-    /// A piece of a message.
+    /// A fragment of a message.
     Piece { from: Member, bytes: Vec<u8> },
-    /// The connection to the group is gone.
+    /// The connection to the group was lost.
     Left,
-    /// Quorum may have changed: `quorate` knows.
+    /// Quorum may have changed. [`quorate`] returns the current value.
     Quorum,
     /// The running configuration, read again.
     Runtime(Runtime),
@@ -52,12 +53,12 @@ pub struct Runtime {
     pub nodes: BTreeMap<u32, String>,
 }
 
-/// Callbacks of rust-corosync are plain functions: this is the only way out of them.
+/// The callbacks of rust-corosync are plain functions, so they need a global to send events.
 static EVENTS: OnceLock<Sender<Event>> = OnceLock::new();
 
-fn tell(event: Event) {
+fn emit(event: Event) {
     if let Some(events) = EVENTS.get() {
-        // Nobody listens only when the process ends.
+        // Sending only fails while the process is exiting.
         let _ = events.send(event);
     }
 }
@@ -68,39 +69,40 @@ pub fn connect(events: Sender<Event>) {
         return;
     }
     thread::spawn(|| {
-        again(|| {
+        reconnect_forever(|| {
             let result = group_session();
-            tell(Event::Left);
+            emit(Event::Left);
             result
         });
     });
     thread::spawn(|| {
-        again(|| {
+        reconnect_forever(|| {
             let result = quorum_session();
-            tell(Event::Quorum);
+            emit(Event::Quorum);
             result
         });
     });
     thread::spawn(|| {
         let mut last = Runtime::default();
-        again(|| runtime_session(&mut last));
+        reconnect_forever(|| runtime_session(&mut last));
     });
 }
 
-fn again(mut session: impl FnMut() -> Result<(), CsError>) {
+fn reconnect_forever(mut session: impl FnMut() -> Result<(), CsError>) {
     loop {
         if let Err(error) = session() {
-            tracing::debug!("corosync is out of reach: {error}");
+            tracing::debug!("cannot reach corosync: {error}");
         }
         sleep(RETRY);
     }
 }
 
-/// The way into the group.
+/// Sends messages to the group.
 #[derive(Clone)]
 pub struct Outlet {
     handle: cpg::Handle,
-    /// Number of the last message; held while one is sent, so that pieces of two messages do not mix.
+    /// The number of the last message. It is locked while sending, so that fragments of two
+    /// messages do not interleave.
     number: Arc<Mutex<u32>>,
 }
 
@@ -111,7 +113,8 @@ impl std::fmt::Debug for Outlet {
 }
 
 impl Outlet {
-    /// Sends to all members, this one included. An error means that the connection is gone.
+    /// Sends a message to all members, including this one. An error means that the connection is
+    /// lost.
     pub fn send(&self, message: &Message) -> Result<(), CsError> {
         let mut number = self.number.lock();
         *number = number.wrapping_add(1);
@@ -135,18 +138,18 @@ fn group_session() -> Result<(), CsError> {
         flags: cpg::Model1Flags::None,
         deliver_fn: Some(|_, _, node, pid, bytes, _| {
             let from = Member { node: node.into(), pid };
-            tell(Event::Piece { from, bytes: bytes.to_vec() });
+            emit(Event::Piece { from, bytes: bytes.to_vec() });
         }),
         confchg_fn: Some(|_, _, members, _, _| {
             let view = members.iter().map(|at| Member { node: at.nodeid.into(), pid: at.pid });
-            tell(Event::View(view.collect()));
+            emit(Event::View(view.collect()));
         }),
         totem_confchg_fn: None,
     });
     let handle = cpg::initialize(&model, 0)?;
     let me = Member { node: cpg::local_get(&handle)?.into(), pid: std::process::id() };
     let sender = Outlet { handle: handle.clone(), number: Arc::default() };
-    tell(Event::Joined { me, sender });
+    emit(Event::Joined { me, sender });
     while let Err(error) = cpg::join(&handle, GROUP) {
         if error != CsError::CsErrTryAgain {
             return Err(error);
@@ -159,16 +162,16 @@ fn group_session() -> Result<(), CsError> {
 fn quorum_session() -> Result<(), CsError> {
     let model = quorum::ModelData::ModelV1(quorum::Model1Data {
         flags: quorum::Model1Flags::None,
-        quorum_notification_fn: Some(|_, _, _, _: Vec<NodeId>| tell(Event::Quorum)),
+        quorum_notification_fn: Some(|_, _, _, _: Vec<NodeId>| emit(Event::Quorum)),
         nodelist_notification_fn: None,
     });
     let (handle, _) = quorum::initialize(&model, 0)?;
     quorum::trackstart(&handle, TrackFlags::Changes)?;
-    tell(Event::Quorum);
+    emit(Event::Quorum);
     quorum::dispatch(&handle, DispatchFlags::Blocking)
 }
 
-/// Whether this part of the cluster has quorum now; not when corosync is out of reach.
+/// Whether this partition has quorum now. Returns false if corosync is unreachable.
 #[must_use]
 pub fn quorate() -> bool {
     let model = quorum::ModelData::ModelV1(quorum::Model1Data {
@@ -181,28 +184,28 @@ pub fn quorate() -> bool {
         .unwrap_or(false)
 }
 
-/// Reads the configuration, and again whenever corosync has told of a change in it. Not in between: a key that is read
-/// while a reload takes it away stays.
+/// Reads the configuration, and rereads it after each change notification. It does not poll,
+/// because a key that is read while a reload deletes it stays in cmap.
 fn runtime_session(last: &mut Runtime) -> Result<(), CsError> {
     let handle = cmap::initialize(cmap::Map::Icmap)?;
-    let every = || {
+    let all_changes = || {
         cmap::TrackType::ADD
             | cmap::TrackType::MODIFY
             | cmap::TrackType::DELETE
             | cmap::TrackType::PREFIX
     };
-    let nobody = cmap::NotifyCallback { notify_fn: None };
-    for prefix in READ {
-        cmap::track_add(&handle, prefix, every(), &nobody, 0)?;
+    let no_callback = cmap::NotifyCallback { notify_fn: None };
+    for prefix in PREFIXES {
+        cmap::track_add(&handle, prefix, all_changes(), &no_callback, 0)?;
     }
     loop {
         let runtime = read_runtime(&handle)?;
         if runtime != *last {
             last.clone_from(&runtime);
-            tell(Event::Runtime(runtime));
+            emit(Event::Runtime(runtime));
         }
         cmap::dispatch(&handle, DispatchFlags::One)?;
-        // A reload tells of each key.
+        // A reload sends one notification per key.
         sleep(SETTLE);
         match cmap::dispatch(&handle, DispatchFlags::All) {
             Ok(()) | Err(CsError::CsErrTryAgain) => {}
@@ -212,12 +215,13 @@ fn runtime_session(last: &mut Runtime) -> Result<(), CsError> {
 }
 
 fn read_runtime(handle: &cmap::Handle) -> Result<Runtime, CsError> {
-    // By iterator: `cmap::get` of rust-corosync fails on texts of more than 15 characters.
+    // Use an iterator, because `cmap::get` in rust-corosync fails on strings longer than 15
+    // characters.
     let read = |prefix: &str| -> Result<BTreeMap<String, cmap::CmapIter>, CsError> {
         let values = cmap::CmapIterStart::new(handle, prefix)?;
         Ok(values.into_iter().map(|value| (value.key_name().to_owned(), value)).collect())
     };
-    let [totem, list] = READ.map(read);
+    let [totem, list] = PREFIXES.map(read);
     let (totem, list) = (totem?, list?);
     let mut runtime = Runtime {
         name: text(totem.get("totem.cluster_name")),

@@ -1,11 +1,11 @@
-//! Numbers for paths, because the kernel asks by inode number and the tree answers by path.
+//! Maps between inode numbers, which the kernel uses, and paths, which the tree uses.
 //!
-//! Owns the numbering only. A number is never given to another path and never forgotten: the tree holds at most a few thousand
-//! paths in a lab, and a number that the kernel still remembers must not come to mean something else.
+//! Numbers are never reused or freed, because the kernel may still refer to an old one. A lab's
+//! tree has at most a few thousand paths.
 
 use std::collections::HashMap;
 
-/// The two-way table. The root directory (empty path) is number 1, as FUSE wants it.
+/// The two-way table. The root directory (the empty path) is inode 1, as FUSE requires.
 #[derive(Debug)]
 pub struct Inodes {
     paths: HashMap<u64, String>,
@@ -24,12 +24,12 @@ impl Default for Inodes {
 }
 
 impl Inodes {
-    /// The path of a number; `None` when its file was replaced by a rename.
+    /// Returns the path of an inode, or `None` if a rename replaced its file.
     pub fn path(&self, number: u64) -> Option<String> {
         self.paths.get(&number).cloned()
     }
 
-    /// The number of a path, a new one when it has none yet.
+    /// Returns the inode number of a path, and assigns one if needed.
     pub fn number(&mut self, path: &str) -> u64 {
         if let Some(number) = self.numbers.get(path) {
             return *number;
@@ -41,7 +41,7 @@ impl Inodes {
         number
     }
 
-    /// Follows a rename: the kernel keeps the number of the file that moved.
+    /// Records a rename. The kernel keeps the inode number of the moved file.
     pub fn moved(&mut self, from: &str, to: &str) {
         if let Some(replaced) = self.numbers.remove(to) {
             self.paths.remove(&replaced);
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_renamed_file_keeps_its_number_and_the_replaced_one_leads_nowhere() {
+    fn rename_keeps_the_inode_and_invalidates_the_replaced_one() {
         let mut inodes = Inodes::default();
         let (new, old) = (inodes.number("conf.new"), inodes.number("conf"));
         inodes.moved("conf.new", "conf");

@@ -1,10 +1,12 @@
-//! A stand-in for Proxmox's pmxcfs, for the lab only. It is not Proxmox's pmxcfs and shares no code with it.
+//! A stand-in for Proxmox's pmxcfs, for the lab only. It is not Proxmox's pmxcfs and shares no code
+//! with it.
 //!
-//! `tree`, `status`, `merge`, `wire` and `confsync` hold the rules; `cfs` is the one shared value behind the mount and `cluster`
-//! its life in a process group; `mount`, `store` and `group` are the edges to the kernel, the disk and corosync; `daemon` starts
-//! and stops the process.
+//! `tree`, `status`, `merge`, `wire` and `confsync` contain the rules. `cfs` is the shared state
+//! behind the mount, and `cluster` replicates it in a corosync process group. `mount`, `store` and
+//! `group` are the adapters for the kernel, the disk and corosync. `daemon` starts and stops the
+//! process.
 
-#![expect(missing_docs, reason = "a program for the lab: what it serves is documented with pmxcfs")]
+#![expect(missing_docs, reason = "a lab tool whose interface is documented with pmxcfs")]
 
 pub mod cfs;
 pub mod cluster;

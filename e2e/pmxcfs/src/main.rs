@@ -12,28 +12,31 @@ use pmxcfs_standin::tree::Tree;
 use pmxcfs_standin::{cluster, daemon, mount};
 use tracing_subscriber::EnvFilter;
 
-/// A stand-in for Proxmox's pmxcfs, for the lab only. It is NOT Proxmox's pmxcfs: its database has another format, and it shares
-/// no cluster with the real one.
+/// A stand-in for the lab only, NOT Proxmox's pmxcfs. It uses a different database format, and
+/// cannot join a cluster with the real one.
 #[derive(Debug, Parser)]
-#[command(version, long_version = concat!(env!("CARGO_PKG_VERSION"), " (stand-in for the lab, not Proxmox's pmxcfs)"))]
+#[command(version, long_version = concat!(
+    env!("CARGO_PKG_VERSION"),
+    " (stand-in for the lab, not Proxmox's pmxcfs)"
+))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of the command line")]
 struct Options {
-    /// Log more
+    /// Enable debug logging
     #[arg(short = 'd', long)]
     debug: bool,
     /// Stay in the foreground
     #[arg(short = 'f', long)]
     foreground: bool,
-    /// Local mode: writable without a cluster, whatever corosync.conf says
+    /// Force local mode, which is writable without a cluster even if corosync.conf exists
     #[arg(short = 'l', long)]
     local: bool,
-    /// Where to mount
+    /// The mount point
     #[arg(long, default_value = "/etc/pve")]
     mount: PathBuf,
     /// The database file
     #[arg(long, default_value = "/var/lib/pve-cluster/config.db")]
     database: PathBuf,
-    /// Where the host's own corosync.conf is
+    /// The directory of the host's own corosync.conf
     #[arg(long, default_value = "/etc/corosync")]
     corosync_dir: PathBuf,
     /// The PID file
@@ -46,7 +49,7 @@ struct Options {
 
 fn main() -> Result<()> {
     let options = Options::parse();
-    // First of all: a fork after the first thread would lose the threads.
+    // Daemonise first, because threads do not survive a fork.
     if !options.foreground && !options.detached {
         return daemon::detach();
     }
@@ -64,7 +67,7 @@ fn main() -> Result<()> {
 }
 
 fn run(options: &Options) -> Result<()> {
-    let ends = daemon::hold_signals()?;
+    let signals = daemon::hold_signals()?;
     let store = Store::lock(&options.database)?;
     let host = host_name()?;
     let setup = Setup {
@@ -92,19 +95,21 @@ fn run(options: &Options) -> Result<()> {
     if options.detached {
         daemon::report_ready()?;
     }
-    daemon::serve(session, ends, (&options.mount, &pid_file))
+    daemon::serve(session, signals, (&options.mount, &pid_file))
 }
 
-/// The tree of a host without a database, stored at once: what was imported stays, whatever becomes of the host's own file.
+/// Creates the tree for a host without a database. It is saved immediately, so that the imported
+/// corosync.conf is kept even if the local file changes.
 fn first_tree(setup: &Setup, local: bool) -> Result<Tree> {
-    // A forced local mode starts with nothing: only a host that is to join takes its file along.
+    // Forced local mode starts empty. Only a joining host imports its corosync.conf.
     let conf = if local { None } else { std::fs::read(&setup.corosync_conf).ok() };
     let tree = store::fresh(conf);
     setup.store.save(&tree).context("storing the first database")?;
     Ok(tree)
 }
 
-/// The first address of the node name that is not a loopback address. pmxcfs does not start without one.
+/// The first address of the node name that is not a loopback address. pmxcfs does not start without
+/// one.
 fn address_of(host: &str) -> Result<IpAddr> {
     let mut addresses = (host, 0).to_socket_addrs().into_iter().flatten().map(|found| found.ip());
     addresses.find(|address| !address.is_loopback()).with_context(|| {

@@ -1,6 +1,7 @@
-//! Who leads after a change of the membership, and when all members hold the same tree.
+//! Selects the leader after a membership change, and detects when all members have the same tree.
 //!
-//! Owns the decision; every member computes it from the same messages in the same order. Never touches a tree.
+//! Every member computes the same result from the same messages in the same order. This module
+//! never changes a tree.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hasher};
@@ -16,7 +17,7 @@ pub struct Member {
     pub pid: u32,
 }
 
-/// What a member says about its tree.
+/// A member's summary of its tree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Standing {
     pub version: u64,
@@ -27,7 +28,7 @@ pub struct Standing {
 }
 
 impl Standing {
-    /// The standing of a tree.
+    /// Summarises a tree.
     pub fn of(tree: &Tree) -> Result<Self, postcard::Error> {
         let mut hasher = DefaultHasher::new();
         hasher.write(&postcard::to_stdvec(tree)?);
@@ -35,14 +36,14 @@ impl Standing {
     }
 }
 
-/// What follows from a message.
+/// The next step of a merge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Next {
-    /// More messages have to come first.
+    /// More messages are needed.
     Wait,
     /// All trees are the same.
     Synced,
-    /// Everybody has spoken: this member sends its tree.
+    /// All states have arrived, and the given member must send its tree.
     SendTree(Member),
 }
 
@@ -55,12 +56,12 @@ pub struct Merge {
 }
 
 impl Merge {
-    /// Begins again with a new membership.
+    /// Restarts the merge for a new membership.
     pub fn start(&mut self, view: &[Member]) {
         *self = Self { view: view.iter().copied().collect(), ..Self::default() };
     }
 
-    /// Whether all members hold the same tree, so that changes may be applied.
+    /// Whether all members have the same tree, so that changes may be applied.
     #[must_use]
     pub fn synced(&self) -> bool {
         self.synced
@@ -72,8 +73,9 @@ impl Merge {
         self.view.iter().copied().collect()
     }
 
-    /// Takes a member's standing. One that was meant for another membership is ignored. A second one of the same member opens
-    /// the merge again: corosync may deliver what was queued for an earlier membership of the same members.
+    /// Records a member's state, unless it belongs to another membership. A second state from the
+    /// same member reopens the merge, because corosync may deliver messages that were queued for an
+    /// earlier membership with the same members.
     pub fn standing(&mut self, from: Member, (view, standing): (&[Member], Standing)) -> Next {
         if !self.view.contains(&from) || self.view != view.iter().copied().collect() {
             return Next::Wait;
@@ -85,15 +87,16 @@ impl Merge {
         if self.synced { Next::Synced } else { Next::SendTree(leader) }
     }
 
-    /// Takes a tree; whether it is the leader's and to be adopted.
+    /// Records that a tree arrived. Returns true if it is the leader's and must be adopted.
     pub fn tree(&mut self, from: Member, digest: u64) -> bool {
         let leads = self.leader() == Some(from);
-        let wanted = leads && !self.synced && self.standings[&from].digest == digest;
-        self.synced |= wanted;
-        wanted
+        let adopt = leads && !self.synced && self.standings[&from].digest == digest;
+        self.synced |= adopt;
+        adopt
     }
 
-    /// The highest version, then the newest time, then the lowest member; nobody before all have spoken.
+    /// Selects by highest version, then newest time, then lowest member. Returns `None` until all
+    /// states have arrived.
     fn leader(&self) -> Option<Member> {
         if self.standings.len() < self.view.len() {
             return None;
@@ -153,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_standing_for_another_membership_is_ignored() {
+    fn a_state_for_another_membership_is_ignored() {
         let mut merge = pair();
         merge.standing(N1, (&[N1, N2], standing(5, 9)));
         assert_eq!(merge.standing(N2, (&[N2], standing(5, 9))), Next::Wait);
@@ -161,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_standing_of_the_same_member_opens_the_merge_again() {
+    fn a_second_state_from_a_member_reopens_the_merge() {
         let mut merge = pair();
         merge.standing(N1, (&[N1, N2], standing(5, 9)));
         merge.standing(N2, (&[N1, N2], standing(5, 9)));

@@ -1,6 +1,7 @@
 //! The adapter between the kernel's FUSE requests and `cfs`.
 //!
-//! Owns inode numbers, attributes and the answers to what pmxcfs does not support. Never decides what a change does.
+//! This module handles inode numbers and attributes, and rejects what pmxcfs does not support.
+//! `tree` decides the effect of each change.
 
 mod requests;
 
@@ -21,15 +22,16 @@ use crate::cfs::{self, Attributes, Cfs, Kind};
 use crate::inodes::Inodes;
 use crate::tree::{self, Op};
 
-/// Nothing is remembered by the kernel: another member's change must be seen at once.
+/// Disables the kernel's cache, so that another member's change is visible immediately.
 const TTL: Duration = Duration::ZERO;
-/// One call may wait for a whole second (a rename to corosync.conf) or for a merge; the others must go on.
+/// A call may block for a second (a rename to corosync.conf) or for a merge, and must not stall
+/// other calls.
 const THREADS: usize = 16;
-/// Group that may read, as Debian numbers www-data.
+/// Debian's ID for www-data, the group with read access.
 const WWW_DATA: u32 = 33;
 const BLOCK: u32 = 4096;
 
-/// Mounts `cfs` on `dir`; the mount is there when this returns, and served when the session runs.
+/// Mounts `cfs` on `dir`. Requests are served once the returned session runs.
 pub fn mount(cfs: Arc<Cfs>, dir: &Path) -> io::Result<Session<Adapter>> {
     let group = Group::from_name("www-data").ok().flatten();
     let gid = group.map_or(WWW_DATA, |group| group.gid.as_raw());
@@ -54,7 +56,7 @@ pub struct Adapter {
     gid: u32,
 }
 
-fn refusal(errno: Errno) -> fuser::Errno {
+fn fuse_error(errno: Errno) -> fuser::Errno {
     fuser::Errno::from_i32(errno as i32)
 }
 
@@ -79,24 +81,24 @@ impl Adapter {
     }
 
     fn attr(&self, path: &str) -> Result<FileAttr, Errno> {
-        let look = self.cfs.look(path)?;
+        let attributes = self.cfs.attributes(path)?;
         let number = self.inodes.lock().number(path);
-        Ok(self.attr_of(number, &look))
+        Ok(self.attr_of(number, &attributes))
     }
 
-    fn attr_of(&self, number: u64, look: &Attributes) -> FileAttr {
-        let time = UNIX_EPOCH + Duration::from_secs(look.mtime);
+    fn attr_of(&self, number: u64, attributes: &Attributes) -> FileAttr {
+        let time = UNIX_EPOCH + Duration::from_secs(attributes.mtime);
         FileAttr {
             ino: INodeNo(number),
-            size: look.size,
-            blocks: look.size.div_ceil(512),
+            size: attributes.size,
+            blocks: attributes.size.div_ceil(512),
             atime: time,
             mtime: time,
             ctime: time,
             crtime: time,
-            kind: file_type(look.kind),
-            perm: look.mode,
-            nlink: if look.kind == Kind::Dir { 2 } else { 1 },
+            kind: file_type(attributes.kind),
+            perm: attributes.mode,
+            nlink: if attributes.kind == Kind::Dir { 2 } else { 1 },
             uid: 0,
             gid: self.gid,
             rdev: 0,
@@ -120,7 +122,7 @@ impl Adapter {
         if flags.intersects(RenameFlags::RENAME_EXCHANGE | RenameFlags::RENAME_WHITEOUT) {
             return Err(Errno::EINVAL);
         }
-        if flags.contains(RenameFlags::RENAME_NOREPLACE) && self.cfs.look(to).is_ok() {
+        if flags.contains(RenameFlags::RENAME_NOREPLACE) && self.cfs.attributes(to).is_ok() {
             return Err(Errno::EEXIST);
         }
         self.cfs.submit(&Op::Rename { from: from.to_owned(), to: to.to_owned() })?;
@@ -128,13 +130,13 @@ impl Adapter {
         Ok(())
     }
 
-    /// Modes and owners are fixed: what they are already is accepted, everything else refused.
+    /// Modes and owners are fixed, so only a request for the current values succeeds.
     fn check_owner(
         &self,
         path: &str,
-        wish: (Option<u32>, Option<u32>, Option<u32>),
+        requested: (Option<u32>, Option<u32>, Option<u32>),
     ) -> Result<(), Errno> {
-        let (mode, uid, gid) = wish;
+        let (mode, uid, gid) = requested;
         let fixed = if tree::is_private(path) { 0o600 } else { 0o640 };
         let allowed = mode.is_none_or(|mode| mode & 0o7777 == fixed)
             && uid.is_none_or(|uid| uid == 0)
@@ -142,7 +144,8 @@ impl Adapter {
         if allowed { Ok(()) } else { Err(Errno::EPERM) }
     }
 
-    /// `utime(0, 0)` on a lock asks for it, any other time refreshes; asking is refused even when the lock goes.
+    /// Sets the modification time. On a lock, `utime(0, 0)` requests an unlock and always fails,
+    /// even if it removes the lock. Any other time refreshes the lock.
     fn set_time(&self, path: String, mtime: u64) -> Result<(), Errno> {
         if mtime != 0 || !tree::is_lock(&path) {
             return self.cfs.submit(&Op::Touch { path, mtime });

@@ -1,6 +1,7 @@
-//! The texts of the files that are made up on reading: `.version`, `.vmlist`, `.members` and their kin.
+//! Generates the virtual files, such as `.version`, `.vmlist` and `.members`.
 //!
-//! Owns the counters and the JSON with pmxcfs's key names. Never touches the tree or the network.
+//! This module keeps the counters, and uses the same JSON keys as pmxcfs. It neither changes the
+//! tree nor uses the network.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +9,10 @@ use serde_json::{Map, Value, json};
 
 use crate::tree::{Op, Tree, vmid};
 
-/// Names of the made-up files, all in the root directory.
+/// The names of the virtual files, which are all in the root directory.
 pub const NAMES: [&str; 6] = [".members", ".version", ".vmlist", ".clusterlog", ".rrd", ".debug"];
 
-/// Files with a counter of their own in `.version`.
+/// The files that have their own counter in `.version`.
 const OBSERVED: [&str; 40] = [
     "corosync.conf",
     "corosync.conf.new",
@@ -55,7 +56,7 @@ const OBSERVED: [&str; 40] = [
     "mapping/usb.cfg",
 ];
 
-/// What `.version` counts since the start of this process.
+/// The change counters in `.version`, which reset when the process starts.
 #[derive(Clone, Debug)]
 pub struct Counters {
     start: u64,
@@ -65,7 +66,7 @@ pub struct Counters {
 }
 
 impl Counters {
-    /// All counters at 1; `start` is the start of the process in Unix seconds.
+    /// Sets all counters to 1. `start` is the process's start time in Unix seconds.
     #[must_use]
     pub fn new(start: u64) -> Self {
         let files = OBSERVED.iter().map(|name| (*name, 1)).collect();
@@ -86,7 +87,7 @@ impl Counters {
         }
     }
 
-    /// Counts a whole new tree: anything may have changed.
+    /// Counts the replacement of the whole tree, in which any file may have changed.
     pub fn note_all(&mut self) {
         self.vmlist += 1;
         for count in self.files.values_mut() {
@@ -99,7 +100,7 @@ impl Counters {
         self.clinfo += 1;
     }
 
-    /// The text of `.version`; a member's key-value store is shown empty.
+    /// Returns the content of `.version`. The members' key-value stores are always empty.
     #[must_use]
     pub fn version(&self, members: &[String]) -> String {
         let mut all = Map::new();
@@ -115,7 +116,7 @@ impl Counters {
         text(&Value::Object(all))
     }
 
-    /// The text of `.vmlist`. Without guests it has no key `ids`.
+    /// Returns the content of `.vmlist`. Without guests it has no key `ids`.
     #[must_use]
     pub fn vmlist(&self, tree: &Tree) -> String {
         let mut ids = Map::new();
@@ -134,7 +135,7 @@ impl Counters {
         text(&list)
     }
 
-    /// The text of `.members`. A host in no cluster shows its name and nothing else.
+    /// Returns the content of `.members`. A standalone host shows only its name and the version.
     #[must_use]
     pub fn members(&self, host: &str, cluster: Option<&Cluster>) -> String {
         let mut all = Map::new();
@@ -157,7 +158,7 @@ impl Counters {
     }
 }
 
-/// What `.members` says about the cluster.
+/// The cluster information in `.members`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Cluster {
     pub name: String,
@@ -200,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rename_to_corosync_conf_moves_both_counters() {
+    fn a_rename_to_corosync_conf_increments_both_counters() {
         let mut counters = Counters::new(7);
         let before = read(&counters.version(&[]));
         counters.note(&Op::Rename { from: "corosync.conf.new".into(), to: "corosync.conf".into() });
@@ -214,13 +215,13 @@ mod tests {
     }
 
     #[test]
-    fn members_of_a_lone_host_are_its_name_and_a_version() {
+    fn members_of_a_standalone_host_has_only_name_and_version() {
         let text = read(&Counters::new(0).members("n1", None));
         assert_eq!(text, json!({"nodename": "n1", "version": 1}));
     }
 
     #[test]
-    fn members_name_every_node_and_leave_an_unknown_address_out() {
+    fn members_lists_every_node_and_omits_unknown_addresses() {
         let peer = |name: &str, id, ip: Option<&str>| Peer {
             name: name.into(),
             id,

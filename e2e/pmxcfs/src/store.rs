@@ -1,6 +1,7 @@
 //! The database file: one tree on the host's disk.
 //!
-//! Owns the file, its lock and its format (postcard; not the `SQLite` of Proxmox). Never changes a tree.
+//! This module locks, reads and writes the file. The format is postcard, while Proxmox uses
+//! `SQLite`.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -14,7 +15,7 @@ use nix::fcntl::{Flock, FlockArg};
 
 use crate::tree::{Op, Origin, Tree};
 
-/// Tries to get the lock before giving up, one second apart, as pmxcfs does.
+/// The number of attempts to take the lock, one second apart, as in pmxcfs.
 const LOCK_TRIES: u32 = 10;
 
 /// The database of one running process; the lock is held until it is dropped.
@@ -25,7 +26,7 @@ pub struct Store {
 }
 
 impl Store {
-    /// Takes the lock beside `file`. Waits up to ten seconds for another process to end.
+    /// Locks the directory of `file`. Waits up to ten seconds for another process to exit.
     pub fn lock(file: &Path) -> Result<Self> {
         let dir = file.parent().context("the database needs a directory")?;
         fs::create_dir_all(dir)?;
@@ -39,7 +40,7 @@ impl Store {
             .with_context(|| format!("opening {}", path.display()))?;
         for _ in 0..LOCK_TRIES {
             match Flock::lock(lock, FlockArg::LockExclusiveNonblock) {
-                Ok(held) => return Ok(Self { file: file.to_owned(), _lock: held }),
+                Ok(locked) => return Ok(Self { file: file.to_owned(), _lock: locked }),
                 Err((free, _)) => lock = free,
             }
             tracing::warn!("[main] notice: unable to acquire pmxcfs lock - trying again");
@@ -60,7 +61,7 @@ impl Store {
         }
     }
 
-    /// Replaces the stored tree, so that it survives the end of this process.
+    /// Replaces the stored tree, so that it survives a restart of this process.
     pub fn save(&self, tree: &Tree) -> io::Result<()> {
         let bytes = postcard::to_stdvec(tree).map_err(io::Error::other)?;
         let temp = self.file.with_extension("db.tmp");
@@ -70,7 +71,8 @@ impl Store {
         fs::rename(&temp, &self.file)
     }
 
-    /// Waits until the stored tree is on the disk. Not part of `save`: pmxcfs does not wait for the disk on every change either.
+    /// Flushes the stored tree to disk. `save` does not, because pmxcfs does not flush every change
+    /// either.
     pub fn sync(&self) -> io::Result<()> {
         File::open(&self.file)?.sync_all()
     }
@@ -78,7 +80,8 @@ impl Store {
 
 /// The tree of a fresh database, with this host's corosync.conf when it has one.
 ///
-/// Its version is 1 and its time 0 whatever is in it: a host that joins with a fresh database must never outrank the members.
+/// Its version is always 1 and its time 0, so that a joining host with a fresh database never wins
+/// a merge.
 #[must_use]
 pub fn fresh(corosync_conf: Option<Vec<u8>>) -> Tree {
     let mut tree = Tree::default();
@@ -101,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_saved_tree_is_loaded_again_and_a_second_process_is_kept_out() {
+    fn loads_a_saved_tree_and_locks_out_a_second_process() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("config.db");
         let store = Store::lock(&file).unwrap();
@@ -114,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fresh_tree_outranks_nobody() {
+    fn a_fresh_tree_has_the_lowest_version_and_time() {
         let tree = fresh(Some(b"config_version: 9".to_vec()));
         assert_eq!((tree.version, tree.mtime), (1, 0));
         assert_eq!(tree.file("corosync.conf"), Some(&b"config_version: 9"[..]));

@@ -1,7 +1,8 @@
 //! The files and directories of /etc/pve as a value, and the operations that change it.
 //!
-//! Owns the rules: limits, errors, modes, versions, lock expiry. Never does I/O and reads no clock: the time and the node of an
-//! operation come with it, so that every member of a cluster computes the same result.
+//! This module defines the limits, errors, modes, versions and lock expiry. It does no I/O and
+//! reads no clock. Each operation carries its time and node, so that every member computes the same
+//! result.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -9,9 +10,9 @@ use std::ops::Bound;
 use nix::errno::Errno;
 use serde::{Deserialize, Serialize};
 
-/// Largest file, bytes.
+/// The maximum file size, in bytes.
 pub const FILE_LIMIT: u64 = 1024 * 1024;
-/// A lock directory may be taken away this long after it was last refreshed, seconds.
+/// A lock directory expires this many seconds after its last refresh.
 pub const LOCK_SECONDS: u64 = 120;
 
 /// One file (`data`) or directory (no `data`).
@@ -57,14 +58,14 @@ pub enum Op {
         path: String,
         mtime: u64,
     },
-    /// `utime(0, 0)` on a lock: take it away when it has expired.
+    /// `utime(0, 0)` on a lock, which removes the lock if it has expired.
     Unlock {
         path: String,
     },
 }
 
 impl Op {
-    /// The paths that it changes; the same one twice for everything but a rename.
+    /// Returns the paths that the operation changes. Both are the same, except for a rename.
     #[must_use]
     pub fn paths(&self) -> [&str; 2] {
         match self {
@@ -80,7 +81,7 @@ impl Op {
     }
 }
 
-/// Who made an operation, and when (Unix seconds by the maker's clock).
+/// The node that issued an operation, and its clock at that time in Unix seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
     pub node: u32,
@@ -90,7 +91,7 @@ pub struct Origin {
 /// The whole tree.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tree {
-    /// Counts every change; the highest one leads after a merge.
+    /// Incremented by every change. The tree with the highest version wins a merge.
     pub version: u64,
     /// Unix seconds of the last change; breaks ties of `version`.
     pub mtime: u64,
@@ -116,7 +117,7 @@ pub fn is_lock(path: &str) -> bool {
     parent(path) == "priv/lock"
 }
 
-/// Whether a path lies in a part that only root may read.
+/// Whether a path is in a directory that only root may read.
 #[must_use]
 pub fn is_private(path: &str) -> bool {
     let mut parts = path.split('/');
@@ -127,7 +128,8 @@ pub fn is_private(path: &str) -> bool {
     }
 }
 
-/// The permission bits that are shown: read-only everywhere without quorum, nothing for others in the private parts.
+/// Returns a path's permission bits. Everything is read-only without quorum, and only the owner can
+/// access private paths.
 #[must_use]
 pub fn mode(path: &str, dir: bool, writable: bool) -> u16 {
     let base = match (dir, writable) {
@@ -144,8 +146,8 @@ pub fn mode(path: &str, dir: bool, writable: bool) -> u16 {
     base & mask
 }
 
-/// The guest id of a path like `nodes/N/qemu-server/100.conf`. `N` is any valid host name, listed in the
-/// cluster or not.
+/// The guest id of a path like `nodes/N/qemu-server/100.conf`. `N` is any valid host name, listed
+/// in the cluster or not.
 #[must_use]
 pub fn vmid(path: &str) -> Option<(u32, &str, &str)> {
     let parts: Vec<&str> = path.split('/').collect();
@@ -164,7 +166,7 @@ impl Tree {
         self.nodes.get(path)
     }
 
-    /// The content of a file; `None` for a directory or nothing.
+    /// Returns the content of a file, or `None` for a directory or a missing path.
     #[must_use]
     pub fn file(&self, path: &str) -> Option<&[u8]> {
         self.get(path)?.data.as_deref()
@@ -195,7 +197,7 @@ impl Tree {
             .take_while(move |path| path.starts_with(&prefix))
     }
 
-    /// Applies an operation; on an error the tree is as it was.
+    /// Applies an operation. On an error the tree is unchanged.
     pub fn apply(&mut self, op: &Op, origin: Origin) -> Result<(), Errno> {
         match op {
             Op::Mkdir { path } => self.insert(path, None, origin),
@@ -209,7 +211,7 @@ impl Tree {
         }
     }
 
-    /// Counts a change and gives the new version.
+    /// Increments the version and returns it.
     fn bump(&mut self, origin: Origin) -> u64 {
         self.version += 1;
         self.mtime = origin.time;
@@ -228,7 +230,7 @@ impl Tree {
         if node.data.is_some() { Err(Errno::ENOTDIR) } else { Ok(()) }
     }
 
-    /// The same guest must not be configured twice, on whichever node.
+    /// Checks that no other file on any node has the same guest ID.
     fn guest_is_free(&self, path: &str, moved: Option<&str>) -> Result<(), Errno> {
         let Some((id, ..)) = vmid(path) else { return Ok(()) };
         let taken = self.below("nodes").any(|other| {
@@ -323,7 +325,7 @@ impl Tree {
         Ok(())
     }
 
-    /// A lock is refreshed by the host that holds it and by nobody else.
+    /// Sets the modification time. Only the node that holds a lock may refresh it.
     fn touch(&mut self, path: &str, mtime: u64, origin: Origin) -> Result<(), Errno> {
         let node = self.nodes.get_mut(path).ok_or(Errno::ENOENT)?;
         if is_lock(path) && node.writer != origin.node {
@@ -337,7 +339,8 @@ impl Tree {
         Ok(())
     }
 
-    /// Asking for a lock is always refused; asking for an expired one takes it away first, so that the next `mkdir` gets it.
+    /// Removes an expired lock, so that the next `mkdir` acquires it. The FUSE adapter reports an
+    /// error to the caller in either case.
     fn unlock(&mut self, path: &str, origin: Origin) -> Result<(), Errno> {
         let node = self.get(path).ok_or(Errno::ENOENT)?;
         if !is_lock(path) || origin.time.saturating_sub(node.mtime) < LOCK_SECONDS {

@@ -1,6 +1,7 @@
-//! The messages of the process group and their form on the wire.
+//! The messages of the process group and their wire format.
 //!
-//! Owns encoding and the cutting into pieces. Never sends anything and knows no membership.
+//! This module encodes, fragments and reassembles messages. It does no I/O and does not track the
+//! membership.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -10,29 +11,32 @@ use serde::{Deserialize, Serialize};
 use crate::merge::{Member, Standing};
 use crate::tree::{Op, Tree};
 
-/// Content of one piece, bytes: well below corosync's largest message (1 047 552), which a whole file is above.
+/// The payload of one fragment, in bytes. A whole file can exceed corosync's message limit of
+/// 1,047,552 bytes.
 const PIECE: usize = 256 * 1024;
-/// In front of every piece: magic, message number, index, count.
+/// The size of each fragment's header: magic, message number, index and count.
 const HEADER: usize = 16;
 const MAGIC: [u8; 4] = *b"PSI1";
 
-/// What members tell each other.
+/// A message between members.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// Sent by everybody after a change of the membership `view`.
+    /// Sent by every member after the membership has changed to `view`.
     State { view: Vec<Member>, standing: Standing },
-    /// Sent by who waits in vain for the others' states in the membership `view`: everybody says it again.
+    /// Asks all members of `view` to resend their states. Sent when a merge times out.
     Again { view: Vec<Member> },
     /// The address that the sender's name resolves to; sent after every change of the membership.
     Address(IpAddr),
     /// The leader's whole tree.
     Tree(Tree),
-    /// A change; `ticket` is the sender's own number for it, `time` its clock in Unix seconds.
+    /// A change. `ticket` is the sender's number for it, and `time` is the sender's clock in Unix
+    /// seconds.
     Op { ticket: u64, time: u64, op: Op },
 }
 
 impl Message {
-    /// The message as pieces that corosync can carry; `number` tells the sender's messages apart.
+    /// Splits the message into fragments that fit into corosync messages. `number` identifies it
+    /// among the sender's messages.
     pub fn pieces(&self, number: u32) -> Result<Vec<Vec<u8>>, postcard::Error> {
         let bytes = postcard::to_stdvec(self)?;
         let count = u32::try_from(bytes.len().div_ceil(PIECE)).unwrap_or(u32::MAX);
@@ -49,7 +53,7 @@ impl Message {
     }
 }
 
-/// Puts the pieces of every sender together again.
+/// Reassembles the fragments of each sender.
 #[derive(Debug, Default)]
 pub struct Reassembly(BTreeMap<Member, Partial>);
 
@@ -61,8 +65,8 @@ struct Partial {
 }
 
 impl Reassembly {
-    /// Takes the next piece of a sender and gives the message that it completes. What does not fit is dropped: its beginning
-    /// was sent before this member joined.
+    /// Adds a sender's next fragment, and returns the message if it is complete. Drops unexpected
+    /// fragments, whose message started before this member joined.
     pub fn take(&mut self, from: Member, piece: &[u8]) -> Option<Message> {
         let (head, content) = piece.split_at_checked(HEADER)?;
         let field = |at: usize| {
@@ -104,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn the_largest_file_travels_in_pieces_that_corosync_takes() {
+    fn the_largest_file_is_split_into_fragments_within_corosyncs_limit() {
         let pieces = big(1).pieces(1).unwrap();
         assert!(pieces.iter().all(|piece| piece.len() < 1_047_552));
         let mut reassembly = Reassembly::default();
@@ -115,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn pieces_of_two_senders_do_not_mix() {
+    fn fragments_of_two_senders_do_not_mix() {
         let (one, two) = (big(1).pieces(1).unwrap(), big(2).pieces(1).unwrap());
         let mut reassembly = Reassembly::default();
         let mut done = Vec::new();

@@ -1,7 +1,7 @@
-//! Watches the cmap keys that tell which configuration each member runs.
+//! Watches the cmap keys that show which configuration each member runs.
 //!
-//! One thread of its own. It says nothing of the connection: that corosync is there or gone is
-//! the quorum service's word alone, so that a record has one truth about it.
+//! This runs in its own thread and records no connection events. Only the quorum watcher records
+//! those, so that a record cannot contradict itself.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -21,15 +21,16 @@ use crate::sink::Sink;
 const OWN_VERSION: &str = "totem.config_version";
 const MEMBERS: &str = "runtime.members.";
 
-/// Where the callback sends the names of changed keys: it is a plain function pointer.
+/// The channel for the names of changed keys. It is global because the callback is a plain function
+/// pointer.
 static CHANGED: OnceLock<Sender<String>> = OnceLock::new();
 
-/// Records until the process ends. To be called once.
+/// Records events until the process exits. Must be called only once.
 pub fn watch(sink: &Sink) -> ! {
     let (sender, changed) = channel();
     CHANGED.get_or_init(|| sender);
     loop {
-        // Whatever the error says, the only way on is a new connection.
+        // Every error requires a new connection.
         let _ended = initialize(Map::Icmap).and_then(|handle| follow(&handle, &changed, sink));
         sleep(RETRY);
     }
@@ -58,8 +59,8 @@ fn track(handle: &Handle) -> Result<()> {
     Ok(())
 }
 
-/// Passes the name on and nothing else: the binding hands over old and new value swapped, and
-/// holds a mutex of the whole process meanwhile.
+/// Forwards only the key's name. The binding swaps the old and new values, and holds a process-wide
+/// mutex during the callback.
 #[expect(clippy::too_many_arguments, reason = "the binding sets the signature")]
 fn on_change(_: &Handle, _: &TrackHandle, _: TrackType, key: &str, _: &Data, _: &Data, _: u64) {
     if let Some(changed) = CHANGED.get() {
@@ -69,8 +70,8 @@ fn on_change(_: &Handle, _: &TrackHandle, _: TrackType, key: &str, _: &Data, _: 
 }
 
 fn is_recorded(key: &str) -> bool {
-    let of_a_member = key.strip_prefix(MEMBERS).and_then(|rest| rest.split_once('.'));
-    key == OWN_VERSION || matches!(of_a_member, Some((_, "config_version" | "status")))
+    let member_key = key.strip_prefix(MEMBERS).and_then(|rest| rest.split_once('.'));
+    key == OWN_VERSION || matches!(member_key, Some((_, "config_version" | "status")))
 }
 
 fn read(handle: &Handle, key: &str) -> Result<Option<CmapValue>> {
@@ -86,7 +87,7 @@ fn value(data: &Data) -> CmapValue {
         Data::UInt64(number) => CmapValue::Number(*number),
         Data::UInt32(number) => CmapValue::Number(u64::from(*number)),
         Data::String(text) => CmapValue::Text(text.clone()),
-        // No recorded key has another type today; should one get it, its text is still telling.
+        // The recorded keys have no other types. If that changes, the string form is still useful.
         other => CmapValue::Text(other.to_string()),
     }
 }

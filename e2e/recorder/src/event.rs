@@ -1,8 +1,7 @@
-//! The lines of a record: what a host saw, and when.
+//! The lines of a record: timestamped events of one host.
 //!
-//! This file is compiled twice, into the recorder that writes lines and into the crate of the
-//! scenarios that reads them, so that they cannot come to differ while the reading side stays free
-//! of corosync's libraries. It does no I/O.
+//! This file is compiled into both the recorder and the scenario crate. They therefore share one
+//! format, and the reader does not need corosync's libraries. It does no I/O.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,58 +11,58 @@ use serde::{Deserialize, Serialize};
 pub struct Line {
     /// Milliseconds since the Unix epoch.
     pub realtime_ms: u64,
-    /// Milliseconds of `CLOCK_MONOTONIC`, which no clock adjustment moves.
+    /// Milliseconds of `CLOCK_MONOTONIC`, which does not jump when the clock is set.
     pub monotonic_ms: u64,
-    /// What was seen; stands in the line beside the times, its kind under the key `event`.
+    /// The event. Its fields are flattened into the line, with its type in the key `event`.
     #[serde(flatten)]
     pub event: Event,
 }
 
-/// Something that a host saw.
+/// An event that a host observed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum Event {
-    /// The recorder began; nothing is known of the time between the line before and this one.
+    /// The recorder started. The state between the previous line and this one is unknown.
     Started,
-    /// Corosync's quorum service accepted the recorder.
+    /// The recorder connected to corosync's quorum service.
     CorosyncConnected,
-    /// Corosync's quorum service is gone: stopped, killed, or it dropped the recorder.
+    /// The connection was lost, because corosync stopped, was killed or disconnected the recorder.
     CorosyncLost,
     /// The quorum callback; also written once per connection.
     Quorum {
-        /// Whether this host's part of the cluster has quorum.
+        /// Whether this host's partition has quorum.
         quorate: bool,
-        /// Ring in force, `<representative's nodeid>.<sequence>`, both decimal.
+        /// The current ring, `<representative's nodeid>.<sequence>`, both decimal.
         ring_id: String,
-        /// Nodeids of this host's part.
+        /// The node IDs in this host's partition.
         members: Vec<u32>,
     },
-    /// The nodelist callback: who is a member from now on, and what that changed.
+    /// The nodelist callback, with the new members and the differences from the previous ones.
     Membership {
-        /// Ring in force, as in [`Event::Quorum`].
+        /// The current ring, as in [`Event::Quorum`].
         ring_id: String,
-        /// Nodeids of this host's part.
+        /// The node IDs in this host's partition.
         members: Vec<u32>,
-        /// Nodeids that were not members before.
+        /// The IDs of the nodes that joined.
         joined: Vec<u32>,
-        /// Nodeids that were members before.
+        /// The IDs of the nodes that left.
         left: Vec<u32>,
     },
     /// A cmap key's value, read again after each notification and once per connection.
     Cmap {
         /// Name of the key.
         key: String,
-        /// Its value; `null` when the key is gone.
+        /// The key's value, or `null` if it does not exist.
         value: Option<CmapValue>,
     },
-    /// Whether /etc/pve takes writes; written on every change and once a second as a sign of life.
+    /// Whether /etc/pve is writable. Written on every change, and once a second as a heartbeat.
     Writable {
-        /// False also while the mount is missing or dead.
+        /// Also false while the mount is missing or disconnected.
         writable: bool,
     },
 }
 
-/// A value of cmap, in the two shapes that the recorded keys have.
+/// A cmap value, in one of the two types that the recorded keys have.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum CmapValue {

@@ -1,5 +1,5 @@
-//! Records what one host sees of its cluster during a whole run: quorum, membership, the
-//! configuration versions in force, and whether /etc/pve takes writes.
+//! Records one host's view of its cluster during a whole run: quorum, membership, the active
+//! configuration versions, and whether /etc/pve is writable.
 //!
 //! ```text
 //! quorum thread ──┐
@@ -7,9 +7,9 @@
 //! sampler thread ─┘
 //! ```
 //!
-//! It observes and never acts: it asks corosync for nothing but callbacks and values, and changes
-//! no file but its own. It lives through corosync's absence and restarts. What the lines mean for
-//! a scenario is decided by their reader.
+//! The recorder only observes. It requests callbacks and values from corosync, and writes only its
+//! own file. It keeps running while corosync is stopped or restarts. The scenarios interpret the
+//! lines.
 
 mod cmap;
 mod event;
@@ -26,16 +26,16 @@ use clap::Parser;
 use crate::event::Event;
 use crate::sink::Sink;
 
-/// How long to wait before asking again for a corosync that is not there.
+/// The delay between attempts to connect to corosync.
 const RETRY: Duration = Duration::from_millis(100);
-/// Any entry of /etc/pve would do; this one exists in every state of it.
+/// The entry that is sampled. Unlike most others, it exists whenever /etc/pve is mounted.
 const PVE_ENTRY: &str = "/etc/pve/local";
 
 /// Records quorum, membership, configuration versions and the writability of /etc/pve.
 #[derive(Debug, Parser)]
 #[command(version)]
 struct Arguments {
-    /// File that the lines (JSON) are appended to.
+    /// File to append the JSON lines to.
     #[arg(long, value_name = "PATH", default_value = "/var/log/pvecm-recorder.jsonl")]
     output: PathBuf,
 }
@@ -44,9 +44,9 @@ fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
     let (sink, lines) = Sink::new();
     sink.record(Event::Started);
-    let (of_quorum, of_cmap) = (sink.clone(), sink.clone());
-    thread::spawn(move || quorum::watch(&of_quorum));
-    thread::spawn(move || cmap::watch(&of_cmap));
+    let (quorum_sink, cmap_sink) = (sink.clone(), sink.clone());
+    thread::spawn(move || quorum::watch(&quorum_sink));
+    thread::spawn(move || cmap::watch(&cmap_sink));
     thread::spawn(move || writable::watch(Path::new(PVE_ENTRY), &sink));
     sink::append(&arguments.output, &lines)
 }

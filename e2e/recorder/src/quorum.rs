@@ -1,7 +1,7 @@
 //! Watches corosync's quorum service: connection, quorum, membership.
 //!
-//! One thread; it connects, waits in `dispatch` for callbacks, and begins again when corosync is
-//! gone. Dispatch fails at once when the daemon's end of the connection closes.
+//! One thread connects, waits for callbacks in `dispatch`, and reconnects when corosync exits.
+//! `dispatch` fails immediately when corosync closes the connection.
 
 use std::sync::OnceLock;
 use std::thread::sleep;
@@ -15,16 +15,16 @@ use crate::RETRY;
 use crate::event::Event;
 use crate::sink::Sink;
 
-/// Where the callbacks send: they are plain function pointers and carry nothing with them.
+/// The sink is global because the callbacks are plain function pointers without context.
 static SINK: OnceLock<Sink> = OnceLock::new();
 
-/// Records until the process ends. To be called once.
+/// Records events until the process exits. Must be called only once.
 pub fn watch(sink: &Sink) -> ! {
     let sink = SINK.get_or_init(|| sink.clone());
     loop {
         if let Ok(handle) = connect() {
             sink.record(Event::CorosyncConnected);
-            // Whatever the error says, the only way on is a new connection.
+            // Every error requires a new connection.
             let _ended = follow(&handle);
             sink.record(Event::CorosyncLost);
         }
@@ -42,7 +42,8 @@ fn connect() -> Result<Handle> {
 }
 
 fn follow(handle: &Handle) -> Result<()> {
-    // Sends the present state as well (seen with 3.1.7); a second call with `Current` is refused.
+    // This also sends the current state (observed with 3.1.7). Corosync rejects a second call with
+    // `Current`.
     trackstart(handle, TrackFlags::Changes)?;
     loop {
         dispatch(handle, DispatchFlags::One)?;

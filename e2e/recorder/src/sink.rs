@@ -1,4 +1,5 @@
-//! The way of an event into the file: stamped where it was seen, written by one thread.
+//! Timestamps events in the thread that observes them, and writes them to the file from a single
+//! thread.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;
@@ -11,28 +12,28 @@ use nix::time::{ClockId, clock_gettime};
 
 use crate::event::{Event, Line};
 
-/// Takes events from any thread. Never blocks, so that corosync's callbacks may use it: the
-/// binding calls them while it holds a mutex of the whole process.
+/// Accepts events from any thread. It never blocks, because the binding holds a process-wide mutex
+/// while it runs corosync's callbacks.
 #[derive(Clone, Debug)]
 pub struct Sink(Sender<Line>);
 
 impl Sink {
-    /// A sink, and the lines that come out at its end.
+    /// Creates a sink and the receiver of its lines.
     pub fn new() -> (Self, Receiver<Line>) {
         let (sender, lines) = channel();
         (Self(sender), lines)
     }
 
-    /// Stamps `event` with the present time and queues it.
+    /// Timestamps `event` and queues it.
     pub fn record(&self, event: Event) {
         let line = Line { realtime_ms: realtime_ms(), monotonic_ms: monotonic_ms(), event };
-        // Nobody receives only while the process is ending, because its file failed.
+        // Sending only fails while the process is exiting after a file error.
         let _ = self.0.send(line);
     }
 }
 
-/// Appends every line to the file at `path`, each in one write, so that neither a kill nor a
-/// reader ever sees half a line. Ends only with the first error.
+/// Appends the lines to `path` until an error occurs. Each line is one write, so that a kill or a
+/// concurrent read never leaves or sees a partial line.
 pub fn append(path: &Path, lines: &Receiver<Line>) -> anyhow::Result<()> {
     let mut file: File = OpenOptions::new()
         .create(true)
@@ -40,12 +41,12 @@ pub fn append(path: &Path, lines: &Receiver<Line>) -> anyhow::Result<()> {
         .open(path)
         .with_context(|| format!("cannot open {}", path.display()))?;
     for line in lines {
-        let mut text = serde_json::to_string(&line).context("cannot render a line")?;
+        let mut text = serde_json::to_string(&line).context("cannot serialise a line")?;
         text.push('\n');
         file.write_all(text.as_bytes())
             .with_context(|| format!("cannot write to {}", path.display()))?;
     }
-    anyhow::bail!("all observers ended")
+    anyhow::bail!("all watcher threads have exited")
 }
 
 fn realtime_ms() -> u64 {

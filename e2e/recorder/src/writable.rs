@@ -1,4 +1,4 @@
-//! Watches whether /etc/pve takes writes, as pmxcfs says it: by the mode of its entries.
+//! Watches whether /etc/pve is writable, which pmxcfs shows in the modes of its entries.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 use crate::event::Event;
 use crate::sink::Sink;
 
-/// A shorter read-only phase may go unseen.
+/// A read-only phase that is shorter than this may be missed.
 const SAMPLE_EVERY: Duration = Duration::from_millis(50);
-/// The state is repeated as often as this: silence then means that the recorder, or its look into
-/// the file system, hangs, and the reader of the record counts it as trouble.
+/// The heartbeat interval. A missing sample means that the recorder or the file system hangs, and
+/// readers count it as a gap.
 const REPEAT_EVERY: Duration = Duration::from_secs(1);
 
-/// Samples `path` and records until the process ends.
+/// Samples `path` and records the result until the process exits.
 pub fn watch(path: &Path, sink: &Sink) -> ! {
     let mut last: Option<(bool, Instant)> = None;
     loop {
@@ -27,8 +27,8 @@ pub fn watch(path: &Path, sink: &Sink) -> ! {
     }
 }
 
-/// pmxcfs takes the owner's write bit from everything, its symbolic links included, while it
-/// refuses writes. A missing or dead mount is an error here, and not writable.
+/// While pmxcfs is read-only, it clears the owner's write bit on all entries, including symbolic
+/// links. A missing or disconnected mount counts as not writable.
 fn is_writable(path: &Path) -> bool {
     path.symlink_metadata().is_ok_and(|found| found.permissions().mode() & 0o200 != 0)
 }
@@ -40,9 +40,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_owners_write_bit_decides_and_nothing_there_is_not_writable() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("local");
+    fn writable_requires_an_existing_path_with_the_owners_write_bit() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("local");
         assert!(!is_writable(&path));
         write(&path, "").unwrap();
         set_permissions(&path, Permissions::from_mode(0o755)).unwrap();

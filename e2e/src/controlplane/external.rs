@@ -1,8 +1,9 @@
-//! Somebody else's API server in the place of the lab's own: any cluster that a kubeconfig reaches.
+//! Uses an external API server, named by a kubeconfig, instead of the lab's own.
 //!
-//! Hosts and operator reach it under the lab's control address, through a relay, so that a cut cable
-//! and a stopped relay are what they are with the lab's own. Owns nothing there but what a lab made:
-//! it refuses a cluster that somebody else uses for Proxmox VE hosts, and takes its own things away.
+//! Hosts and the operator reach it through a relay at the lab's control address. Disconnecting a
+//! host or stopping the relay therefore has the same effect as with the lab's own API server. The
+//! lab refuses a cluster that is already used for Proxmox VE hosts, and deletes only what a lab
+//! created.
 
 use std::fs::{self, Permissions};
 use std::net::{SocketAddr, ToSocketAddrs as _};
@@ -17,23 +18,23 @@ use super::tools::{self, Tool};
 use super::{ControlPlane, OPERATOR_NAMESPACE, PVE_NAMESPACE, api_url};
 use crate::{binaries, chart, command};
 
-/// Marks the namespaces that a lab made.
+/// The label on namespaces that a lab created.
 pub(super) const LAB_LABEL: &str = "pvecm.io/lab";
 
-const DEFINITIONS: [&str; 3] =
+const CRDS: [&str; 3] =
     ["crd/pveclusters.pvecm.io", "crd/pvehosts.pvecm.io", "crd/pvechanges.pvecm.io"];
 
-/// An API server outside the lab, as its kubeconfig has it.
+/// An API server outside the lab, as described by its kubeconfig.
 #[derive(Debug)]
 pub(super) struct ExternalApiServer {
-    /// The kubeconfig's current context, whole, with certificates and keys in it.
+    /// The kubeconfig's current context, with certificates and keys embedded.
     config: Value,
     host: String,
     address: SocketAddr,
 }
 
 impl ExternalApiServer {
-    /// Reads a kubeconfig and looks the server up, in the network of the caller.
+    /// Reads a kubeconfig and resolves the server's address in the caller's network.
     pub fn read(kubeconfig: &Path) -> Result<Self> {
         let mut view = Command::new(tools::path(Tool::Kubectl)?);
         view.args(["config", "view", "--raw", "--flatten", "--minify", "-o", "json"]);
@@ -41,17 +42,20 @@ impl ExternalApiServer {
         let config: Value = serde_json::from_str(&text)?;
         let server = config["clusters"][0]["cluster"]["server"].as_str().unwrap_or_default();
         let (host, port) = endpoint(server).with_context(|| {
-            format!("{} names no https server, but `{server}`", kubeconfig.display())
+            format!(
+                "the server in {} must be an https URL, but is `{server}`",
+                kubeconfig.display()
+            )
         })?;
         let found = (host.as_str(), port).to_socket_addrs();
         let address = found
-            .with_context(|| format!("{host} is not known here"))?
+            .with_context(|| format!("cannot resolve {host}"))?
             .next()
             .with_context(|| format!("{host} has no address"))?;
         Ok(Self { config, host, address })
     }
 
-    /// The relay's program and arguments.
+    /// Returns the relay's command line.
     pub fn relay(&self) -> Result<Vec<String>> {
         let program = binaries::own()?.display().to_string();
         let listen = api_url().trim_start_matches("https://").to_owned();
@@ -59,7 +63,8 @@ impl ExternalApiServer {
         Ok([&program, "relay", "--listen", &listen, "--to", &to].map(str::to_owned).into())
     }
 
-    /// Writes the kubeconfig as it works inside the lab. It may hold a key of somebody's cluster.
+    /// Writes a kubeconfig for use inside the lab. It is private, because it may contain
+    /// credentials for a real cluster.
     pub fn write_kubeconfig(&self, path: &Path) -> Result<()> {
         let mut config = self.config.clone();
         let cluster = &mut config["clusters"][0]["cluster"];
@@ -75,51 +80,55 @@ impl ExternalApiServer {
 }
 
 impl ControlPlane<'_> {
-    /// Takes a foreign cluster for this lab: what a dead lab left there goes, what somebody else has
-    /// there stops everything.
+    /// Prepares an external cluster by deleting what an earlier lab left there. Fails if the
+    /// namespaces or CRDs exist and no lab created them.
     pub(super) fn take_over(&self) -> Result<()> {
         let mut ours = false;
         for namespace in [PVE_NAMESPACE, OPERATOR_NAMESPACE] {
             let found =
                 self.kubectl(&["get", "--ignore-not-found", "-o", "json", "ns", namespace])?;
-            ensure!(found.success(), "the cluster does not answer: {}", found.stderr.trim());
+            ensure!(found.success(), "cannot reach the cluster: {}", found.stderr.trim());
             let namespaced: Value = serde_json::from_str(&found.stdout).unwrap_or_default();
             let labelled = !namespaced["metadata"]["labels"][LAB_LABEL].is_null();
             ours |= labelled;
             if !namespaced.is_null() && !labelled {
-                bail!("this cluster has a namespace {namespace} that no lab made; use another one");
+                bail!(
+                    "namespace {namespace} exists and was not created by a lab; use another \
+                     cluster"
+                );
             }
         }
-        let definitions = self.kubectl(&[&["get", "-o", "name"], &DEFINITIONS[..]].concat())?;
+        let crds = self.kubectl(&[&["get", "-o", "name"], &CRDS[..]].concat())?;
         ensure!(
-            ours || definitions.stdout.trim().is_empty(),
-            "this cluster knows PveClusters already and no lab made that so; use another one"
+            ours || crds.stdout.trim().is_empty(),
+            "the pvecm.io CRDs exist and were not installed by a lab; use another cluster"
         );
         self.give_back()
     }
 
-    /// Removes everything that a lab makes in a foreign cluster.
+    /// Deletes everything that a lab creates in an external cluster.
     pub fn give_back(&self) -> Result<()> {
-        // With the operator gone nobody ends a change any more, and its finalizer would hold for ever.
+        // Without the operator, nothing would remove the finalizers, and the deletion would hang.
         for kind in ["pvechanges", "pveclusters"] {
-            let held = self.kubectl(&["get", kind, "-o", "name", "--namespace", PVE_NAMESPACE])?;
-            for name in held.stdout.lines() {
-                let free = r#"{"metadata":{"finalizers":null}}"#;
-                self.kubectl(&["patch", name, "--type=merge", "--patch", free])?;
+            let objects =
+                self.kubectl(&["get", kind, "-o", "name", "--namespace", PVE_NAMESPACE])?;
+            for name in objects.stdout.lines() {
+                let no_finalizers = r#"{"metadata":{"finalizers":null}}"#;
+                self.kubectl(&["patch", name, "--type=merge", "--patch", no_finalizers])?;
             }
         }
         let delete = ["delete", "--ignore-not-found", "--wait", "--timeout=60s"];
         let namespaces = ["namespace", PVE_NAMESPACE, OPERATOR_NAMESPACE];
-        let gone = self.kubectl(&[&delete[..], &namespaces].concat())?;
-        ensure!(gone.success(), "namespaces are not gone: {}", gone.stderr.trim());
-        let mut made = self.kubectl_command(&[&delete[..], &["-f", "-"]].concat())?;
-        command::run_with_input(&mut made, chart::rendered()?.as_bytes())
+        let deleted = self.kubectl(&[&delete[..], &namespaces].concat())?;
+        ensure!(deleted.success(), "cannot delete the lab's namespaces: {}", deleted.stderr.trim());
+        let mut delete_chart = self.kubectl_command(&[&delete[..], &["-f", "-"]].concat())?;
+        command::run_with_input(&mut delete_chart, chart::rendered()?.as_bytes())
             .map(|_| ())
-            .context("what the chart made is not gone")
+            .context("cannot delete the chart's objects")
     }
 }
 
-/// Host and port of an address such as `https://192.0.2.1:6443/`.
+/// Returns the host and port of a URL such as `https://192.0.2.1:6443/`.
 fn endpoint(server: &str) -> Option<(String, u16)> {
     let authority = server.strip_prefix("https://")?.split('/').next()?;
     let (host, port) = match authority.rsplit_once(':') {
@@ -134,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_server_of_a_kubeconfig_has_a_host_and_a_port() {
+    fn parses_host_and_port_of_the_server() {
         let read = |server| endpoint(server).map(|(host, port)| format!("{host} {port}"));
         assert_eq!(read("https://127.0.0.1:6443").unwrap(), "127.0.0.1 6443");
         assert_eq!(read("https://kind.example:1234/").unwrap(), "kind.example 1234");
@@ -145,10 +154,10 @@ mod tests {
     }
 
     #[test]
-    fn inside_the_lab_the_server_is_the_relay_and_its_name_the_old_one() {
+    fn kubeconfig_points_to_the_relay_and_keeps_the_tls_name() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("kubeconfig");
-        let foreign = ExternalApiServer {
+        let external = ExternalApiServer {
             config: json!({
                 "clusters": [{"name": "c", "cluster": {"server": "https://127.0.0.1:6443"}}],
                 "contexts": [{"name": "c", "context": {"cluster": "c", "user": "u"}}],
@@ -156,7 +165,7 @@ mod tests {
             host: "127.0.0.1".to_owned(),
             address: "127.0.0.1:6443".parse().unwrap(),
         };
-        foreign.write_kubeconfig(&path).unwrap();
+        external.write_kubeconfig(&path).unwrap();
         let written: Value = serde_json::from_str(&fs::read_to_string(&path).unwrap()).unwrap();
         let cluster = &written["clusters"][0]["cluster"];
         assert_eq!(cluster["server"], json!(api_url()));

@@ -1,6 +1,6 @@
-//! The lab's Kubernetes control plane: etcd, API server and controller manager on the management
-//! network, with RBAC, bound service-account tokens and an admin token for the lab itself; or a
-//! relay to somebody else's API server in its place.
+//! The lab's Kubernetes control plane: etcd, the API server and the controller manager on the
+//! management network. It has RBAC, bound ServiceAccount tokens and an admin token for the lab
+//! itself. A relay to an external API server can replace it.
 
 mod conda;
 mod external;
@@ -30,13 +30,13 @@ pub const PVE_NAMESPACE: &str = "pve";
 /// Namespace of the operator.
 pub const OPERATOR_NAMESPACE: &str = "pvecm-system";
 
-/// Where etcd is, on the loopback of the lab's control network.
+/// The URL of etcd, on the loopback interface of the lab's control network.
 pub(crate) const ETCD_URL: &str = "http://127.0.0.1:2379";
 const ADMIN_TOKEN: &str = "lab-admin";
 const MANAGER: &str = "kube-controller-manager";
 const READY_WITHIN: Duration = Duration::from_secs(60);
 
-/// Where the API server is, from the lab's hosts and from its control network alike.
+/// Returns the API server's URL, which is valid on the hosts and in the control network.
 #[must_use]
 pub fn api_url() -> String {
     format!("https://{CONTROL_ADDRESS}:6443")
@@ -51,25 +51,25 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
 pub struct ControlPlane<'lab> {
     lab: &'lab StateDir,
     supervisor: &'lab Supervisor,
-    /// The kubeconfig of somebody else's cluster, where that is used.
-    foreign: Option<&'lab Path>,
+    /// The kubeconfig of the external cluster, if one is used.
+    external_kubeconfig: Option<&'lab Path>,
 }
 
 impl<'lab> ControlPlane<'lab> {
-    /// A handle; starts nothing.
+    /// Creates a handle without starting anything.
     #[must_use]
     pub fn new(
         lab: &'lab StateDir,
         supervisor: &'lab Supervisor,
-        foreign: Option<&'lab Path>,
+        external_kubeconfig: Option<&'lab Path>,
     ) -> Self {
-        Self { lab, supervisor, foreign }
+        Self { lab, supervisor, external_kubeconfig }
     }
 
-    /// Starts everything, waits until it is ready, and makes the namespace of the clusters.
+    /// Starts the control plane, waits until it is ready, and creates [`PVE_NAMESPACE`].
     pub fn start(&self) -> Result<()> {
         fs::create_dir_all(self.lab.join("kube/serving"))?;
-        if self.foreign.is_some() {
+        if self.external_kubeconfig.is_some() {
             self.start_api_server()?;
             self.take_over()?;
         } else {
@@ -81,7 +81,7 @@ impl<'lab> ControlPlane<'lab> {
         self.make_namespace(PVE_NAMESPACE)
     }
 
-    /// Makes a namespace, marked as a lab's.
+    /// Creates a namespace with the lab's label.
     pub fn make_namespace(&self, name: &str) -> Result<()> {
         let labels = json!({LAB_LABEL: self.lab.name()});
         self.apply(&json!({
@@ -89,16 +89,16 @@ impl<'lab> ControlPlane<'lab> {
         }))
     }
 
-    /// Stops the API server at once, or cuts the lab off from somebody else's; etcd and everything
-    /// else go on.
+    /// Kills the API server, or the relay to an external one. etcd and all other processes keep
+    /// running.
     pub fn stop_api_server(&self) -> Result<()> {
-        // Told to end, it would wait up to a minute for its clients' watches.
+        // After SIGTERM it would wait up to a minute for its clients' watches.
         self.supervisor.end(self.api_process(), Signal::SIGKILL)
     }
 
-    /// Starts the API server (again), or the way to it, and waits until it is ready.
+    /// Starts the API server or the relay, and waits until the API server is ready.
     pub fn start_api_server(&self) -> Result<()> {
-        let started = match self.foreign {
+        let started = match self.external_kubeconfig {
             Some(kubeconfig) => self.launch_relay(&ExternalApiServer::read(kubeconfig)?),
             None => self.launch(self.api_process(), Tool::ApiServer, self.api_server_arguments()),
         };
@@ -107,22 +107,26 @@ impl<'lab> ControlPlane<'lab> {
             .with_context(|| format!("see {}", self.lab.log(self.api_process()).display()))
     }
 
-    /// Keeps the store as it is now, to be brought back.
+    /// Backs up etcd for [`Self::restore`].
     pub fn back_up(&self) -> Result<()> {
-        self.without_store(copy)
+        self.with_etcd_stopped(copy)
     }
 
-    /// Brings the store back as it was kept. Whatever else asks the API server is not told.
+    /// Restores etcd from the backup. Clients of the API server are not notified.
     pub fn restore(&self) -> Result<()> {
-        self.without_store(|store, backup| {
+        self.with_etcd_stopped(|store, backup| {
             fs::remove_dir_all(store)?;
             copy(backup, store)
         })
     }
 
-    /// Works on the store's folder and on that of its backup while nobody writes there.
-    fn without_store(&self, work: impl Fn(&Path, &Path) -> Result<()>) -> Result<()> {
-        ensure!(self.foreign.is_none(), "the store of this API server is somebody else's");
+    /// Stops the control plane, calls `work` with etcd's data and backup directories, and starts it
+    /// again.
+    fn with_etcd_stopped(&self, work: impl Fn(&Path, &Path) -> Result<()>) -> Result<()> {
+        ensure!(
+            self.external_kubeconfig.is_none(),
+            "cannot access the etcd of an external API server"
+        );
         self.supervisor.end(MANAGER, Signal::SIGKILL)?;
         self.stop_api_server()?;
         self.supervisor.end("etcd", Signal::SIGTERM)?;
@@ -132,22 +136,25 @@ impl<'lab> ControlPlane<'lab> {
         self.launch_manager()
     }
 
-    /// Gives the lab's own API server other certificates, of which nobody was told before.
+    /// Replaces the certificates of the lab's API server with new ones that no client trusts yet.
     pub fn change_certificates(&self) -> Result<()> {
-        ensure!(self.foreign.is_none(), "the certificates of this API server are somebody else's");
+        ensure!(
+            self.external_kubeconfig.is_none(),
+            "cannot replace the certificates of an external API server"
+        );
         self.stop_api_server()?;
         fs::remove_dir_all(self.lab.join("kube/serving"))?;
         fs::create_dir_all(self.lab.join("kube/serving"))?;
         self.start_api_server()?;
-        // It publishes those that it read when it started.
+        // The controller manager publishes the CA that it read at startup.
         self.supervisor.end(MANAGER, Signal::SIGKILL)?;
         self.launch_manager()?;
         let certificate = fs::read_to_string(self.certificate())?;
         wait_until(READY_WITHIN, "the new certificates to be published", || {
             let published =
                 ["get", "configmap", "kube-root-ca.crt", "-o", "jsonpath={.data.ca\\.crt}"];
-            let said = self.kubectl(&published).map_err(|error| format!("{error:#}"))?;
-            if said.stdout.trim() == certificate.trim() { Ok(()) } else { Err(said.stderr) }
+            let output = self.kubectl(&published).map_err(|error| format!("{error:#}"))?;
+            if output.stdout.trim() == certificate.trim() { Ok(()) } else { Err(output.stderr) }
         })
     }
 
@@ -157,19 +164,20 @@ impl<'lab> ControlPlane<'lab> {
     }
 
     fn api_process(&self) -> &'static str {
-        if self.foreign.is_some() { "relay" } else { "kube-apiserver" }
+        if self.external_kubeconfig.is_some() { "relay" } else { "kube-apiserver" }
     }
 
     fn ready(&self) -> Result<(), String> {
-        if self.foreign.is_none() {
+        if self.external_kubeconfig.is_none() {
             if !self.certificate().is_file() {
                 return Err("no serving certificate yet".to_owned());
             }
-            // Before the first start there is no kubeconfig; any answer needs one.
+            // The readiness check needs a kubeconfig, which does not exist before the first start.
             self.write_admin().map_err(|error| format!("{error:#}"))?;
         }
-        let said = self.kubectl(&["get", "--raw=/readyz"]).map_err(|error| format!("{error:#}"))?;
-        if said.success() { Ok(()) } else { Err(said.stderr.trim().to_owned()) }
+        let output =
+            self.kubectl(&["get", "--raw=/readyz"]).map_err(|error| format!("{error:#}"))?;
+        if output.success() { Ok(()) } else { Err(output.stderr.trim().to_owned()) }
     }
 
     /// The admin's kubeconfig, for clients inside the lab's network.
@@ -178,12 +186,12 @@ impl<'lab> ControlPlane<'lab> {
         self.lab.join("kube/admin.kubeconfig")
     }
 
-    /// A kubectl as admin, with the clusters' namespace as its default.
+    /// Builds a kubectl command that runs as admin, with [`PVE_NAMESPACE`] as the default.
     pub fn kubectl_command(&self, arguments: &[&str]) -> Result<Command> {
         self.client(Tool::Kubectl, arguments)
     }
 
-    /// A helm as admin that installs into the operator's namespace.
+    /// Builds a helm command that runs as admin in the operator's namespace.
     pub fn helm_command(&self, arguments: &[&str]) -> Result<Command> {
         let namespace = ["--namespace", OPERATOR_NAMESPACE];
         let mut helm = self.client(Tool::Helm, &[arguments, &namespace].concat())?;
@@ -194,15 +202,15 @@ impl<'lab> ControlPlane<'lab> {
     }
 
     fn client(&self, tool: Tool, arguments: &[&str]) -> Result<Command> {
-        // The network of the lab, but the caller's own files: `-f FILE` means the caller's file.
+        // Enter only the lab's network namespace, so that `-f FILE` refers to the caller's file.
         let mut client = Command::new("nsenter");
         client.args(["-t", &self.supervisor.pid().to_string(), "-n", "--"]).arg(tools::path(tool)?);
-        // By the environment: kubectl takes no flag before the name of a plugin.
+        // Use the environment, because kubectl accepts no flags before a plugin's name.
         client.env("KUBECONFIG", self.kubeconfig()).args(arguments);
         Ok(client)
     }
 
-    /// Runs kubectl; a failing command is no error here, see [`Output::success`].
+    /// Runs kubectl. A non-zero exit code is not an error; see [`Output::success`].
     pub fn kubectl(&self, arguments: &[&str]) -> Result<Output> {
         command::output(&mut self.kubectl_command(arguments)?)
     }
@@ -222,7 +230,7 @@ impl<'lab> ControlPlane<'lab> {
     /// Writes a kubeconfig that authenticates with a token, and returns its path.
     pub fn write_kubeconfig(&self, name: &str, token: &str) -> Result<PathBuf> {
         let path = self.lab.join(format!("kube/{name}.kubeconfig"));
-        let admin = fs::read(self.kubeconfig()).context("there is no kubeconfig of the admin")?;
+        let admin = fs::read(self.kubeconfig()).context("cannot read the admin kubeconfig")?;
         let mut config: Value = serde_json::from_slice(&admin)?;
         config["users"] = json!([{"name": name, "user": {"token": token}}]);
         config["contexts"][0]["context"]["user"] = json!(name);
@@ -244,7 +252,7 @@ impl<'lab> ControlPlane<'lab> {
         fs::write(self.kubeconfig(), config.to_string()).context("could not write a kubeconfig")
     }
 
-    /// The certificate bundle of the lab's own API server, by which clients know it.
+    /// Returns the path of the certificate bundle with which clients verify the lab's API server.
     fn certificate(&self) -> PathBuf {
         self.lab.join("kube/serving/apiserver.crt")
     }
@@ -255,7 +263,7 @@ impl<'lab> ControlPlane<'lab> {
         fs::write(kube.join("tokens.csv"), admin)?;
         let mut openssl = Command::new("openssl");
         openssl.args(["genrsa", "-out"]).arg(kube.join("service-accounts.key")).arg("2048");
-        command::run(&mut openssl).map(|_| ()).context("could not make the token signing key")
+        command::run(&mut openssl).map(|_| ()).context("could not generate the token signing key")
     }
 
     fn launch(&self, name: &str, tool: Tool, arguments: Vec<String>) -> Result<()> {
@@ -263,9 +271,9 @@ impl<'lab> ControlPlane<'lab> {
         self.start_process(name, std::iter::once(program).chain(arguments).collect(), false)
     }
 
-    fn launch_relay(&self, foreign: &ExternalApiServer) -> Result<()> {
-        foreign.write_kubeconfig(&self.kubeconfig())?;
-        self.start_process(self.api_process(), foreign.relay()?, true)
+    fn launch_relay(&self, server: &ExternalApiServer) -> Result<()> {
+        server.write_kubeconfig(&self.kubeconfig())?;
+        self.start_process(self.api_process(), server.relay()?, true)
     }
 
     fn start_process(&self, name: &str, argv: Vec<String>, outside: bool) -> Result<()> {
@@ -280,7 +288,7 @@ impl<'lab> ControlPlane<'lab> {
             format!("--advertise-client-urls={ETCD_URL}"),
             "--listen-peer-urls=http://127.0.0.1:2380".to_owned(),
             "--log-level=warn".to_owned(),
-            // A lab's data dies with it; not syncing keeps two slow cores for the scenarios.
+            // A lab's data is temporary. Skipping fsync leaves more CPU time for the scenarios.
             "--unsafe-no-fsync".to_owned(),
         ]
     }

@@ -13,33 +13,33 @@ use super::conda;
 use crate::cache::{Cache, tag};
 use crate::command;
 
-/// One Go module and the programs that it builds.
+/// A Go module and the binaries that it builds.
 struct Module {
     directory: &'static str,
-    /// Module whose version is the programs' version.
+    /// The dependency that determines the binaries' version.
     source: &'static str,
     programs: &'static [(Tool, &'static str)],
 }
 
-/// One program of the control plane.
+/// A binary of the control plane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tool {
-    /// The store.
+    /// etcd.
     Etcd,
-    /// The API.
+    /// The API server.
     ApiServer,
-    /// Garbage collection, namespaces, service accounts.
+    /// The controller manager, for garbage collection, namespaces and ServiceAccount tokens.
     ControllerManager,
-    /// The client.
+    /// kubectl.
     Kubectl,
     /// Renders the chart.
     Helm,
-    /// Does what Flux and Argo CD do.
+    /// Applies and checks objects as Flux and Argo CD do.
     GitOps,
 }
 
 impl Tool {
-    /// The program's file name.
+    /// The binary's file name.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -75,7 +75,7 @@ const MODULES: [Module; 3] = [
     },
 ];
 
-/// Built when a scenario asks for it: no lab needs it.
+/// Built on demand, because only some scenarios need it.
 const GITOPS: Module = Module {
     directory: "gitops",
     source: "github.com/fluxcd/pkg/ssa",
@@ -86,7 +86,7 @@ const GITOPS: Module = Module {
 /// `micromamba` is installed, and the Go modules.
 pub fn path(tool: Tool) -> Result<PathBuf> {
     let assets = std::env::var_os("KUBEBUILDER_ASSETS").map(PathBuf::from);
-    if let Some(path) = assets.and_then(|directory| given(&directory, tool)) {
+    if let Some(path) = assets.and_then(|directory| from_assets(&directory, tool)) {
         return Ok(path);
     }
     let cache = Cache::open()?;
@@ -96,21 +96,22 @@ pub fn path(tool: Tool) -> Result<PathBuf> {
     built(&cache, tool)
 }
 
-/// Builds whatever is missing. Kubernetes takes longest, and leaves a core idle while it is fetched and linked: the
-/// others are built beside it.
+/// Builds all missing binaries. Kubernetes takes longest and leaves a core idle while it is
+/// downloaded and linked, so the others are built in parallel with it.
 pub fn build_missing() -> Result<()> {
     let build =
         |module: &Module| module.programs.iter().try_for_each(|(tool, _)| path(*tool).map(drop));
     let [kubernetes, others @ ..] = &MODULES;
     thread::scope(|scope| {
-        let beside = scope.spawn(|| others.iter().try_for_each(build));
+        let background = scope.spawn(|| others.iter().try_for_each(build));
         build(kubernetes)?;
-        beside.join().map_err(|_| anyhow!("a build panicked"))?
+        background.join().map_err(|_| anyhow!("a build panicked"))?
     })
 }
 
-/// Kubebuilder's own archives have no controller manager and no helm: those are built.
-fn given(assets: &Path, tool: Tool) -> Option<PathBuf> {
+/// Returns the tool's path if `assets` contains it. Kubebuilder's archives lack the controller
+/// manager and helm.
+fn from_assets(assets: &Path, tool: Tool) -> Option<PathBuf> {
     let path = assets.join(tool.name());
     path.is_file().then_some(path)
 }
@@ -121,7 +122,7 @@ fn built(cache: &Cache, tool: Tool) -> Result<PathBuf> {
             return cached(cache, module, (tool, package));
         }
     }
-    bail!("{} belongs to no module", tool.name())
+    bail!("no Go module builds {}", tool.name())
 }
 
 fn cached(cache: &Cache, module: &Module, (tool, package): (Tool, &str)) -> Result<PathBuf> {
@@ -132,7 +133,7 @@ fn cached(cache: &Cache, module: &Module, (tool, package): (Tool, &str)) -> Resu
     };
     let version = version_of(module.source, &read("go.mod")?)?;
     let name = tool.name();
-    // A module with a program of its own has that beside its sums.
+    // If the module has its own source file, that is part of the cache key.
     let own = if source.join("main.go").is_file() { read("main.go")? } else { String::new() };
     let directory =
         cache.once(&format!("{name}-{version}-{}", tag(&(read("go.sum")? + &own))), |making| {
@@ -143,7 +144,8 @@ fn cached(cache: &Cache, module: &Module, (tool, package): (Tool, &str)) -> Resu
                 "build",
                 "-trimpath",
                 "-mod=readonly",
-                // The linker drops what debuggers read; not to write it saves a fifth of the time.
+                // The linker strips debug information anyway. Not generating it saves 20% of the
+                // time.
                 "-gcflags=all=-dwarf=false",
                 "-ldflags",
                 &linker_flags(&version),
@@ -151,7 +153,7 @@ fn cached(cache: &Cache, module: &Module, (tool, package): (Tool, &str)) -> Resu
             ])
             .arg(making.join(name))
             .arg(package)
-            // The compiler collects no garbage below this, which saves a tenth.
+            // Disabling the compiler's garbage collection below this limit saves 10%.
             .envs([("GOGC", "off"), ("GOMEMLIMIT", "1500MiB")])
             .current_dir(&source);
             command::run(&mut go).map(|_| ()).with_context(|| format!("could not build {package}"))
@@ -162,7 +164,8 @@ fn cached(cache: &Cache, module: &Module, (tool, package): (Tool, &str)) -> Resu
 fn check_go() -> Result<()> {
     match Command::new("go").arg("version").stdout(Stdio::null()).status() {
         Err(error) if error.kind() == ErrorKind::NotFound => bail!(
-            "Go is not installed; the lab builds its control plane with it (https://go.dev/doc/install)"
+            "Go is not installed; the lab builds its control plane with it \
+             (https://go.dev/doc/install)"
         ),
         Err(error) => Err(error).context("could not start go"),
         Ok(status) => {
@@ -172,7 +175,7 @@ fn check_go() -> Result<()> {
     }
 }
 
-/// Kubernetes programs carry their version only when the linker is told; others ignore this.
+/// Returns linker flags that set the version of Kubernetes binaries. Other binaries ignore them.
 fn linker_flags(version: &str) -> String {
     let mut parts = version.trim_start_matches('v').split('.');
     let (major, minor) = (parts.next().unwrap_or("0"), parts.next().unwrap_or("0"));
@@ -200,29 +203,29 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_that_is_given_is_used_for_what_it_has() {
+    fn assets_directory_provides_only_the_tools_it_contains() {
         let assets = tempfile::tempdir().unwrap();
         fs::write(assets.path().join("etcd"), "").unwrap();
-        assert_eq!(given(assets.path(), Tool::Etcd), Some(assets.path().join("etcd")));
-        assert_eq!(given(assets.path(), Tool::Helm), None);
+        assert_eq!(from_assets(assets.path(), Tool::Etcd), Some(assets.path().join("etcd")));
+        assert_eq!(from_assets(assets.path(), Tool::Helm), None);
     }
 
     #[test]
     #[ignore = "runs with cargo xtask test --all"]
-    fn a_program_that_is_not_in_the_cache_is_built_and_runs() {
+    fn builds_a_missing_binary_once() {
         let directory = tempfile::tempdir().unwrap();
         let cache = Cache::at(directory.path().to_owned()).unwrap();
         let etcd = built(&cache, Tool::Etcd).unwrap();
-        let said = command::run(Command::new(&etcd).arg("--version")).unwrap();
-        assert!(said.starts_with("etcd Version"), "{said}");
-        // Found, not built again.
+        let output = command::run(Command::new(&etcd).arg("--version")).unwrap();
+        assert!(output.starts_with("etcd Version"), "{output}");
+        // The second call uses the cache.
         let began = std::time::Instant::now();
         assert_eq!(built(&cache, Tool::Etcd).unwrap(), etcd);
         assert!(began.elapsed() < std::time::Duration::from_secs(1));
     }
 
     #[test]
-    fn kubernetes_programs_are_told_their_version() {
+    fn linker_flags_set_the_kubernetes_version() {
         assert!(linker_flags("v1.36.3").ends_with(
             "version.gitVersion=v1.36.3 -X k8s.io/component-base/version.gitMajor=1 \
              -X k8s.io/component-base/version.gitMinor=36"

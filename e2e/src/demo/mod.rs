@@ -1,4 +1,5 @@
-//! The demo: three hosts, one apply, and every step of what follows told as it happens.
+//! The demo: creates a cluster of three hosts with one `kubectl apply`, and prints each step as it
+//! happens.
 
 mod narration;
 
@@ -13,21 +14,21 @@ use pvecm_e2e::{Lab, Level, Lifetime, Options};
 
 use narration::{Narrator, Snapshot};
 
-/// The demo's lab, unless it is told another name.
+/// The default name of the demo's lab.
 pub const NAME: &str = "demo";
 
 const SAMPLE: &str = "manifests/samples/three-nodes.yaml";
 const SAMPLE_TWO_LINKS: &str = "manifests/samples/three-nodes-two-links.yaml";
 const READY_WITHIN: Duration = Duration::from_secs(180);
-const LOOK_EVERY: Duration = Duration::from_millis(200);
-/// What a narrow terminal shows without a line break, which the next update could not take back.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The maximum width of the progress line. If it wrapped, the next update could not erase it.
 const LIVE_WIDTH: usize = 79;
 
-/// Shows it, and leaves the lab up.
+/// Runs the demo, and leaves the lab running.
 pub fn run(name: &str) -> Result<()> {
-    let mut teller = Printer::new();
+    let mut printer = Printer::new();
     if StateDir::of(name)?.path().exists() {
-        teller.line("taking the last demo's lab down")?;
+        printer.line("removing the lab of the previous demo")?;
         Lab::down(name)?;
     }
     let options = Options {
@@ -38,40 +39,44 @@ pub fn run(name: &str) -> Result<()> {
         lifetime: Lifetime::Detached,
         use_cluster: None,
     };
-    let mut unheard = Ok(());
-    let lab = Lab::up(options, &mut |step| unheard = teller.line(step))?;
-    unheard?;
-    teller.line(&format!("kubectl apply -f {SAMPLE}"))?;
+    let mut printed = Ok(());
+    let lab = Lab::up(options, &mut |step| printed = printer.line(step))?;
+    printed?;
+    printer.line(&format!("kubectl apply -f {SAMPLE}"))?;
     kubectl(&lab, &["apply", "-f", &repository().join(SAMPLE).to_string_lossy()])?;
     let began = Instant::now();
-    follow(&lab, &mut teller)?;
+    follow(&lab, &mut printer)?;
     let took = began.elapsed().as_secs_f64();
-    teller.line(&format!("three hosts are one cluster, {took:.1} s after the apply"))?;
+    printer.line(&format!("three hosts are one cluster, {took:.1} s after the apply"))?;
     println!("\n$ kubectl get pve\n{}", kubectl(&lab, &["get", "pve"])?);
-    print!("{}", what_next(name));
+    print!("{}", next_steps(name));
     Ok(())
 }
 
-/// Tells what happens until the cluster is ready.
-fn follow(lab: &Lab, teller: &mut Printer) -> Result<()> {
-    let mut story = Narrator::default();
+/// Prints progress until the cluster is ready.
+fn follow(lab: &Lab, printer: &mut Printer) -> Result<()> {
+    let mut narrator = Narrator::default();
     let end = Instant::now() + READY_WITHIN;
     loop {
         let list = kubectl(lab, &["get", "pveclusters,pvechanges,pvehosts", "-o", "json"])?;
-        let scene = Snapshot::parse(&list)?;
-        for line in story.news(&scene) {
-            teller.line(&line)?;
+        let snapshot = Snapshot::parse(&list)?;
+        for line in narrator.new_lines(&snapshot) {
+            printer.line(&line)?;
         }
-        if scene.is_ready() {
+        if snapshot.is_ready() {
             return Ok(());
         }
         if Instant::now() >= end {
-            let why = scene.stalled().unwrap_or_else(|| scene.now());
+            let why = snapshot.stalled().unwrap_or_else(|| snapshot.now());
             let logs = lab.state().join("logs");
-            bail!("not ready after {} s: {why}; logs: {}", READY_WITHIN.as_secs(), logs.display());
+            bail!(
+                "the cluster is not ready after {} s: {why}; logs: {}",
+                READY_WITHIN.as_secs(),
+                logs.display()
+            );
         }
-        teller.live(&scene.now())?;
-        thread::sleep(LOOK_EVERY);
+        printer.live(&snapshot.now())?;
+        thread::sleep(POLL_INTERVAL);
     }
 }
 
@@ -81,18 +86,19 @@ fn kubectl(lab: &Lab, arguments: &[&str]) -> Result<String> {
     Ok(done.stdout)
 }
 
-fn what_next(name: &str) -> String {
+fn next_steps(name: &str) -> String {
     let lab = |verb: &str, rest: &str| format!("  cargo xtask lab {verb} --name {name}{rest}\n");
     let link = format!(" -- apply -f {SAMPLE_TWO_LINKS}");
     format!(
-        "The lab stays up. Add a link, look at a host, take it all down:\n\n{}{}{}",
+        "The lab is still running. You can add a second link, inspect a host, or remove the \
+         lab:\n\n{}{}{}",
         lab("kubectl", &link),
         lab("exec", " n1 -- corosync-cfgtool -n"),
         lab("down", "")
     )
 }
 
-/// Prints lines with the time since the beginning, and on a terminal a live line below them.
+/// Prints lines with the elapsed time. On a terminal it also shows a progress line below them.
 struct Printer {
     began: Instant,
     terminal: bool,
@@ -104,13 +110,13 @@ impl Printer {
     }
 
     fn line(&mut self, text: &str) -> Result<()> {
-        self.wipe()?;
-        writeln!(stdout(), "{} {text}", self.clock()).context("nobody listens")
+        self.clear_line()?;
+        writeln!(stdout(), "{} {text}", self.clock()).context("cannot write to standard output")
     }
 
     fn live(&mut self, text: &str) -> Result<()> {
         if self.terminal {
-            self.wipe()?;
+            self.clear_line()?;
             let line: String =
                 format!("{} ... {text}", self.clock()).chars().take(LIVE_WIDTH).collect();
             write!(stdout(), "{line}")?;
@@ -119,7 +125,7 @@ impl Printer {
         Ok(())
     }
 
-    fn wipe(&self) -> Result<()> {
+    fn clear_line(&self) -> Result<()> {
         if self.terminal {
             write!(stdout(), "\r\x1b[2K")?;
         }

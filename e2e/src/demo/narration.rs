@@ -1,5 +1,5 @@
-//! What a person is told of a cluster in the making: pure, from the objects as they are to the
-//! sentences that are new. Reads no clock, prints nothing.
+//! Turns the current objects of a cluster into the demo's progress messages. It does no I/O and
+//! reads no clock.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use pvecm_crds::host::AppliedStage;
 use pvecm_crds::{PveChange, PveCluster, PveHost};
 use serde_json::Value;
 
-/// Everything that the API server has of one cluster, at one moment.
+/// The objects of one cluster at one point in time.
 #[derive(Debug, Default)]
 pub struct Snapshot {
     cluster: Option<PveCluster>,
@@ -22,32 +22,33 @@ impl Snapshot {
     /// Reads a `List` of mixed kinds as kubectl prints it.
     pub fn parse(list: &str) -> Result<Self> {
         let mut list: Value = serde_json::from_str(list).context("kubectl did not print JSON")?;
-        let mut scene = Self::default();
+        let mut snapshot = Self::default();
         let items = list["items"].as_array_mut().map(std::mem::take).unwrap_or_default();
         for item in items {
             match item["kind"].as_str() {
-                Some("PveCluster") => scene.cluster = Some(serde_json::from_value(item)?),
-                Some("PveChange") => scene.changes.push(serde_json::from_value(item)?),
-                Some("PveHost") => scene.hosts.push(serde_json::from_value(item)?),
+                Some("PveCluster") => snapshot.cluster = Some(serde_json::from_value(item)?),
+                Some("PveChange") => snapshot.changes.push(serde_json::from_value(item)?),
+                Some("PveHost") => snapshot.hosts.push(serde_json::from_value(item)?),
                 _ => {}
             }
         }
-        scene.changes.sort_by_key(|change| change.spec.number);
-        Ok(scene)
+        snapshot.changes.sort_by_key(|change| change.spec.number);
+        Ok(snapshot)
     }
 
-    /// Whether the cluster says of the spec as it stands that it is in force and healthy.
+    /// Whether the cluster is `Ready` for its current spec.
     pub fn is_ready(&self) -> bool {
         self.condition(kind::READY).is_some_and(|(status, _)| status == "True")
     }
 
-    /// What a person has to do something about, in the operator's words.
+    /// Returns the message of the `Stalled` condition if it is true, which means that an
+    /// administrator must act.
     pub fn stalled(&self) -> Option<String> {
         let (status, message) = self.condition(kind::STALLED)?;
         (status == "True").then_some(message)
     }
 
-    /// Where things stand right now, in one line.
+    /// Summarises the current progress in one line.
     pub fn now(&self) -> String {
         let open = self.changes.iter().find(|change| outcome(change).is_none());
         let Some(change) = open else {
@@ -56,10 +57,10 @@ impl Snapshot {
         let stage = change.status.as_ref().map_or(0, |status| status.released_stage);
         let at = self.hosts.iter().filter_map(|host| {
             let applied = applied(host).filter(|applied| applied.change == change.spec.number)?;
-            Some(format!("{} {}", name(host), word(applied.result)))
+            Some(format!("{} {}", name(host), result_label(applied.result)))
         });
         let at: Vec<_> = at.collect();
-        let at = if at.is_empty() { "about to begin".to_owned() } else { at.join(", ") };
+        let at = if at.is_empty() { "starting".to_owned() } else { at.join(", ") };
         format!("change {} stage {stage}: {at}", change.spec.number)
     }
 
@@ -79,47 +80,49 @@ impl Snapshot {
         Some(format!("{}{later}", plan.sentence))
     }
 
-    /// Every sentence that is true now, each with who says it.
-    fn sentences(&self) -> Vec<(String, String)> {
+    /// Returns all messages that currently apply, each with its source.
+    fn messages(&self) -> Vec<(String, String)> {
         let mut all = Vec::new();
         for change in &self.changes {
             let number = change.spec.number;
-            let who = format!("change {number}");
-            all.extend(of_change(change).into_iter().map(|what| (who.clone(), what)));
-            let at_work =
-                self.hosts.iter().filter_map(|host| Some((name(host), work(host, number)?)));
-            all.extend(at_work);
-            all.extend(outcome(change).map(|outcome| (who, outcome)));
+            let source = format!("change {number}");
+            all.extend(change_messages(change).into_iter().map(|what| (source.clone(), what)));
+            let progress = self
+                .hosts
+                .iter()
+                .filter_map(|host| Some((name(host), stage_progress(host, number)?)));
+            all.extend(progress);
+            all.extend(outcome(change).map(|outcome| (source, outcome)));
         }
         all.extend(self.report().map(|report| ("plan".to_owned(), report)));
         all.extend(self.hosts.iter().filter_map(|host| Some((name(host), running(host)?))));
-        // As long as it is not ready, this condition repeats the plan's sentence.
+        // Until the cluster is ready, this condition only repeats the plan's message.
         let ready = self.condition(kind::READY).filter(|(status, _)| status == "True");
         all.extend(ready.map(|(_, message)| ("cluster".to_owned(), format!("Ready: {message}"))));
         all
     }
 }
 
-/// Remembers the last scene, so that nothing is told again while it stays true.
+/// Remembers the messages of the last snapshot, so that they are not repeated.
 #[derive(Debug, Default)]
 pub struct Narrator {
-    told: BTreeSet<(String, String)>,
+    printed: BTreeSet<(String, String)>,
 }
 
 impl Narrator {
-    /// The lines that this scene adds, in the order of cause and effect.
-    pub fn news(&mut self, scene: &Snapshot) -> Vec<String> {
-        let sentences = scene.sentences();
-        let new = sentences.iter().filter(|sentence| !self.told.contains(sentence));
-        let lines = new.map(|(who, what)| format!("{who:<9} {what}")).collect();
-        self.told = sentences.into_iter().collect();
+    /// Returns the lines that are new in this snapshot, with causes before effects.
+    pub fn new_lines(&mut self, snapshot: &Snapshot) -> Vec<String> {
+        let messages = snapshot.messages();
+        let new = messages.iter().filter(|message| !self.printed.contains(message));
+        let lines = new.map(|(source, what)| format!("{source:<9} {what}")).collect();
+        self.printed = messages.into_iter().collect();
         lines
     }
 }
 
-/// The plan and every stage that was released so far: one that came and went between two looks is
-/// told as well.
-fn of_change(change: &PveChange) -> Vec<String> {
+/// Describes the plan and all stages released so far. This includes stages that started and
+/// finished between two polls.
+fn change_messages(change: &PveChange) -> Vec<String> {
     let plan = &change.spec.plan;
     let released = change.status.as_ref().map_or(0, |status| status.released_stage);
     let released = usize::try_from(released).unwrap_or(0);
@@ -131,21 +134,21 @@ fn of_change(change: &PveChange) -> Vec<String> {
     std::iter::once(plan.summary.clone()).chain(begun).collect()
 }
 
-/// What a host reports of its work on a change.
-fn work(host: &PveHost, change: i64) -> Option<String> {
+/// Describes a host's progress in a change.
+fn stage_progress(host: &PveHost, change: i64) -> Option<String> {
     let applied = applied(host).filter(|applied| applied.change == change)?;
     let message = &applied.message;
     let why = if message.is_empty() { String::new() } else { format!(": {message}") };
-    Some(format!("change {change} stage {} {}{why}", applied.stage, word(applied.result)))
+    Some(format!("change {change} stage {} {}{why}", applied.stage, result_label(applied.result)))
 }
 
-/// What a host reports of its corosync.
+/// Describes the state of a host's corosync.
 fn running(host: &PveHost) -> Option<String> {
     let status = host.status.as_ref()?;
     let (quorum, running) = (status.quorum.as_ref()?, status.running.as_ref()?);
     let quorate = if quorum.quorate { "quorate" } else { "not quorate" };
     let votes = format!("{} of {} votes", quorum.total_votes, quorum.expected_votes);
-    Some(format!("corosync runs version {}, {quorate} with {votes}", running.config_version))
+    Some(format!("corosync runs config version {}, {quorate} with {votes}", running.config_version))
 }
 
 fn outcome(change: &PveChange) -> Option<String> {
@@ -162,10 +165,10 @@ fn name(host: &PveHost) -> String {
     host.metadata.name.clone().unwrap_or_default()
 }
 
-fn word(result: StageResult) -> &'static str {
+fn result_label(result: StageResult) -> &'static str {
     match result {
         StageResult::Prepared => "prepared",
-        StageResult::Acting => "acting",
+        StageResult::Acting => "applying",
         StageResult::Confirmed => "confirmed",
         StageResult::RolledBack => "rolled back",
         StageResult::Refused => "refused",
@@ -186,10 +189,13 @@ mod tests {
             "spec": {"nodes": [], "links": []},
             "status": {
                 "conditions": [{
-                    "type": "Ready", "status": "True", "reason": "AsWanted", "message": "all is well",
+                    "type": "Ready", "status": "True", "reason": "AsWanted",
+                    "message": "all is well",
                     "observedGeneration": observed, "lastTransitionTime": "2026-01-01T00:00:00Z",
                 }],
-                "plan": {"sentence": "On n1: form the cluster", "waiting": ["n2 joins", "n3 joins"]},
+                "plan": {
+                    "sentence": "On n1: form the cluster", "waiting": ["n2 joins", "n3 joins"],
+                },
             },
         })
     }
@@ -199,7 +205,10 @@ mod tests {
             "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
             "metadata": {"name": "n1"}, "spec": {},
             "status": {
-                "applied": {"change": 1, "changeDigest": "0".repeat(64), "stage": stage, "result": "Confirmed"},
+                "applied": {
+                    "change": 1, "changeDigest": "0".repeat(64), "stage": stage,
+                    "result": "Confirmed",
+                },
                 "running": {"configVersion": 3},
                 "quorum": {"quorate": true, "expectedVotes": 3, "totalVotes": 2, "quorumVotes": 2},
             },
@@ -216,43 +225,45 @@ mod tests {
             "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": "c-1"},
             "spec": {
                 "clusterRef": {"name": "c", "uid": "u"}, "number": 1,
-                "plan": {"generation": 1, "summary": "n1 begins", "risk": "Live", "stages": [stage]},
+                "plan": {
+                    "generation": 1, "summary": "n1 begins", "risk": "Live", "stages": [stage],
+                },
             },
             "status": {"releasedStage": 1},
         })
     }
 
-    fn scene(items: &[Value]) -> Snapshot {
+    fn snapshot(items: &[Value]) -> Snapshot {
         Snapshot::parse(&json!({"kind": "List", "items": items}).to_string()).unwrap()
     }
 
     #[test]
-    fn only_what_is_new_is_told() {
-        let mut story = Narrator::default();
-        let first = story.news(&scene(&[cluster(2), host(1)]));
+    fn prints_only_new_messages() {
+        let mut narrator = Narrator::default();
+        let first = narrator.new_lines(&snapshot(&[cluster(2), host(1)]));
         let want = [
             "plan      On n1: form the cluster; then n2 joins, n3 joins",
-            "n1        corosync runs version 3, quorate with 2 of 3 votes",
+            "n1        corosync runs config version 3, quorate with 2 of 3 votes",
             "cluster   Ready: all is well",
         ];
         assert_eq!(first, want);
-        assert_eq!(story.news(&scene(&[cluster(2), host(1)])), Vec::<String>::new());
-        let news = story.news(&scene(&[cluster(2), host(1), change()]));
+        assert_eq!(narrator.new_lines(&snapshot(&[cluster(2), host(1)])), Vec::<String>::new());
+        let new_lines = narrator.new_lines(&snapshot(&[cluster(2), host(1), change()]));
         let want = [
             "change 1  n1 begins",
             "change 1  stage 1/1: form",
             "n1        change 1 stage 1 confirmed",
         ];
-        assert_eq!(news, want);
-        // What is true again after it was not is told again.
-        story.news(&scene(&[cluster(2)]));
-        assert_eq!(story.news(&scene(&[cluster(2), host(1)])).len(), 1);
+        assert_eq!(new_lines, want);
+        // A message that disappears and comes back is printed again.
+        narrator.new_lines(&snapshot(&[cluster(2)]));
+        assert_eq!(narrator.new_lines(&snapshot(&[cluster(2), host(1)])).len(), 1);
     }
 
     #[test]
-    fn a_condition_of_an_older_spec_does_not_make_the_cluster_ready() {
-        assert!(scene(&[cluster(2)]).is_ready());
-        assert!(!scene(&[cluster(1)]).is_ready());
-        assert!(!scene(&[]).is_ready());
+    fn ready_condition_of_an_older_generation_is_ignored() {
+        assert!(snapshot(&[cluster(2)]).is_ready());
+        assert!(!snapshot(&[cluster(1)]).is_ready());
+        assert!(!snapshot(&[]).is_ready());
     }
 }

@@ -1,7 +1,7 @@
 //! The hosts: Debian roots that boot a real systemd in systemd-nspawn.
 //!
-//! A host's disk is the upper directory of its overlay and survives crash and power-off; its
-//! NICs live in a namespace of their own ([`crate::network`]).
+//! A host's disk is the upper directory of its overlay, and survives a crash or power-off. Its NICs
+//! are in a separate network namespace ([`crate::network`]).
 
 pub mod overlay;
 pub mod root;
@@ -22,14 +22,14 @@ use crate::state::StateDir;
 use crate::supervisor::{Process, Supervisor, children};
 use crate::wait::wait_until;
 
-/// The first witness's number in every network: far from the hosts' own.
+/// The last address byte of the first witness, well above those of the nodes.
 pub const WITNESS_NUMBER: u8 = 101;
 
-/// SIGRTMIN+4, which systemd as process 1 takes as "power off".
+/// SIGRTMIN+4, which makes systemd power off when it runs as PID 1.
 const POWER_OFF: i32 = 34 + 4;
 
-/// Gives host `$1` its own host keys and its own key for root, as Proxmox VE's installer does. The RSA keys are
-/// shorter than the real ones, which take seconds to generate.
+/// Gives host `$1` its own host keys and its own key for root, as Proxmox VE's installer does. The
+/// RSA keys are shorter than the real ones, which take seconds to generate.
 const MAKE_SSH_KEYS: &str = r#"rm -f /etc/ssh/ssh_host_*; mkdir -p -m 700 /root/.ssh
     ssh-keygen -q -t rsa -b 2048 -N '' -C "root@$1" -f /root/.ssh/id_rsa
     ssh-keygen -q -t rsa -b 2048 -N '' -C "root@$1" -f /etc/ssh/ssh_host_rsa_key
@@ -40,11 +40,11 @@ const MAKE_SSH_KEYS: &str = r#"rm -f /etc/ssh/ssh_host_*; mkdir -p -m 700 /root/
 pub struct Machine {
     /// Host name: `n1`, `n2`, ..., `w1`.
     pub name: String,
-    /// Last part of its addresses.
+    /// The last byte of its addresses.
     pub number: u8,
 }
 
-/// The machines of a lab with so many hosts and witnesses.
+/// Lists the machines of a lab with the given numbers of hosts and witnesses.
 #[must_use]
 pub fn machines(hosts: u8, witnesses: u8) -> Vec<Machine> {
     let nodes = (1..=hosts).map(|number| Machine { name: format!("n{number}"), number });
@@ -52,8 +52,8 @@ pub fn machines(hosts: u8, witnesses: u8) -> Vec<Machine> {
     nodes.chain((0..witnesses).map(witness)).collect()
 }
 
-/// The /etc/hosts that all machines share: a name stands for the first cluster network's address,
-/// as Proxmox VE's installer writes it.
+/// Returns the /etc/hosts that all machines share. Each name resolves to the address on the first
+/// cluster network, as Proxmox VE's installer would write it.
 #[must_use]
 pub fn hosts_file(machines: &[Machine]) -> String {
     let names =
@@ -61,7 +61,7 @@ pub fn hosts_file(machines: &[Machine]) -> String {
     format!("127.0.0.1 localhost\n{}", names.collect::<String>())
 }
 
-/// One host of a lab that is up.
+/// A host of a running lab.
 #[derive(Clone, Copy, Debug)]
 pub struct Host<'lab> {
     lab: &'lab StateDir,
@@ -70,7 +70,7 @@ pub struct Host<'lab> {
 }
 
 impl<'lab> Host<'lab> {
-    /// A handle; starts nothing.
+    /// Creates a handle without starting anything.
     #[must_use]
     pub fn new(lab: &'lab StateDir, supervisor: &'lab Supervisor, machine: &'lab Machine) -> Self {
         Self { lab, supervisor, machine }
@@ -82,7 +82,7 @@ impl<'lab> Host<'lab> {
         &self.machine.name
     }
 
-    /// Whether the host votes from outside, through QNetd.
+    /// Whether the host is a witness, which runs corosync-qnetd.
     #[must_use]
     pub fn is_witness(&self) -> bool {
         self.machine.number >= WITNESS_NUMBER
@@ -94,15 +94,15 @@ impl<'lab> Host<'lab> {
         network.address(self.machine.number)
     }
 
-    /// Makes the host's disk and NICs; it is off afterwards.
+    /// Creates the host's disk and NICs without powering it on.
     pub fn create(&self, base: &Path, layer: &Path) -> Result<()> {
         self.make_disk(base, layer)?;
         network::create_nics(self.supervisor, self.name(), self.machine.number)
     }
 
-    /// Gives the host, which is off, an empty disk, as an installation from scratch does.
+    /// Replaces the disk with an empty one, as a reinstallation does. The host must be off.
     pub fn wipe(&self, base: &Path, layer: &Path) -> Result<()> {
-        ensure!(!self.is_on()?, "{} is on", self.name());
+        ensure!(!self.is_on()?, "cannot wipe {}: power it off first", self.name());
         let mut unmount = self.supervisor.enter("umount");
         command::run(unmount.arg(self.disk("root")))?;
         for part in ["upper", "work"] {
@@ -135,7 +135,7 @@ impl<'lab> Host<'lab> {
         keys.arg(&merged).args(["sh", "-ec", MAKE_SSH_KEYS, "sh", self.name()]);
         command::run(keys.env("PATH", command::PATH))
             .map(drop)
-            .with_context(|| format!("could not make the SSH keys of {}", self.name()))
+            .with_context(|| format!("could not generate the SSH keys of {}", self.name()))
     }
 
     /// Powers the host on and waits until its systemd has started everything.
@@ -147,13 +147,14 @@ impl<'lab> Host<'lab> {
     /// Powers the host on.
     pub fn power_on(&self) -> Result<()> {
         let name = self.name();
-        ensure!(!self.is_on()?, "{name} is on already");
+        ensure!(!self.is_on()?, "{name} is already on");
         let cgroups = self.lab.host_cgroups(name);
         let mut script = Vec::new();
         for dir in &cgroups {
             fs::create_dir_all(dir)
                 .with_context(|| format!("could not create {}", dir.display()))?;
-            // In a cgroup that all hosts share, systemd of one host kills the other's services.
+            // If the hosts shared a cgroup, one host's systemd would kill the services of the
+            // others.
             script.push(format!("echo 0 > {}/cgroup.procs", dir.display()));
         }
         script.push("exec systemd-nspawn \"$@\"".to_owned());
@@ -174,11 +175,11 @@ impl<'lab> Host<'lab> {
     /// Waits until the host's systemd has started everything (failed units count as started).
     pub fn wait_until_booted(&self) -> Result<()> {
         wait_until(Duration::from_secs(60), &format!("{} to boot", self.name()), || {
-            let said =
+            let output =
                 self.exec(&["systemctl", "is-system-running"]).map_err(|e| format!("{e:#}"))?;
-            match said.stdout.trim() {
+            match output.stdout.trim() {
                 "running" | "degraded" => Ok(()),
-                state => Err(format!("{state} {}", said.stderr.trim())),
+                state => Err(format!("{state} {}", output.stderr.trim())),
             }
         })
     }
@@ -194,7 +195,7 @@ impl<'lab> Host<'lab> {
         bail!("pmxcfs or `pvecm updatecerts` failed at the first boot of {}:\n{log}", self.name())
     }
 
-    /// Shuts the host down in good order and waits until it is off.
+    /// Shuts the host down cleanly and waits until it is off.
     pub fn power_off(&self) -> Result<()> {
         let leader = self.leader()?;
         // SAFETY: kill(2) takes plain numbers; nix has no name for real-time signals.
@@ -203,7 +204,7 @@ impl<'lab> Host<'lab> {
         self.supervisor.wait_for_end(self.name(), Duration::from_secs(60))
     }
 
-    /// Cuts the host's power: every process dies at once, the disk stays as it is.
+    /// Cuts the host's power. All its processes are killed at once, and the disk is kept.
     pub fn crash(&self) -> Result<()> {
         kill(Pid::from_raw(self.leader()?), Signal::SIGKILL).context("could not kill the host")?;
         self.supervisor.wait_for_end(self.name(), Duration::from_secs(30))
@@ -214,22 +215,23 @@ impl<'lab> Host<'lab> {
         self.supervisor.is_running(self.name())
     }
 
-    /// Runs a command on the host; a failing command is no error here, see [`Output::success`].
+    /// Runs a command on the host. A non-zero exit code is not an error; see [`Output::success`].
     pub fn exec(&self, argv: &[&str]) -> Result<Output> {
         command::output(&mut self.command(argv)?)
     }
 
-    /// Runs a command on the host that has to succeed, and returns its standard output.
+    /// Runs a command on the host and returns its standard output. Fails if the command fails.
     pub fn run(&self, argv: &[&str]) -> Result<String> {
         command::run(&mut self.command(argv)?).with_context(|| format!("on {}", self.name()))
     }
 
-    /// Runs a line of shell on the host that has to succeed.
+    /// Like [`Self::run`], for a shell script.
     pub fn sh(&self, script: &str) -> Result<String> {
         self.run(&["sh", "-ec", script])
     }
 
-    /// The command that runs `argv` on the host, for own handling of its streams.
+    /// Builds a command that runs `argv` on the host, for callers that handle its streams
+    /// themselves.
     pub fn command(&self, argv: &[&str]) -> Result<Command> {
         let mut command = Command::new("nsenter");
         command
@@ -245,10 +247,10 @@ impl<'lab> Host<'lab> {
         Ok(command)
     }
 
-    /// Writes a file on the running host, by temporary name and rename; makes its directory.
+    /// Atomically writes a file on the running host, and creates its directory if needed.
     pub fn write_file(&self, path: &str, content: &[u8], mode: u32) -> Result<()> {
         let script = "mkdir -p \"$(dirname \"$1\")\" && t=$(mktemp \"$1.XXXXXX\") && cat > \"$t\" \
-            && chmod \"$2\" \"$t\" && mv \"$t\" \"$1\"";
+                      && chmod \"$2\" \"$t\" && mv \"$t\" \"$1\"";
         let mode = format!("{mode:o}");
         let mut command = self.command(&["sh", "-ec", script, "sh", path, &mode])?;
         command::run_with_input(&mut command, content)
@@ -256,17 +258,18 @@ impl<'lab> Host<'lab> {
             .with_context(|| format!("could not write {path} on {}", self.name()))
     }
 
-    /// Pulls the host's cable out of a network.
+    /// Disconnects the host's cable from a network.
     pub fn cut(&self, network: Network) -> Result<()> {
         network::set_cable(self.supervisor, self.name(), network, false)
     }
 
-    /// Has the switch drop what is larger than so many bytes on its way to this host: the host sees nothing of it.
+    /// Makes the switch drop packets to this host that are larger than `bytes`. The host's own MTU
+    /// does not change.
     pub fn switch_takes(&self, bytes: u32, network: Network) -> Result<()> {
         network::set_switch_mtu(self.supervisor, self.name(), network, bytes)
     }
 
-    /// Puts the cable back, and lifts every block on that network's NIC.
+    /// Reconnects the cable, and removes all firewall blocks on that network's NIC.
     pub fn heal(&self, network: Network) -> Result<()> {
         network::set_cable(self.supervisor, self.name(), network, true)?;
         self.iptables(&["-F", &chain(network)]).map(|_| ())
@@ -277,8 +280,8 @@ impl<'lab> Host<'lab> {
         self.block(network, &["-s", &peer.address(network)])
     }
 
-    /// Drops every UDP packet that comes in on a network, as a firewall does that nobody thought of;
-    /// pings still pass.
+    /// Drops all incoming UDP packets on a network, like a forgotten firewall rule. Ping still
+    /// works.
     pub fn block_udp(&self, network: Network) -> Result<()> {
         self.block(network, &["-p", "udp"])
     }
@@ -295,14 +298,15 @@ impl<'lab> Host<'lab> {
         Ok(())
     }
 
-    /// Process 1 of the host, as seen from the machine.
+    /// Returns the PID of the host's init process in the machine's PID namespace.
     pub fn leader(&self) -> Result<i32> {
         let off = || format!("{} is off (cargo xtask lab boot {0})", self.name());
         let nspawn = self.supervisor.outer_pid(self.name()).with_context(off)?;
         children(nspawn).first().copied().with_context(off)
     }
 
-    /// The rules live in the host's network namespace, and so survive its crash like the cables.
+    /// The rules are in the host's network namespace, so they survive a crash, like the cable
+    /// states.
     fn iptables(&self, arguments: &[&str]) -> Result<Output> {
         let mut ip = self.supervisor.enter("ip");
         ip.args(["netns", "exec", self.name(), "iptables", "-w"]).args(arguments);
@@ -313,7 +317,7 @@ impl<'lab> Host<'lab> {
         self.lab.join("hosts").join(self.name()).join(part)
     }
 
-    /// A witness serves QNetd; on the other hosts it is installed and off.
+    /// Masks Proxmox VE's services on a witness, and corosync-qnetd on all other hosts.
     fn enable_witness_services(&self, upper: &Path) -> Result<()> {
         let units = upper.join("etc/systemd/system");
         fs::create_dir_all(&units)?;
@@ -350,7 +354,7 @@ impl<'lab> Host<'lab> {
     }
 }
 
-/// The rule chain of one NIC.
+/// Returns the name of a NIC's iptables chain.
 fn chain(network: Network) -> String {
     format!("lab-{network}")
 }
@@ -360,7 +364,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_machine_is_named_in_the_hosts_file_with_its_first_cluster_address() {
+    fn hosts_file_maps_each_machine_to_its_net0_address() {
         let text = hosts_file(&machines(2, 1));
         let want = "127.0.0.1 localhost\n10.50.0.1 n1\n10.50.0.2 n2\n10.50.0.101 w1\n";
         assert_eq!(text, want);

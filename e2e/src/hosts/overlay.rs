@@ -1,5 +1,5 @@
-//! `PVECM_HOST_OVERLAY`: a directory that is laid over the root of every host, so that scenarios can run
-//! with Proxmox VE's own programs in place of the stand-ins.
+//! `PVECM_HOST_OVERLAY`: a directory that is copied over the root of every host, so that scenarios
+//! can use Proxmox VE's own programs instead of the stand-ins.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,8 +10,8 @@ use crate::command;
 
 const VARIABLE: &str = "PVECM_HOST_OVERLAY";
 
-/// Debian has these as links into /usr. A directory of the same name would hide the link, and the host
-/// could not boot.
+/// Debian has these as links into /usr. A directory of the same name would hide the link, and the
+/// host could not boot.
 const LINKS_INTO_USR: [&str; 4] = ["bin", "lib", "lib64", "sbin"];
 
 /// A directory whose files replace those of Debian and of the lab.
@@ -40,7 +40,8 @@ impl Overlay {
         Ok(Self(directory))
     }
 
-    /// Copies it into a lab's layer. The copies belong to root, and the directory itself is never written.
+    /// Copies it into a lab's layer. The copies belong to root, and the directory itself is never
+    /// written.
     pub fn write(&self, layer: &Path) -> Result<()> {
         let mut copy = Command::new("cp");
         // Without --remove-destination, cp would write through the link that masks a unit.

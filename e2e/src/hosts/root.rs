@@ -1,8 +1,8 @@
 //! The Debian root that all hosts share read-only, and what the lab adds to it.
 //!
-//! The root is made once per list of packages and cached outside the tree; the additions
-//! (units, the pmxcfs in use, the recorder) are a layer per lab, so that they are always those
-//! of the tree that runs.
+//! The root is built once per package list and cached outside the source tree. The additions
+//! (units, pmxcfs and the recorder) go into a separate layer for each lab, so that they always
+//! match the current source.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -15,17 +15,17 @@ use crate::binaries;
 use crate::cache::{Cache, tag};
 use crate::command;
 
-/// What a Proxmox VE host has of corosync and its surroundings; the last line is what a real
-/// pmxcfs binary needs to start.
+/// The corosync-related packages of a Proxmox VE host. The last line has the libraries that a real
+/// pmxcfs binary needs.
 const PACKAGES: &str = "systemd,systemd-sysv,dbus,corosync,corosync-qdevice,corosync-qnetd,\
-    libnss3-tools,iproute2,iptables,iputils-arping,iputils-ping,openssh-server,openssh-client,procps,\
-    ca-certificates,chrony,fuse,\
+    libnss3-tools,iproute2,iptables,iputils-arping,iputils-ping,openssh-server,\
+    openssh-client,procps,ca-certificates,chrony,fuse,\
     libglib2.0-0,libsqlite3-0,librrd8";
 
-/// The Debian of Proxmox VE 8, unless `PVECM_DEBIAN` names another: that of 9 is `trixie`.
+/// The Debian release of Proxmox VE 8. `PVECM_DEBIAN` overrides it; Proxmox VE 9 uses `trixie`.
 const SUITE: &str = "bookworm";
 
-/// Timers and services of Debian that would write to a host at rest, or set the machine's clock.
+/// Debian's timers and services that would write to an idle host's disk or set the machine's clock.
 const MASKED: [&str; 9] = [
     "apt-daily.timer",
     "apt-daily-upgrade.timer",
@@ -41,42 +41,44 @@ const MASKED: [&str; 9] = [
 const PVE_CLUSTER_UNIT: &str = include_str!("units/pve-cluster.service");
 const COROSYNC_DROP_IN: &str = include_str!("units/corosync.conf");
 const AGENT_DROP_IN: &str = include_str!("units/pvecm-agent.conf");
-/// Has systemd-tmpfiles make, at each boot, the copy that this drop-in binds.
+/// A systemd-tmpfiles rule that copies the boot ID at each boot. The agent's drop-in mounts the
+/// copy.
 const COPY_BOOT_ID: &str = "C /run/boot_id - - - - /proc/sys/kernel/random/boot_id\n";
 const RECORDER_UNIT: &str = include_str!("units/pvecm-recorder.service");
 const PVECM: &str = include_str!("pvecm");
 const PVEDAEMON_UNIT: &str = include_str!("units/pvedaemon.service");
 const PVEPROXY_UNIT: &str = include_str!("units/pveproxy.service");
 
-/// The cached root, made first where it is missing (about a minute).
+/// Returns the cached root. Building a missing one takes about a minute.
 pub fn base() -> Result<PathBuf> {
     let suite = std::env::var("PVECM_DEBIAN").unwrap_or_else(|_| SUITE.to_owned());
     let name = format!("root-{}", tag(&format!("{suite} {PACKAGES}")));
-    Cache::open()?.once(&name, |making| {
+    Cache::open()?.once(&name, |directory| {
         let mut mmdebstrap = Command::new("mmdebstrap");
         mmdebstrap
             .args(["--quiet", "--variant=apt", "--format=directory"])
             .arg(format!("--include={PACKAGES}"))
             .arg(&suite)
-            .arg(making)
+            .arg(directory)
             // Debian's package tools need the directories of root in their search path.
             .env("PATH", command::PATH);
-        command::run(&mut mmdebstrap).context("could not make the hosts' Debian root")?;
-        as_after_installation(making)
+        command::run(&mut mmdebstrap).context("could not build the hosts' Debian root")?;
+        as_after_installation(directory)
     })
 }
 
-/// A root as Proxmox VE's installer leaves it: no example corosync.conf and no identity.
+/// Removes the example corosync.conf and the host identity, to match a fresh Proxmox VE
+/// installation.
 fn as_after_installation(root: &Path) -> Result<()> {
     remove_if_there(&root.join("etc/corosync/corosync.conf"))?;
     remove_if_there(&root.join("etc/hostname"))?;
-    // Empty, not missing: systemd then makes a new one for every host.
+    // systemd generates a new ID for each host if the file exists and is empty.
     fs::write(root.join("etc/machine-id"), "")?;
     remove_if_there(&root.join("var/lib/dbus/machine-id"))?;
     Ok(())
 }
 
-/// Writes what every host of a lab has on top of the root.
+/// Writes the files that every host of a lab has on top of the root.
 pub fn write_layer(layer: &Path, hosts_file: &str) -> Result<()> {
     write(&layer.join("etc/hosts"), hosts_file, 0o644)?;
     let units = layer.join("etc/systemd/system");
@@ -91,7 +93,7 @@ pub fn write_layer(layer: &Path, hosts_file: &str) -> Result<()> {
     Ok(())
 }
 
-/// The programs that a host has besides Debian's.
+/// The binaries that a host has in addition to Debian's.
 #[derive(Clone, Debug)]
 pub struct Programs {
     pmxcfs: PathBuf,
@@ -99,7 +101,8 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// Finds them: as pmxcfs a real one where `PVECM_PMXCFS` names it, else the stand-in.
+    /// Finds the binaries. Uses the pmxcfs in `PVECM_PMXCFS` if that is set, and otherwise the
+    /// stand-in.
     pub fn find() -> Result<Self> {
         let named = std::env::var_os("PVECM_PMXCFS").filter(|path| !path.is_empty());
         let pmxcfs = match named.map(std::path::absolute).transpose()? {
@@ -110,7 +113,7 @@ impl Programs {
         Ok(Self { pmxcfs, recorder: binaries::find("pvecm-recorder")? })
     }
 
-    /// Adds them and their units to a layer.
+    /// Adds the binaries and their units to a layer.
     pub fn write(&self, layer: &Path) -> Result<()> {
         let units = layer.join("etc/systemd/system");
         install(&self.pmxcfs, &layer.join("usr/bin/pmxcfs"))?;

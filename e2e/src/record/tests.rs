@@ -1,9 +1,9 @@
-//! Hand-written records of one host. Times are small numbers here; a line a second, as the
-//! recorder writes them.
+//! Tests with fixed records of one host. Timestamps are small numbers, with about one line per
+//! second as in a real record.
 
 use super::*;
 
-/// Corosync comes at 1000 alone, a member joins at 3000, quorum goes at 6000 and is back at 6500.
+/// Corosync starts alone at 1000, a member joins at 3000, and quorum is lost from 6000 to 6500.
 const USUAL: &str = r#"{"realtimeMs":500,"monotonicMs":10,"event":"started"}
 {"realtimeMs":500,"monotonicMs":10,"event":"writable","writable":false}
 {"realtimeMs":1000,"monotonicMs":510,"event":"corosyncConnected"}
@@ -30,7 +30,7 @@ fn usual() -> Record {
     Record::parse(USUAL).unwrap()
 }
 
-/// A record whose lines are `at_ms` and the rest of the line.
+/// Builds a record from pairs of a timestamp and the rest of the line.
 fn record(lines: &[(u64, &str)]) -> Record {
     let line = |&(at_ms, rest): &(u64, &str)| {
         format!("{{\"realtimeMs\":{at_ms},\"monotonicMs\":{at_ms},\"event\":{rest}}}\n")
@@ -50,7 +50,7 @@ fn gap(from_ms: u64, to_ms: u64, cause: Cause) -> Gap {
 }
 
 #[test]
-fn a_loss_of_quorum_is_a_gap_cut_to_the_window() {
+fn quorum_gaps_are_clipped_to_the_window() {
     let whole = gap(6000, 6500, Cause::NotQuorate);
     assert_eq!(usual().quorum_gaps(2000, 9000), [whole]);
     assert_eq!(usual().quorum_gaps(6100, 6200), [gap(6100, 6200, Cause::NotQuorate)]);
@@ -59,13 +59,13 @@ fn a_loss_of_quorum_is_a_gap_cut_to_the_window() {
 }
 
 #[test]
-fn a_host_is_not_quorate_before_its_recorder_and_its_corosync_say_so() {
+fn host_is_not_quorate_before_quorum_is_recorded() {
     assert_eq!(usual().quorum_gaps(0, 3000), [gap(0, 1001, Cause::NotRecorded)]);
     assert_eq!(usual().quorum_gaps(600, 3000), [gap(600, 1001, Cause::NotRecorded)]);
 }
 
 #[test]
-fn a_corosync_that_is_not_connected_counts_as_not_quorate_until_its_quorum_callback() {
+fn host_is_not_quorate_from_a_disconnect_until_the_next_quorum_callback() {
     let lines = [(0, STARTED), (10, CONNECTED), (11, QUORATE), (20, LOST), (30, CONNECTED)];
     let mut lines = lines.to_vec();
     lines.push((35, QUORATE));
@@ -73,7 +73,7 @@ fn a_corosync_that_is_not_connected_counts_as_not_quorate_until_its_quorum_callb
 }
 
 #[test]
-fn a_loss_within_one_millisecond_is_a_gap_of_no_length() {
+fn loss_within_one_millisecond_is_a_zero_length_gap() {
     let lines = [(0, CONNECTED), (1, QUORATE), (20, NOT_QUORATE), (20, QUORATE)];
     let record = record(&lines);
     assert_eq!(record.quorum_gaps(10, 50), [gap(20, 20, Cause::NotQuorate)]);
@@ -83,19 +83,19 @@ fn a_loss_within_one_millisecond_is_a_gap_of_no_length() {
 }
 
 #[test]
-fn a_silent_recorder_proves_nothing() {
+fn missing_heartbeats_are_a_gap() {
     let lines = [(0, CONNECTED), (0, QUORATE), (0, WRITABLE), (5001, WRITABLE), (9000, WRITABLE)];
     let record = record(&lines);
-    let silent = gap(1000, 5001, Cause::NotRecorded);
-    assert_eq!(record.quorum_gaps(1000, 9000), [silent]);
-    assert_eq!(record.read_only_gaps(1000, 9000), [silent]);
+    let unrecorded = gap(1000, 5001, Cause::NotRecorded);
+    assert_eq!(record.quorum_gaps(1000, 9000), [unrecorded]);
+    assert_eq!(record.read_only_gaps(1000, 9000), [unrecorded]);
     assert_eq!(record.quorum_gaps(6000, 14_000), []);
     assert_eq!(record.quorum_gaps(6000, 14_001), [gap(9000, 14_001, Cause::NotRecorded)]);
     assert_eq!(Record::default().quorum_gaps(1, 2), [gap(1, 2, Cause::NotRecorded)]);
 }
 
 #[test]
-fn what_lies_between_the_last_line_and_a_new_start_is_not_known() {
+fn time_before_a_recorder_restart_is_a_gap() {
     let lines = [(0, CONNECTED), (0, QUORATE), (0, WRITABLE), (1000, WRITABLE), (3000, STARTED)];
     let mut lines = lines.to_vec();
     lines.extend([(3001, WRITABLE), (3002, CONNECTED), (3002, QUORATE)]);
@@ -111,14 +111,14 @@ fn a_read_only_phase_is_a_gap() {
 }
 
 #[test]
-fn a_look_into_etc_pve_that_hangs_is_seen_although_corosync_goes_on() {
+fn hung_access_to_etc_pve_is_a_gap_despite_corosync_events() {
     let lines = [(0, WRITABLE), (3000, QUORATE), (6000, NOT_QUORATE), (8000, QUORATE)];
     let gaps = record(&lines).read_only_gaps(0, 8000);
     assert_eq!(gaps, [gap(0, 8000, Cause::NotRecorded)]);
 }
 
 #[test]
-fn the_first_quorate_moment_is_the_asked_one_or_the_next() {
+fn finds_the_first_quorate_time() {
     assert_eq!(usual().first_quorate_after(0), Some(1001));
     assert_eq!(usual().first_quorate_after(2000), Some(2000));
     assert_eq!(usual().first_quorate_after(6000), Some(6500));
@@ -127,7 +127,7 @@ fn the_first_quorate_moment_is_the_asked_one_or_the_next() {
 }
 
 #[test]
-fn the_first_writable_moment_is_the_asked_one_or_the_next() {
+fn finds_the_first_writable_time() {
     assert_eq!(usual().first_writable_after(0), Some(1200));
     assert_eq!(usual().first_writable_after(4000), Some(4000));
     assert_eq!(usual().first_writable_after(6100), Some(6700));
@@ -135,7 +135,7 @@ fn the_first_writable_moment_is_the_asked_one_or_the_next() {
 }
 
 #[test]
-fn a_membership_change_is_told_once_whichever_callback_came_first() {
+fn membership_change_is_reported_once_for_both_callbacks() {
     let change = |at_ms, ring_id: &str, members: &[u32]| MembershipChange {
         at_ms,
         ring_id: ring_id.to_owned(),
@@ -153,14 +153,14 @@ fn a_membership_change_is_told_once_whichever_callback_came_first() {
 }
 
 #[test]
-fn the_same_ring_seen_over_a_new_connection_is_no_membership_change() {
+fn same_ring_after_a_reconnect_is_not_a_membership_change() {
     let lines = [(0, CONNECTED), (1, QUORATE), (5, LOST), (6, CONNECTED), (7, QUORATE)];
     assert_eq!(record(&lines).membership_changes(1, 9).len(), 1);
     assert_eq!(record(&lines).membership_changes(2, 9), []);
 }
 
 #[test]
-fn each_config_version_is_told_once_per_member() {
+fn each_config_version_is_reported_once_per_member() {
     let change = |at_ms, node, version| VersionChange { at_ms, node, version };
     let expected = [
         change(1010, None, 7),
@@ -174,7 +174,7 @@ fn each_config_version_is_told_once_per_member() {
 }
 
 #[test]
-fn the_assertions_hold_where_nothing_happened() {
+fn assertions_pass_in_a_window_without_events() {
     usual().assert_quorate_throughout("n1", 2000, 6000).unwrap();
     usual().assert_writable_throughout("n1", 2000, 6000).unwrap();
     usual().assert_no_membership_change("n1", 3100, 6000).unwrap();
@@ -189,27 +189,27 @@ fn the_assertions_name_host_time_length_and_cause() {
     );
     assert_eq!(
         message(usual().assert_writable_throughout("n1", 2000, 9000)),
-        "/etc/pve of n1 took no writes: at 6020 (+4020 ms) for 680 ms (missing or read-only)"
+        "/etc/pve of n1 was not writable: at 6020 (+4020 ms) for 680 ms (missing or read-only)"
     );
     assert_eq!(
         message(usual().assert_no_membership_change("n1", 2000, 6100)),
-        "n1 saw its membership change: at 3000 (+1000 ms) to [1, 2] (ring 1.9), \
-         at 6000 (+4000 ms) to [1] (ring 1.13)"
+        "the membership of n1 changed: at 3000 (+1000 ms) to [1, 2] (ring 1.9), at 6000 (+4000 \
+         ms) to [1] (ring 1.13)"
     );
 }
 
 #[test]
-fn a_membership_that_nobody_watched_is_not_unchanged() {
+fn unrecorded_membership_fails_the_assertion() {
     let lines = [(0, CONNECTED), (1, QUORATE), (5, LOST), (6, CONNECTED), (7, QUORATE)];
     let result = record(&lines).assert_no_membership_change("n1", 2, 9);
     assert_eq!(
         result.unwrap_err().to_string(),
-        "n1 did not see its membership: at 5 (+3 ms) for 1 ms (no connection to corosync)"
+        "the membership of n1 was not recorded: at 5 (+3 ms) for 1 ms (no connection to corosync)"
     );
 }
 
 #[test]
-fn a_line_that_is_still_being_written_is_left_out_and_a_broken_one_is_named() {
+fn ignores_an_incomplete_last_line_and_reports_an_invalid_one() {
     let torn = &USUAL[..USUAL.len() - 20];
     assert_eq!(Record::parse(torn).unwrap().lines.len(), usual().lines.len() - 1);
     assert_eq!(Record::parse("").unwrap(), Record::default());
@@ -218,7 +218,7 @@ fn a_line_that_is_still_being_written_is_left_out_and_a_broken_one_is_named() {
 }
 
 #[test]
-fn a_line_is_rendered_as_it_is_read() {
+fn lines_round_trip_through_json() {
     for line in USUAL.lines() {
         let parsed: Line = serde_json::from_str(line).unwrap();
         assert_eq!(serde_json::to_string(&parsed).unwrap(), line);

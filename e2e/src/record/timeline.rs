@@ -1,47 +1,48 @@
-//! When something held and when it did not, computed from the lines of a record.
+//! Computes from a record when a condition, such as quorum, was true.
 
 use super::event::{Event, Line};
 use super::{Cause, Gap};
 
-/// The recorder writes a line every second; a silence longer than this is one.
-const SILENCE_MS: u64 = 5000;
+/// The recorder writes a line every second. A longer pause than this counts as not recorded.
+const MAX_PAUSE_MS: u64 = 5000;
 
-/// What one line says about the thing in question.
+/// The effect of one line on the condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
-    /// It holds from here on.
+    /// The condition is true from this line on.
     Good,
-    /// It does not hold from here on.
+    /// The condition is false from this line on.
     Bad(Cause),
-    /// It is as before, and watched.
+    /// The condition is unchanged, and is still being recorded.
     Same,
-    /// Nothing, not even that it is still watched.
-    Beside,
+    /// The line does not even show that the condition is still being recorded.
+    Unrelated,
 }
 
-/// The times at which the thing began or ceased to hold.
+/// The times at which a condition became true or false.
 #[derive(Clone, Debug)]
 pub(super) struct Timeline {
-    /// From when on, and what kept it from holding. Ascending; the last one lasts.
+    /// Start times in ascending order, each with the cause if the condition is false. The last
+    /// entry has no end.
     changes: Vec<(u64, Option<Cause>)>,
 }
 
 impl Timeline {
-    /// The time line of all `lines`, and beyond them to `to_ms`.
-    pub(super) fn new(lines: &[Line], to_ms: u64, judge: fn(&Event) -> State) -> Self {
+    /// Builds the timeline of all `lines`, and extends it to `to_ms`.
+    pub(super) fn new(lines: &[Line], to_ms: u64, classify: fn(&Event) -> State) -> Self {
         let mut now = Some(Cause::NotRecorded);
         let mut changes = vec![(0, now)];
         let mut alive_ms = 0;
         for line in lines {
             let at_ms = line.realtime_ms;
-            let state = judge(&line.event);
-            if state == State::Beside {
+            let state = classify(&line.event);
+            if state == State::Unrelated {
                 continue;
             }
-            if at_ms - alive_ms > SILENCE_MS {
+            if at_ms - alive_ms > MAX_PAUSE_MS {
                 changes.extend([(alive_ms, Some(Cause::NotRecorded)), (at_ms, now)]);
             }
-            // What happened between the last sign of life and a new start is not known.
+            // The state between the last line and a restart of the recorder is unknown.
             if line.event == Event::Started {
                 changes.push((alive_ms, Some(Cause::NotRecorded)));
             }
@@ -49,18 +50,18 @@ impl Timeline {
             now = match state {
                 State::Good => None,
                 State::Bad(cause) => Some(cause),
-                State::Same | State::Beside => continue,
+                State::Same | State::Unrelated => continue,
             };
             changes.push((at_ms, now));
         }
-        if to_ms.saturating_sub(alive_ms) > SILENCE_MS {
+        if to_ms.saturating_sub(alive_ms) > MAX_PAUSE_MS {
             changes.push((alive_ms, Some(Cause::NotRecorded)));
         }
         Self { changes }
     }
 
-    /// The parts of the window in which it did not hold; adjoining ones are one, under the cause
-    /// that it began with.
+    /// Returns the intervals in which the condition was false. Adjacent ones are merged and keep
+    /// the first cause.
     pub(super) fn gaps(&self, from_ms: u64, to_ms: u64) -> Vec<Gap> {
         let mut gaps: Vec<Gap> = Vec::new();
         for (index, &(begin, cause)) in self.changes.iter().enumerate() {
@@ -71,7 +72,7 @@ impl Timeline {
                 _ => gaps.push(Gap { from_ms: begin, to_ms: end, cause }),
             }
         }
-        // A flicker inside one millisecond is a gap; one that ends where the window begins is none.
+        // Keep zero-length gaps, but drop a gap that ends exactly where the window starts.
         gaps.retain(|gap| gap.from_ms < to_ms && (gap.to_ms > from_ms || gap.from_ms >= from_ms));
         for gap in &mut gaps {
             gap.from_ms = gap.from_ms.max(from_ms);
@@ -80,7 +81,7 @@ impl Timeline {
         gaps
     }
 
-    /// The first moment from `at_ms` on at which it held.
+    /// Returns the first time at or after `at_ms` at which the condition was true.
     pub(super) fn first_good(&self, at_ms: u64) -> Option<u64> {
         let ends = self.changes.iter().skip(1).map(|next| next.0).chain([u64::MAX]);
         let mut spans = self.changes.iter().zip(ends);

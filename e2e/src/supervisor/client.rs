@@ -1,4 +1,4 @@
-//! The asking side: a handle on a living lab.
+//! The client side of the supervisor's socket.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -22,14 +22,14 @@ use crate::command;
 use crate::state::StateDir;
 use crate::wait::wait_until;
 
-/// A living supervisor.
+/// A handle on a running supervisor.
 #[derive(Debug)]
 pub struct Supervisor {
     lab: StateDir,
-    /// Process id as seen from the machine.
+    /// The PID in the machine's PID namespace.
     pid: i32,
-    /// Holds the pipe that a bound supervisor lives by.
-    _bond: Option<Child>,
+    /// Keeps the standard input of a bound supervisor open. The supervisor exits when it closes.
+    _bound_child: Option<Child>,
 }
 
 impl Supervisor {
@@ -39,27 +39,27 @@ impl Supervisor {
         let pid = wait_until(Duration::from_secs(10), "the lab's supervisor", || {
             if let Ok(Some(status)) = child.try_wait() {
                 let log = fs::read_to_string(lab.log("supervisor")).unwrap_or_default();
-                return Ok(Err(anyhow!("the lab's supervisor ended ({status}): {}", log.trim())));
+                return Ok(Err(anyhow!("the lab's supervisor exited ({status}): {}", log.trim())));
             }
             pid_behind_socket(lab).map(Ok).map_err(|e| format!("{e:#}"))
         })??;
-        Ok(Self { lab: lab.clone(), pid, _bond: life.bound.then_some(child) })
+        Ok(Self { lab: lab.clone(), pid, _bound_child: life.bound.then_some(child) })
     }
 
-    /// The supervisor of a lab that is up.
+    /// Finds the supervisor of a running lab.
     pub fn find(lab: &StateDir) -> Result<Self> {
         let pid = pid_behind_socket(lab)
             .map_err(|_| anyhow!("lab `{}` is not up (cargo xtask lab up)", lab.name()))?;
-        Ok(Self { lab: lab.clone(), pid, _bond: None })
+        Ok(Self { lab: lab.clone(), pid, _bound_child: None })
     }
 
-    /// Process id of the supervisor as seen from the machine.
+    /// The supervisor's PID in the machine's PID namespace.
     #[must_use]
     pub fn pid(&self) -> i32 {
         self.pid
     }
 
-    /// A command that runs inside the lab's network and mounts.
+    /// Builds a command that runs in the lab's network, mount and PID namespaces.
     #[must_use]
     pub fn enter(&self, program: &str) -> Command {
         let mut command = Command::new("nsenter");
@@ -67,11 +67,11 @@ impl Supervisor {
         command
     }
 
-    /// Does something on a thread that has entered the lab's control network, as have the threads that it starts:
-    /// a network namespace belongs to a thread.
+    /// Runs `work` on a new thread in the lab's control network. Network namespaces are per thread,
+    /// and threads that `work` starts inherit this one.
     pub fn within_network<T: Send>(&self, work: impl FnOnce() -> Result<T> + Send) -> Result<T> {
         let path = format!("/proc/{}/ns/net", self.pid);
-        let network = fs::File::open(path).context("the lab's network is gone")?;
+        let network = fs::File::open(path).context("cannot open the lab's network namespace")?;
         let inside = || {
             setns(&network, CloneFlags::CLONE_NEWNET).context("cannot enter the lab's network")?;
             work()
@@ -82,25 +82,25 @@ impl Supervisor {
 
     /// Starts a process as child of the supervisor.
     pub fn start(&self, process: &Process) -> Result<()> {
-        self.ask(&Request::Start(process.clone())).map(|_| ())
+        self.send(&Request::Start(process.clone())).map(|_| ())
     }
 
     /// Sends a signal to a running process.
     pub fn signal(&self, name: &str, signal: Signal) -> Result<()> {
-        self.ask(&Request::Signal { name: name.to_owned(), signal: signal as i32 }).map(|_| ())
+        self.send(&Request::Signal { name: name.to_owned(), signal: signal as i32 }).map(|_| ())
     }
 
     /// Every process that was started, by name.
     pub fn processes(&self) -> Result<BTreeMap<String, ProcessState>> {
-        self.ask(&Request::State)
+        self.send(&Request::State)
     }
 
-    /// Whether a process of that name runs.
+    /// Whether the named process is running.
     pub fn is_running(&self, name: &str) -> Result<bool> {
         Ok(self.processes()?.get(name).is_some_and(|p| p.ended.is_none()))
     }
 
-    /// Ends a process and waits until it is gone; one that does not run is left as it is.
+    /// Signals a process and waits until it has exited. Does nothing if it is not running.
     pub fn end(&self, name: &str, signal: Signal) -> Result<()> {
         if self.is_running(name)? {
             self.signal(name, signal)?;
@@ -108,34 +108,34 @@ impl Supervisor {
         self.wait_for_end(name, Duration::from_secs(30))
     }
 
-    /// Waits until a process has ended.
+    /// Waits until a process has exited.
     pub fn wait_for_end(&self, name: &str, deadline: Duration) -> Result<()> {
-        wait_until(deadline, &format!("the end of {name}"), || match self.is_running(name) {
+        wait_until(deadline, &format!("{name} to exit"), || match self.is_running(name) {
             Ok(false) => Ok(()),
             Ok(true) => Err("still running".to_owned()),
             Err(e) => Err(format!("{e:#}")),
         })
     }
 
-    /// The id, as seen from the machine, of a running process of the lab.
+    /// Returns the PID of a running lab process in the machine's PID namespace.
     pub fn outer_pid(&self, name: &str) -> Result<i32> {
         let processes = self.processes()?;
         let running = processes.get(name).filter(|p| p.ended.is_none());
         let inner = running.with_context(|| format!("{name} is not running"))?.pid;
         let found = children(self.pid).into_iter().find(|pid| inner_pid(*pid) == Some(inner));
-        found.with_context(|| format!("{name} is gone"))
+        found.with_context(|| format!("{name} has exited"))
     }
 
     /// Kills the supervisor, and with it everything in the lab.
     pub fn kill(&self) -> Result<()> {
         let _already_gone = kill(Pid::from_raw(self.pid), Signal::SIGKILL);
         let proc = Path::new("/proc").join(self.pid.to_string());
-        wait_until(Duration::from_secs(30), "the lab's processes to end", || {
-            if has_ended(&proc) { Ok(()) } else { Err("still there".to_owned()) }
+        wait_until(Duration::from_secs(30), "the lab's processes to exit", || {
+            if has_ended(&proc) { Ok(()) } else { Err("still running".to_owned()) }
         })
     }
 
-    fn ask(&self, request: &Request) -> Result<BTreeMap<String, ProcessState>> {
+    fn send(&self, request: &Request) -> Result<BTreeMap<String, ProcessState>> {
         let mut stream = UnixStream::connect(self.lab.join("supervisor.sock"))
             .with_context(|| format!("lab `{}` is not up", self.lab.name()))?;
         let mut line = serde_json::to_vec(request)?;
@@ -145,12 +145,12 @@ impl Supervisor {
         let mut text = String::new();
         stream.read_to_string(&mut text)?;
         serde_json::from_str::<Reply>(&text)
-            .context("the lab's supervisor gave no answer")?
-            .map_err(|refusal| anyhow!(refusal))
+            .context("no valid reply from the lab's supervisor")?
+            .map_err(|error| anyhow!(error))
     }
 }
 
-/// The outer `unshare` stays as parent of the supervisor, which is process 1 in there.
+/// Starts the supervisor as PID 1 of a new namespace. `unshare` keeps running as its parent.
 fn unshare(lab: &StateDir, life: Life) -> Result<Child> {
     let program = crate::binaries::own()?;
     let log = fs::File::create(lab.log("supervisor"))?;
@@ -164,7 +164,7 @@ fn unshare(lab: &StateDir, life: Life) -> Result<Child> {
         .current_dir("/")
         .stdout(log.try_clone()?)
         .stderr(log)
-        // Ctrl-C at the terminal is meant for the command that runs there.
+        // Use a separate process group, so that Ctrl-C in the terminal does not stop the lab.
         .process_group(0);
     if life.way_out {
         command.arg("--way-out");
@@ -177,17 +177,18 @@ fn unshare(lab: &StateDir, life: Life) -> Result<Child> {
     command.spawn().context("could not start unshare")
 }
 
-/// The socket tells who listens, as the kernel knows it: no pid file that could be stale.
+/// Gets the supervisor's PID from the socket's peer credentials. A PID file could be stale.
 fn pid_behind_socket(lab: &StateDir) -> Result<i32> {
     let stream = UnixStream::connect(lab.join("supervisor.sock"))?;
     let pid = getsockopt(&stream, PeerCredentials)?.pid();
     if pid <= 0 {
-        bail!("the supervisor runs in a process namespace that is not below ours");
+        bail!("the supervisor's PID namespace is not visible from this process");
     }
     Ok(pid)
 }
 
-/// Children of every thread of a process; a thread counts as parent of what it has started.
+/// Returns the children of all threads of a process. /proc lists each child under the thread that
+/// started it.
 pub(crate) fn children(pid: i32) -> Vec<i32> {
     let Ok(threads) = fs::read_dir(format!("/proc/{pid}/task")) else { return Vec::new() };
     threads
@@ -203,8 +204,8 @@ fn inner_pid(pid: i32) -> Option<i32> {
     line.split_whitespace().last()?.parse().ok()
 }
 
-/// Whether every thread is dead. The first one is a zombie as soon as it has ended itself, while another
-/// still holds the lab's lock, or waits for the last of the lab's processes.
+/// Whether all threads have exited. The main thread can be a zombie while another thread still
+/// holds the lab's lock or waits for the lab's last process.
 fn has_ended(proc: &Path) -> bool {
     let Ok(threads) = fs::read_dir(proc.join("task")) else { return true };
     threads.flatten().all(|thread| {

@@ -1,7 +1,7 @@
-//! The supervisor: process 1 of a lab's process namespace, parent of everything in the lab.
+//! The supervisor is PID 1 in a lab's PID namespace, and the parent of all its processes.
 //!
-//! It starts and signals processes by name for the commands that ask over a socket, and reaps
-//! what dies. It decides nothing: what is started when is the business of [`crate::lab`].
+//! It starts and signals named processes on requests from its socket, and reaps those that exit.
+//! [`crate::lab`] decides what to start and when.
 
 mod client;
 mod server;
@@ -18,32 +18,32 @@ pub use server::serve;
 /// One process to start.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Process {
-    /// Name under which it is signalled and its log is found; free again when it has ended.
+    /// The name used for signals and for the log. It can be reused after the process has exited.
     pub name: String,
     /// Program and arguments.
     pub argv: Vec<String>,
-    /// The whole environment, but for `PATH` and `HOME`, which the supervisor sets.
+    /// The complete environment, except for `PATH` and `HOME`, which the supervisor sets.
     pub env: BTreeMap<String, String>,
     /// File to which both output streams are appended.
     pub log: PathBuf,
-    /// Whether it is given the machine's own network, as the file descriptor that
-    /// [`OUTSIDE_VARIABLE`] names. Only in a lab that was brought up with a way out.
+    /// Whether the process inherits the machine's network namespace as the file descriptor in
+    /// [`OUTSIDE_VARIABLE`]. Requires [`Life::way_out`].
     pub outside: bool,
 }
 
-/// The environment variable with the file descriptor of the machine's own network.
+/// The environment variable with the file descriptor of the machine's network namespace.
 pub const OUTSIDE_VARIABLE: &str = "PVECM_LAB_OUTSIDE";
 
-/// How a supervisor lives.
+/// The options of a supervisor.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Life {
-    /// It ends with standard input, so that the lab dies with the process that holds the other end.
+    /// Exit when standard input closes, so that the lab stops with the process that started it.
     pub bound: bool,
-    /// It keeps the machine's own network open, for the one process that forwards to it.
+    /// Keep the machine's network namespace open for the relay.
     pub way_out: bool,
 }
 
-/// What a client may ask.
+/// A request from a client.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum Request {
     Start(Process),
@@ -51,12 +51,12 @@ enum Request {
     State,
 }
 
-/// One process as the supervisor knows it.
+/// The state of a process that the supervisor started.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ProcessState {
-    /// Process id inside the lab's process namespace.
+    /// The PID in the lab's PID namespace.
     pub pid: i32,
-    /// How it ended; `None` while it runs.
+    /// The exit code or signal, or `None` while the process runs.
     pub ended: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! The serving side, which runs as process 1 of the lab's process namespace.
+//! The server side of the supervisor, which runs as PID 1 in the lab's PID namespace.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -22,41 +22,44 @@ use nix::unistd::Pid;
 use super::{Life, OUTSIDE_VARIABLE, Process, ProcessState, Reply, Request};
 use crate::state::StateDir;
 
-/// What the supervisor holds.
+/// The state that the supervisor's threads share.
 #[derive(Debug, Default)]
-struct Held {
+struct Shared {
     processes: Mutex<BTreeMap<String, ProcessState>>,
-    /// The machine's own network.
+    /// The machine's network namespace.
     outside: Option<File>,
 }
 
-/// Runs the supervisor until it is killed, or as its [`Life`] says.
+/// Runs the supervisor until it is killed or, with [`Life::bound`], until standard input closes.
 pub fn serve(lab: &StateDir, life: Life) -> Result<()> {
-    // First the lock, then the socket: whoever can connect finds a lab that counts as alive.
+    // Take the lock before creating the socket, so that a lab that accepts connections always
+    // counts as running.
     let _alive = lab.lock_alive()?;
     let outside = isolate()?;
     let outside = life.way_out.then_some(outside);
     let listener = UnixListener::bind(lab.join("supervisor.sock"))
         .context("could not create the supervisor's socket")?;
-    let held = Arc::new(Held { outside, ..Held::default() });
+    let shared = Arc::new(Shared { outside, ..Shared::default() });
     if life.bound {
         std::thread::spawn(exit_with_standard_input);
     }
-    let reaped = Arc::clone(&held);
+    let reaped = Arc::clone(&shared);
     std::thread::spawn(move || reap(&reaped));
     for connection in listener.incoming() {
-        let held = Arc::clone(&held);
+        let shared = Arc::clone(&shared);
         let connection = connection.context("the supervisor's socket failed")?;
-        std::thread::spawn(move || answer(&connection, &held));
+        std::thread::spawn(move || respond(&connection, &shared));
     }
     Ok(())
 }
 
-/// Goes into a network of its own, and hides the machine's /run: nspawn keeps directories per machine
-/// name there, and two labs have hosts of the same name. Returns the network that was left.
+/// Enters a new network namespace, and returns the previous one. Also hides the machine's /run,
+/// because nspawn keeps directories per machine name there, and different labs use the same host
+/// names.
 fn isolate() -> Result<File> {
-    let outside = File::open("/proc/self/ns/net").context("there is no network to leave")?;
-    unshare(CloneFlags::CLONE_NEWNET).context("could not make the lab's own network")?;
+    let outside =
+        File::open("/proc/self/ns/net").context("cannot open the machine's network namespace")?;
+    unshare(CloneFlags::CLONE_NEWNET).context("could not create the lab's network namespace")?;
     let nothing: Option<&str> = None;
     mount(Some("tmpfs"), "/run", Some("tmpfs"), MsFlags::empty(), nothing)
         .context("could not mount the lab's own /run")?;
@@ -67,19 +70,19 @@ fn isolate() -> Result<File> {
 fn exit_with_standard_input() {
     let mut ignored = Vec::new();
     let _ended = std::io::stdin().read_to_end(&mut ignored);
-    // Process 1 of a process namespace takes all others with it.
+    // When PID 1 exits, the kernel kills all other processes in the namespace.
     std::process::exit(0);
 }
 
-/// Reaps children of our own and orphans alike.
-fn reap(held: &Held) {
+/// Reaps the supervisor's children and orphaned processes.
+fn reap(shared: &Shared) {
     loop {
         match wait() {
             Ok(status @ (WaitStatus::Exited(pid, _) | WaitStatus::Signaled(pid, _, _))) => {
-                let mut known = held.processes.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut known = shared.processes.lock().unwrap_or_else(PoisonError::into_inner);
                 for state in known.values_mut() {
                     if state.pid == pid.as_raw() && state.ended.is_none() {
-                        state.ended = Some(ending(status));
+                        state.ended = Some(describe_exit(status));
                     }
                 }
             }
@@ -89,7 +92,7 @@ fn reap(held: &Held) {
     }
 }
 
-fn ending(status: WaitStatus) -> String {
+fn describe_exit(status: WaitStatus) -> String {
     match status {
         WaitStatus::Exited(_, code) => format!("exit code {code}"),
         WaitStatus::Signaled(_, signal, _) => signal.to_string(),
@@ -97,9 +100,9 @@ fn ending(status: WaitStatus) -> String {
     }
 }
 
-fn answer(mut connection: &UnixStream, held: &Held) {
-    let reply = read_request(connection).and_then(|request| carry_out(request, held));
-    // A client that has gone away needs no answer.
+fn respond(mut connection: &UnixStream, shared: &Shared) {
+    let reply = read_request(connection).and_then(|request| execute(request, shared));
+    // Ignore errors: the client may have disconnected.
     if let Ok(text) = serde_json::to_string(&reply) {
         let _gone = connection.write_all(text.as_bytes());
     }
@@ -111,16 +114,16 @@ fn read_request(connection: &UnixStream) -> Result<Request, String> {
     serde_json::from_str(&line).map_err(|e| e.to_string())
 }
 
-fn carry_out(request: Request, held: &Held) -> Reply {
-    // Held while a process starts, so that its end cannot be reaped before it is known.
-    let mut known = held.processes.lock().unwrap_or_else(PoisonError::into_inner);
+fn execute(request: Request, shared: &Shared) -> Reply {
+    // Hold the lock while starting a process, so that it cannot be reaped before it is registered.
+    let mut known = shared.processes.lock().unwrap_or_else(PoisonError::into_inner);
     match request {
         Request::State => {}
         Request::Start(process) => {
             if known.get(&process.name).is_some_and(|p| p.ended.is_none()) {
-                return Err(format!("{} is running already", process.name));
+                return Err(format!("{} is already running", process.name));
             }
-            let pid = start(&process, held.outside.as_ref()).map_err(|e| format!("{e:#}"))?;
+            let pid = start(&process, shared.outside.as_ref()).map_err(|e| format!("{e:#}"))?;
             known.insert(process.name, ProcessState { pid, ended: None });
         }
         Request::Signal { name, signal } => {
@@ -152,15 +155,20 @@ fn start(process: &Process, outside: Option<&File>) -> Result<i32> {
         .stderr(log)
         .process_group(0);
     if process.outside {
-        hand_over(&mut command, outside.context("this lab has no way out")?)?;
+        pass_namespace(
+            &mut command,
+            outside.context("this lab has no access to the machine's network")?,
+        )?;
     }
     let child = command.spawn().with_context(|| format!("could not start {program}"))?;
     i32::try_from(child.id()).context("process id out of range")
 }
 
-/// Lets a command, and no other, inherit the machine's network.
-fn hand_over(command: &mut Command, outside: &File) -> Result<()> {
-    let outside = outside.try_clone().context("could not hand the machine's network over")?;
+/// Lets only this command inherit the machine's network namespace.
+fn pass_namespace(command: &mut Command, outside: &File) -> Result<()> {
+    let outside = outside
+        .try_clone()
+        .context("could not duplicate the descriptor of the machine's network namespace")?;
     let descriptor = outside.as_raw_fd();
     command.env(OUTSIDE_VARIABLE, descriptor.to_string());
     let inherit = move || {

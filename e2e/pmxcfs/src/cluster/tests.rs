@@ -12,7 +12,7 @@ fn member(dir: &tempfile::TempDir) -> Cfs {
     Cfs::new(Setup { host: "n1".into(), address, corosync_conf, store }, fresh(None), true)
 }
 
-fn tell(cfs: &Cfs, from: Member, message: &Message) {
+fn receive(cfs: &Cfs, from: Member, message: &Message) {
     for bytes in message.pieces(1).unwrap() {
         cfs.handle(Event::Piece { from, bytes });
     }
@@ -23,34 +23,34 @@ fn mkdir(path: &str) -> Message {
 }
 
 #[test]
-fn nothing_is_applied_between_a_change_of_the_membership_and_the_end_of_the_merge() {
+fn operations_are_not_applied_during_a_merge() {
     let dir = tempfile::tempdir().unwrap();
     let cfs = member(&dir);
     let state =
         Message::State { view: vec![N1, N2], standing: Standing::of(&fresh(None)).unwrap() };
     cfs.handle(Event::View(vec![N1, N2]));
-    tell(&cfs, N1, &state);
-    tell(&cfs, N2, &mkdir("early"));
-    assert!(cfs.look("early").is_err());
-    tell(&cfs, N2, &state);
-    tell(&cfs, N2, &mkdir("late"));
-    assert!(cfs.look("late").is_ok());
+    receive(&cfs, N1, &state);
+    receive(&cfs, N2, &mkdir("early"));
+    assert!(cfs.attributes("early").is_err());
+    receive(&cfs, N2, &state);
+    receive(&cfs, N2, &mkdir("late"));
+    assert!(cfs.attributes("late").is_ok());
     cfs.handle(Event::View(vec![N1]));
-    tell(&cfs, N1, &mkdir("later"));
-    assert!(cfs.look("later").is_err());
+    receive(&cfs, N1, &mkdir("later"));
+    assert!(cfs.attributes("later").is_err());
 }
 
-/// As when corosync was away too shortly for the others to be told.
+/// This happens when corosync was interrupted too briefly for the other members to be notified.
 #[test]
-fn who_asks_for_another_merge_hears_from_everybody_in_its_membership() {
+fn a_merge_request_makes_members_of_that_view_resend_their_state() {
     let dir = tempfile::tempdir().unwrap();
     let cfs = member(&dir);
     let view = vec![N1, N2];
     let state =
         Message::State { view: view.clone(), standing: Standing::of(&fresh(None)).unwrap() };
     cfs.handle(Event::View(view.clone()));
-    tell(&cfs, N1, &state);
-    tell(&cfs, N2, &state);
+    receive(&cfs, N1, &state);
+    receive(&cfs, N2, &state);
     assert!(cfs.state().link.as_ref().unwrap().merge.synced());
     let ask = |view| cfs.deliver(&mut cfs.state(), N2, Message::Again { view });
     assert_eq!(ask(vec![N2]), None, "meant for other members");
@@ -60,37 +60,37 @@ fn who_asks_for_another_merge_hears_from_everybody_in_its_membership() {
 }
 
 #[test]
-fn the_leaders_tree_replaces_the_own_one_and_its_corosync_conf_goes_to_the_disk() {
+fn adopts_the_leaders_tree_and_writes_its_corosync_conf() {
     let dir = tempfile::tempdir().unwrap();
     let cfs = member(&dir);
-    let text = b"config_version: 3".to_vec();
-    let mut newer = fresh(Some(text.clone()));
+    let config = b"config_version: 3".to_vec();
+    let mut newer = fresh(Some(config.clone()));
     newer.version = 9;
     let state =
         |tree: &Tree| Message::State { view: vec![N1, N2], standing: Standing::of(tree).unwrap() };
     cfs.handle(Event::View(vec![N1, N2]));
-    tell(&cfs, N1, &state(&fresh(None)));
-    tell(&cfs, N2, &state(&newer));
-    tell(&cfs, N1, &Message::Tree(fresh(None)));
-    assert!(cfs.look(CONF).is_err());
-    tell(&cfs, N2, &Message::Tree(newer.clone()));
+    receive(&cfs, N1, &state(&fresh(None)));
+    receive(&cfs, N2, &state(&newer));
+    receive(&cfs, N1, &Message::Tree(fresh(None)));
+    assert!(cfs.attributes(CONF).is_err());
+    receive(&cfs, N2, &Message::Tree(newer.clone()));
     assert_eq!(cfs.state().tree, newer);
-    assert_eq!(std::fs::read(dir.path().join(CONF)).unwrap(), text);
+    assert_eq!(std::fs::read(dir.path().join(CONF)).unwrap(), config);
     assert_eq!(cfs.setup.store.load().unwrap(), Some(newer));
 }
 
-/// No corosync is in reach of the tests, which is the plainest way of having no quorum.
+/// The tests cannot reach corosync, so the query always reports no quorum.
 #[test]
-fn after_a_change_of_the_membership_the_old_quorum_is_not_trusted() {
+fn quorum_is_queried_again_after_a_membership_change() {
     let dir = tempfile::tempdir().unwrap();
     let cfs = member(&dir);
     if let Some(link) = cfs.state().link.as_mut() {
         (link.quorum, link.me) = (true, Some(N1));
     }
     cfs.handle(Event::View(vec![N1]));
-    assert!(cfs.state().writable(), "asked only when the votes were counted");
+    assert!(cfs.state().writable(), "quorum is queried only after the votes were counted");
     let standing = Standing::of(&fresh(None)).unwrap();
-    tell(&cfs, N1, &Message::State { view: vec![N1], standing });
+    receive(&cfs, N1, &Message::State { view: vec![N1], standing });
     assert!(!cfs.state().writable());
     assert_eq!(cfs.submit(&Op::Mkdir { path: "a".into() }), Err(Errno::EACCES));
 }

@@ -1,4 +1,4 @@
-//! The kernel's requests, one by one, and their answers.
+//! The handlers for FUSE requests.
 
 use std::ffi::OsStr;
 use std::path::Path;
@@ -11,31 +11,31 @@ use fuser::{
 };
 use nix::errno::Errno;
 
-use super::{Adapter, BLOCK, TTL, refusal, seconds};
+use super::{Adapter, BLOCK, TTL, fuse_error, seconds};
 use crate::tree::Op;
 
 const BLOCKS: u64 = 32768;
 const FILES: u64 = 262_144;
 
-/// Answers with nothing but success or an error.
+/// Sends a reply without data.
 fn done(result: Result<(), Errno>, reply: ReplyEmpty) {
     match result {
         Ok(()) => reply.ok(),
-        Err(errno) => reply.error(refusal(errno)),
+        Err(errno) => reply.error(fuse_error(errno)),
     }
 }
 
 fn entry(result: Result<FileAttr, Errno>, reply: ReplyEntry) {
     match result {
         Ok(attr) => reply.entry(&TTL, &attr, Generation(0)),
-        Err(errno) => reply.error(refusal(errno)),
+        Err(errno) => reply.error(fuse_error(errno)),
     }
 }
 
 fn attributes(result: Result<FileAttr, Errno>, reply: ReplyAttr) {
     match result {
         Ok(attr) => reply.attr(&TTL, &attr),
-        Err(errno) => reply.error(refusal(errno)),
+        Err(errno) => reply.error(fuse_error(errno)),
     }
 }
 
@@ -83,7 +83,7 @@ impl Filesystem for Adapter {
     fn readlink(&self, _: &Request, ino: INodeNo, reply: ReplyData) {
         match self.path(ino).and_then(|path| self.cfs.target(&path)) {
             Ok(target) => reply.data(target.as_bytes()),
-            Err(errno) => reply.error(refusal(errno)),
+            Err(errno) => reply.error(fuse_error(errno)),
         }
     }
 
@@ -146,10 +146,10 @@ impl Filesystem for Adapter {
     }
 
     fn open(&self, _: &Request, ino: INodeNo, _: OpenFlags, reply: ReplyOpen) {
-        match self.path(ino).and_then(|path| self.cfs.look(&path)) {
-            // Direct: the page cache would hide what other members write.
+        match self.path(ino).and_then(|path| self.cfs.attributes(&path)) {
+            // Use direct I/O, because the page cache would hide other members' writes.
             Ok(_) => reply.opened(FileHandle(0), FopenFlags::FOPEN_DIRECT_IO),
-            Err(errno) => reply.error(refusal(errno)),
+            Err(errno) => reply.error(fuse_error(errno)),
         }
     }
 
@@ -168,7 +168,7 @@ impl Filesystem for Adapter {
                 let direct = FopenFlags::FOPEN_DIRECT_IO;
                 reply.created(&TTL, &attr, Generation(0), FileHandle(0), direct);
             }
-            Err(errno) => reply.error(refusal(errno)),
+            Err(errno) => reply.error(fuse_error(errno)),
         }
     }
 
@@ -185,7 +185,7 @@ impl Filesystem for Adapter {
     ) {
         match self.path(ino).and_then(|path| self.cfs.read(&path, offset, size)) {
             Ok(data) => reply.data(&data),
-            Err(errno) => reply.error(refusal(errno)),
+            Err(errno) => reply.error(fuse_error(errno)),
         }
     }
 
@@ -208,7 +208,7 @@ impl Filesystem for Adapter {
         };
         match write() {
             Ok(length) => reply.written(length),
-            Err(errno) => reply.error(refusal(errno)),
+            Err(errno) => reply.error(fuse_error(errno)),
         }
     }
 
@@ -234,7 +234,7 @@ impl Filesystem for Adapter {
     ) {
         let entries = match self.entries(ino) {
             Ok(entries) => entries,
-            Err(errno) => return reply.error(refusal(errno)),
+            Err(errno) => return reply.error(fuse_error(errno)),
         };
         for (next, (number, kind, name)) in (1u64..).zip(entries) {
             if next > offset && reply.add(INodeNo(number), next, kind, name) {

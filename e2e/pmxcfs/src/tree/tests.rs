@@ -24,16 +24,16 @@ fn the_second_mkdir_of_a_lock_is_refused() {
 }
 
 #[test]
-fn a_lock_goes_120_seconds_after_it_was_made_and_not_before() {
+fn a_lock_expires_after_exactly_120_seconds() {
     let mut tree = tree(&["priv", "priv/lock", LOCK]);
-    let ask = Op::Unlock { path: LOCK.into() };
-    assert_eq!(tree.apply(&ask, Origin { node: 2, time: 1119 }), Err(Errno::EACCES));
-    assert_eq!(tree.apply(&ask, Origin { node: 2, time: 1120 }), Ok(()));
+    let unlock = Op::Unlock { path: LOCK.into() };
+    assert_eq!(tree.apply(&unlock, Origin { node: 2, time: 1119 }), Err(Errno::EACCES));
+    assert_eq!(tree.apply(&unlock, Origin { node: 2, time: 1120 }), Ok(()));
     assert!(tree.get(LOCK).is_none());
 }
 
 #[test]
-fn only_the_holder_refreshes_a_lock_and_anybody_removes_it() {
+fn only_the_holder_can_refresh_a_lock_but_any_node_can_remove_it() {
     let mut tree = tree(&["priv", "priv/lock", LOCK]);
     let touch = Op::Touch { path: LOCK.into(), mtime: 1060 };
     assert_eq!(tree.apply(&touch, N2), Err(Errno::EACCES));
@@ -43,7 +43,7 @@ fn only_the_holder_refreshes_a_lock_and_anybody_removes_it() {
 }
 
 #[test]
-fn a_file_holds_one_mebibyte_and_not_a_byte_more() {
+fn file_size_is_limited_to_one_mebibyte() {
     let mut tree = tree(&[]);
     create(&mut tree, "big").unwrap();
     let write = |offset, data: &[u8]| Op::Write { path: "big".into(), offset, data: data.into() };
@@ -53,7 +53,7 @@ fn a_file_holds_one_mebibyte_and_not_a_byte_more() {
 }
 
 #[test]
-fn a_guest_is_configured_once_in_the_whole_cluster() {
+fn guest_ids_are_unique_across_nodes() {
     let dirs = ["nodes", "nodes/a", "nodes/b", "nodes/a/qemu-server", "nodes/b/qemu-server"];
     let mut tree = tree(&dirs);
     create(&mut tree, "nodes/a/qemu-server/100.conf").unwrap();
@@ -66,7 +66,7 @@ fn a_guest_is_configured_once_in_the_whole_cluster() {
 }
 
 #[test]
-fn a_guest_is_a_number_without_leading_zero_below_any_valid_host_name() {
+fn vmid_requires_a_number_without_leading_zero_and_a_valid_host_name() {
     assert_eq!(vmid("nodes/old-name/lxc/7.conf"), Some((7, "old-name", "lxc")));
     for other in ["n1/lxc/0100.conf", "n1/lxc/100.conf.bak", "n1.old/lxc/100.conf", "n-/lxc/1.conf"]
     {

@@ -1,11 +1,11 @@
-//! What members of a group do together, over real corosync.
+//! Tests with several members and real corosync.
 
 use std::time::{Duration, Instant};
 
 use crate::lab::{Lab, conf, within};
 
 #[test]
-fn a_new_corosync_conf_runs_everywhere_when_the_rename_returns() {
+fn a_new_corosync_conf_is_active_everywhere_when_the_rename_returns() {
     let lab = Lab::formed(3);
     let [n1, n2, n3] = &lab.hosts[..] else { panic!("three hosts") };
     n2.publish(&conf(2, &[1, 2, 3]));
@@ -18,7 +18,7 @@ fn a_new_corosync_conf_runs_everywhere_when_the_rename_returns() {
 }
 
 #[test]
-fn a_host_without_quorum_reads_and_takes_the_others_tree_when_it_is_back() {
+fn a_host_without_quorum_is_read_only_and_syncs_after_reconnecting() {
     let lab = Lab::formed(3);
     let [n1, n2, n3] = &lab.hosts[..] else { panic!("three hosts") };
     n3.ok("echo before > /run/pve/f");
@@ -36,7 +36,7 @@ fn a_host_without_quorum_reads_and_takes_the_others_tree_when_it_is_back() {
     lab.cable(3, true);
     n3.until(15, "grep -q after /run/pve/f && touch /run/pve/local/back");
     assert_eq!(n3.disk_conf(), conf(2, &[1, 2, 3]));
-    assert_eq!(n3.running(), "1", "the file came by the merge, which reloads nothing");
+    assert_eq!(n3.running(), "1", "a merge must update the file without reloading corosync");
     n2.ok("corosync-cfgtool -R");
     n3.until(3, "corosync-cmapctl -g totem.config_version | grep -q '= 2$'");
 }
@@ -64,33 +64,36 @@ fn a_fresh_host_gets_the_groups_tree_and_announces_the_address_of_its_name() {
 }
 
 #[test]
-fn a_lower_or_broken_corosync_conf_reaches_no_disk() {
+fn an_older_or_invalid_corosync_conf_is_not_written_to_disk() {
     let lab = Lab::formed(2);
     let [n1, n2] = &lab.hosts[..] else { panic!("two hosts") };
     n1.publish(&conf(5, &[1, 2]));
     let good = conf(5, &[1, 2]);
-    for (text, said) in [
+    for (config, logged) in [
         (conf(4, &[1, 2]), "local corosync.conf is newer"),
         (String::from("totem {\n}\n"), "unable to parse cluster config_version"),
         (String::new(), ""),
     ] {
-        n1.publish(&text);
+        n1.publish(&config);
         assert_eq!(n1.disk_conf(), good);
         assert_eq!(n2.disk_conf(), good);
         for host in [n1, n2] {
-            within(2, said, || host.log().contains(said).then_some(()));
+            within(2, logged, || host.log().contains(logged).then_some(()));
         }
     }
     n1.publish(&conf(6, &[1, 2]).replace("token: 1000", "token: abc"));
     assert!(n1.log().contains("corosync-cfgtool -R failed with exit code"));
-    assert!(n2.disk_conf().contains("token: abc"), "distributed all the same");
+    assert!(
+        n2.disk_conf().contains("token: abc"),
+        "the file is distributed although the reload fails"
+    );
     assert_eq!(n2.running(), "5");
     n2.publish(&conf(7, &[1, 2]));
     assert_eq!(n1.running(), "7");
 }
 
 #[test]
-fn a_lock_is_taken_once_refreshed_by_its_holder_and_removed_by_anybody() {
+fn a_lock_is_exclusive_refreshed_by_its_holder_and_removable_by_any_node() {
     let lab = Lab::formed(2);
     let [n1, n2] = &lab.hosts[..] else { panic!("two hosts") };
     let lock = "/run/pve/priv/lock/file-corosync_conf";
@@ -121,7 +124,7 @@ fn a_stopped_member_gets_the_file_later_and_keeps_running_the_old_one() {
 }
 
 #[test]
-fn a_member_whose_corosync_restarts_is_read_only_in_between_and_back_by_itself() {
+fn a_member_is_read_only_while_corosync_restarts_and_then_recovers() {
     let lab = Lab::formed(3);
     let [n1, n2, _] = &lab.hosts[..] else { panic!("three hosts") };
     n2.ok("kill -9 $(cat /run/corosync.pid); rm /run/corosync.pid");
@@ -135,14 +138,15 @@ fn a_member_whose_corosync_restarts_is_read_only_in_between_and_back_by_itself()
 }
 
 #[test]
-fn writers_on_all_members_end_with_the_same_tree_although_one_comes_and_goes() {
+fn concurrent_writers_converge_while_a_member_leaves_and_rejoins() {
     let lab = Lab::formed(3);
     let [n1, n2, n3] = &lab.hosts[..] else { panic!("three hosts") };
     for (id, host) in (1..).zip(&lab.hosts) {
-        // Until told to stop: each writes files of its own and one that all write; refusals are part of the game.
+        // Each host writes its own file and a shared one until it is stopped. Some writes are
+        // expected to fail.
         host.ok(&format!(
-            "(i=0; until test -e /run/stop; do i=$((i+1)); echo $i > /run/pve/own-{id}; \
-             echo {id} $i > /run/pve/all; done; echo $i > /run/written) >/dev/null 2>&1 </dev/null &"
+            "(i=0; until test -e /run/stop; do i=$((i+1)); echo $i > /run/pve/own-{id}; echo {id} \
+             $i > /run/pve/all; done; echo $i > /run/written) >/dev/null 2>&1 </dev/null &"
         ));
     }
     n3.ok("kill -9 $(cat /run/corosync.pid); rm /run/corosync.pid");
@@ -166,12 +170,12 @@ fn writers_on_all_members_end_with_the_same_tree_although_one_comes_and_goes() {
 }
 
 #[test]
-fn a_lone_host_founds_a_cluster_by_a_file_and_a_restart_without_corosync_running_first() {
+fn a_standalone_host_creates_a_cluster_by_restarting_before_corosync_runs() {
     let lab = Lab::bare(1);
     let n1 = &lab.hosts[0];
     n1.mount();
     n1.publish(&conf(1, &[1]));
-    assert_eq!(n1.disk_conf(), "", "local mode leaves the disk alone");
+    assert_eq!(n1.disk_conf(), "", "local mode must not write the local corosync.conf");
     n1.ok("kill $(cat /run/pve.pid)");
     n1.until(5, "! test -e /run/pve.pid");
     n1.mount();
@@ -204,7 +208,7 @@ fn a_slow_rename_blocks_neither_other_calls_nor_other_members() {
 }
 
 #[test]
-fn an_equal_version_with_other_bytes_is_distributed_and_reloaded() {
+fn an_equal_version_with_different_content_is_distributed_and_reloaded() {
     let lab = Lab::formed(2);
     let [n1, n2] = &lab.hosts[..] else { panic!("two hosts") };
     n1.publish(&conf(1, &[1, 2]).replace("token: 1000", "token: 1234"));
@@ -214,14 +218,13 @@ fn an_equal_version_with_other_bytes_is_distributed_and_reloaded() {
 }
 
 #[test]
-fn what_a_host_was_told_is_written_survives_that_it_is_cut_off() {
+fn acknowledged_writes_survive_the_isolation_of_the_writer() {
     let lab = Lab::formed(3);
     let [n1, _, n3] = &lab.hosts[..] else { panic!("three hosts") };
-    // Writes until the first refusal and notes the last success. Without a process for each: many in a moment.
-    n3.ok(
-        "(i=0; while true >/run/pve/priv/cut-$((i+1)); do i=$((i+1)); done; echo $i >/run/last) \
-           >/dev/null 2>&1 </dev/null &",
-    );
+    // Write until the first failure, and record the last success. Shell builtins keep the write
+    // rate high.
+    n3.ok("(i=0; while true >/run/pve/priv/cut-$((i+1)); do i=$((i+1)); done; echo $i \
+           >/run/last) >/dev/null 2>&1 </dev/null &");
     n1.until(5, "test -e /run/pve/priv/cut-20");
     lab.cable(3, false);
     n3.until(15, "test -s /run/last");
@@ -229,6 +232,7 @@ fn what_a_host_was_told_is_written_survives_that_it_is_cut_off() {
     lab.cable(3, true);
     n3.until(15, "touch /run/pve/local/back");
     let last: u32 = n3.ok("cat /run/last").parse().unwrap();
-    // corosync gives the one that was under way back to its sender before the others have it.
+    // Corosync delivers the write in flight to its sender before the others have it, so that one
+    // may be lost.
     n1.ok(&format!("test -f /run/pve/priv/cut-{}", last - 1));
 }

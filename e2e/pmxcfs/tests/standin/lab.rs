@@ -1,6 +1,6 @@
-//! Hosts in namespaces of their own, with real corosync between them.
+//! Test hosts in separate namespaces, connected by real corosync.
 //!
-//! Every host ends when its standard input does, so nothing stays behind when a test is killed.
+//! A host exits when its standard input closes, so a killed test leaves nothing behind.
 
 use std::fs;
 use std::path::PathBuf;
@@ -12,15 +12,15 @@ use tempfile::TempDir;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_pmxcfs-standin");
 
-/// A namespace whose first process waits for the end of its input.
+/// A set of namespaces whose PID 1 waits for its standard input to close.
 #[derive(Debug)]
-struct Space {
+struct Namespaces {
     child: Child,
-    /// The first process inside.
+    /// The PID of the namespace's first process, as seen from outside.
     inside: u32,
 }
 
-impl Space {
+impl Namespaces {
     fn start(script: &str) -> Self {
         let mut child = Command::new("unshare")
             .args(["-n", "-m", "-u", "-i", "-p", "--fork", "--kill-child", "--mount-proc"])
@@ -50,7 +50,7 @@ impl Space {
     }
 }
 
-impl Drop for Space {
+impl Drop for Namespaces {
     fn drop(&mut self) {
         drop(self.child.stdin.take());
         let _ = self.child.kill();
@@ -58,7 +58,7 @@ impl Drop for Space {
     }
 }
 
-/// Waits until `done` gives something, with a deadline in seconds.
+/// Polls until `done` returns a value, and panics after `seconds`.
 pub fn within<T>(seconds: u64, what: &str, mut done: impl FnMut() -> Option<T>) -> T {
     let end = Instant::now() + Duration::from_secs(seconds);
     loop {
@@ -73,7 +73,7 @@ pub fn within<T>(seconds: u64, what: &str, mut done: impl FnMut() -> Option<T>) 
 /// One host. Its file system is at `/run/pve`.
 #[derive(Debug)]
 pub struct Host {
-    space: Space,
+    namespaces: Namespaces,
     dir: PathBuf,
 }
 
@@ -90,8 +90,9 @@ impl Host {
         // Not the address of a corosync link, so that tests can tell the two apart.
         let hosts = dir.join("hosts");
         fs::write(&hosts, format!("10.88.0.{} {name}\n", name.trim_start_matches('n'))).unwrap();
-        let space = Space::start(&format!("{script}; mount --bind {} /etc/hosts", hosts.display()));
-        Self { space, dir }
+        let namespaces =
+            Namespaces::start(&format!("{script}; mount --bind {} /etc/hosts", hosts.display()));
+        Self { namespaces, dir }
     }
 
     /// A host with no network but its own loopback.
@@ -100,25 +101,25 @@ impl Host {
     }
 
     pub fn run(&self, script: &str) -> Output {
-        self.space.command(script).output().unwrap()
+        self.namespaces.command(script).output().unwrap()
     }
 
-    /// Runs a script that succeeds, and gives its output.
+    /// Runs a script that must succeed, and returns its output.
     pub fn ok(&self, script: &str) -> String {
         let output = self.run(script);
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        assert!(output.status.success(), "{script}: {text}{}", self.told(&output));
+        assert!(output.status.success(), "{script}: {text}{}", self.diagnostics(&output));
         text.trim_end().to_owned()
     }
 
-    /// Runs a script that fails, and gives its error output.
+    /// Runs a script that must fail, and returns its error output.
     pub fn fails(&self, script: &str) -> String {
         let output = self.run(script);
         assert!(!output.status.success(), "{script} succeeded");
         String::from_utf8_lossy(&output.stderr).into_owned()
     }
 
-    fn told(&self, output: &Output) -> String {
+    fn diagnostics(&self, output: &Output) -> String {
         format!("{}\n--- log\n{}", String::from_utf8_lossy(&output.stderr), self.log())
     }
 
@@ -135,7 +136,7 @@ impl Host {
         fs::read_to_string(self.dir.join("log")).unwrap_or_default()
     }
 
-    /// The stand-in with this host's own paths.
+    /// Returns the stand-in's command line, with this host's paths.
     pub fn program(&self) -> String {
         let database = self.dir.join("db/config.db");
         format!(
@@ -144,7 +145,7 @@ impl Host {
         )
     }
 
-    /// Starts the stand-in in the background, with its log in a file; it is mounted when this returns.
+    /// Starts the stand-in in the background with a log file, and waits for the mount.
     pub fn mount(&self) {
         let log = self.dir.join("log");
         self.ok(&format!("setsid {} -f >>{} 2>&1 </dev/null &", self.program(), log.display()));
@@ -169,40 +170,44 @@ impl Host {
         self.ok("corosync-cmapctl -g totem.config_version | sed 's/.* = //'")
     }
 
-    /// Writes a file as PVE's tools do: beside it, then a rename.
+    /// Replaces corosync.conf as Proxmox VE's tools do: with a temporary file and a rename.
     pub fn publish(&self, text: &str) {
         let source = self.dir.join("new.conf");
         fs::write(&source, text).unwrap();
         self.ok(&format!(
-            "cp {} /run/pve/corosync.conf.new && mv /run/pve/corosync.conf.new /run/pve/corosync.conf",
+            "cp {} /run/pve/corosync.conf.new && mv /run/pve/corosync.conf.new \
+             /run/pve/corosync.conf",
             source.display()
         ));
     }
 }
 
-/// Three members on one network.
+/// Several hosts on one network.
 #[derive(Debug)]
 pub struct Lab {
     pub hosts: Vec<Host>,
-    switch: Space,
+    switch: Namespaces,
     _dir: TempDir,
 }
 
 /// A corosync.conf that lists `nodes`.
 ///
-/// knet may forget to measure the MTU of a link that comes back, and sends nothing over it before the next measurement:
-/// with the default of 30 s a host with its cable back in stayed alone for as long.
+/// The PMTUD interval is short, because knet may skip the MTU measurement of a reconnected link and
+/// sends nothing over it until the next one. With the default, a reconnected host stays isolated
+/// for 30 s.
 pub fn conf(version: u32, nodes: &[usize]) -> String {
     let node = |id: &usize| {
         format!(
-            "  node {{\n    name: n{id}\n    nodeid: {id}\n    quorum_votes: 1\n    ring0_addr: 10.77.0.{id}\n  }}\n"
+            "  node {{\n    name: n{id}\n    nodeid: {id}\n    quorum_votes: 1\n    ring0_addr: \
+             10.77.0.{id}\n  }}\n"
         )
     };
     let list: String = nodes.iter().map(node).collect();
     format!(
-        "logging {{\n  to_syslog: no\n}}\nnodelist {{\n{list}}}\nquorum {{\n  provider: corosync_votequorum\n}}\n\
-         totem {{\n  cluster_name: standin\n  config_version: {version}\n  version: 2\n  token: 1000\n  secauth: off\n  \
-         knet_pmtud_interval: 2\n  interface {{\n    linknumber: 0\n  }}\n}}\n"
+        "logging {{\n  to_syslog: no\n}}\nnodelist {{\n{list}}}\nquorum {{\n  provider: \
+         corosync_votequorum\n}}\ntotem {{\n  cluster_name: standin\n  config_version: \
+         {version}\n  version: 2\n  token: 1000\n  secauth: off\n  knet_pmtud_interval: 2\n  \
+         interface {{\n    linknumber: 0\n  }}\n}}\n"
     )
 }
 
@@ -210,16 +215,17 @@ impl Lab {
     /// Hosts with addresses, and nothing running on them yet.
     pub fn bare(count: usize) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let switch = Space::start("ip link add br0 type bridge; ip link set br0 up");
+        let switch = Namespaces::start("ip link add br0 type bridge; ip link set br0 up");
         let hosts: Vec<Host> = (1..=count)
             .map(|id| Host::start(&format!("n{id}"), dir.path().join(format!("n{id}"))))
             .collect();
         for (id, host) in (1..).zip(&hosts) {
             let plug = format!(
-                "ip link add p{id} type veth peer name eth0 netns /proc/{}/ns/net && ip link set p{id} master br0 up",
-                host.space.inside
+                "ip link add p{id} type veth peer name eth0 netns /proc/{}/ns/net && ip link set \
+                 p{id} master br0 up",
+                host.namespaces.inside
             );
-            // The host's process number is one of the outer namespace.
+            // The host's PID is only valid in the outer PID namespace.
             let status = Command::new("nsenter")
                 .args(["-t", &switch.inside.to_string(), "-n", "bash", "-c", &plug])
                 .status()
@@ -230,7 +236,8 @@ impl Lab {
         Self { hosts, switch, _dir: dir }
     }
 
-    /// A running cluster: every host quorate, writable and holding the same corosync.conf, version 1.
+    /// Starts a cluster in which every host is quorate and writable, with version 1 of
+    /// corosync.conf.
     pub fn formed(count: usize) -> Self {
         let lab = Self::bare(count);
         let nodes: Vec<usize> = (1..=count).collect();
@@ -253,9 +260,9 @@ impl Lab {
         }
     }
 
-    /// Pulls a host's cable, or puts it back.
-    pub fn cable(&self, id: usize, there: bool) {
-        let state = if there { "up" } else { "down" };
+    /// Connects or disconnects a host's cable.
+    pub fn cable(&self, id: usize, connected: bool) {
+        let state = if connected { "up" } else { "down" };
         let output = self.switch.command(&format!("ip link set p{id} {state}")).output().unwrap();
         assert!(output.status.success());
     }

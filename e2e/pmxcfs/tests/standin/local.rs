@@ -1,4 +1,4 @@
-//! What one host sees: the mount, its rules and its process.
+//! Tests on a single host: the mount, its rules and the process lifecycle.
 
 use crate::lab::Host;
 
@@ -29,7 +29,7 @@ fn a_new_database_has_no_directories_and_no_guest_list() {
 }
 
 #[test]
-fn it_does_not_start_on_a_used_mount_point_or_with_a_loopback_name() {
+fn does_not_start_on_a_non_empty_mount_point_or_with_a_loopback_name() {
     let dir = tempfile::tempdir().unwrap();
     let n1 = Host::alone(&dir);
     n1.ok("mkdir -p /run/pve/priv");
@@ -56,7 +56,7 @@ fn modes_and_owners_are_fixed_and_links_are_refused() {
 }
 
 #[test]
-fn a_file_holds_one_mebibyte_and_a_guest_exists_once() {
+fn enforces_the_file_size_limit_and_unique_guest_ids() {
     let (_dir, n1) = mounted();
     n1.ok("head -c 1048576 /dev/zero > /run/pve/big");
     assert!(n1.fails("printf x >> /run/pve/big").contains("too large"));
@@ -68,7 +68,7 @@ fn a_file_holds_one_mebibyte_and_a_guest_exists_once() {
 }
 
 #[test]
-fn a_killed_process_leaves_a_dead_mount_that_the_next_one_replaces() {
+fn a_restart_replaces_the_stale_mount_of_a_killed_process() {
     let (_dir, n1) = mounted();
     n1.ok("echo kept > /run/pve/f; kill -9 $(cat /run/pve.pid)");
     n1.until(5, "ls /run/pve 2>&1 | grep -q 'endpoint is not connected'");
@@ -85,7 +85,7 @@ fn a_terminated_process_unmounts_and_removes_its_pid_file() {
 }
 
 #[test]
-fn an_open_file_does_not_keep_the_mount_of_a_terminated_process_in_place() {
+fn an_open_file_does_not_prevent_the_unmount_at_exit() {
     let (_dir, n1) = mounted();
     let process = n1.ok("cat /run/pve.pid");
     n1.ok("echo x > /run/pve/f; sleep 60 </run/pve/f >/dev/null 2>&1 &");
@@ -97,7 +97,7 @@ fn an_open_file_does_not_keep_the_mount_of_a_terminated_process_in_place() {
 }
 
 #[test]
-fn a_listed_host_without_corosync_is_read_only_unless_it_is_forced_local() {
+fn a_member_without_corosync_is_read_only_unless_local_mode_is_forced() {
     let dir = tempfile::tempdir().unwrap();
     let n1 = Host::alone(&dir);
     n1.conf("totem {\n  config_version: 3\n}\n");

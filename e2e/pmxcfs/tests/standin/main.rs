@@ -1,8 +1,9 @@
-//! The stand-in as a whole: alone, and with other members over real corosync in namespaces. Needs root, FUSE and corosync.
+//! Integration tests of the stand-in, alone and in a cluster with real corosync in namespaces. They
+//! need root, FUSE and corosync.
 
 #![expect(
     clippy::unwrap_used,
-    reason = "the functions of the lab belong to the tests: what they cannot do fails the test"
+    reason = "the lab's helpers are test code, so a failure in them should fail the test"
 )]
 
 mod cluster;

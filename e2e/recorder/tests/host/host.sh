@@ -1,7 +1,6 @@
-# A host of its own namespaces with a real corosync: prepares it, starts the recorder, and then
-# obeys one word per line on standard input. It is process 1 there: at the end of its input
-# everything in it ends.
-#   $1 recorder, $2 folder outside for the record and the logs
+# Prepares a host with a real corosync in separate namespaces, and starts the recorder. Then runs one
+# command per line of standard input. This script is PID 1, so the host stops when the input closes.
+#   $1: the recorder; $2: a directory outside the host, for the record and the logs
 # shellcheck shell=bash
 set -eu
 recorder=$1 folder=$2
@@ -12,7 +11,7 @@ done
 hostname n1
 ip link set lo up
 mkdir -p /etc/corosync /etc/pve
-# A plain file: the mode of a symbolic link is pmxcfs's own doing.
+# A regular file, because only pmxcfs can vary the mode of a symbolic link.
 touch /etc/pve/local
 
 configure() {
@@ -49,7 +48,7 @@ while read -r word; do
     kill) kill -KILL "$corosync" ;;
     reload) configure 8 && corosync-cfgtool -R >>"$folder/corosync.log" 2>&1 ;;
     blink)
-        # Faster than the recorder repeats itself: only a line per change tells three of them.
+        # Faster than the recorder's heartbeat, so all three phases appear only if it records every change.
         for _ in 1 2 3; do
             chmod 0555 /etc/pve/local
             sleep 0.3
