@@ -8,6 +8,7 @@ use anyhow::{Result, ensure};
 use pvecm_crds::{PveHostStatus, bounds};
 use pvecm_e2e::lab::{Lab, Level, Options};
 use pvecm_e2e::wait::wait_until;
+use pvecm_e2e::{binaries, command};
 use serde_json::{Value, json};
 
 use crate::support::{apply, get, kubectl};
@@ -15,6 +16,7 @@ use crate::support::{apply, get, kubectl};
 const DEADLINE: Duration = Duration::from_secs(60);
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn the_operator_starts_beside_unreadable_objects_and_serves_other_clusters() -> Result<()> {
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("isolation") };
     let lab = Lab::up(options, &mut |_| ())?;
@@ -34,13 +36,18 @@ fn the_operator_starts_beside_unreadable_objects_and_serves_other_clusters() -> 
         ensure!(log.contains(name), "the log does not name {name}:\n{log}");
     }
 
-    let hosts = kubectl(&lab, &["pvecm", "hosts"])?;
+    let hosts = plugin(&lab, &["pvecm", "hosts"])?;
     ensure!(hosts.contains("good") && hosts.contains("spec.absence.until"), "{hosts}");
-    kubectl(&lab, &["pvecm", "host", "back", "bad"])?;
+    plugin(&lab, &["pvecm", "host", "back", "bad"])?;
     wait_for(&lab, "pvehost/bad", "/status/cluster/name", "affected")?;
 
     status_of_an_odd_host_is_accepted(&lab)?;
     only_the_operator_is_kept_from_specs(&lab)
+}
+
+fn plugin(lab: &Lab, arguments: &[&str]) -> Result<String> {
+    let mut kubectl = lab.control_plane()?.kubectl_command(arguments)?;
+    command::run(kubectl.env("PATH", binaries::path_with_own()?))
 }
 
 fn objects() -> Value {
