@@ -1,6 +1,6 @@
 //! The changes that the user has seen and accepted. `apply` approves no others.
 //!
-//! The operator plans each change anew when its turn comes, so a later change can differ from its
+//! The operator plans each change again when its turn comes, so a later change can differ from its
 //! forecast. Changes are therefore compared by content and not by their summary or position.
 
 use pvecm_core::change::{Action, ConfText, Stage};

@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::super::read::ClusterSnapshot;
-use super::super::{explain, plan, plan_output, status};
+use super::super::{explain, plan, plan_text, status};
 
 /// Begins what is encrypted or is a key, wherever it may stand.
 const SECRETS: [&str; 2] = ["BEGIN AGE ENCRYPTED FILE", "PRIVATE KEY"];
@@ -112,7 +112,7 @@ impl Bundle {
     /// What the planner says of it now; why it says nothing is worth reading as well.
     fn plan(&self) -> String {
         match plan::of_cluster(&self.snapshot) {
-            Ok(answer) => plan_output::shown(&answer, true),
+            Ok(answer) => plan_text::render(&answer, true).to_string(),
             Err(error) => format!("{error:#}\n"),
         }
     }
