@@ -23,6 +23,7 @@ use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use pvecm_core::ids::HostName;
 use pvecm_crds::bootstrap::{Bootstrap, account_name};
+use pvecm_crds::decode::Decoded;
 use pvecm_crds::host::{AbsenceKind, PveHost, Role as HostRole};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -157,9 +158,9 @@ fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
 
 /// The host's object: an existing one is left as it is, for it may come from Git.
 async fn ensure_host(client: &Client, request: &Request) -> anyhow::Result<PveHost> {
-    let api: Api<PveHost> = Api::namespaced(client.clone(), &request.namespace);
+    let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), &request.namespace);
     let name = request.host.as_str();
-    if let Some(host) = api.get_opt(name).await.context("cannot read the PveHost")? {
+    if let Some(host) = crate::cluster::read::get(&api, name).await? {
         if request.witness && host.spec.role != HostRole::Witness {
             bail!(
                 "{name} is there already, and its role is Member: if it is to be a witness, change that first, with \
