@@ -1,6 +1,6 @@
 apiVersion: v2
 name: pvecm-operator
-description: Proxmox VE clusters described by custom resources
+description: Manages Proxmox VE clusters through custom resources
 type: application
 version: 0.1.0
 appVersion: 0.1.0

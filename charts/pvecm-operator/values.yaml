@@ -1,80 +1,80 @@
-# How many operators run. One writes (the holder of the lease), the others keep watching and take over. With more than one
-# they are spread over nodes, and a disruption budget lets one at a time be evicted.
+# Number of operator pods. Only the leader writes, and the others are on standby. Several replicas
+# are spread over nodes, and a PodDisruptionBudget allows one eviction at a time.
 replicas: 1
 
 image:
   # Registry and name of the operator's image.
   repository: pvecm-operator
-  # Its tag. Empty: the chart's appVersion.
+  # Image tag. Defaults to the chart's appVersion.
   tag: ""
-  # When the kubelet pulls it: Always, IfNotPresent or Never.
+  # Image pull policy: Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
-  # Names of Secrets to pull it with, in the release's namespace.
+  # Names of image pull Secrets in the release's namespace.
   pullSecrets: []
 
-# Namespaces whose PveClusters are served. Empty: all of them. A second release goes into a namespace of its own: within one
-# only one operator leads.
+# Namespaces to watch for PveClusters. Empty means all. Install a second release in its own
+# namespace, because each namespace has only one leader.
 watchNamespaces: []
 
 leaderElection:
-  # Seconds after which a silent leader is replaced.
+  # Seconds after which a leader that has not renewed its lease is replaced.
   leaseDurationSeconds: 15
   # Seconds after which a leader that cannot renew stops writing. Less than leaseDurationSeconds.
   renewDeadlineSeconds: 10
-  # Seconds between two tries to get or renew the lease. Less than renewDeadlineSeconds.
+  # Seconds between attempts to acquire or renew the lease. Less than renewDeadlineSeconds.
   retryPeriodSeconds: 2
 
 log:
-  # What is logged: error, warn, info, debug, trace, or per module as tracing reads it.
+  # Log level: error, warn, info, debug or trace, or a per-module filter in RUST_LOG syntax.
   level: info
-  # How lines are written: json or text.
+  # Log format: json or text.
   format: json
 
 tracing:
-  # Address of an OpenTelemetry collector that gets a trace of each change by OTLP over HTTP, like
-  # http://collector.monitoring:4318. Empty: there are none.
+  # OpenTelemetry collector that receives a trace of each change (OTLP over HTTP), such as
+  # http://collector.monitoring:4318. Empty disables tracing.
   endpoint: ""
 
 crds:
-  # Install the custom resource definitions with the chart.
+  # Install the CRDs with the chart.
   enabled: true
-  # Leave them, and with them every PveCluster, when the chart is uninstalled.
+  # Keep the CRDs, and therefore all PveClusters, when the chart is uninstalled.
   keep: true
 
 rbac:
-  # Let the cluster's roles view, edit and admin hold for PveClusters, PveHosts and PveChanges too. None of them makes a
-  # PveChange or writes a status; only admin approves.
+  # Extend the ClusterRoles view, edit and admin to PveClusters, PveHosts and PveChanges. None of
+  # them may create a PveChange or write a status. Only admin may approve.
   aggregate: true
 
 networkPolicy:
-  # Allow connections to the metrics port alone, and from the operator to name servers, API servers and the collector of
-  # traces alone.
+  # Allow ingress only to the metrics port, and egress only to the ports of DNS, the API server and
+  # the trace collector.
   enabled: false
-  # Ports on which API servers listen, before and behind the Service `kubernetes`.
+  # Ports of the API server: that of the Service `kubernetes` and that of its endpoints.
   apiServerPorts: [443, 6443]
 
 monitoring:
   serviceMonitor:
-    # Have the Prometheus operator scrape the metrics. Needs its definitions in the cluster.
+    # Create a ServiceMonitor. Requires the CRDs of the Prometheus operator.
     enabled: false
-    # How often.
+    # Scrape interval.
     interval: 30s
-    # Labels by which a Prometheus chooses the monitors it serves.
+    # Labels by which Prometheus selects the ServiceMonitor.
     labels: {}
   rules:
-    # Have the Prometheus operator load the alerts.
+    # Create a PrometheusRule with the alerts.
     enabled: false
-    # Labels by which a Prometheus chooses the rules it serves.
+    # Labels by which Prometheus selects the PrometheusRule.
     labels: {}
-    # Where this repository can be read, with a slash at the end: it is put before the path of each alert's runbook.
+    # URL of this repository, with a trailing slash. It is the prefix of each alert's runbook URL.
     repositoryUrl: ""
   dashboard:
-    # Make a ConfigMap with a dashboard for Grafana's sidecar.
+    # Create a ConfigMap with a dashboard for Grafana's sidecar.
     enabled: false
-    # Labels by which the sidecar finds it.
+    # Labels by which the sidecar selects the ConfigMap.
     labels: {grafana_dashboard: "1"}
 
-# Memory and processor of one operator.
+# CPU and memory of each operator pod.
 resources:
   requests: {cpu: 20m, memory: 32Mi}
   limits: {memory: 256Mi}
@@ -85,17 +85,17 @@ securityContext:
   # Group ID of the operator. Set it to null where the platform assigns one.
   runAsGroup: 65532
 
-# Further arguments of the operator.
+# Extra command-line arguments for the operator.
 extraArgs: []
-# Further labels of its pods.
+# Extra pod labels.
 podLabels: {}
-# Annotations of its pods.
+# Pod annotations.
 podAnnotations: {}
-# Their priority class.
+# Priority class of the pods.
 priorityClassName: ""
-# Labels that their nodes must have.
+# Node selector of the pods.
 nodeSelector: {}
-# Taints of nodes that they tolerate.
+# Tolerations of the pods.
 tolerations: []
-# Rules by which nodes are chosen.
+# Affinity rules of the pods.
 affinity: {}

@@ -6,7 +6,7 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} has no quorum: /etc/pve takes no writes, and HA may fence nodes.'
+      summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} has no quorum: /etc/pve is read-only, and HA may fence nodes.'
       runbook_url: operator/docs/runbooks/PvecmClusterNotQuorate.md
   - alert: PvecmClusterNoMargin
     expr: |-
@@ -15,21 +15,21 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} misses a node and loses quorum with the next one.'
+      summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} has a node offline and will lose quorum if another one fails.'
       runbook_url: operator/docs/runbooks/PvecmClusterNoMargin.md
   - alert: PvecmClusterStalled
     expr: max by (namespace, name) (pvecm_operator_cluster_condition{condition="Stalled"}) == 1
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} needs a person before anything more is changed.'
+      summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} is stalled and needs an administrator. See its Stalled condition.'
       runbook_url: operator/docs/runbooks/PvecmClusterStalled.md
   - alert: PvecmClusterNotReady
     expr: min by (namespace, name) (pvecm_operator_cluster_condition{condition="Ready"}) < 1
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} has not been what its spec says for a quarter of an hour.'
+      summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} has not been ready for 15 minutes. See its Ready condition.'
       runbook_url: operator/docs/runbooks/PvecmClusterNotReady.md
   - alert: PvecmNodeKeysNotShared
     expr: max by (namespace, name, node, message) (pvecm_operator_cluster_keys_not_shared) == 1
@@ -50,7 +50,7 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: No operator holds the lease. The Proxmox VE clusters run on as they are; nothing is changed or reported.
+      summary: No operator is the leader. The Proxmox VE clusters keep running, but no change is applied and no status is updated.
       runbook_url: operator/docs/runbooks/PvecmOperatorNoLeader.md
   - alert: PvecmOperatorErrors
     expr: |-
@@ -59,5 +59,5 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $value | humanizePercentage }} of the operator''s passes fail.'
+      summary: '{{ $value | humanizePercentage }} of the operator''s reconciles fail.'
       runbook_url: operator/docs/runbooks/PvecmOperatorErrors.md

@@ -11,9 +11,9 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end -}}
 
 {{/*
-What the operator may do with the objects that it serves. It may not write a spec of a PveHost; of a
-PveCluster it writes the finalizer of `deletionPolicy: Dissolve`, and an admission policy holds it to
-that. It has no verb `approve`: approval belongs to people.
+The operator's RBAC rules. It may not write the spec of a PveHost. On a PveCluster it sets the
+finalizer for `deletionPolicy: Dissolve`, and an admission policy allows no other edit. It lacks the
+verb `approve`, which is for administrators.
 */}}
 {{- define "pvecm.rules" -}}
 - apiGroups: [pvecm.io]

@@ -42,9 +42,9 @@ spec:
       variables.name == variables.account[3])
     reason: Forbidden
     messageExpression: >-
-      request.userInfo.username + ' is the account of a host: it writes status, Lease and token of that host, and not ' +
+      request.userInfo.username + ' belongs to a host and may write only its own status, Lease and token, not ' +
       variables.what
-  # These are the operator's words about a host: whose changes it obeys, for whom it votes, and whether it is heard.
+  # The operator owns these fields: the host's claim, its witness entries and its liveness.
   - expression: >-
       variables.what != 'pvecm.io/pvehosts/status' ||
       (object.?status.?cluster == oldObject.?status.?cluster &&
@@ -52,7 +52,7 @@ spec:
       object.?status.?conditions.orValue([]).filter(c, c.type == 'Connected') ==
       oldObject.?status.?conditions.orValue([]).filter(c, c.type == 'Connected'))
     reason: Forbidden
-    message: an agent writes neither `cluster` nor `clusters` nor the condition `Connected` of its host
+    message: an agent may not change `cluster`, `clusters` or the `Connected` condition of its host
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

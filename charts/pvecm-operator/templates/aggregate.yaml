@@ -1,6 +1,6 @@
 {{- if (.Values.rbac | default (dict "aggregate" true)).aggregate }}
-# What the cluster's own roles may do with the three kinds. PveChanges are made by the operator alone, statuses are written by
-# it and by the agents: no role here has `create` on the one or any verb on the other.
+# Extends the built-in roles to the three kinds. None may create a PveChange or write a status,
+# because only the operator and the agents do that.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -33,7 +33,7 @@ rules:
   resources: [pveclusters, pvehosts]
   verbs: [create, update, patch, delete, deletecollection]
 ---
-# Approval is more than editing: a plan that waits for it interrupts something.
+# Approval needs more than the edit role, because such a change may interrupt service.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,5 +1,5 @@
-# `spec.approved` is a person's word. Writing it needs the verb `approve` on pvechanges besides `patch`;
-# the operator has `patch` for its finalizer and not the verb, so it can never approve its own plan.
+# Setting `spec.approved` requires the verb `approve` on pvechanges in addition to `patch`. The
+# operator has only `patch`, for its finalizer, so it cannot approve its own plans.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -39,7 +39,7 @@ spec:
   policyName: {{ .Release.Name }}-approval
   validationActions: [Deny]
 ---
-# For people who may approve: bind it in the namespaces of the clusters.
+# The role for approvers. Bind it in the namespaces of the clusters.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,6 +1,6 @@
 {{- if .Values.crds.enabled }}
 {{- if not (.Files.Glob "files/crds/*.yaml") }}
-{{- fail "files/crds is missing: it is a symbolic link, and some ways to get a chart drop those (Flux's GitRepository, a git without core.symlinks). Take a chart that `helm package` has made, or apply crds/yaml by itself and set crds.enabled=false" }}
+{{- fail "files/crds is missing: it is a symbolic link, which some tools drop (Flux's GitRepository, git without core.symlinks). Use a chart built by `helm package`, or apply crds/yaml separately and set crds.enabled=false" }}
 {{- end }}
 {{- range $path, $_ := .Files.Glob "files/crds/*.yaml" }}
 {{- if ne (base $path) "kustomization.yaml" }}

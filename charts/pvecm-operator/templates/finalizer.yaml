@@ -28,7 +28,7 @@ spec:
   - expression: >-
       variables.resource != 'pveclusters' || oldObject != null && object.spec == oldObject.spec
     reason: Forbidden
-    message: the operator writes no spec of a PveCluster
+    message: the operator may not write the spec of a PveCluster
   # The garbage collector deletes an object whose owner does not exist, and with a PveCluster its
   # approval settings.
   - expression: >-

@@ -15,7 +15,7 @@ spec:
     matchLabels:
       {{- include "pvecm.selector" $ | nindent 6 }}
   endpoints:
-  # Namespace and name are those of the PveCluster, not of the pod that tells of it.
+  # Keep the PveCluster's namespace and name as labels, instead of those of the operator's pod.
   - {port: http, path: /metrics, interval: {{ .interval }}, honorLabels: true}
 {{- end }}
 {{- end }}

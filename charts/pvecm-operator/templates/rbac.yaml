@@ -54,7 +54,7 @@ subjects:
   namespace: {{ .Release.Namespace }}
 ---
 {{- end }}
-# The leader's lease, in the operator's own namespace. `create` cannot be tied to a name.
+# The leader lease in the operator's namespace. RBAC cannot restrict `create` to a name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,4 +1,4 @@
-# For those who scrape the metrics.
+# Exposes the metrics for scraping.
 apiVersion: v1
 kind: Service
 metadata:

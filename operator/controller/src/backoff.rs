@@ -1,7 +1,7 @@
-//! How long an object waits after an error. Owns the counts of failures in a row, and nothing else.
+//! Exponential backoff after failed reconciles, per object.
 //!
-//! kube's `error_policy` has no memory, so the counts are kept here: full jitter between 1 s and a
-//! ceiling that doubles with every failure up to 5 minutes.
+//! kube's `error_policy` keeps no state, so the failures are counted here. The delay has full
+//! jitter between 1 s and a ceiling that doubles with every failure, up to 5 minutes.
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 const FIRST: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_mins(5);
 
-/// Failures in a row, per object.
+/// The number of consecutive failures per object.
 #[derive(Debug)]
 pub struct Backoff<K>(Mutex<HashMap<K, u32>>);
 
@@ -23,7 +23,7 @@ impl<K> Default for Backoff<K> {
 }
 
 impl<K: Hash + Eq> Backoff<K> {
-    /// Counts a failure: how many there were in a row, and how long to wait now.
+    /// Counts a failure. Returns the number of consecutive failures and the delay.
     pub fn failed(&self, key: K) -> (u32, Duration) {
         let mut counts = self.0.lock();
         let count = counts.entry(key).or_default();
@@ -31,7 +31,7 @@ impl<K: Hash + Eq> Backoff<K> {
         (*count, jittered(ceiling(*count)))
     }
 
-    /// Forgets an object's failures: a pass succeeded, or the object is gone.
+    /// Resets the count after a successful reconcile or a deletion.
     pub fn reset(&self, key: &K) {
         self.0.lock().remove(key);
     }
@@ -42,12 +42,12 @@ fn ceiling(failures: u32) -> Duration {
     FIRST.saturating_mul(1 << failures.min(10)).min(LONGEST)
 }
 
-/// Some time between the shortest wait and this ceiling.
+/// Returns a random delay between the minimum and `ceiling`.
 fn jittered(ceiling: Duration) -> Duration {
     FIRST + ceiling.saturating_sub(FIRST).mul_f64(fastrand::f64())
 }
 
-/// A period spread over half of itself, so that many objects do not come back in one moment.
+/// Randomises a period over half of its length, so that objects do not all resync at once.
 #[must_use]
 pub fn spread(period: Duration) -> Duration {
     period.mul_f64(0.75 + fastrand::f64() / 2.0)
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_wait_grows_up_to_five_minutes_and_starts_anew_after_a_success() {
+    fn the_delay_grows_to_five_minutes_and_resets_after_a_success() {
         let backoff = Backoff::default();
         let waits: Vec<_> = (0..40).map(|_| backoff.failed("a")).collect();
         assert!(waits.iter().all(|(_, wait)| (FIRST..=LONGEST).contains(wait)));

@@ -1,6 +1,4 @@
-//! Every call to the API server: under a timeout, and no write without the lease.
-//!
-//! Owns how calls are made, never what is in them.
+//! The API client. Every call has a timeout, and only the leader may write.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -20,26 +18,26 @@ use crate::leader::Leadership;
 
 /// The field manager of everything that the operator writes.
 pub const MANAGER: &str = "pvecm-operator";
-/// The field manager of the condition `Connected`, which is written at moments of its own.
+/// The field manager of the `Connected` condition, which is written separately.
 pub const CONNECTED_MANAGER: &str = "pvecm-operator-connected";
 
-/// A silent peer holds a call forever: kube 5 has no read timeout. Shorter than the time between a
-/// leader's last moment and its successor's first, so that no call outlives its leadership.
+/// The timeout of a call, because kube 5 has no read timeout. It is shorter than the gap between a
+/// leader's renew deadline and a takeover, so no call outlives its leadership.
 pub const PATIENCE: Duration = Duration::from_secs(4);
 
-/// Asks for an answer without spec and status.
+/// The `Accept` header for a response without spec and status.
 const METADATA_ONLY: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
 
-/// Why a call did not succeed.
+/// Why a call failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ApiError {
-    /// No answer.
+    /// The call timed out.
     #[error("the API server did not answer within {} s", PATIENCE.as_secs())]
     Timeout,
-    /// An answer that says no.
-    #[error("the API server refused or failed")]
+    /// The call returned an error.
+    #[error("the request to the API server failed")]
     Refused(#[source] Box<kube::Error>),
-    /// Another process writes now.
+    /// This process is not the leader.
     #[error("this process does not hold the lease")]
     NotLeading,
 }
@@ -50,7 +48,7 @@ impl From<kube::Error> for ApiError {
     }
 }
 
-/// A kind of this API group, or any other namespaced one.
+/// A namespaced Kubernetes kind.
 pub trait Kind:
     Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + Decode + Serialize
 {
@@ -74,7 +72,7 @@ pub struct Target<'a> {
     pub name: &'a str,
     /// Refuse the write when the object is not at this `resourceVersion` any more.
     pub version: Option<&'a str>,
-    /// Under whose name.
+    /// The field manager.
     pub manager: &'a str,
 }
 
@@ -85,7 +83,7 @@ enum Part {
     Status,
 }
 
-/// What is read of the answer to a write.
+/// The part of a write's response that is decoded.
 #[derive(Debug, Deserialize)]
 struct Written {
     metadata: Version,
@@ -97,7 +95,7 @@ struct Version {
     resource_version: Option<String>,
 }
 
-/// The way to the API server.
+/// A client for the API server.
 #[derive(Clone)]
 pub struct ApiClient {
     client: Client,
@@ -115,7 +113,7 @@ async fn within<T>(call: impl Future<Output = kube::Result<T>>) -> Result<T, Api
 }
 
 impl ApiClient {
-    /// Calls by this client, writes by this leadership.
+    /// Creates a client that writes only while `leadership` holds the lease.
     #[must_use]
     pub const fn new(client: Client, leadership: Leadership) -> Self {
         Self { client, leadership }
@@ -141,14 +139,14 @@ impl ApiClient {
         Ok(within(self.api::<K>(namespace).get_opt(name)).await?.map(Decoded::or_partial))
     }
 
-    /// Reads the objects under a label from the server.
+    /// Lists the objects with a label from the server.
     pub async fn list<K: Kind>(&self, namespace: &str, label: &str) -> Result<Vec<K>, ApiError> {
         let labelled = ListParams::default().labels(label);
         let list = within(self.api::<K>(namespace).list(&labelled)).await?;
         Ok(list.items.into_iter().map(Decoded::or_partial).collect())
     }
 
-    /// Creates an object; false: one of this name is there already.
+    /// Creates an object. Returns false if the name already exists.
     pub async fn create<K: Kind>(&self, namespace: &str, object: &K) -> Result<bool, ApiError> {
         self.to_write()?;
         let under = PostParams { field_manager: Some(MANAGER.to_owned()), ..PostParams::default() };
@@ -175,7 +173,7 @@ impl ApiClient {
         Ok(())
     }
 
-    /// Sets the finalizers that the manager owns; the object's `resourceVersion` afterwards.
+    /// Sets the finalizers that the manager owns, and returns the new `resourceVersion`.
     pub async fn apply_finalizers<K: Kind>(
         &self,
         target: Target<'_>,
@@ -188,7 +186,8 @@ impl ApiClient {
         Ok(written.metadata.resource_version)
     }
 
-    /// Server-side apply. An `Api` would have the whole object sent back, plans and texts included.
+    /// Performs a server-side apply. kube's `Api` would download the whole object again, with its
+    /// plan and configurations.
     async fn apply<K: Kind>(
         &self,
         target: Target<'_>,
@@ -208,7 +207,7 @@ impl ApiClient {
         within(self.client.request(request)).await
     }
 
-    /// Deletes an object if it is still this one.
+    /// Deletes an object unless it has been replaced.
     pub async fn delete<K: Kind>(&self, object: &K) -> Result<(), ApiError> {
         self.to_write()?;
         let meta = object.meta();
@@ -226,7 +225,7 @@ impl ApiClient {
     }
 }
 
-/// The head of an object for server-side apply.
+/// Returns the type and metadata of a server-side apply document.
 fn document<K: Kind>(target: Target<'_>) -> Value {
     let mut object = json!({
         "apiVersion": K::api_version(&()),

@@ -1,8 +1,9 @@
-//! The objects of one kind. Those that were looked at last are kept as they are, all others packed, as compressed JSON.
+//! A cache for the objects of one kind. Recently used objects stay decoded, and all others are
+//! stored as compressed JSON.
 //!
-//! A fleet has thousands of hosts, and at rest nobody looks at them for minutes. As Rust values they take ten
-//! times the room: mostly the same few sentences, digests and texts, once per host. What an object is found by
-//! stands beside it, so that nothing is unpacked to look for something else. Decides nothing.
+//! A fleet has thousands of hosts, which are not read for minutes while idle. Decoded, they need
+//! ten times the memory. Index keys are stored separately, so a lookup decompresses only its
+//! results.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::num::NonZeroUsize;
@@ -15,30 +16,30 @@ use pvecm_crds::decode::Decoded;
 
 use crate::client::Kind;
 
-/// So many objects are kept as they are: more than the largest cluster has, so that nothing is packed where there are
-/// but a few.
+/// The number of decoded objects. It exceeds the size of the largest cluster, so small
+/// installations compress nothing.
 const OPEN: NonZeroUsize = NonZeroUsize::new(128).unwrap();
 
-/// By what objects are found besides their names, each in its own namespace.
+/// An index key, scoped to a namespace.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Mark {
     /// A cluster that has this name in corosync.
     Named(String),
-    /// A cluster of which this host is to be a member.
+    /// A cluster whose spec lists this host as a node.
     Wants(String),
-    /// A cluster for which this host is to vote.
+    /// A cluster whose spec names this host as its witness.
     Asks(String),
-    /// What belongs to this `PveCluster`: a host that it has claimed, or a change under its label.
+    /// A host that this PveCluster has claimed, or a change with its label.
     Of(String),
     /// A host that votes for the cluster of this name in corosync.
     Serves(String),
 }
 
-/// A kind of which objects are kept.
+/// A kind that can be cached.
 pub trait Cacheable: Kind + 'static {
-    /// By what it is found.
+    /// Returns the object's index keys.
     fn marks(&self) -> BTreeSet<Mark>;
-    /// Whether it says something new, to somebody who knows it as it was before.
+    /// Whether the update from `before` should trigger a reconcile.
     fn is_news(&self, before: &Self) -> bool;
 }
 
@@ -49,9 +50,9 @@ type Place = (Box<str>, Box<str>);
 #[derive(Debug)]
 struct Slot {
     version: Option<Box<str>>,
-    /// The list that had it, or after which it came.
+    /// The number of the list that contained or preceded the object.
     list: u64,
-    /// `None`: it has not been packed yet, and is among those that are open.
+    /// `None` while the object exists only in decoded form.
     packed: Option<Box<[u8]>>,
 }
 
@@ -59,20 +60,20 @@ struct Slot {
 #[derive(Debug, Default)]
 struct NamespaceCache {
     slots: BTreeMap<Box<str>, Slot>,
-    /// Each mark with the names of those that have it.
+    /// The index: pairs of key and object name.
     marks: BTreeSet<(Mark, Box<str>)>,
 }
 
 #[derive(Debug)]
 struct Namespaces<K> {
     by_namespace: HashMap<Box<str>, NamespaceCache>,
-    /// Those that were looked at last.
+    /// The recently used objects, decoded.
     open: LruCache<Place, Arc<K>>,
-    /// Counts the lists.
+    /// The number of the current list.
     list: u64,
 }
 
-/// All objects that one watch brought.
+/// All objects from one watch.
 #[derive(Debug)]
 pub struct CompressedCache<K>(Mutex<Namespaces<K>>);
 
@@ -91,13 +92,13 @@ impl<K: Cacheable> CompressedCache<K> {
         self.0.lock()
     }
 
-    /// One object by its name.
+    /// Returns an object by name.
     #[must_use]
     pub fn get(&self, namespace: &str, name: &str) -> Option<Arc<K>> {
         self.rooms().get(&(namespace.into(), name.into()))
     }
 
-    /// The names of the objects that have a mark, in order.
+    /// Returns the sorted names of the objects with this index key.
     #[must_use]
     pub fn marked(&self, namespace: &str, mark: &Mark) -> Vec<String> {
         let rooms = self.rooms();
@@ -112,7 +113,7 @@ impl<K: Cacheable> CompressedCache<K> {
         self.everywhere(|room| room.slots.keys().map(ToString::to_string).collect())
     }
 
-    /// Namespace and name of every `PveCluster` to which something belongs.
+    /// Returns the namespace and name of every PveCluster that cached objects belong to.
     #[must_use]
     pub fn owners(&self) -> Vec<(String, String)> {
         let owner = |(mark, _): &(Mark, Box<str>)| match mark {
@@ -131,12 +132,12 @@ impl<K: Cacheable> CompressedCache<K> {
         all
     }
 
-    /// A list begins: what it does not have is there no more.
+    /// Starts a relist. Objects that it does not contain count as deleted.
     pub fn begin_list(&self) {
         self.rooms().list += 1;
     }
 
-    /// The list is complete: what it did not have.
+    /// Ends a relist, and removes and returns the objects that it did not contain.
     pub fn end_list(&self) -> Vec<Arc<K>> {
         let mut rooms = self.rooms();
         let mut missing = Vec::new();
@@ -147,7 +148,8 @@ impl<K: Cacheable> CompressedCache<K> {
         missing.iter().filter_map(|place| rooms.take(place)).collect()
     }
 
-    /// Puts an object in its place, and returns what is news: itself, and another one that had its name until now.
+    /// Stores an object. Returns it if it has changed, along with any different object that had its
+    /// name.
     pub fn put(&self, object: K) -> Vec<Arc<K>> {
         let place = place(&object);
         let version = object.resource_version().map(String::into_boxed_str);
@@ -172,7 +174,7 @@ impl<K: Cacheable> CompressedCache<K> {
         }
     }
 
-    /// Takes an object away.
+    /// Removes an object.
     pub fn remove(&self, object: &K) {
         self.rooms().take(&place(object));
     }
@@ -189,7 +191,7 @@ impl<K: Cacheable> Namespaces<K> {
         Some(object)
     }
 
-    /// Keeps an object as it is, and packs the one that was not looked at for the longest time.
+    /// Keeps an object decoded, and compresses the least recently used one.
     fn open(&mut self, place: Place, object: Arc<K>) {
         let Some(((namespace, name), last)) = self.open.push(place, object) else { return };
         let room = self.by_namespace.get_mut(&namespace);
@@ -199,7 +201,7 @@ impl<K: Cacheable> Namespaces<K> {
         }
     }
 
-    /// Takes an object away, and its marks.
+    /// Removes an object and its index keys.
     fn take(&mut self, place: &Place) -> Option<Arc<K>> {
         let object = self.get(place)?;
         self.open.pop(place);
@@ -219,16 +221,19 @@ fn place(object: &impl Kind) -> Place {
     (object.namespace().unwrap_or_default().into(), object.name_any().into())
 }
 
-/// With LZ4: a start packs and unpacks the whole fleet, and nobody is served until then.
+/// Uses LZ4 for speed: startup compresses and decompresses the whole fleet before any cluster is
+/// served.
 fn pack<K: Cacheable>(object: &K) -> Box<[u8]> {
-    let json = serde_json::to_vec(object).expect("what was read as JSON can be written so");
-    // A copy of the right size: a buffer that is shrunk leaves a hole behind each object.
+    let json =
+        serde_json::to_vec(object).expect("an object decoded from JSON can be encoded again");
+    // Copy to an exact allocation. Shrinking the buffer would fragment the heap.
     lz4_flex::block::compress_prepend_size(&json).as_slice().into()
 }
 
 fn unpack<K: Cacheable>(packed: &[u8]) -> K {
-    let json = lz4_flex::block::decompress_size_prepended(packed).expect("it was packed here");
-    // As text, like what the API server sends: the program then has one parser of each type.
+    let json =
+        lz4_flex::block::decompress_size_prepended(packed).expect("`pack` compressed this data");
+    // Parse from `str`, as for API responses, so that the binary has one parser per type.
     let json = String::from_utf8(json).expect("JSON is UTF-8");
     // A date before the year 0 can be decoded, but it is encoded in a form that cannot.
     let tolerant = |_| serde_json::from_str(&json).map(Decoded::or_partial);
@@ -255,7 +260,8 @@ mod tests {
     fn cluster(version: &str, generation: i64, status: &Value) -> PveCluster {
         serde_json::from_value(json!({
             "apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
-            "metadata": {"name": "prod", "namespace": "pve", "uid": "u-1", "resourceVersion": version,
+            "metadata": {"name": "prod", "namespace": "pve", "uid": "u-1",
+                "resourceVersion": version,
                          "generation": generation},
             "spec": {"nodes": [{"name": "n1"}]}, "status": status,
         }))
@@ -267,74 +273,76 @@ mod tests {
     }
 
     #[test]
-    fn an_object_comes_out_as_it_went_in_and_is_found_by_what_it_says_now() {
-        let shelf = CompressedCache::default();
+    fn returns_objects_unchanged_and_updates_the_index() {
+        let cache = CompressedCache::default();
         let (free, claimed) = (host("n1", "1", None), host("n1", "2", Some("prod")));
-        assert_eq!(shelf.put(free).len(), 1);
-        assert_eq!(shelf.marked("pve", &of("prod")), [""; 0]);
-        assert_eq!(shelf.put(claimed.clone()).len(), 1);
-        assert_eq!(shelf.put(host("n2", "3", Some("prod"))).len(), 1);
-        assert_eq!(shelf.get("pve", "n1").as_deref(), Some(&claimed));
-        assert_eq!(shelf.marked("pve", &of("prod")), ["n1", "n2"]);
-        assert_eq!(shelf.marked("pve", &of("pro")), [""; 0]);
-        assert_eq!(shelf.marked("lab", &of("prod")), [""; 0]);
-        shelf.remove(&claimed);
-        assert_eq!(shelf.get("pve", "n1"), None);
-        assert_eq!(shelf.marked("pve", &of("prod")), ["n2"]);
-        assert_eq!(shelf.owners(), [("pve".to_owned(), "prod".to_owned())]);
+        assert_eq!(cache.put(free).len(), 1);
+        assert_eq!(cache.marked("pve", &of("prod")), [""; 0]);
+        assert_eq!(cache.put(claimed.clone()).len(), 1);
+        assert_eq!(cache.put(host("n2", "3", Some("prod"))).len(), 1);
+        assert_eq!(cache.get("pve", "n1").as_deref(), Some(&claimed));
+        assert_eq!(cache.marked("pve", &of("prod")), ["n1", "n2"]);
+        assert_eq!(cache.marked("pve", &of("pro")), [""; 0]);
+        assert_eq!(cache.marked("lab", &of("prod")), [""; 0]);
+        cache.remove(&claimed);
+        assert_eq!(cache.get("pve", "n1"), None);
+        assert_eq!(cache.marked("pve", &of("prod")), ["n2"]);
+        assert_eq!(cache.owners(), [("pve".to_owned(), "prod".to_owned())]);
     }
 
     #[test]
-    fn a_status_is_news_as_often_as_it_changes() {
-        let shelf = CompressedCache::default();
-        assert_eq!(shelf.put(cluster("1", 1, &json!({}))).len(), 1);
+    fn every_status_change_is_reported() {
+        let cache = CompressedCache::default();
+        assert_eq!(cache.put(cluster("1", 1, &json!({}))).len(), 1);
         let reported = cluster("2", 1, &json!({"configVersion": 7}));
-        assert_eq!(shelf.put(reported.clone()).len(), 1);
-        assert_eq!(shelf.get("pve", "prod").as_deref(), Some(&reported));
-        assert!(shelf.put(cluster("2b", 1, &json!({"configVersion": 7}))).is_empty());
-        assert_eq!(shelf.put(cluster("3", 2, &json!({}))).len(), 1);
+        assert_eq!(cache.put(reported.clone()).len(), 1);
+        assert_eq!(cache.get("pve", "prod").as_deref(), Some(&reported));
+        assert!(cache.put(cluster("2b", 1, &json!({"configVersion": 7}))).is_empty());
+        assert_eq!(cache.put(cluster("3", 2, &json!({}))).len(), 1);
     }
 
     #[test]
-    fn a_list_that_comes_anew_tells_what_moved_and_what_is_gone_and_nothing_else() {
-        let shelf = CompressedCache::default();
+    fn a_relist_reports_only_changed_and_deleted_objects() {
+        let cache = CompressedCache::default();
         for name in ["n1", "n2", "n3"] {
-            shelf.put(host(name, "1", None));
+            cache.put(host(name, "1", None));
         }
-        shelf.begin_list();
-        assert!(shelf.put(host("n1", "1", None)).is_empty());
-        assert_eq!(shelf.put(host("n2", "2", None)).len(), 1);
-        assert!(shelf.get("pve", "n3").is_some(), "the list may still have it");
-        let gone: Vec<_> = shelf.end_list().iter().map(|gone| gone.name_any()).collect();
+        cache.begin_list();
+        assert!(cache.put(host("n1", "1", None)).is_empty());
+        assert_eq!(cache.put(host("n2", "2", None)).len(), 1);
+        assert!(cache.get("pve", "n3").is_some(), "the list may still have it");
+        let gone: Vec<_> = cache.end_list().iter().map(|gone| gone.name_any()).collect();
         assert_eq!(gone, ["n3"]);
-        assert_eq!(shelf.names().len(), 2);
+        assert_eq!(cache.names().len(), 2);
     }
 
     #[test]
-    fn of_a_fleet_only_those_that_were_looked_at_last_are_not_packed() {
-        let shelf = CompressedCache::default();
+    fn only_recently_used_objects_stay_decoded() {
+        let cache = CompressedCache::default();
         let all: Vec<_> =
             (0..3 * OPEN.get()).map(|n| host(&format!("n{n:03}"), "1", Some("prod"))).collect();
-        all.iter().cloned().for_each(|host| _ = shelf.put(host));
-        assert_eq!(shelf.get("pve", "n000").as_deref(), Some(&all[0]));
+        all.iter().cloned().for_each(|host| _ = cache.put(host));
+        assert_eq!(cache.get("pve", "n000").as_deref(), Some(&all[0]));
         let packed = |name: &str| {
-            shelf.rooms().by_namespace["pve"].slots[name].packed.as_ref().map(|packed| packed.len())
+            cache.rooms().by_namespace["pve"].slots[name].packed.as_ref().map(|packed| packed.len())
         };
         assert!(packed("n001").is_some() && packed("n383").is_none());
-        assert_eq!(shelf.rooms().open.len(), OPEN.get());
+        assert_eq!(cache.rooms().open.len(), OPEN.get());
         for host in &all {
-            assert_eq!(shelf.get("pve", &host.name_any()).as_deref(), Some(host));
-            shelf.remove(host);
+            assert_eq!(cache.get("pve", &host.name_any()).as_deref(), Some(host));
+            cache.remove(host);
         }
-        assert!(shelf.names().is_empty() && shelf.rooms().open.is_empty());
+        assert!(cache.names().is_empty() && cache.rooms().open.is_empty());
     }
 
-    /// What a host says at rest, and the file that it repeats twice while nobody else holds it, is mostly the same
-    /// in all of them.
+    /// An idle host reports corosync.conf twice unless a change contains it. That compresses well.
     #[test]
     fn a_host_with_its_files_takes_less_than_two_kibibytes() {
         let nodes = (1..=16).map(|n| {
-            format!("  node {{\n    name: pve{n}\n    nodeid: {n}\n    quorum_votes: 1\n    ring0_addr: 10.0.0.{n}\n    ring1_addr: 10.0.1.{n}\n  }}\n")
+            format!(
+                "  node {{\n    name: pve{n}\n    nodeid: {n}\n    quorum_votes: 1\n    \
+                 ring0_addr: 10.0.0.{n}\n    ring1_addr: 10.0.1.{n}\n  }}\n"
+            )
         });
         let text = format!("nodelist {{\n{}}}\n", nodes.collect::<String>());
         let file = json!({"version": 7, "digest": "5d".repeat(32), "text": text});
@@ -346,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_made_smaller_is_packed_all_the_same() {
+    fn stores_incompressible_objects() {
         let random: String = std::iter::repeat_with(fastrand::alphanumeric).take(400_000).collect();
         let change: PveChange = serde_json::from_value(json!({
             "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",

@@ -1,4 +1,4 @@
-//! What every pass is handed: the ways to read and write, and what is counted.
+//! The state that all reconciles share: clients, caches and metrics.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -22,15 +22,15 @@ use crate::reconcile::{Prediction, Question, Stages};
 use crate::recorder::EventRecorder;
 use crate::stores::Stores;
 
-/// What every pass is handed. Nothing in here is a decision that outlives its pass.
+/// The state that all reconciles share. It contains no decisions.
 pub struct Context {
     /// Calls to the API server.
     pub access: ApiClient,
-    /// What the watches brought.
+    /// The watch caches.
     pub stores: Arc<Stores>,
-    /// Which agents are heard.
+    /// The agents' heartbeats.
     pub beats: Arc<Heartbeats>,
-    /// Where passes over clusters are asked for.
+    /// Triggers reconciles of clusters.
     pub clusters: Triggers<ClusterKey>,
     /// Errors in a row per cluster.
     pub cluster_backoff: Backoff<ClusterKey>,
@@ -38,19 +38,19 @@ pub struct Context {
     pub host_backoff: Backoff<HostKey>,
     /// When an outcome was first seen here.
     pub outcomes: Outcomes,
-    /// What files foretold of clusters.
+    /// The cached quorum predictions.
     pub margins: Margins,
     /// Counters.
     pub metrics: Arc<Metrics>,
-    /// What traces need to know of stages.
+    /// The start times of stages, for traces.
     pub stages: Stages,
     /// Events.
     pub recorder: EventRecorder,
-    /// The time of day.
+    /// The wall clock.
     pub time: TimeOfDay,
 }
 
-/// Where the time of day comes from.
+/// A source of wall-clock time.
 pub type TimeOfDay = Box<dyn Fn() -> Timestamp + Send + Sync>;
 
 impl std::fmt::Debug for Context {
@@ -60,7 +60,7 @@ impl std::fmt::Debug for Context {
 }
 
 impl Context {
-    /// What passes begin with, in a process that has counted nothing yet.
+    /// Creates the context with empty counters.
     #[must_use]
     pub fn new(
         (client, leadership): (Client, Leadership),
@@ -84,7 +84,7 @@ impl Context {
         })
     }
 
-    /// Publishes an event, under a timeout, without waiting for a second try.
+    /// Publishes an event, with a timeout and without a retry.
     pub async fn tell(&self, event: &Event, about: &ObjectReference) {
         if !self.access.leads() {
             return;
@@ -96,8 +96,8 @@ impl Context {
     }
 }
 
-/// When this process first saw that a change had failed: the next try waits from then on. A restart
-/// waits anew, which is the safe side.
+/// The time at which this process first saw a change's outcome. The retry delay counts from then,
+/// so a restart only makes it longer.
 #[derive(Debug, Default)]
 pub struct Outcomes(Mutex<HashMap<ClusterKey, (String, Instant)>>);
 
@@ -121,12 +121,12 @@ impl Outcomes {
     }
 }
 
-/// What a file foretold the last time, per cluster: the same question is not gone through again.
+/// The last quorum prediction per cluster, cached with its inputs.
 #[derive(Debug, Default)]
 pub struct Margins(Mutex<HashMap<ClusterKey, (Question, Prediction)>>);
 
 impl Margins {
-    /// The answer, asked for only when it is another question than the last one.
+    /// Returns the prediction, and computes it only if the inputs have changed.
     pub fn of(
         &self,
         key: &ClusterKey,

@@ -1,4 +1,4 @@
-//! The command line, and the log that it asks for.
+//! Command-line flags and log setup.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -12,40 +12,44 @@ use crate::leader::{LeaseTimes, MAX_LEASE_SECONDS};
 #[derive(Debug, Clone, Parser)]
 #[command(name = "pvecm-operator", version, args_override_self = true)]
 pub struct Flags {
-    /// Serve only this namespace; may be given several times. Absent: all of them.
+    /// Watch only this namespace. Can be repeated. Default: all namespaces.
     #[arg(long = "namespace", value_name = "NAME")]
     pub namespaces: Vec<String>,
 
-    /// Where /live, /ready and /metrics are served. `[::]` means all IPv4 and IPv6 addresses.
+    /// Address for /live, /ready and /metrics. `[::]` means all IPv4 and IPv6 addresses.
     #[arg(long, default_value = "[::]:8080", value_name = "ADDRESS")]
     pub listen: SocketAddr,
 
-    /// Seconds after which a silent leader is replaced.
+    /// Seconds after which a leader that has not renewed its lease is replaced.
     #[arg(long, default_value_t = 15, value_name = "SECONDS",
           value_parser = clap::value_parser!(u32).range(3..=i64::from(MAX_LEASE_SECONDS)))]
     pub lease_duration: u32,
 
-    /// Seconds after which a leader that cannot renew stops writing; less than the duration.
-    #[arg(long, default_value_t = 10, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(2..=599))]
+    /// Seconds after which a leader that cannot renew stops writing. Must be below the lease
+    /// duration.
+    #[arg(long, default_value_t = 10, value_name = "SECONDS",
+          value_parser = clap::value_parser!(u32).range(2..=599))]
     pub lease_renew_deadline: u32,
 
-    /// Seconds between two tries to get or renew the lease.
-    #[arg(long, default_value_t = 2, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..=60))]
+    /// Seconds between attempts to acquire or renew the lease.
+    #[arg(long, default_value_t = 2, value_name = "SECONDS",
+          value_parser = clap::value_parser!(u32).range(1..=60))]
     pub lease_retry_period: u32,
 
-    /// The namespace of the leader's lease. Absent: the client's default namespace.
+    /// Namespace of the leader lease. Default: the client's default namespace.
     #[arg(long, env = "POD_NAMESPACE", value_name = "NAME")]
     pub lease_namespace: Option<String>,
 
-    /// This process's name in the lease. Absent: a random one.
+    /// Name of this process in the lease. Default: a random name.
     #[arg(long, env = "POD_NAME", value_name = "NAME")]
     pub identity: Option<String>,
 
-    /// How log lines are written; what is logged follows from `RUST_LOG`.
+    /// Log format. `RUST_LOG` sets the log level.
     #[arg(long, value_enum, default_value = "text")]
     pub log_format: LogFormat,
 
-    /// Send a trace of each change to this OpenTelemetry collector, by OTLP over HTTP. Absent: none.
+    /// Send a trace of each change to this OpenTelemetry collector (OTLP over HTTP). Default: no
+    /// traces.
     #[arg(long, env = "OTEL_EXPORTER_OTLP_ENDPOINT", value_name = "URL")]
     pub otlp_endpoint: Option<String>,
 }
@@ -55,12 +59,13 @@ pub struct Flags {
 pub enum LogFormat {
     /// One JSON object per line.
     Json,
-    /// For people.
+    /// Human-readable text.
     Text,
 }
 
 impl Flags {
-    /// The lease's three times. Errors when a leader could still write after its successor began.
+    /// Returns the lease timings. Fails if a leader could still write after its successor has
+    /// started.
     pub fn lease_times(&self) -> anyhow::Result<LeaseTimes> {
         let (duration, deadline) = (self.lease_duration, self.lease_renew_deadline);
         anyhow::ensure!(
@@ -89,7 +94,7 @@ impl Flags {
         }
     }
 
-    /// Starts the log.
+    /// Initialises logging.
     pub fn start_log(&self) {
         let format = match self.log_format {
             LogFormat::Json => Format::Json,

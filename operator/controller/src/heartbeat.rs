@@ -1,9 +1,9 @@
-//! Which agents are heard, and how far their clocks are apart. Owns the last heartbeat of every host as it
-//! was seen *here*: whether one is heard never depends on another machine's clock.
+//! Tracks the agents' heartbeats and clock offsets. Liveness depends only on the operator's own
+//! clock.
 //!
-//! A host is heard while its Lease's `renewTime` was seen to change within the lease's duration. The
-//! first look at a Lease says nothing (it may be days old), so a host is `Unknown` until its Lease
-//! changes or its duration has passed.
+//! A host is connected if its Lease's `renewTime` was seen to change within the lease duration. A
+//! Lease seen for the first time may be days old, so the host is `Unknown` until the Lease changes
+//! or its duration has passed.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -22,14 +22,14 @@ const USUAL_DURATION: Duration = Duration::from_secs(90);
 /// connected because its Lease names a longer duration.
 const MAX_DURATION: Duration = Duration::from_secs(4 * 600);
 
-/// Whether an agent is heard.
+/// The state of an agent's heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Liveness {
-    /// Its heartbeat moved within the last duration.
+    /// The Lease was renewed within its duration.
     Fresh,
-    /// It did not.
+    /// The Lease has expired or does not exist.
     Silent,
-    /// Too early to tell.
+    /// The Lease has not been observed for long enough.
     Unknown,
 }
 
@@ -38,7 +38,7 @@ struct Beat {
     renewed: Timestamp,
     since: Instant,
     moved: bool,
-    /// It came as it was written: its time is the host's own, of this moment.
+    /// The renewal was seen as it happened, so its time shows the host's current clock.
     prompt: bool,
     duration: Duration,
 }
@@ -54,8 +54,8 @@ impl Beat {
         }
     }
 
-    /// The time on the host's clock. The last heartbeat of an unreachable host is not used: it may have been delayed,
-    /// and no later one corrects it.
+    /// The time on the host's clock. The last heartbeat of an unreachable host is not used: it may
+    /// have been delayed, and no later one corrects it.
     fn clock(&self, now: Instant) -> Option<Timestamp> {
         let is_current = self.prompt && self.heard(now) == Liveness::Fresh;
         self.renewed.checked_add(now.duration_since(self.since)).ok().filter(|_| is_current)
@@ -65,8 +65,8 @@ impl Beat {
 #[derive(Debug, Default)]
 struct Host {
     beat: Option<Beat>,
-    /// What was last told of it.
-    told: Option<Liveness>,
+    /// The liveness that was last reported.
+    reported: Option<Liveness>,
 }
 
 impl Host {
@@ -75,7 +75,7 @@ impl Host {
     }
 
     fn has_flipped(&self, now: Instant) -> bool {
-        self.told != Some(self.heard(now))
+        self.reported != Some(self.heard(now))
     }
 }
 
@@ -84,11 +84,11 @@ impl Host {
 pub struct Heartbeats(Mutex<HashMap<HostKey, Host>>);
 
 impl Heartbeats {
-    /// Takes in a Lease as the watch brought it. `listed`: it comes from a list, so that its age is
-    /// not known; else the host has just created or renewed it.
+    /// Records a Lease from the watch. If `listed`, it comes from a list and its age is unknown.
+    /// Otherwise the host has just created or renewed it.
     pub fn saw(&self, key: &HostKey, lease: &Lease, listed: bool) {
         let Some(spec) = &lease.spec else { return };
-        // Enrolment made it, and no host has renewed it yet.
+        // Enrolment created the Lease, and the agent has not renewed it yet.
         let Some(MicroTime(renewed)) = spec.renew_time else { return };
         let duration = spec
             .lease_duration_seconds
@@ -111,7 +111,7 @@ impl Heartbeats {
         self.0.lock().remove(key);
     }
 
-    /// Whether a host is heard now. A host without a Lease is silent.
+    /// Returns a host's liveness. A host without a Lease is `Silent`.
     pub fn heard(&self, key: &HostKey) -> Liveness {
         self.0.lock().get(key).map_or(Liveness::Silent, |host| host.heard(Instant::now()))
     }
@@ -121,8 +121,8 @@ impl Heartbeats {
         self.0.lock().get(key)?.beat?.clock(Instant::now())
     }
 
-    /// By how many whole seconds the clock of each of these hosts is ahead of what most of them have; of a
-    /// host whose last heartbeat was not seen as it was written nothing is known.
+    /// Returns how many whole seconds each host's clock is ahead of the majority. The offset is
+    /// unknown if the host's last heartbeat was not seen as it happened.
     pub fn clocks_ahead(&self, keys: &[HostKey]) -> Vec<Option<i64>> {
         let hosts = self.0.lock();
         let now = Instant::now();
@@ -135,24 +135,25 @@ impl Heartbeats {
         clocks.into_iter().map(ahead).collect()
     }
 
-    /// Whether the answer for this host differs from the last time that it was told.
+    /// Whether a host's liveness has changed since it was last reported.
     pub fn has_flipped(&self, key: &HostKey) -> bool {
         self.0.lock().get(key).is_none_or(|host| host.has_flipped(Instant::now()))
     }
 
-    /// The hosts for which the answer differs from the last time that it was told: silence sends no word.
+    /// Returns the hosts whose liveness has changed since it was last reported. An expiry causes no
+    /// watch event, so it must be polled.
     pub fn flips(&self) -> Vec<HostKey> {
         let hosts = self.0.lock();
         let now = Instant::now();
         hosts.iter().filter(|(_, host)| host.has_flipped(now)).map(|(key, _)| key.clone()).collect()
     }
 
-    /// The same as [`Heartbeats::has_flipped`], and from now on it is told.
+    /// Like [`Heartbeats::has_flipped`], but also marks the change as reported.
     pub fn report_flip(&self, key: &HostKey) -> bool {
         let mut hosts = self.0.lock();
         let host = hosts.entry(key.clone()).or_default();
         let heard = host.heard(Instant::now());
-        host.told.replace(heard) != Some(heard)
+        host.reported.replace(heard) != Some(heard)
     }
 }
 
@@ -176,7 +177,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_host_is_heard_only_after_its_lease_was_seen_to_change() {
+    async fn a_host_is_connected_only_after_its_lease_changes() {
         let beats = Heartbeats::default();
         assert_eq!(beats.heard(&n1()), Liveness::Silent);
         beats.saw(&n1(), &lease(1), true);
@@ -205,14 +206,14 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn clocks_are_held_against_what_most_hosts_have() {
+    async fn compares_clocks_with_the_majority() {
         let beats = Heartbeats::default();
         let keys = ["n1", "n2", "n3", "n4"].map(|name| HostKey::new("pve", name));
         for (key, second) in keys.iter().zip([100, 102, 141]) {
             beats.saw(key, &lease(second), false);
             tokio::time::advance(Duration::from_secs(2)).await;
         }
-        // What a list brings may be old.
+        // A listed Lease may be old.
         beats.saw(&keys[3], &lease(7), true);
         assert_eq!(beats.clocks_ahead(&keys), [Some(0), Some(0), Some(37), None]);
         let two = [keys[2].clone(), keys[0].clone()];
@@ -231,7 +232,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn each_flip_is_told_once() {
+    async fn reports_each_transition_once() {
         let beats = Heartbeats::default();
         beats.saw(&n1(), &lease(1), false);
         assert_eq!(beats.flips(), [n1()]);

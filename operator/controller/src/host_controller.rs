@@ -1,7 +1,7 @@
-//! The two things that the operator writes on a host besides its cluster's claim: whether its agent
-//! is heard, and that a claim ends when its cluster's object is gone.
+//! Reconciles `PveHost`s: sets the `Connected` condition, and releases the claim of a deleted
+//! PveCluster.
 //!
-//! Never touches what the agent writes, and never takes a host from a cluster that exists.
+//! It never changes the agent's fields, and never releases the claim of an existing cluster.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,14 +19,14 @@ use crate::heartbeat::Liveness;
 use crate::object_key::{ClusterKey, HostKey};
 use crate::stores::Notifiers;
 
-/// How soon a claim whose cluster is gone is looked at again while a change still runs.
+/// The recheck interval for a deleted cluster's claim while a change is still running.
 const CLAIM_AGAIN: Duration = Duration::from_secs(5);
 
-/// How soon it is noticed that a host is silent.
+/// The polling interval for expired heartbeats.
 const NOTICED: Duration = Duration::from_secs(1);
 
-/// Has hosts looked at that were heard and are no longer. One look at all of them costs less than a timer for each,
-/// which every heartbeat would move.
+/// Triggers a reconcile of hosts whose heartbeat has expired. Polling all hosts is cheaper than one
+/// timer per host, which every heartbeat would reset.
 pub async fn mark_unreachable(Notifiers { beats, hosts, .. }: Notifiers) {
     loop {
         tokio::time::sleep(NOTICED).await;
@@ -34,10 +34,10 @@ pub async fn mark_unreachable(Notifiers { beats, hosts, .. }: Notifiers) {
     }
 }
 
-/// One pass over a host; when to come back.
+/// Reconciles one host. Returns the delay until its next reconcile.
 pub async fn pass(key: HostKey, context: Arc<Context>) -> Option<Duration> {
     let has_flipped = context.beats.report_flip(&key);
-    // Whoever begins to lead looks at every cluster anyway.
+    // A new leader reconciles every cluster anyway.
     if !context.access.leads() {
         return None;
     }
@@ -53,7 +53,7 @@ pub async fn pass(key: HostKey, context: Arc<Context>) -> Option<Duration> {
         Err(ApiError::NotLeading) => None,
         Err(error) => {
             let (_, wait) = context.host_backoff.failed(key.clone());
-            tracing::warn!(host = %key, error = crate::chain(&error), "host not written");
+            tracing::warn!(host = %key, error = crate::chain(&error), "cannot update the PveHost");
             Some(wait)
         }
     }
@@ -79,15 +79,15 @@ async fn write(
     release_claim(key, host, context).await
 }
 
-/// The condition to write, if it is another one than before.
+/// Returns the `Connected` condition if it has changed.
 fn connected(heard: Liveness, old: Option<&Condition>, now: Timestamp) -> Option<Condition> {
     let (status, reason, message) = match heard {
-        Liveness::Fresh => ("True", reason::HEARTBEAT_FRESH, "the agent's heartbeat is fresh"),
+        Liveness::Fresh => ("True", reason::HEARTBEAT_FRESH, "the agent is sending heartbeats"),
         Liveness::Silent if old.is_none() => {
-            ("False", reason::NEVER_SEEN, "no heartbeat of the agent was ever seen")
+            ("False", reason::NEVER_SEEN, "no heartbeat of the agent has been seen yet")
         }
-        Liveness::Silent => ("False", reason::HEARTBEAT_STALE, "the agent's heartbeat is old"),
-        // A fresh operator does not know yet; what its predecessor wrote stands until it does.
+        Liveness::Silent => ("False", reason::HEARTBEAT_STALE, "the agent's heartbeat has expired"),
+        // After a restart, keep the existing condition until the liveness is known.
         Liveness::Unknown => return None,
     };
     if old.is_some_and(|old| old.status == status) {
@@ -103,7 +103,7 @@ fn connected(heard: Liveness, old: Option<&Condition>, now: Timestamp) -> Option
     })
 }
 
-/// Drops the claim of a cluster whose object is gone for good, so that a new one can adopt.
+/// Releases the claim of a deleted PveCluster, so that a new one can adopt the host.
 async fn release_claim(
     key: &HostKey,
     host: &PveHost,
@@ -136,7 +136,7 @@ async fn release_claim(
         manager: MANAGER,
     };
     context.access.apply_status::<PveHost>(target, &json!({})).await?;
-    tracing::info!(host = %key, cluster = claim.name, "claim released: its cluster is gone");
+    tracing::info!(host = %key, cluster = claim.name, "claim of a deleted cluster released");
     Ok(None)
 }
 
@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_condition_is_written_on_a_flip_only() {
+    fn writes_the_condition_only_on_a_transition() {
         let fresh = connected(Liveness::Fresh, None, Timestamp::UNIX_EPOCH).unwrap();
         assert_eq!(fresh.status, "True");
         assert_eq!(connected(Liveness::Fresh, Some(&fresh), Timestamp::UNIX_EPOCH), None);
@@ -155,13 +155,13 @@ mod tests {
     }
 
     #[test]
-    fn an_operator_that_has_just_started_takes_nothing_back() {
+    fn a_restarted_operator_keeps_the_condition() {
         let fresh = connected(Liveness::Fresh, None, Timestamp::UNIX_EPOCH).unwrap();
         assert_eq!(connected(Liveness::Unknown, Some(&fresh), Timestamp::UNIX_EPOCH), None);
     }
 
     #[test]
-    fn a_host_that_was_never_heard_says_so() {
+    fn reports_a_host_that_never_sent_a_heartbeat() {
         assert_eq!(
             connected(Liveness::Silent, None, Timestamp::UNIX_EPOCH).unwrap().reason,
             "NeverSeen"

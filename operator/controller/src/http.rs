@@ -1,4 +1,4 @@
-//! `/live`, `/ready` and `/metrics`. Says how this process is, never how a cluster is.
+//! Serves `/live`, `/ready` and `/metrics`. The probes reflect this process, never a cluster.
 
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -56,7 +56,7 @@ async fn ready(State(serving): State<Serving>) -> impl IntoResponse {
     if *serving.warm.borrow() {
         (StatusCode::OK, "ok\n")
     } else {
-        (StatusCode::SERVICE_UNAVAILABLE, "the first lists have not arrived yet\n")
+        (StatusCode::SERVICE_UNAVAILABLE, "the watch caches are not synced yet\n")
     }
 }
 

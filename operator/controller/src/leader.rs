@@ -1,10 +1,8 @@
-//! Leader election: which of several operators may write. The leader holds one `Lease`, by the scheme
-//! of client-go.
+//! Leader election with a `Lease`, as in client-go. Only the leader may write.
 //!
-//! Judged by local monotonic time alone: a holder is gone when its record has not changed for the
-//! lease's duration *as seen here*; the clocks of two machines are never compared. Leadership is not
-//! fencing: a process that was stopped for a while still believes that it leads when it wakes up. What
-//! stops a stale leader is the ledger on every host. Never decides anything about clusters.
+//! Only local monotonic time is used: a lease expires when this process has seen no change to it
+//! for its duration. Leadership is not fencing, because a suspended process still believes that it
+//! leads when it resumes. The ledger on each host stops a stale leader.
 
 use std::time::Duration;
 
@@ -18,32 +16,32 @@ use pvecm_crds::restore_detection::Revision;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-/// The name of the lease, as the chart's Role knows it.
+/// The name of the lease. The chart's Role refers to it.
 pub const LEASE: &str = pvecm_crds::LEADER_LEASE;
 
-/// A lease has run out after its last moment, not in it.
+/// A lease expires just after its duration, not exactly at it.
 const INSTANT: Duration = Duration::from_millis(1);
 
 /// The highest `--lease-duration`. A longer duration in the Lease is not waited for.
 pub const MAX_LEASE_SECONDS: u32 = 600;
 
-/// The three times of a lease.
+/// The timings of leader election.
 #[derive(Debug, Clone, Copy)]
 pub struct LeaseTimes {
-    /// After so long without a change a holder counts as gone.
+    /// The time without a renewal after which the lease expires.
     pub duration: Duration,
-    /// A holder that could not renew for so long stops writing.
+    /// The time without a renewal after which the leader stops writing.
     pub renew_deadline: Duration,
-    /// Between two tries.
+    /// The interval between attempts.
     pub retry_period: Duration,
 }
 
-/// What a process has of the lease.
+/// This process's hold on the lease.
 #[derive(Debug, Clone, Copy, Default)]
 struct LeaseState {
-    /// It may write until then.
+    /// The deadline for writes.
     until: Option<Instant>,
-    /// Counts how often it began to hold, also after a hold that ran out by itself.
+    /// Incremented whenever this process becomes the leader, also after its own lease expired.
     term: u64,
 }
 
@@ -57,13 +55,13 @@ impl LeaseState {
 #[derive(Debug, Clone)]
 pub struct Leadership {
     held: watch::Receiver<LeaseState>,
-    /// The last term that [`Leadership::gained`] told of.
-    told: u64,
+    /// The last term that [`Leadership::gained`] reported.
+    reported: u64,
 }
 
 impl Leadership {
     const fn new(held: watch::Receiver<LeaseState>) -> Self {
-        Self { held, told: 0 }
+        Self { held, reported: 0 }
     }
 
     /// Whether this process holds the lease at this moment.
@@ -72,16 +70,16 @@ impl Leadership {
         self.held.borrow().holds()
     }
 
-    /// Resolves when the lease changes from not held to held. A lease that ran out for a moment and was
-    /// renewed counts: what came up in between was not worked on.
+    /// Resolves when this process becomes the leader. A lease that expired briefly and was renewed
+    /// counts too, because triggers in that gap were dropped.
     pub async fn gained(&mut self) -> Option<()> {
-        let told = self.told;
-        let held = self.held.wait_for(|held| held.term != told && held.until.is_some()).await;
-        self.told = held.ok()?.term;
+        let reported = self.reported;
+        let held = self.held.wait_for(|held| held.term != reported && held.until.is_some()).await;
+        self.reported = held.ok()?.term;
         Some(())
     }
 
-    /// A claim that holds for a day.
+    /// Returns a leadership that lasts a day.
     #[cfg(test)]
     #[must_use]
     pub fn always() -> Self {
@@ -89,7 +87,7 @@ impl Leadership {
         Self::new(watch::channel(LeaseState { until, term: 1 }).1)
     }
 
-    /// A claim that somebody else holds.
+    /// Returns the leadership of a standby replica.
     #[cfg(test)]
     #[must_use]
     pub fn never() -> Self {
@@ -97,7 +95,7 @@ impl Leadership {
     }
 }
 
-/// The holder's record as seen last, and when it was first seen so.
+/// The last observed lease record, and when it was first seen.
 #[derive(Debug, Clone)]
 struct ObservedLease {
     spec: LeaseSpec,
@@ -115,7 +113,7 @@ enum Move {
     Wait,
 }
 
-/// One process's claim on the lease.
+/// Acquires and renews the lease for this process.
 #[derive(Debug)]
 pub struct Claim {
     api: Api<Lease>,
@@ -128,7 +126,7 @@ pub struct Claim {
 }
 
 impl Claim {
-    /// A claim that is not held yet, and what tells whether it is.
+    /// Creates a candidate that does not hold the lease yet, and its [`Leadership`] handle.
     #[must_use]
     pub fn new(
         client: Client,
@@ -143,13 +141,14 @@ impl Claim {
         (claim, Leadership::new(leadership))
     }
 
-    /// Counts how often the API server was found to be restored from a backup: the lease is looked at all the time.
+    /// Returns a counter of detected API server restores. They show in the lease, which is polled
+    /// constantly.
     #[must_use]
     pub fn restores(&self) -> watch::Receiver<u64> {
         self.restores.subscribe()
     }
 
-    /// Gets and keeps the lease until `stop` resolves. The lease is then still held.
+    /// Acquires and renews the lease until `stop` resolves. Does not release it.
     pub async fn keep(&mut self, stop: impl Future<Output = ()>) {
         tokio::pin!(stop);
         loop {
@@ -167,7 +166,7 @@ impl Claim {
         }
     }
 
-    /// Gives the lease back, so that a successor need not wait for it to run out.
+    /// Releases the lease, so that a successor need not wait for it to expire.
     pub async fn release(mut self) {
         let until = self.held.borrow().until;
         self.hold(None);
@@ -176,11 +175,11 @@ impl Claim {
         }
         let released = timeout(self.times.retry_period, self.write(Move::Release)).await;
         let ok = released.is_ok_and(|released| released.is_ok());
-        tracing::info!(ok, "lease given back");
+        tracing::info!(ok, "lease released");
     }
 
-    /// One try to get or renew the lease. The deadline counts from before the request: the server
-    /// may have taken it at any moment since.
+    /// Tries once to acquire or renew the lease. The deadline counts from before the request,
+    /// because the server may have applied it at any time since.
     async fn attempt(&mut self) {
         let started = Instant::now();
         let deadline = started + self.times.renew_deadline;
@@ -229,7 +228,7 @@ impl Claim {
         }
         match self.write(step).await {
             Ok(()) => Ok(true),
-            // Somebody was faster; the next look tells who.
+            // Another replica was first. The next read shows which.
             Err(kube::Error::Api(status)) if status.is_conflict() || status.is_already_exists() => {
                 Ok(false)
             }
@@ -239,7 +238,7 @@ impl Claim {
 
     fn count_restores(&mut self, lease: Option<&Lease>) {
         if self.revision.went_back(lease) {
-            tracing::warn!("the API server was restored from a backup; what it holds is read anew");
+            tracing::warn!("the API server was restored from a backup; listing all objects again");
             self.restores.send_modify(|restores| *restores += 1);
         }
     }
@@ -257,7 +256,7 @@ impl Claim {
         }
     }
 
-    /// Writes the record that a step asks for, over the version that was looked at last.
+    /// Writes the record for a step, conditional on the last observed version.
     async fn write(&mut self, step: Move) -> Result<(), kube::Error> {
         let seen = self.seen.as_ref();
         let old = seen.map(|seen| &seen.spec);
@@ -278,21 +277,21 @@ impl Claim {
     }
 }
 
-/// How long somebody who does not lead waits before looking again. Twice as often as a leader renews, since what is
-/// seen late counts as written late; and in the moment in which the lease runs out.
+/// Returns the polling delay of a standby replica. It polls twice per renewal, because a renewal
+/// that is seen late delays the takeover, and also at the moment of expiry.
 fn pause(seen: Option<&ObservedLease>, retry_period: Duration, now: Instant) -> Duration {
     let end = seen.map(|ObservedLease { spec, version: _, at }| *at + duration(spec) + INSTANT);
     let left = end.map(|end| end.duration_since(now)).filter(|left| !left.is_zero());
     (retry_period / 2).min(left.unwrap_or(Duration::MAX))
 }
 
-/// How long a holder may be silent.
+/// Returns how long the holder may go without renewing.
 fn duration(spec: &LeaseSpec) -> Duration {
     let seconds = u32::try_from(spec.lease_duration_seconds.unwrap_or(0)).unwrap_or(0);
     Duration::from_secs(seconds.min(MAX_LEASE_SECONDS).into())
 }
 
-/// What a process does with a record: renew its own, take over a free or silent one, else wait.
+/// Decides whether to renew this process's lease, take over a free or expired one, or wait.
 fn decide(seen: Option<&ObservedLease>, identity: &str, now: Instant) -> Move {
     let Some(ObservedLease { spec, version: _, at }) = seen else { return Move::Create };
     let holder = spec.holder_identity.as_deref().unwrap_or_default();
@@ -314,7 +313,7 @@ fn record(step: Move, old: Option<&LeaseSpec>, identity: &str, duration: Duratio
     let released = step == Move::Release;
     LeaseSpec {
         holder_identity: Some(if released { String::new() } else { identity.to_owned() }),
-        // client-go's word for "nobody": an empty holder and the shortest duration.
+        // client-go marks a released lease with an empty holder and the shortest duration.
         lease_duration_seconds: Some(if released { 1 } else { seconds }),
         acquire_time: Some(kept.unwrap_or_else(|| now.clone())),
         renew_time: Some(now),
@@ -349,7 +348,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_does_not_lead_looks_in_the_moment_in_which_the_lease_runs_out() {
+    async fn a_standby_polls_when_the_lease_expires() {
         let (start, period) = (Instant::now(), Duration::from_secs(2));
         let other = seen("other", start);
         let after = |millis| pause(Some(&other), period, start + Duration::from_millis(millis));
@@ -361,7 +360,7 @@ mod tests {
         assert_eq!(
             after(20_000),
             Duration::from_secs(1),
-            "somebody else was faster, or nobody answers"
+            "another replica was first, or the API server does not answer"
         );
     }
 

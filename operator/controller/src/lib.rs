@@ -1,9 +1,9 @@
 //! The operator: watches, plans, releases stages, reports.
 //!
-//! Owns the way between the Kubernetes API and `pvecm_core`, which decides. Never reaches a host: the
-//! agents read what is released and act by themselves. Where to read next: [`reconcile`] (one pass over
-//! a cluster), [`run`] (how the parts are put together). A library beside the program, so that the
-//! simulation can put the same parts together in its own way.
+//! This crate connects the Kubernetes API to `pvecm_core`, which makes the decisions. It never
+//! connects to a host: the agents read released stages and apply them. Start with [`reconcile`] for
+//! one reconcile of a cluster, and [`run`] for the wiring. It is a library so that the simulation
+//! can assemble the same parts.
 
 pub mod backoff;
 pub mod client;

@@ -1,5 +1,6 @@
-//! What is counted, for Prometheus: of this process, and of each cluster what its status says. The labels are names of
-//! objects and words of the API. The one exception is the message of `cluster_keys_not_shared`, which its alert shows.
+//! Prometheus metrics for this process and for each cluster's status. Labels are object names and
+//! API enum values. The one exception is the message of `cluster_keys_not_shared`, which its alert
+//! shows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,16 +18,16 @@ use pvecm_crds::host::{AbsenceKind, PveHost};
 use crate::object_key::ClusterKey;
 use crate::reconcile::{Ending, Unshared};
 
-/// How a pass over a cluster ended.
+/// The outcome of a reconcile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]
 pub enum ReconcileResult {
-    /// Nothing was to be done.
+    /// No work was needed.
     Idle,
-    /// One effect was carried out.
+    /// One effect was performed.
     Acted,
-    /// Something is waited for.
+    /// The cluster waits for a host, an approval or a retry.
     Waiting,
-    /// A person is needed.
+    /// An administrator has to act.
     Stalled,
     /// The API server failed or refused.
     Error,
@@ -88,16 +89,16 @@ fn label_value(message: &str) -> String {
     message.chars().take(512).map(safe).collect()
 }
 
-/// Which votes of a cluster.
+/// The kind of a vote count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]
 enum Votes {
-    /// That are there.
+    /// The votes that are present.
     Present,
-    /// That would be there with everybody.
+    /// The expected votes.
     Expected,
-    /// That are needed for quorum.
+    /// The votes needed for quorum.
     Needed,
-    /// Of those that are there: the device's.
+    /// The QDevice's share of the present votes.
     Device,
 }
 
@@ -108,7 +109,7 @@ struct VotesLabels {
     votes: Votes,
 }
 
-/// What is told of one cluster.
+/// The metrics of one cluster.
 #[derive(Debug)]
 struct ClusterMetrics {
     /// Type of a condition; 1: True, 0: False, -1: Unknown.
@@ -125,7 +126,7 @@ struct ClusterMetrics {
     token_expiry: Vec<(String, i64)>,
 }
 
-/// Everything that is counted.
+/// All metrics of the operator.
 #[derive(Debug)]
 pub struct Metrics {
     passes: Family<ReconcileLabels, Counter>,
@@ -135,7 +136,7 @@ pub struct Metrics {
 }
 
 impl Default for Metrics {
-    /// All counters are there from the start: Prometheus sees no increase in one that comes with its first count.
+    /// Starts all counters at zero, because Prometheus sees no increase in a series' first sample.
     fn default() -> Self {
         let (passes, changes) = (Family::default(), Family::default());
         for outcome in ReconcileResult::ALL {
@@ -149,17 +150,17 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// Counts a pass.
+    /// Counts a reconcile.
     pub fn passed(&self, outcome: ReconcileResult) {
         self.passes.get_or_create(&ReconcileLabels { outcome }).inc();
     }
 
-    /// This process begins to lead, and finds these clusters.
+    /// Records the clusters that exist when this process becomes the leader.
     pub fn took_over(&self, clusters: BTreeSet<ClusterKey>) {
         *self.unseen.lock() = clusters;
     }
 
-    /// A pass over this cluster came to its end.
+    /// Records that a reconcile of this cluster has completed.
     pub fn seen(&self, key: &ClusterKey) {
         self.unseen.lock().remove(key);
     }
@@ -169,7 +170,7 @@ impl Metrics {
         self.changes.get_or_create(&ChangeLabels { outcome }).inc();
     }
 
-    /// Takes in what is so of a cluster.
+    /// Updates a cluster's metrics from its status.
     pub fn cluster(&self, key: &ClusterKey, status: &PveClusterStatus, unshared: &[Unshared]) {
         let mut clusters = self.clusters.lock();
         let token_expiry = clusters.remove(key).map(|old| old.token_expiry).unwrap_or_default();
@@ -194,19 +195,20 @@ impl Metrics {
         self.clusters.lock().remove(key);
     }
 
-    /// All of it in the `OpenMetrics` text form. `leads`: this process is the one that works on clusters; what another one
-    /// remembers of them is of the past.
+    /// Renders all metrics in the `OpenMetrics` text format. Cluster metrics are included only if
+    /// `leads`, because those of a standby replica are stale.
     pub fn render(&self, leads: bool) -> Result<String, std::fmt::Error> {
         let mut registry = Registry::with_prefix("pvecm_operator");
         let leader = Gauge::<i64>::default();
         leader.set(leads.into());
-        registry.register("leader", "1: this process works on clusters", leader);
-        registry.register("reconciles", "Passes over clusters by outcome", self.passes.clone());
+        registry.register("leader", "1 if this process is the leader", leader);
+        registry.register("reconciles", "Cluster reconciles by outcome", self.passes.clone());
         registry.register("changes", "Changes that ended, by outcome", self.changes.clone());
         if leads {
             let unseen = Gauge::<i64>::default();
             unseen.set(count(self.unseen.lock().len()));
-            let help = "Clusters without a complete pass since this process began to lead";
+            let help =
+                "Clusters without a completed reconcile since this process became the leader";
             registry.register("unseen_clusters", help, unseen);
             let clusters = self.clusters.lock();
             Gauges::of(&clusters).register(&mut registry);
@@ -257,7 +259,7 @@ impl ClusterMetrics {
     }
 }
 
-/// The same in the form of Prometheus.
+/// The clusters' metrics as Prometheus families.
 #[derive(Debug, Default)]
 struct Gauges {
     conditions: Family<ConditionLabels, Gauge>,
@@ -318,15 +320,15 @@ impl Gauges {
         let condition = "Conditions of a PveCluster; 1: True, 0: False, -1: Unknown";
         registry.register("cluster_condition", condition, self.conditions);
         registry.register("cluster_votes", "Votes of a cluster", self.votes);
-        let failures = "Nodes that may still fail, the worst first, before quorum is lost";
+        let failures =
+            "Node failures that the cluster tolerates in the worst case without losing quorum";
         registry.register("cluster_failures_survived", failures, self.failures_survived);
         registry.register("cluster_nodes", "Nodes of the cluster or of its spec", self.nodes);
         let online = "Nodes in the membership that the quorate hosts see";
         registry.register("cluster_nodes_online", online, self.nodes_online);
-        let faults =
-            "Links from one node to another that are configured and not connected, or not good";
+        let faults = "Configured links between two nodes that are disconnected or degraded";
         registry.register("cluster_link_faults", faults, self.link_faults);
-        let version = "config_version in force on all hosts";
+        let version = "The config_version that all hosts run";
         registry.register("cluster_config_version", version, self.config_version);
         let keys = "1: the certificate and SSH keys of this new member are not set up";
         registry.register("cluster_keys_not_shared", keys, self.keys_not_shared);
@@ -341,7 +343,7 @@ mod tests {
 
     use super::*;
 
-    fn told() -> Metrics {
+    fn populated() -> Metrics {
         let metrics = Metrics::default();
         metrics.took_over(["prod", "test"].map(|name| ClusterKey::new("pve", name)).into());
         metrics.passed(ReconcileResult::Idle);
@@ -358,7 +360,8 @@ mod tests {
                            condition("HostsConnected", "Unknown")],
             "nodes": [node("n1", true), node("n2", false)],
             "links": [{"number": 0, "from": "n1", "to": "n2"}],
-            "quorum": {"present": 2, "expected": 3, "needed": 2, "device": 1, "failuresSurvived": 0},
+            "quorum": {"present": 2, "expected": 3, "needed": 2, "device": 1,
+                "failuresSurvived": 0},
         });
         metrics.cluster(
             &ClusterKey::new("pve", "prod"),
@@ -374,8 +377,8 @@ mod tests {
 
     #[test]
     fn everything_that_is_told() {
-        let text = told().render(true).unwrap();
-        // The series of a family come in no order.
+        let text = populated().render(true).unwrap();
+        // The series of a family are unordered.
         let mut lines: Vec<_> = text.lines().filter(|line| !line.starts_with('#')).collect();
         lines.sort_unstable();
         insta::assert_snapshot!(lines.join("\n"));
@@ -384,7 +387,7 @@ mod tests {
     #[test]
     fn every_metric_is_documented() {
         const PAGE: &str = include_str!("../../docs/metrics.md");
-        let text = told().render(true).unwrap();
+        let text = populated().render(true).unwrap();
         let types = text.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));
         for (name, kind) in types {
             let suffix = if kind == "counter" { "_total" } else { "" };
@@ -397,8 +400,8 @@ mod tests {
     }
 
     #[test]
-    fn of_clusters_only_the_leader_tells_and_nothing_once_they_are_gone() {
-        let metrics = told();
+    fn only_the_leader_exports_clusters_and_only_while_they_exist() {
+        let metrics = populated();
         assert!(!metrics.render(false).unwrap().contains("prod"));
         metrics.forget(&ClusterKey::new("pve", "prod"));
         let text = metrics.render(true).unwrap();

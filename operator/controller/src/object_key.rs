@@ -1,4 +1,4 @@
-//! Names of objects with their namespace, as the queues know them.
+//! Namespaced object names, used as queue keys.
 
 use std::fmt;
 

@@ -1,9 +1,8 @@
-//! Runs the passes: one at a time per object, many objects at once, and each object comes back at its
-//! own time.
+//! The work queue. It reconciles many objects concurrently, but each object only once at a time.
 //!
-//! Built on kube's scheduler instead of its `Controller`: passes are started by name, so an object that
-//! has vanished gets one too, a relist never runs a pass with an old object, and a panic ends one pass
-//! and not the stream.
+//! It uses kube's scheduler instead of its `Controller`. Reconciles are triggered by name, so a
+//! deleted object gets one too and a relist never supplies a stale object. A panic ends only one
+//! reconcile.
 
 use std::collections::{HashSet, VecDeque};
 use std::fmt::Display;
@@ -20,14 +19,14 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-/// How long an object rests after its pass. Hosts report what they all see at the same time, and one look at
-/// their words together is worth as much as one look at each.
+/// The minimum gap between two reconciles of an object. Hosts often report at the same time, and
+/// one reconcile can handle all their updates.
 pub const REST: Duration = Duration::from_millis(50);
 
-/// How long an object rests after a pass that panicked: a bug will still be there at once.
+/// The delay after a panic. An immediate retry would hit the same bug.
 const AFTER_PANIC: Duration = Duration::from_mins(1);
 
-/// Where passes are asked for.
+/// A handle for triggering reconciles.
 #[derive(Debug)]
 pub struct Triggers<K>(UnboundedSender<ScheduleRequest<K>>);
 
@@ -38,18 +37,18 @@ impl<K> Clone for Triggers<K> {
 }
 
 impl<K> Triggers<K> {
-    /// Asks for a pass now. A queue that has ended takes no more, which is right at the end.
+    /// Triggers a reconcile now. Does nothing after the queue has shut down.
     pub fn now(&self, key: K) {
         self.at(key, Instant::now());
     }
 
-    /// Asks for a pass at a moment, or earlier if somebody else does.
+    /// Schedules a reconcile. An earlier trigger takes precedence.
     pub fn at(&self, message: K, run_at: Instant) {
         let _ = self.0.send(ScheduleRequest { message, run_at });
     }
 }
 
-/// What waits for its pass.
+/// The queue of pending reconciles.
 #[derive(Debug)]
 pub struct Queue<K> {
     triggers: Triggers<K>,
@@ -57,7 +56,7 @@ pub struct Queue<K> {
 }
 
 impl<K: Hash + Eq + Clone + Display + Send + Unpin + 'static> Queue<K> {
-    /// An empty queue, and where passes are asked for.
+    /// Creates an empty queue and its trigger handle.
     #[must_use]
     pub fn new() -> (Self, Triggers<K>) {
         let (sender, requests) = unbounded_channel();
@@ -65,15 +64,14 @@ impl<K: Hash + Eq + Clone + Display + Send + Unpin + 'static> Queue<K> {
         (Self { triggers: triggers.clone(), requests }, triggers)
     }
 
-    /// The next pass that was asked for, and its moment: for whoever runs passes in an order of its
-    /// own.
+    /// Returns the next trigger and its time, for callers that do their own scheduling.
     pub async fn asked(&mut self) -> Option<(K, Instant)> {
         self.requests.recv().await.map(|request| (request.message, request.run_at))
     }
 
-    /// Runs passes, `concurrency` of them at once and no two of an object within [`REST`], until `stop`
-    /// resolves; waits for those begun.
-    /// A pass says when its object comes back without being asked for.
+    /// Runs up to `concurrency` reconciles at once until `stop` resolves, and then waits for the
+    /// running ones. Reconciles of one object are at least [`REST`] apart. `work` returns the delay
+    /// until the object's next resync.
     pub async fn run<W, F>(self, concurrency: usize, stop: impl Future<Output = ()>, work: W)
     where
         W: Fn(K) -> F,
@@ -95,7 +93,7 @@ impl<K: Hash + Eq + Clone + Display + Send + Unpin + 'static> Queue<K> {
                 () = line.one_has_rested() => {}
                 Some(key) = waiting.next() => line.join(key),
                 Some(done) = passes.join_next() => {
-                    // Cannot fail: the pass catches its panics, and nobody aborts one.
+                    // This cannot fail, because the task catches panics and is never aborted.
                     if let Ok((key, back)) = done {
                         if let Some(wait) = back {
                             triggers.at(key.clone(), Instant::now() + wait);
@@ -109,14 +107,14 @@ impl<K: Hash + Eq + Clone + Display + Send + Unpin + 'static> Queue<K> {
     }
 }
 
-/// Objects whose time has come, each once, in the order in which it did. The scheduler would hold them in the order of
-/// their hashes, where a few restless objects keep the others waiting for ever.
+/// A FIFO of ready objects without duplicates. The scheduler would keep them in hash order, where a
+/// few busy objects can starve the others.
 struct Line<K> {
     order: VecDeque<K>,
     standing: HashSet<K>,
-    /// Those that have a pass, or rest from it.
+    /// The objects that are being reconciled or are in the gap after that.
     busy: HashSet<K>,
-    /// Until when, in the order in which they had their passes.
+    /// The end of each object's gap, in order.
     resting: VecDeque<(Instant, K)>,
 }
 
@@ -136,7 +134,7 @@ impl<K: Hash + Eq + Clone> Line<K> {
         }
     }
 
-    /// Takes out the first one that may have a pass.
+    /// Removes and returns the first object that is not busy.
     fn call(&mut self) -> Option<K> {
         let first = self.order.iter().position(|key| !self.busy.contains(key))?;
         let key = self.order.remove(first)?;
@@ -156,7 +154,7 @@ impl<K: Hash + Eq + Clone> Line<K> {
     }
 }
 
-/// Runs one pass; a panic becomes a long wait.
+/// Runs one reconcile, and turns a panic into a long delay.
 async fn contained<K: Display>(
     key: K,
     pass: impl Future<Output = Option<Duration>>,
@@ -176,7 +174,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_panic_ends_one_pass_and_the_object_comes_back() {
+    async fn a_panic_ends_one_reconcile_and_the_object_is_retried() {
         let (queue, triggers) = Queue::new();
         let count = Arc::new(AtomicUsize::new(0));
         let counted = count.clone();
@@ -186,7 +184,10 @@ mod tests {
             .run(2, stop, move |_| {
                 let counted = counted.clone();
                 async move {
-                    assert!(counted.fetch_add(1, Ordering::SeqCst) > 0, "the first pass panics");
+                    assert!(
+                        counted.fetch_add(1, Ordering::SeqCst) > 0,
+                        "the first reconcile panics"
+                    );
                     None
                 }
             })
@@ -195,7 +196,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn one_object_never_has_two_passes_at_once_and_no_trigger_is_lost() {
+    async fn never_reconciles_an_object_concurrently_or_loses_a_trigger() {
         let (queue, triggers) = Queue::new();
         let running = Arc::new(AtomicUsize::new(0));
         let count = Arc::new(AtomicUsize::new(0));
@@ -218,9 +219,9 @@ mod tests {
         assert_eq!(count.load(Ordering::SeqCst), 2);
     }
 
-    /// The outage: in a fleet some clusters have news all the time, and a change of another one is never carried on.
+    /// Otherwise clusters with constant updates would starve the change of another cluster.
     #[tokio::test(start_paused = true)]
-    async fn nobody_has_a_second_pass_while_another_waits_for_its_first() {
+    async fn no_object_runs_twice_while_another_waits() {
         let (queue, triggers) = Queue::new();
         (0..100).for_each(|key| triggers.now(key));
         let looks = Mutex::new(Vec::new());
@@ -234,7 +235,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn news_at_the_same_time_are_looked_at_together_and_the_first_at_once() {
+    async fn runs_the_first_trigger_at_once_and_batches_the_rest() {
         let (queue, triggers) = Queue::new();
         let begun = Instant::now();
         let looks = Arc::new(Mutex::new(Vec::new()));

@@ -1,5 +1,5 @@
-//! Puts the parts together and takes them apart again in order: stop the queues, let the passes
-//! that have begun end, give the lease back.
+//! Starts the operator and shuts it down in order: stop the queues, finish running reconciles,
+//! release the lease.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,25 +21,28 @@ use crate::queue::Queue;
 use crate::stores::{Notifiers, Source, watch_all};
 use crate::{host_controller, http, reconcile};
 
-/// Clusters that are worked on at once. A pass is mostly waiting for the API server, with a connection for each host.
+/// The number of concurrent cluster reconciles. Each mostly waits for the API server, with one
+/// connection per host.
 const CLUSTERS_AT_ONCE: usize = 8;
-/// Hosts that are written at once.
+/// The number of concurrent host reconciles.
 const HOSTS_AT_ONCE: usize = 8;
-/// Longer than an idle watch, which the API server ends.
+/// The read timeout. It exceeds the time after which the API server ends an idle watch.
 const SILENT: Duration = Duration::from_secs(40);
 
 /// Runs until SIGTERM or SIGINT.
 pub async fn run(flags: Flags) -> anyhow::Result<()> {
     traces::start(flags.otlp_endpoint.as_deref(), "pvecm-operator", None);
-    let config = Config::infer().await.context("no way to a Kubernetes API server")?;
-    let client = Client::try_from(impatient(config)).context("no client for that API server")?;
+    let config =
+        Config::infer().await.context("cannot find a kubeconfig or in-cluster configuration")?;
+    let client =
+        Client::try_from(with_timeouts(config)).context("cannot create the Kubernetes client")?;
     let identity = flags.identity();
     let namespace = flags.lease_namespace.as_deref().unwrap_or(client.default_namespace());
     let (mut claim, leadership) =
         Claim::new(client.clone(), namespace, identity.clone(), flags.lease_times()?);
     let listener = http::listen(flags.listen, TcpListener::bind).await;
     let listener = listener.with_context(|| format!("cannot listen on {}", flags.listen))?;
-    let stop = until_told()?;
+    let stop = shutdown_signal()?;
     let (cluster_queue, clusters) = Queue::new();
     let (host_queue, host_triggers) = Queue::new();
     let beats = Arc::new(Heartbeats::default());
@@ -54,16 +57,17 @@ pub async fn run(flags: Flags) -> anyhow::Result<()> {
         stores,
         (beats, clusters),
     );
-    let told_of = (context.metrics.clone(), leadership.clone());
-    let serving = tokio::spawn(http::serve(listener, told_of, is_warm.clone(), told(stop.clone())));
+    let served_state = (context.metrics.clone(), leadership.clone());
+    let serving =
+        tokio::spawn(http::serve(listener, served_state, is_warm.clone(), stopped(stop.clone())));
     tokio::spawn(host_controller::mark_unreachable(news.clone()));
     tokio::spawn(start_over(leadership, news, context.clone()));
     let of_hosts = context.clone();
     tokio::join!(
-        cluster_queue.run(CLUSTERS_AT_ONCE, told(stop.clone()), move |key| {
+        cluster_queue.run(CLUSTERS_AT_ONCE, stopped(stop.clone()), move |key| {
             reconcile::reconcile(key, context.clone())
         }),
-        host_queue.run(HOSTS_AT_ONCE, told(stop.clone()), move |key| {
+        host_queue.run(HOSTS_AT_ONCE, stopped(stop.clone()), move |key| {
             host_controller::pass(key, of_hosts.clone())
         }),
         keep_once_warm(&mut claim, is_warm, stop),
@@ -73,30 +77,31 @@ pub async fn run(flags: Flags) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A client that notices when an API server is gone without a word. The library waits for an answer for as long as TCP
-/// does, a quarter of an hour, and its own retries hold up a pass that has pauses of its own.
-fn impatient(mut config: Config) -> Config {
+/// Makes the client notice an unresponsive API server. By default kube waits as long as TCP does,
+/// about 15 minutes, and its retries delay reconciles, which have their own backoff.
+fn with_timeouts(mut config: Config) -> Config {
     config.default_retry = false;
     config.read_timeout = Some(SILENT);
     config.reset_reader_on_write = true;
     config
 }
 
-/// Asks for the lease once all stores are filled: a leader must not decide from half a list.
+/// Competes for the lease only after the caches are synced, so that a leader never decides from a
+/// partial list.
 async fn keep_once_warm(
     claim: &mut Claim,
     mut is_warm: watch::Receiver<bool>,
     stop: watch::Receiver<bool>,
 ) {
     tokio::select! {
-        // An error means that the watches ended, which they do only at the end.
+        // An error means that the watches have ended, which happens only at shutdown.
         _ = is_warm.wait_for(|warm| *warm) => {}
-        () = told(stop.clone()) => return,
+        () = stopped(stop.clone()) => return,
     }
-    claim.keep(told(stop)).await;
+    claim.keep(stopped(stop)).await;
 }
 
-/// Looks at everything once whenever this process becomes the one that writes.
+/// Reconciles all objects whenever this process becomes the leader.
 pub async fn start_over(mut leadership: Leadership, news: Notifiers, context: Arc<Context>) {
     while leadership.gained().await.is_some() {
         let (clusters, hosts) = context.stores.everything();
@@ -110,8 +115,8 @@ pub async fn start_over(mut leadership: Leadership, news: Notifiers, context: Ar
     }
 }
 
-/// True once the process is told to end.
-fn until_told() -> anyhow::Result<watch::Receiver<bool>> {
+/// Returns a flag that becomes true on SIGTERM or SIGINT.
+fn shutdown_signal() -> anyhow::Result<watch::Receiver<bool>> {
     let mut terminate = signal(SignalKind::terminate()).context("cannot wait for SIGTERM")?;
     let mut interrupt = signal(SignalKind::interrupt()).context("cannot wait for SIGINT")?;
     let (sender, receiver) = watch::channel(false);
@@ -120,14 +125,14 @@ fn until_told() -> anyhow::Result<watch::Receiver<bool>> {
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
-        tracing::info!("told to end");
+        tracing::info!("shutting down");
         sender.send_replace(true);
     });
     Ok(receiver)
 }
 
-async fn told(mut stop: watch::Receiver<bool>) {
-    // An error means that the sender has gone, which it does only after the value.
+async fn stopped(mut stop: watch::Receiver<bool>) {
+    // An error means that the sender was dropped, which happens only after it has sent `true`.
     let _ = stop.wait_for(|stop| *stop).await;
 }
 
@@ -140,12 +145,14 @@ mod tests {
 
     use super::*;
 
-    /// The outage: one of several API servers loses power, and a change stands half-way until TCP gives up.
+    /// Otherwise a change would hang until the TCP timeout when one of several API servers loses
+    /// power.
     #[tokio::test(start_paused = true)]
-    async fn an_api_server_that_says_nothing_is_given_up() {
+    async fn requests_to_an_unresponsive_api_server_time_out() {
         let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", silent.local_addr().unwrap());
-        let client = Client::try_from(impatient(Config::new(address.parse().unwrap()))).unwrap();
+        let client =
+            Client::try_from(with_timeouts(Config::new(address.parse().unwrap()))).unwrap();
         let begun = Instant::now();
         let hosts: Api<PveHost> = Api::namespaced(client, "pve");
         let answer = timeout(Duration::from_secs(600), hosts.list(&ListParams::default())).await;

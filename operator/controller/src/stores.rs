@@ -1,8 +1,8 @@
-//! What the watches brought: a warm copy of the objects served, on every replica.
+//! The watch caches, which every replica keeps up to date.
 //!
-//! Good enough to see that something is to be done; whatever is irreversible is read again from the
-//! server first. Triggers come after the copy has the new object, so that no pass works with an older
-//! one than the one that started it; nobody writes before all first lists are complete.
+//! The caches show that work is needed, but the objects are read from the server again before any
+//! irreversible write. A trigger fires only after the cache has the new object, so a reconcile
+//! never sees an older one. No write happens before all initial lists are complete.
 
 mod decoding;
 mod list_splitter;
@@ -25,7 +25,7 @@ use crate::queue::Triggers;
 
 pub use watches::{Source, watch_all};
 
-/// The objects served, one shelf of each kind per namespace, or one for all of them.
+/// The cached objects: one cache per kind and watched namespace, or per kind for all namespaces.
 #[derive(Debug, Default)]
 pub struct Stores {
     clusters: Vec<Arc<CompressedCache<PveCluster>>>,
@@ -34,19 +34,19 @@ pub struct Stores {
 }
 
 fn find<K: Cacheable>(
-    shelves: &[Arc<CompressedCache<K>>],
+    caches: &[Arc<CompressedCache<K>>],
     namespace: &str,
     name: &str,
 ) -> Option<Arc<K>> {
-    shelves.iter().find_map(|shelf| shelf.get(namespace, name))
+    caches.iter().find_map(|cache| cache.get(namespace, name))
 }
 
 fn marked<K: Cacheable>(
-    shelves: &[Arc<CompressedCache<K>>],
+    caches: &[Arc<CompressedCache<K>>],
     namespace: &str,
     mark: &Mark,
 ) -> Vec<String> {
-    shelves.iter().flat_map(|shelf| shelf.marked(namespace, mark)).collect()
+    caches.iter().flat_map(|cache| cache.marked(namespace, mark)).collect()
 }
 
 impl Stores {
@@ -55,12 +55,12 @@ impl Stores {
     #[must_use]
     pub fn of(clusters: Vec<PveCluster>, hosts: Vec<PveHost>, changes: Vec<PveChange>) -> Self {
         fn filled<K: Cacheable>(objects: Vec<K>) -> Vec<Arc<CompressedCache<K>>> {
-            let shelf = Arc::new(CompressedCache::default());
-            let mut follower = Follower::new(shelf.clone(), |_| ());
+            let cache = Arc::new(CompressedCache::default());
+            let mut follower = Follower::new(cache.clone(), |_| ());
             for object in objects {
                 follower.take(Event::Apply(object));
             }
-            vec![shelf]
+            vec![cache]
         }
         Self { clusters: filled(clusters), hosts: filled(hosts), changes: filled(changes) }
     }
@@ -84,7 +84,7 @@ impl Stores {
         find(&self.hosts, &key.namespace, &key.name)
     }
 
-    /// The changes under a cluster's label, in no order.
+    /// The changes with a cluster's label, unordered.
     #[must_use]
     pub fn changes(&self, key: &ClusterKey) -> Vec<Arc<PveChange>> {
         let names = marked(&self.changes, &key.namespace, &Mark::Of(key.name.clone()));
@@ -97,13 +97,13 @@ impl Stores {
         marked(&self.hosts, &key.namespace, &Mark::Of(key.name.clone()))
     }
 
-    /// The names of the hosts where a cluster of this name is among those that are voted for.
+    /// The names of the witnesses that have an entry for this cluster name.
     #[must_use]
     pub fn serving(&self, key: &ClusterKey, effective: &str) -> Vec<String> {
         marked(&self.hosts, &key.namespace, &Mark::Serves(effective.to_owned()))
     }
 
-    /// The clusters that a host's news are for: those of which it is a member, or for which it votes.
+    /// The clusters to reconcile when a host changes: those that it is a member or witness of.
     fn interested(&self, host: &PveHost) -> BTreeSet<ClusterKey> {
         let (namespace, name) = (host.namespace().unwrap_or_default(), host.name_any());
         let served = host.status.iter().flat_map(|status| &status.clusters);
@@ -113,7 +113,7 @@ impl Stores {
         all.map(|cluster| ClusterKey::new(&namespace, &cluster)).collect()
     }
 
-    /// The name of the cluster that a host obeys, else of those that name it.
+    /// The name of the cluster that has claimed a host, or else of the clusters that list it.
     fn members_of(&self, host: &PveHost) -> Vec<String> {
         if let Some(claim) = host.status.as_ref().and_then(|status| status.cluster.as_ref()) {
             return vec![claim.name.clone()];
@@ -122,18 +122,18 @@ impl Stores {
         marked(&self.clusters, &namespace, &Mark::Wants(host.name_any()))
     }
 
-    /// The names of all clusters and hosts; also of clusters of which only changes are left.
+    /// The names of all clusters and hosts, including deleted clusters that still have changes.
     #[must_use]
     pub fn everything(&self) -> (BTreeSet<ClusterKey>, Vec<HostKey>) {
-        let clusters = self.clusters.iter().flat_map(|shelf| shelf.names());
-        let of_changes = self.changes.iter().flat_map(|shelf| shelf.owners());
-        let hosts = self.hosts.iter().flat_map(|shelf| shelf.names());
+        let clusters = self.clusters.iter().flat_map(|cache| cache.names());
+        let of_changes = self.changes.iter().flat_map(|cache| cache.owners());
+        let hosts = self.hosts.iter().flat_map(|cache| cache.names());
         let cluster = |(namespace, name): (String, String)| ClusterKey { namespace, name };
         let host = |(namespace, name)| HostKey { namespace, name };
         (clusters.chain(of_changes).map(cluster).collect(), hosts.map(host).collect())
     }
 
-    /// The clusters that are concerned when a host is heard again, or no longer.
+    /// The clusters to reconcile when a host connects or disconnects.
     #[must_use]
     pub fn concerned(&self, key: &HostKey) -> BTreeSet<ClusterKey> {
         self.host(key).map(|host| self.interested(&host)).unwrap_or_default()
@@ -147,8 +147,8 @@ impl Cacheable for PveCluster {
         wanted.chain(asked).chain([Mark::Named(self.effective_name())]).collect()
     }
 
-    /// The status as well, though it is our own word: a pass that came before it was seen here went by an older one, and
-    /// may have left what is wrong by now.
+    /// A status update counts too, although the operator wrote it. A reconcile that ran before the
+    /// update was cached compared with an older status, and may have skipped a needed write.
     fn is_news(&self, before: &Self) -> bool {
         fn gist(cluster: &PveCluster) -> (Option<i64>, bool) {
             let meta = &cluster.metadata;
@@ -198,18 +198,18 @@ fn host_key(object: &impl ResourceExt) -> HostKey {
     HostKey::new(&object.namespace().unwrap_or_default(), &object.name_any())
 }
 
-/// Where news go.
+/// The receivers of watch updates.
 #[derive(Debug, Clone)]
 pub struct Notifiers {
-    /// Passes over clusters.
+    /// Triggers reconciles of clusters.
     pub clusters: Triggers<ClusterKey>,
-    /// Passes over hosts.
+    /// Triggers reconciles of hosts.
     pub hosts: Triggers<HostKey>,
     /// The heartbeats.
     pub beats: Arc<Heartbeats>,
 }
 
-/// Where the events of one namespace's watches go in, or of one watch over all of them.
+/// The event handlers for the watches of one namespace, or of all namespaces.
 #[derive(Debug)]
 pub struct Intake {
     /// `PveCluster` objects.
@@ -222,7 +222,7 @@ pub struct Intake {
     pub beats: Listener,
 }
 
-/// Empty stores, and where each of so many scopes fills its own.
+/// Creates empty stores and the event handlers for each watch scope.
 #[must_use]
 pub fn intakes(scopes: usize, news: &Notifiers) -> (Arc<Stores>, Vec<Intake>) {
     let mut stores = Stores::default();
@@ -234,7 +234,7 @@ pub fn intakes(scopes: usize, news: &Notifiers) -> (Arc<Stores>, Vec<Intake>) {
     let stores = Arc::new(stores);
     let intake = |(clusters, hosts, changes)| {
         let (to, known) = (news.clone(), stores.clone());
-        // Hosts do not hear by themselves that the cluster which has claimed them is gone.
+        // Hosts get no event of their own when the cluster that claimed them is deleted.
         let about_cluster = move |cluster: &PveCluster| {
             let key = cluster_key(cluster);
             if known.cluster(&key).is_none_or(|now| now.metadata.uid != cluster.metadata.uid) {
@@ -265,15 +265,15 @@ pub fn intakes(scopes: usize, news: &Notifiers) -> (Arc<Stores>, Vec<Intake>) {
     (stores, intakes)
 }
 
-fn new_shelf<K: Cacheable>(shelves: &mut Vec<Arc<CompressedCache<K>>>) -> Arc<CompressedCache<K>> {
-    let shelf = Arc::new(CompressedCache::default());
-    shelves.push(shelf.clone());
-    shelf
+fn new_shelf<K: Cacheable>(caches: &mut Vec<Arc<CompressedCache<K>>>) -> Arc<CompressedCache<K>> {
+    let cache = Arc::new(CompressedCache::default());
+    caches.push(cache.clone());
+    cache
 }
 
-/// Keeps a shelf filled and says which objects moved.
+/// Keeps a cache up to date and reports the objects that changed.
 pub struct Follower<K: Cacheable> {
-    shelf: Arc<CompressedCache<K>>,
+    cache: Arc<CompressedCache<K>>,
     touched: Box<dyn Fn(&K) + Send>,
 }
 
@@ -284,32 +284,32 @@ impl<K: Cacheable> std::fmt::Debug for Follower<K> {
 }
 
 impl<K: Cacheable> Follower<K> {
-    fn new(shelf: Arc<CompressedCache<K>>, touched: impl Fn(&K) + Send + 'static) -> Self {
-        Self { shelf, touched: Box::new(touched) }
+    fn new(cache: Arc<CompressedCache<K>>, touched: impl Fn(&K) + Send + 'static) -> Self {
+        Self { cache, touched: Box::new(touched) }
     }
 
-    /// Takes in what a watch brings. A list that comes anew says little that is.
+    /// Applies a watch event. A relist reports only real changes.
     pub fn take(&mut self, event: Event<K>) {
         match event {
-            Event::Init => self.shelf.begin_list(),
+            Event::Init => self.cache.begin_list(),
             Event::InitApply(object) | Event::Apply(object) => {
-                self.shelf.put(object).iter().for_each(|news| (self.touched)(news));
+                self.cache.put(object).iter().for_each(|news| (self.touched)(news));
             }
             Event::Delete(object) => {
-                self.shelf.remove(&object);
+                self.cache.remove(&object);
                 (self.touched)(&object);
             }
-            Event::InitDone => self.shelf.end_list().iter().for_each(|gone| (self.touched)(gone)),
+            Event::InitDone => self.cache.end_list().iter().for_each(|gone| (self.touched)(gone)),
         }
     }
 }
 
-/// Hears the agents' heartbeats. A Lease has the name of its host.
+/// Records the agents' heartbeats. A Lease has the name of its host.
 #[derive(Debug)]
 pub struct Listener(Notifiers);
 
 impl Listener {
-    /// Takes in what the watch of the Leases brings.
+    /// Applies an event of the Lease watch.
     pub fn take(&mut self, event: &Event<Lease>) {
         let Self(Notifiers { beats, hosts, .. }) = self;
         let key = match event {
@@ -330,7 +330,7 @@ impl Listener {
             }
             Event::Init | Event::InitDone => return,
         };
-        // One more heartbeat of a host that is heard is no news.
+        // Another heartbeat of a connected host triggers nothing.
         if beats.has_flipped(&key) {
             hosts.now(key);
         }

@@ -1,9 +1,9 @@
-//! What to do with an open change now: release its next stage, end it, or wait for somebody.
+//! Advances an open change: releases its next stage, finishes it, or waits.
 //!
-//! Pure. A host's word that a stage is confirmed counts only together with what the host observes: exit
-//! codes and announcements are not evidence (a reload command says nothing about other nodes). It never
-//! skips a stage and never takes a release back: the hosts bring a released stage to its end, with or
-//! without the operator.
+//! Pure. A host's confirmation of a stage counts only if the state that the host reports agrees,
+//! because a successful reload command proves nothing about other nodes. A stage is never skipped
+//! and a release is never withdrawn: the hosts finish a released stage with or without the
+//! operator.
 
 mod progress;
 
@@ -28,13 +28,13 @@ pub struct OpenChange {
     pub name: String,
     /// Its number.
     pub number: ChangeNumber,
-    /// Of its plan, as the hosts make it.
+    /// The digest of its plan, computed as the agents do.
     pub digest: Digest,
-    /// What it starts from.
+    /// The configuration that it starts from.
     pub parent: Option<Parent>,
     /// Generation of the spec that asked for it.
     pub generation: i64,
-    /// A person has approved it.
+    /// An administrator has approved it.
     pub approved: bool,
     /// Its stages, in order. Never empty.
     pub stages: Vec<Stage>,
@@ -42,52 +42,52 @@ pub struct OpenChange {
     pub released: u32,
     /// Its object, or its cluster, is being deleted.
     pub ending: bool,
-    /// There is a change with a higher number, and hosts look at the highest alone.
+    /// A change with a higher number exists. Agents only act on the highest.
     pub overtaken: bool,
 }
 
 impl OpenChange {
-    /// Whether a host speaks of this very change.
+    /// Whether a host's report refers to this change.
     pub(super) fn is_of(&self, applied: &AppliedStage) -> bool {
         applied.change == self.number && applied.digest == self.digest
     }
 }
 
-/// What `drive` looks at besides the change itself.
+/// The inputs of `drive` other than the change.
 #[derive(Debug, Clone, Copy)]
 pub struct AdvanceContext<'a> {
-    /// The hosts as they are.
+    /// The observed hosts.
     pub hosts: &'a BTreeMap<HostName, HostView>,
-    /// The spec's generation; `None`: the cluster's object is gone.
+    /// The spec's generation, or `None` if the PveCluster was deleted.
     pub generation: Option<i64>,
     /// Nothing new may start.
     pub paused: bool,
     /// High availability may be disarmed for a change.
     pub disarms: bool,
-    /// Why the change needs a person's approval; `None`: it needs none.
+    /// The reason why the change needs approval, if it does.
     pub need: Option<Need>,
-    /// What a witness has yet to do before the next stage; `None`: nothing.
+    /// The certificates that the next stage still waits for.
     pub awaits: Option<&'a Awaited>,
 }
 
 /// How a change ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]
 pub enum Ending {
-    /// Every stage is in force.
+    /// All stages are applied.
     Succeeded,
-    /// A stage was undone or not begun; the stages before it are in force.
+    /// A stage was rolled back or refused. The earlier stages stay applied.
     RolledBack,
-    /// It ended at a boundary between stages because its reason went away.
+    /// The change ended between stages because it became obsolete.
     Superseded,
-    /// A stage is neither in force nor undone.
+    /// A stage is neither applied nor rolled back.
     Failed,
 }
 
 impl Ending {
-    /// All of them.
+    /// All variants.
     pub const ALL: [Self; 4] = [Self::Succeeded, Self::RolledBack, Self::Superseded, Self::Failed];
 
-    /// Whether this is what a person has to hear of, rather than the other.
+    /// Whether this outcome is more severe than `other`.
     fn is_worse_than(self, other: Self) -> bool {
         let rank = |ending| match ending {
             Self::Succeeded | Self::Superseded => 0,
@@ -98,36 +98,36 @@ impl Ending {
     }
 }
 
-/// What is to be done about a change.
+/// The next step for a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Next {
     /// Let the hosts begin this stage, counted from 1.
     Release(u32),
     /// Write the outcome, with its reason.
     Finish(Ending, String),
-    /// Nothing until a person approves it.
+    /// Wait for approval.
     Ask(Need),
-    /// Nothing now, because of this.
+    /// Wait for this reason.
     Wait(String),
-    /// Nothing until a witness has done this.
+    /// Wait for a witness, for this reason.
     WaitForWitness(String),
 }
 
-/// Decides what becomes of an open change.
+/// Decides the next step for an open change.
 #[must_use]
-pub fn drive(change: &OpenChange, around: AdvanceContext<'_>) -> Next {
+pub fn drive(change: &OpenChange, context: AdvanceContext<'_>) -> Next {
     if change.overtaken && change.released == 0 {
-        return Next::Finish(Ending::Superseded, "a newer change was made meanwhile".to_owned());
+        return Next::Finish(Ending::Superseded, "a newer change was created".to_owned());
     }
     // A host's report does not replace an approval, and the API server would refuse the release.
-    let lacks_approval = change.released == 0 && around.need.is_some() && !change.approved;
-    if !lacks_approval && was_released_further(change, around.hosts) {
+    let lacks_approval = change.released == 0 && context.need.is_some() && !change.approved;
+    if !lacks_approval && was_released_further(change, context.hosts) {
         return Next::Release(change.released + 1);
     }
     match current_stage(change) {
-        None => before(change, around),
-        Some(stage) => match progress(change, stage, around.hosts) {
-            Progress::Held => at_boundary(change, around),
+        None => before(change, context),
+        Some(stage) => match progress(change, stage, context.hosts) {
+            Progress::Held => at_boundary(change, context),
             Progress::Ended(ending, sentence) => {
                 Next::Finish(ending, format!("{}: {sentence}", place(change)))
             }
@@ -136,8 +136,8 @@ pub fn drive(change: &OpenChange, around: AdvanceContext<'_>) -> Next {
     }
 }
 
-/// That a host has begun a later stage than the released one: the API server was restored from a backup,
-/// and has forgotten a release. Without it this stage would be waited for without end.
+/// Whether a host has started a later stage than the released one. That happens when a restore of
+/// the API server loses a release. The release must be repeated, or the change would wait forever.
 fn was_released_further(change: &OpenChange, hosts: &BTreeMap<HostName, HostView>) -> bool {
     let of = |view: &HostView| {
         let applied = view.applied.as_ref().filter(|applied| change.is_of(applied))?;
@@ -147,12 +147,12 @@ fn was_released_further(change: &OpenChange, hosts: &BTreeMap<HostName, HostView
     next_stage(change).is_some() && furthest.is_some_and(|stage| stage > change.released)
 }
 
-/// `stage 2 of 5`.
+/// Formats the position, such as `stage 2 of 5`.
 fn place(change: &OpenChange) -> String {
     format!("stage {} of {}", change.released, change.stages.len())
 }
 
-/// The released stage that is worked on.
+/// Returns the last released stage.
 pub(super) fn current_stage(change: &OpenChange) -> Option<&Stage> {
     let index = usize::try_from(change.released).ok()?.checked_sub(1)?;
     change.stages.get(index)
@@ -163,35 +163,35 @@ pub(super) fn next_stage(change: &OpenChange) -> Option<&Stage> {
     change.stages.get(usize::try_from(change.released).ok()?)
 }
 
-/// Nothing is released yet: begin, or drop a change whose reason is gone.
-fn before(change: &OpenChange, around: AdvanceContext<'_>) -> Next {
+/// Starts a change that has no released stage, or drops it if it is obsolete.
+fn before(change: &OpenChange, context: AdvanceContext<'_>) -> Next {
     let superseded = |why: &str| Next::Finish(Ending::Superseded, why.to_owned());
-    if change.ending || around.generation.is_none() {
-        return superseded("deleted before it began");
+    if change.ending || context.generation.is_none() {
+        return superseded("the change was deleted before it started");
     }
-    if around.generation != Some(change.generation) {
-        return superseded("the spec changed before it began");
+    if context.generation != Some(change.generation) {
+        return superseded("the spec changed before the change started");
     }
-    if is_lost(change, around.hosts) {
-        return superseded("quorum was lost before it began");
+    if is_lost(change, context.hosts) {
+        return superseded("quorum was lost before the change started");
     }
     let parent = change.parent.map(|parent| parent.digest);
-    let Some(need) = around.need.filter(|_| !change.approved) else {
-        return step(change, around, parent);
+    let Some(need) = context.need.filter(|_| !change.approved) else {
+        return step(change, context, parent);
     };
-    if let Some(why) = outdated(change, around.hosts, parent) {
+    if let Some(why) = outdated(change, context.hosts, parent) {
         return superseded(why);
     }
-    // It could not begin, and no recovery is planned as long as it waits.
+    // The change could never start, and no recovery is planned while it waits.
     let mut hosts = change.stages.iter().flat_map(Stage::hosts);
-    match hosts.find_map(|host| gone(host, around.hosts.get(host))) {
+    match hosts.find_map(|host| gone(host, context.hosts.get(host))) {
         Some(why) => superseded(&why),
         None => Next::Ask(need),
     }
 }
 
-/// Whether nobody has quorum and machines are dead: what is needed then is a recovery, and none is planned as long as
-/// another change waits.
+/// Whether no host has quorum and some are declared dead. That needs a recovery, which is not
+/// planned while another change is open.
 fn is_lost(change: &OpenChange, hosts: &BTreeMap<HostName, HostView>) -> bool {
     let recovers = change.stages.iter().any(|stage| stage.risk == Risk::Recovery);
     let is_dead = |view: &HostView| !view.connected && view.declared_dead().is_some();
@@ -202,17 +202,17 @@ fn is_lost(change: &OpenChange, hosts: &BTreeMap<HostName, HostView>) -> bool {
         && !hosts.values().any(is_quorate)
 }
 
-/// The released stage is in force everywhere: release the next one, or end the change here. A change that is being
-/// deleted still goes on if the next stage restores missing votes and can begin now: nobody is to be left with a
-/// vote missing.
-fn at_boundary(change: &OpenChange, around: AdvanceContext<'_>) -> Next {
+/// Releases the next stage or ends the change, once all hosts have applied the current stage. A
+/// change that is being deleted continues if its next stage restores missing votes and can start
+/// now.
+fn at_boundary(change: &OpenChange, context: AdvanceContext<'_>) -> Next {
     let Some(next) = next_stage(change) else {
-        return Next::Finish(Ending::Succeeded, "in force on every host".to_owned());
+        return Next::Finish(Ending::Succeeded, "applied on all hosts".to_owned());
     };
-    let in_force = current_stage(change).map(|stage| stage.config.digest);
-    let then = step(change, around, in_force);
+    let active = current_stage(change).map(|stage| stage.config.digest);
+    let then = step(change, context, active);
     let goes_on = matches!(then, Next::Release(_)) && restores_votes(change, next);
-    let is_deleted = change.ending || around.generation.is_none();
+    let is_deleted = change.ending || context.generation.is_none();
     if is_deleted && !goes_on {
         return Next::Finish(Ending::Superseded, format!("deleted after {}", place(change)));
     }
@@ -220,39 +220,40 @@ fn at_boundary(change: &OpenChange, around: AdvanceContext<'_>) -> Next {
 }
 
 /// Releases the next stage if every host that it concerns is ready for it.
-fn step(change: &OpenChange, around: AdvanceContext<'_>, parent: Option<Digest>) -> Next {
+fn step(change: &OpenChange, context: AdvanceContext<'_>, parent: Option<Digest>) -> Next {
     let Some(stage) = next_stage(change) else {
-        return Next::Finish(Ending::Failed, "it has no stages".to_owned());
+        return Next::Finish(Ending::Failed, "the change has no stages".to_owned());
     };
-    if let Some(why) = outdated(change, around.hosts, parent) {
+    if let Some(why) = outdated(change, context.hosts, parent) {
         return Next::Finish(Ending::Superseded, why.to_owned());
     }
-    if let Some(why) = stage.hosts().find_map(|host| gone(host, around.hosts.get(host))) {
+    if let Some(why) = stage.hosts().find_map(|host| gone(host, context.hosts.get(host))) {
         return Next::Finish(Ending::Superseded, format!("stage {}: {why}", change.released + 1));
     }
-    let edited = around.generation != Some(change.generation);
-    if let Some(why) = around.awaits.and_then(|awaited| awaited.given_up(edited)) {
+    let edited = context.generation != Some(change.generation);
+    if let Some(why) = context.awaits.and_then(|awaited| awaited.given_up(edited)) {
         return Next::Finish(Ending::Superseded, why);
     }
     let rests = change.released == 0 || !restores_votes(change, stage);
-    if around.paused && rests {
+    if context.paused && rests {
         return Next::Wait(format!("stage {} waits: paused", change.released + 1));
     }
-    // A risky stage would wait for the watchdog forever, even if a vote is missing until it has run.
+    // A risky stage would wait for the watchdog forever, even if a vote is missing until it has
+    // run.
     let may_end = rests || stage.risk > Risk::Live;
-    if around.disarms && may_end && lacks_disarming(change, around.hosts) {
-        let why = "high availability has to be disarmed for the rest, which takes another plan";
+    if context.disarms && may_end && lacks_disarming(change, context.hosts) {
+        let why = "the remaining stages need high availability disarmed, which requires a new plan";
         return Next::Finish(Ending::Superseded, why.to_owned());
     }
     let hosts: BTreeSet<_> = stage.hosts().collect();
     let unready = hosts
         .into_iter()
-        .find_map(|host| unready(host, stage, around.hosts.get(host), parent))
-        .or_else(|| may_reset(change, stage, around.hosts))
-        .or_else(|| mixed(stage, around.hosts).filter(|_| rests));
+        .find_map(|host| unready(host, stage, context.hosts.get(host), parent))
+        .or_else(|| may_reset(change, stage, context.hosts))
+        .or_else(|| mixed(stage, context.hosts).filter(|_| rests));
     match unready {
         Some(why) => Next::Wait(format!("stage {} waits: {why}", change.released + 1)),
-        None => match around.awaits {
+        None => match context.awaits {
             Some(Awaited { why, .. }) => {
                 Next::WaitForWitness(format!("stage {} waits: {why}", change.released + 1))
             }
@@ -261,15 +262,15 @@ fn step(change: &OpenChange, around: AdvanceContext<'_>, parent: Option<Digest>)
     }
 }
 
-/// Whether votes are missing until a stage is over: by what it does, or since the one before it stopped those who cast the
-/// device's.
+/// Whether votes are missing until `next` has run: it restores them itself, or the current stage
+/// stopped corosync-qdevice.
 fn restores_votes(change: &OpenChange, next: &Stage) -> bool {
     let stopped = |stage: &Stage| stage.has_action(&Action::StopDevice {});
     next.restores_votes() || current_stage(change).is_some_and(stopped)
 }
 
-/// That members have different corosyncs, which do not take a reload together. The planner looks at that too, but an upgrade
-/// may have begun since.
+/// Returns a message if members run corosync versions that cannot reload together. The planner
+/// checks this too, but an upgrade may have started since.
 fn mixed(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> Option<String> {
     if stage.course != Course::Write || stage.risk == Risk::Recovery {
         return None;
@@ -277,17 +278,17 @@ fn mixed(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> Option<String> 
     let mut all = stage.group.values().filter_map(|host| Some((host, hosts.get(host)?)));
     let (first, one) = all.next()?;
     let (other, _) = all.find(|(_, view)| view.fitness.reloads_apart_from(&one.fitness))?;
-    Some(format!("{first} and {other} have different corosyncs: finish the upgrade first"))
+    Some(format!("{first} and {other} run different corosync versions: finish the upgrade first"))
 }
 
-/// That a watchdog runs on a host which a later stage may stall: guests came under high availability since
-/// the change began. The first stage is held back by the guards, which look at the whole plan.
+/// Returns a message if a watchdog runs on a host that this stage may stall, because HA became
+/// active after the change started. The guards cover the first stage.
 fn may_reset(
     change: &OpenChange,
     stage: &Stage,
     hosts: &BTreeMap<HostName, HostView>,
 ) -> Option<String> {
-    // Of a recovery the guards say why not, and without its next stage quorum is lost again.
+    // The guards decide this for a recovery, which loses quorum again without its next stage.
     let recovers = stage.risk == Risk::Recovery;
     let exposed = change.released > 0 && stage.risk > Risk::Live && !recovers;
     let resets = |host: &&HostName| hosts.get(*host).is_some_and(|view| view.ha.may_reset());
@@ -295,8 +296,8 @@ fn may_reset(
     Some(Refusal::HaActive { host: host.clone() }.to_string())
 }
 
-/// Whether a stage is to come that would wait for a watchdog for ever: when the plan was made none ran, or the spec did not
-/// allow to disarm it.
+/// Whether a remaining stage would wait forever for a watchdog. At planning time, either no
+/// watchdog ran or the spec did not allow disarming it.
 fn lacks_disarming(change: &OpenChange, hosts: &BTreeMap<HostName, HostView>) -> bool {
     let needs_none =
         |stage: &Stage| stage.has_action(&Action::DisarmHa {}) || stage.risk == Risk::Recovery;
@@ -317,80 +318,82 @@ fn unready(
     view: Option<&HostView>,
     parent: Option<Digest>,
 ) -> Option<String> {
-    let Some(view) = view else { return Some(format!("there is no PveHost {host}")) };
+    let Some(view) = view else { return Some(format!("PveHost {host} does not exist")) };
     if !view.connected {
-        return Some(format!("the agent on {host} is not heard"));
+        return Some(format!("the agent on {host} is not connected"));
     }
     match &view.claim {
         Claim::Ours => {}
         Claim::Free => return Some(format!("{host} has not been claimed yet")),
-        Claim::Other(other) => return Some(format!("{host} obeys the cluster {other}")),
+        Claim::Other(other) => return Some(format!("{host} is managed by PveCluster {other}")),
     }
     if view.paused {
         return Some(format!("{host} is paused"));
     }
-    // Compare-and-set for the whole cluster: a stage is made for one text and no other.
+    // A cluster-wide compare-and-set: a stage is valid for exactly one corosync.conf.
     let parent = parent.filter(|_| stage.group.values().any(|member| member == host))?;
     let differs = [&view.pmxcfs_file, &view.disk_file]
         .into_iter()
         .any(|file| file.as_ref().map(|file| file.digest) != Some(parent));
-    differs.then(|| format!("{host} has another corosync.conf than this stage was made for"))
+    differs
+        .then(|| format!("corosync.conf on {host} is not the one that this stage was planned for"))
 }
 
-/// Why the next stage is for a world that is no more. A change may wait for days for its approval:
-/// what was true when it was made is not when it begins.
+/// Returns why the next stage is obsolete. A change may wait days for approval, and the cluster may
+/// change in that time.
 fn outdated(
     change: &OpenChange,
     hosts: &BTreeMap<HostName, HostView>,
     parent: Option<Digest>,
 ) -> Option<&'static str> {
     let stage = next_stage(change)?;
-    // What is approved while one of the dead runs does not begin by itself when that one is off again.
+    // A removal that was approved while a dead node ran must not start when it goes offline
+    // again.
     let released = usize::try_from(change.released).unwrap_or(usize::MAX);
     let mut rest = change.stages.iter().skip(released);
-    if let Some(why) = rest.find_map(|stage| drops_the_living(stage, hosts)) {
+    if let Some(why) = rest.find_map(|stage| removes_live_node(stage, hosts)) {
         return Some(why);
     }
     if was_armed_again(change, stage, hosts) {
-        return Some("high availability, disarmed for this change, was armed again meanwhile");
+        return Some("high availability was re-armed after this change had disarmed it");
     }
     let occupied = |view: &HostView| {
         view.connected && (view.pmxcfs_file.is_some() || view.disk_file.is_some())
     };
     match parent {
         Some(parent) if replaced(stage, hosts, parent) => {
-            Some("another corosync.conf is in force on every host than this was made for")
+            Some("corosync.conf was replaced on all hosts after this change was planned")
         }
-        // What puts it back is planned as soon as nothing is open.
-        Some(parent) => (change.released == 0 && has_stray(stage, hosts, parent))
-            .then_some("a corosync.conf was changed beside /etc/pve meanwhile"),
+        // The repair is planned as soon as no change is open.
+        Some(parent) => (change.released == 0 && has_drifted_member(stage, hosts, parent))
+            .then_some("a host's local corosync.conf was edited and differs from /etc/pve"),
         None => stage
             .hosts()
             .filter_map(|host| hosts.get(host))
             .any(occupied)
-            .then_some("a cluster was made meanwhile on a host that was to form one"),
+            .then_some("a host that was to create the cluster now belongs to one"),
     }
 }
 
-/// Why a node that a stage takes off the list as a dead one is not dead any more: a later stage is not looked at
-/// by the guards, and its machine may have been switched on since the first.
-fn drops_the_living(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> Option<&'static str> {
+/// Returns why a node that this stage removes as dead no longer counts as dead. The guards do not
+/// check later stages again, and the machine may have been powered on since the first.
+fn removes_live_node(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> Option<&'static str> {
     let dead = stage.actions.values().flatten().filter_map(|action| match action {
         Action::Bury(gone) if gone.keeps_key.is_some() => Some(gone.name.as_str()),
         _other => None,
     });
     let views = dead.filter_map(|name| hosts.values().find(|view| view.hostname == name));
     let why = |view: &HostView| match (view.connected, view.declared_dead()) {
-        (true, _) => Some("a machine that was declared dead is heard"),
-        (false, None) => Some("a machine is no longer declared dead"),
+        (true, _) => Some("a host that was declared dead is connected again"),
+        (false, None) => Some("a host is no longer declared dead"),
         (false, Some(_)) => None,
     };
     views.into_iter().find_map(why)
 }
 
-/// Whether high availability, disarmed for this change, is armed again: the operator was away for longer
-/// than the hosts wait, or a person armed it. Only a new change disarms it again. A host whose files cannot
-/// be read for a moment is waited for instead.
+/// Whether HA was re-armed after this change disarmed it, by the agents' timeout or by an
+/// administrator. Only a new change disarms it again. A host whose HA state is briefly unreadable
+/// is waited for instead.
 fn was_armed_again(
     change: &OpenChange,
     stage: &Stage,
@@ -404,22 +407,22 @@ fn was_armed_again(
         && risky.flat_map(Stage::hosts).any(|host| runs_watchdog(hosts.get(host)))
 }
 
-/// Whether every member of a stage, and all in the same way, is past the text that it was made for:
-/// a person was faster. A single host that differs is a disagreement, which is waited out instead.
+/// Whether all members of a stage have the same corosync.conf and it is not `parent`, as after a
+/// manual edit. If only some hosts differ, the change waits instead.
 fn replaced(stage: &Stage, hosts: &BTreeMap<HostName, HostView>, parent: Digest) -> bool {
-    let in_force = |host: &HostName| -> Option<Digest> {
+    let active = |host: &HostName| -> Option<Digest> {
         let view = hosts.get(host).filter(|view| view.connected)?;
         Some(view.pmxcfs_file.as_ref()?.digest)
     };
-    let found: BTreeSet<_> = stage.group.values().map(in_force).collect();
+    let found: BTreeSet<_> = stage.group.values().map(active).collect();
     match found.first() {
         Some(Some(digest)) => found.len() == 1 && *digest != parent,
         Some(None) | None => false,
     }
 }
 
-/// Whether a member has another text on its disk than /etc/pve, and has had it for a while.
-fn has_stray(stage: &Stage, hosts: &BTreeMap<HostName, HostView>, parent: Digest) -> bool {
+/// Whether a member's local corosync.conf has differed from /etc/pve for some time.
+fn has_drifted_member(stage: &Stage, hosts: &BTreeMap<HostName, HostView>, parent: Digest) -> bool {
     let is_parent =
         |file: &Option<FileView>| file.as_ref().is_some_and(|file| file.digest == parent);
     let mut views = stage.group.values().filter_map(|host| hosts.get(host));

@@ -1,5 +1,6 @@
-//! The certificates that the hosts of a change wait for. A witness signs the requests in the cluster's entry by itself,
-//! in its own time. For a `QNetd` that somebody else runs, a person puts the certificates into a Secret. Pure.
+//! Finds the certificates that a change still waits for. A witness signs the requests in the
+//! cluster's entry asynchronously. For an external QNetd, an administrator puts the certificates
+//! into a Secret.
 
 use std::collections::BTreeMap;
 
@@ -13,20 +14,20 @@ use super::advance::OpenChange;
 use super::observe::Observation;
 use super::witnesses::Witness;
 
-/// Where a host's next certificate is.
+/// The state of a host's next certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Issued<'a> {
     /// A witness has issued it.
     Here(&'a String),
-    /// The host has it.
+    /// The host has installed it.
     Taken,
-    /// The host does not ask for one.
+    /// The host has not requested one.
     Unasked,
-    /// It was asked of the witness with this certificate.
+    /// The host requested it from the CA with this fingerprint.
     Unsigned(Digest),
 }
 
-/// Looks for a host's next certificate.
+/// Returns the state of a host's next certificate.
 pub fn issued<'a>(host: &HostView, witnesses: &'a BTreeMap<HostName, Witness>) -> Issued<'a> {
     let (certificate, request) = match &host.device.laid {
         None => return Issued::Unasked,
@@ -44,25 +45,26 @@ pub fn issued<'a>(host: &HostView, witnesses: &'a BTreeMap<HostName, Witness>) -
 /// Why the next stage cannot begin without a witness.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Awaited {
-    /// In words.
+    /// The message.
     pub why: String,
-    /// A person has to act, for this reason: the agent of that witness is not heard, or the Secret is of no use.
+    /// Set if an administrator has to act: the witness is disconnected, or the Secret is unusable.
     pub stalls: Option<Blocker>,
-    /// It will never be so: the witness, or the Secret, got another certificate since then.
+    /// The wait cannot succeed, because the witness or the Secret now has another CA certificate.
     pub is_void: bool,
 }
 
 impl Awaited {
-    /// Why it is waited for no longer: it would be in vain, or another spec may not need it. What was to be signed is in
-    /// use nowhere yet.
+    /// Returns why to stop waiting: the wait cannot succeed, or the edited spec may not need the
+    /// certificates. Stopping is safe, because they are not in use yet.
     pub fn given_up(&self, edited: bool) -> Option<String> {
         let Self { why, is_void, .. } = self;
-        let edited = edited.then(|| format!("the spec changed while this was waited for: {why}"));
+        let edited =
+            edited.then(|| format!("the spec changed while the change was waiting: {why}"));
         is_void.then(|| why.clone()).or(edited)
     }
 }
 
-/// What the stage after the released one waits for, if its hosts take certificates that are not there.
+/// Returns the missing certificates of the next stage, if any.
 pub fn awaited(change: &OpenChange, seen: &Observation) -> Option<Awaited> {
     let stage = change.stages.get(usize::try_from(change.released).ok()?)?;
     let takers = stage.actions.keys().filter(|host| stage.receives_certificate(host));
@@ -75,10 +77,10 @@ pub fn awaited(change: &OpenChange, seen: &Observation) -> Option<Awaited> {
         }
     }
     if let Some(first) = unasked.first() {
-        let why = format!("{first} does not show its request for a certificate yet");
+        let why = format!("{first} has not published its certificate request yet");
         return Some(Awaited { why, stalls: None, is_void: false });
     }
-    if let Some(awaited) = ungiven(stage, seen) {
+    if let Some(awaited) = missing_import(stage, seen) {
         return Some(awaited);
     }
     let authority = unsigned.first()?.1;
@@ -86,18 +88,20 @@ pub fn awaited(change: &OpenChange, seen: &Observation) -> Option<Awaited> {
     Some(unsigned_by(authority, &hosts.join(", "), seen))
 }
 
-/// That what a host is to be given of the Secret is not there.
-fn ungiven(stage: &Stage, seen: &Observation) -> Option<Awaited> {
+/// Returns why a host has not received its encrypted copy of the Secret.
+fn missing_import(stage: &Stage, seen: &Observation) -> Option<Awaited> {
     let status = seen.open.as_ref().and_then(|(_, object)| object.status.as_ref());
     let is_sealed = |host: &HostName| {
         status.is_some_and(|status| status.sealed.iter().any(|held| held.host == host.as_str()))
     };
     let (host, ..) = stage.imports().find(|(host, ..)| !is_sealed(host))?;
-    let void = |why: &str| (format!("{why}, whose certificate {host} was to take"), true);
+    let void = |why: &str| (format!("{why}, so {host} cannot get its planned certificate"), true);
     let (why, is_void) = match &seen.view.secret {
         Some(SecretView::Unusable(why)) => (why.clone(), false),
-        Some(SecretView::Usable(_)) => void("the Secret has the certificates of another QNetd now"),
-        None => void("the spec names no Secret any more"),
+        Some(SecretView::Usable(_)) => {
+            void("the Secret now contains the certificates of another QNetd")
+        }
+        None => void("the spec no longer refers to a Secret"),
     };
     Some(Awaited { why, stalls: Some(Blocker::SecretUnusable), is_void })
 }
@@ -116,11 +120,13 @@ fn unsigned_by(authority: Digest, hosts: &str, seen: &Observation) -> Awaited {
     let is_other = witness.view.authority.is_some() && asked.is_none();
     let is_silent = !witness.view.connected;
     let why = if is_silent {
-        format!("the agent on {name} is not heard, which has to sign the certificates of {hosts}")
+        format!(
+            "witness {name} must sign the certificates of {hosts}, but its agent is not connected"
+        )
     } else if is_other {
-        format!("{name} has another certificate than when {hosts} asked it for theirs")
+        format!("the CA certificate of {name} changed after {hosts} requested certificates")
     } else if witness.view.paused {
-        format!("{name} is paused, which has to sign the certificates of {hosts}")
+        format!("witness {name} must sign the certificates of {hosts}, but it is paused")
     } else {
         format!("{name} has not signed the certificates of {hosts} yet")
     };

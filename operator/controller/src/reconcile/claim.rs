@@ -1,4 +1,5 @@
-//! The contents of `status.cluster`, which the operator writes on each host that a cluster has claimed.
+//! The contents of `status.cluster`, which the operator writes on each host that a cluster has
+//! claimed.
 
 use kube::ResourceExt;
 use pvecm_core::ids::HostName;
@@ -21,7 +22,8 @@ pub(super) fn desired(seen: &Observation, host: &HostName) -> Option<HostCluster
     })
 }
 
-/// Whether a host's claim differs from the desired one in anything but the digest, which has its own rule.
+/// Whether a host's claim differs from the desired one in anything but the digest, which has its
+/// own rule.
 pub(super) fn is_outdated(
     seen: &Observation,
     host: &HostName,

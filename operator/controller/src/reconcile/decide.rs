@@ -1,7 +1,7 @@
-//! What a pass comes to: where the cluster stands, and the one effect that is due.
+//! Decides the result of a reconcile: the cluster's state and at most one effect.
 //!
-//! Pure. It puts drive, validation, planner and guards in their order: a change that has begun comes
-//! first, whatever became of the spec; then the claims on hosts; then what the planner says.
+//! Pure. An open change comes first, even if the spec has changed since. Claims on hosts come next,
+//! and then the planner's proposal, which the guards must accept.
 
 use std::time::Duration;
 
@@ -30,73 +30,73 @@ use super::{
 };
 use crate::heartbeat::Liveness;
 
-/// Changes that are kept per cluster.
-const KEPT: usize = 20;
-/// How often in a row a generation may fail.
+/// The number of changes to keep per cluster.
+const HISTORY_LIMIT: usize = 20;
+/// The number of consecutive failures allowed per generation.
 const TRIES: usize = 3;
 /// How long to wait after the first and the second failure.
 const DELAYS: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(15)];
 
-/// When to look again after hosts were let go: news of theirs wake their cluster no more, and its status says the
-/// old thing until then.
-const WITHOUT_THEM: Duration = Duration::from_secs(1);
+/// The delay until the next reconcile after hosts were released. Their updates no longer trigger
+/// one, and the status is outdated until then.
+const AFTER_RELEASE: Duration = Duration::from_secs(1);
 
-/// One effect.
+/// A write to the API server.
 #[derive(Debug)]
 pub enum Effect {
-    /// Claim these hosts, or name another text to those that are claimed.
+    /// Claim these hosts, or update their claims.
     Claim(Vec<HostName>),
-    /// Give up the claim on these hosts.
+    /// Release the claim on these hosts.
     ReleaseHosts(Vec<HostName>),
-    /// Put the cluster's entry in at a witness, or take it away there.
+    /// Add, update or remove the cluster's entry at a witness.
     RegisterAtWitness(witness_registration::Registration),
     /// Create the change.
     Create(Box<Plan<Proven>>),
-    /// Set what is on its way from host to host.
+    /// Update the encrypted keys and certificates that the change relays to its hosts.
     HandOff(Handoff),
-    /// Pass on how far each host got: one of them cannot hear the others.
+    /// Publish each host's progress, for a joining host that cannot reach the members.
     RelayOutcome,
     /// Let the hosts begin this stage of the open change.
     Release(u32),
     /// Write the open change's outcome.
     Finish(Ending, String),
-    /// Hold the cluster's object until its hosts are separated, or let it go.
+    /// Add or remove the finalizer that keeps the PveCluster until its hosts are separated.
     SetClusterFinalizer(bool),
-    /// Take the finalizer from this change, which has its outcome.
+    /// Remove the finalizer from this finished change.
     RemoveFinalizer(String),
-    /// Delete this change: more than enough newer ones are kept.
+    /// Delete this change, which is beyond the history limit.
     DeleteChange(String),
 }
 
-/// Where the cluster stands, for its conditions.
+/// The state of a cluster, from which its conditions are derived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Status {
-    /// All is as wanted, as far as the planner sees.
+    /// The planner finds no difference from the spec.
     Settled,
-    /// Work goes on.
+    /// A change is in progress.
     Working,
-    /// Somebody has yet to report.
+    /// The operator waits for a host, an approval or a retry.
     Waiting,
-    /// Nothing new is started, because the user says so.
+    /// The spec forbids starting a change.
     Paused,
-    /// A person is needed.
+    /// An administrator has to act.
     Stalled,
 }
 
-/// What a pass comes to.
+/// The result of a reconcile.
 #[derive(Debug)]
 pub struct Verdict {
-    /// Where the cluster stands.
+    /// The cluster's state.
     pub stand: Status,
-    /// The reason in one word.
+    /// The reason for the conditions.
     pub reason: String,
-    /// The same in one sentence.
+    /// The message for the conditions.
     pub sentence: String,
-    /// What else has to come first or later.
+    /// Other work that is pending.
     pub waiting: Vec<String>,
-    /// What is to be done now.
+    /// The write to perform now.
     pub effect: Option<Effect>,
-    /// When to look again without being asked.
+    /// The delay until the next reconcile if nothing triggers one.
     pub again: Option<Duration>,
 }
 
@@ -112,7 +112,7 @@ impl Verdict {
     }
 }
 
-/// Decides what is to be done for a cluster.
+/// Decides the next step for a cluster.
 #[must_use]
 pub fn decide(seen: &Observation) -> Verdict {
     let mut verdict = standing(seen);
@@ -123,7 +123,7 @@ pub fn decide(seen: &Observation) -> Verdict {
         verdict.effect = tidy(seen);
     }
     if matches!(verdict.effect, Some(Effect::ReleaseHosts(_))) {
-        verdict.again = Some(WITHOUT_THEM);
+        verdict.again = Some(AFTER_RELEASE);
     }
     verdict
 }
@@ -135,7 +135,7 @@ fn standing(seen: &Observation) -> Verdict {
         return open_change(seen, (change, object), desired);
     }
     match desired {
-        None => Verdict::new(Status::Settled, reason::AS_WANTED, "the cluster's object is gone"),
+        None => Verdict::new(Status::Settled, reason::AS_WANTED, "the PveCluster was deleted"),
         Some(Ok(desired)) => match namesake(seen) {
             Some(refused) => refused,
             None => next_change(seen, &desired),
@@ -144,7 +144,7 @@ fn standing(seen: &Observation) -> Verdict {
     }
 }
 
-/// That the cluster's name is another one's.
+/// Returns a stalled verdict if an older PveCluster has the same cluster name.
 fn namesake(seen: &Observation) -> Option<Verdict> {
     let (cluster, first) = (seen.cluster.as_deref()?, seen.namesake.as_deref()?);
     let sentence = name_conflict::sentence(cluster, first);
@@ -158,7 +158,7 @@ fn reported(seen: &Observation, report: Report) -> Verdict {
         State::Proposing => (Status::Working, reason::CHANGE_IN_PROGRESS),
         State::Waiting => (Status::Paused, reason::PAUSED),
         State::Reported => (Status::Paused, reason::DRIFT_REPORTED),
-        // An operator that has just started has not heard everybody yet.
+        // An operator that has just started has not received all heartbeats yet.
         State::Blocked(Blocker::HostNotConnected) if is_early(seen) => {
             (Status::Waiting, Blocker::HostNotConnected.reason())
         }
@@ -170,7 +170,7 @@ fn reported(seen: &Observation, report: Report) -> Verdict {
     Verdict { waiting: report.waiting_for, ..Verdict::new(stand, reason, report.sentence) }
 }
 
-/// What the planner says, and what the guards say of it.
+/// Runs the planner and checks its proposal with the guards.
 fn next_change(seen: &Observation, desired: &DesiredCluster) -> Verdict {
     let Planned { report, plan: proposed } = seen.planned(desired).clone();
     let verdict = reported(seen, report);
@@ -194,7 +194,7 @@ fn next_change(seen: &Observation, desired: &DesiredCluster) -> Verdict {
     }
 }
 
-/// What an open change asks for.
+/// Decides the next step of an open change.
 fn open_change(
     seen: &Observation,
     (change, object): (&OpenChange, &PveChange),
@@ -206,7 +206,7 @@ fn open_change(
         return working(object.spec.plan.summary.clone()).with(Effect::HandOff(due));
     }
     let hosts = &seen.view.hosts;
-    // A spec that is not understood allows nothing by itself.
+    // With an invalid spec, every change needs approval.
     let allowed = |desired: &DesiredCluster| need_of_stages(&change.stages, &desired.rollout);
     let of_past = approval::need_of_past(change.generation, seen.view.obeyed_generation);
     let of_away = || approval::need_of_away(&change.stages, &seen.view);
@@ -237,15 +237,19 @@ fn open_change(
             waiting(change, seen, why).with(Effect::RelayOutcome)
         }
         Next::Wait(why) => {
-            let anew = enrolled_anew(seen);
+            let recreated = reenrolled(seen);
             let verdict = waiting(change, seen, why);
-            if anew.is_empty() || paused { verdict } else { verdict.with(Effect::Claim(anew)) }
+            if recreated.is_empty() || paused {
+                verdict
+            } else {
+                verdict.with(Effect::Claim(recreated))
+            }
         }
     }
 }
 
-/// What a person has to end is a stall, and what ends by itself is not: one host that is unreachable or paused when a
-/// change is wanted. Only of the stage that is worked on, and of the next one.
+/// Returns the verdict for a change that waits. It is stalled if a host of the current or the next
+/// stage is unreachable or paused, because an administrator has to fix that.
 fn waiting(change: &OpenChange, seen: &Observation, why: String) -> Verdict {
     let released = usize::try_from(change.released).unwrap_or(usize::MAX);
     let stages = change.stages.iter().skip(released.saturating_sub(1)).take(2);
@@ -260,13 +264,14 @@ fn waiting(change: &OpenChange, seen: &Observation, why: String) -> Verdict {
     }
 }
 
-/// Whether a host may be silent only because this process has not listened for long enough.
+/// Whether a heartbeat may be missing only because the operator has just started.
 fn is_early(seen: &Observation) -> bool {
     seen.heard.values().any(|heard| *heard == Liveness::Unknown)
 }
 
-/// Hosts of an open change whose objects were deleted and made again: without a claim they obey nobody.
-fn enrolled_anew(seen: &Observation) -> Vec<HostName> {
+/// Returns the hosts of an open change whose `PveHost`s were recreated. Their agents apply no
+/// change until they are claimed again.
+fn reenrolled(seen: &Observation) -> Vec<HostName> {
     let hosts = seen.view.hosts.iter().filter(|_| !dissolution::ends(seen));
     hosts.filter(|(_, view)| view.claim == Claim::Free).map(|(name, _)| name.clone()).collect()
 }
@@ -281,15 +286,15 @@ fn release(change: &OpenChange, stage: u32) -> Verdict {
     working(summary.unwrap_or_default()).with(Effect::Release(stage))
 }
 
-/// The first release, after the guards have looked at the plan once more: since it was made it may
-/// have waited for approval for days, and a link that was to carry may be down by now.
+/// Releases the first stage after running the guards again. The change may have waited days for
+/// approval, and a link that it relies on may be down by now.
 fn begin(
     seen: &Observation,
     (change, object): (&OpenChange, &PveChange),
     desired: Option<&DesiredCluster>,
 ) -> Verdict {
     let Some(desired) = desired else {
-        let why = "the spec changed before it began".to_owned();
+        let why = "the spec changed before the change started".to_owned();
         return working(why.clone()).with(Effect::Finish(Ending::Superseded, why));
     };
     let OpenChange { parent, generation, stages, .. } = change;
@@ -303,7 +308,7 @@ fn begin(
         },
         Err(refusal) if refusal.may_pass() && !has_alternative(seen, desired) => refused(&refusal),
         Err(refusal) => {
-            let why = format!("no longer safe when it was to begin: {refusal}");
+            let why = format!("the change was no longer safe to start: {refusal}");
             working(why.clone()).with(Effect::Finish(Ending::Superseded, why))
         }
     }
@@ -319,19 +324,20 @@ fn has_alternative(seen: &Observation, desired: &DesiredCluster) -> bool {
     }
 }
 
-/// Hosts whose claim has to be written: those that nobody has claimed, and our own whose claim is out of
-/// date (the digest of the text that they need not send, or the limits). A cluster that is being dissolved
-/// claims nobody, and a host that is a member of another cluster was named by mistake.
+/// Returns the hosts whose claim has to be written: unclaimed hosts, and this cluster's hosts whose
+/// claim is outdated. A cluster that is being dissolved claims no host. A member of another cluster
+/// is skipped, because the spec lists it by mistake.
 fn unclaimed(seen: &Observation) -> Vec<HostName> {
     let ends = dissolution::ends(seen);
     let due = seen.view.hosts.iter().filter(|(name, view)| match view.claim {
-        Claim::Free => !ends && view.unreadable.is_none() && !is_anothers(seen, view),
+        Claim::Free => !ends && view.unreadable.is_none() && !is_in_other_cluster(seen, view),
         Claim::Other(_) => false,
         Claim::Ours => {
             let status = seen.hosts.get(*name).and_then(|host| host.status.as_ref());
             let claim = status.and_then(|status| status.cluster.as_ref());
             let named = claim.and_then(|claim| claim.config_digest.as_ref());
-            // The changes of a cluster that was deleted and made again go a moment later, with the texts in them.
+            // When a PveCluster is recreated, its old changes are deleted a moment later, with the
+            // configurations in them.
             let lacks_text = view.pmxcfs_file.as_ref().is_some_and(|file| file.text.is_none());
             let is_known = seen.known_digest.is_some();
             (is_known || lacks_text) && named != seen.known_digest.as_ref()
@@ -341,9 +347,9 @@ fn unclaimed(seen: &Observation) -> Vec<HostName> {
     due.map(|(name, _)| name.clone()).collect()
 }
 
-/// Whether this generation has failed too often, or too recently, to be tried again now. Machines are declared
-/// dead outside the spec, so the generation stays the same: a plan that removes them is held back only by its own
-/// failures, not by those of earlier plans.
+/// Whether this generation has failed too often, or too recently, to be tried again now. Machines
+/// are declared dead outside the spec, so the generation stays the same: a plan that removes them
+/// is held back only by its own failures, not by those of earlier plans.
 fn held_back(seen: &Observation, proposed: &Plan<Proposed>) -> Option<Verdict> {
     let cluster = seen.cluster.as_ref()?;
     let (uid, generation) = (cluster.uid(), cluster.metadata.generation);
@@ -361,39 +367,37 @@ fn held_back(seen: &Observation, proposed: &Plan<Proposed>) -> Option<Verdict> {
     let why = last.status.as_ref().and_then(|status| status.message.as_deref()).unwrap_or_default();
     let name = last.name_any();
     if last.outcome() == Some(Outcome::Failed) {
-        let sentence = format!(
-            "{name} failed: {why}; it is tried again when the spec changes or {name} is deleted"
-        );
+        let sentence = format!("{name} failed: {why}; to retry, change the spec or delete {name}");
         return Some(Verdict::new(Status::Stalled, reason::FAILED, sentence));
     }
     let Some(delay) = DELAYS.get(failures.len() - 1).filter(|_| failures.len() < TRIES) else {
         let sentence = format!(
-            "undone {} times, the last time: {why}; it is tried again when the spec changes or {name} is deleted",
+            "rolled back {} times, last error: {why}; to retry, change the spec or delete {name}",
             failures.len()
         );
         return Some(Verdict::new(Status::Stalled, reason::ROLLED_BACK, sentence));
     };
     let left = delay.checked_sub(seen.outcome_age).filter(|left| !left.is_zero())?;
-    let sentence =
-        format!("{name} was undone ({why}); it is tried again {} s later", delay.as_secs());
+    let sentence = format!("{name} was rolled back ({why}); retrying after {} s", delay.as_secs());
     let mut verdict = Verdict::new(Status::Waiting, reason::ROLLED_BACK, sentence);
     verdict.again = Some(left);
     Some(verdict)
 }
 
-/// That a plan is made again once high availability is back, to be disarmed for it.
+/// Delays a plan until HA is active again, so that the planner sees it and disarms it.
 fn waits_for_ha(seen: &Observation, proposed: &Plan<Proposed>) -> Option<Verdict> {
     let last = seen.changes.last()?;
     let is_back = seen.view.hosts.values().any(|view| view.connected && view.ha == HaState::Active);
     let left =
         ha_cooldown::left((last, seen.outcome_age), is_back, Stage::worst(&proposed.stages))?;
-    let sentence = format!("high availability comes back after {}", last.name_any());
+    let sentence =
+        format!("waiting for high availability to be re-armed after {}", last.name_any());
     let mut verdict = Verdict::new(Status::Waiting, reason::WAITING_FOR_HOST, sentence);
     verdict.again = Some(left);
     Some(verdict)
 }
 
-/// Whether what became of a change with this summary says anything of a plan.
+/// Whether the failure of a change with this summary counts against the proposed plan.
 fn counts(summary: &str, proposed: &Plan<Proposed>) -> bool {
     let mut actions = proposed.stages.iter().flat_map(|stage| stage.actions.values().flatten());
     let buries = |action: &Action| matches!(action, Action::Bury(gone) if gone.keeps_key.is_some());
@@ -404,8 +408,8 @@ fn refused(refusal: &Refusal) -> Verdict {
     Verdict::new(Status::Stalled, refusal.reason(), refusal.sentence())
 }
 
-/// Whether a host has the file of a cluster of another name.
-fn is_anothers(seen: &Observation, view: &HostView) -> bool {
+/// Whether a host's corosync.conf has another cluster name.
+fn is_in_other_cluster(seen: &Observation, view: &HostView) -> bool {
     let Some(own) = seen.cluster.as_ref().map(|cluster| cluster.effective_name()) else {
         return false;
     };
@@ -414,8 +418,9 @@ fn is_anothers(seen: &Observation, view: &HostView) -> bool {
     configs.any(|config| config.cluster_name.as_str() != own)
 }
 
-/// Hosts that the spec does not name, that have nothing of this cluster and that no list has: they may join
-/// another one. Until then the claim is the record that a host may be removed from this one.
+/// Returns the claimed hosts to release: the spec does not list them, they keep no state of this
+/// cluster, and no nodelist contains them. Until then, the claim records that the host may be
+/// removed from this cluster.
 fn no_longer_ours(seen: &Observation) -> Vec<HostName> {
     let Some(cluster) = seen.cluster.as_ref().filter(|_| seen.open.is_none()) else {
         return Vec::new();
@@ -429,19 +434,19 @@ fn no_longer_ours(seen: &Observation) -> Vec<HostName> {
         .iter()
         .filter(|(name, view)| view.claim == Claim::Ours && view.connected && !named(name));
     let free = free.filter(|(_, view)| {
-        view.is_empty() && !is_listed(&seen.view, &view.hostname) || is_anothers(seen, view)
+        view.is_empty() && !is_listed(&seen.view, &view.hostname) || is_in_other_cluster(seen, view)
     });
     free.map(|(name, _)| name.clone()).collect()
 }
 
-/// Whether an entry at a witness may be written whatever the planner says: where it goes, and where an open
-/// change of this cluster has requests to be signed.
+/// Whether a witness entry may be written regardless of the planner. That applies to its removal,
+/// and to an open change that needs certificate requests signed.
 fn is_for_now(due: &witness_registration::Registration, seen: &Observation) -> bool {
     let paused = seen.cluster.as_ref().is_none_or(|cluster| cluster.spec.rollout.paused);
     due.entry.is_none() || seen.open.is_some() && !paused
 }
 
-/// What is left to clear away behind changes that ended.
+/// Returns the next cleanup step after finished changes.
 fn tidy(seen: &Observation) -> Option<Effect> {
     let ended = |change: &&PveChange| change.outcome().is_some();
     let held = |change: &PveChange| change.finalizers().iter().any(|name| name == IN_FLIGHT);
@@ -456,7 +461,7 @@ fn tidy(seen: &Observation) -> Option<Effect> {
     if let Some(due) = witness_registration::due(seen).filter(|due| is_for_now(due, seen)) {
         return Some(Effect::RegisterAtWitness(due));
     }
-    let oldest = seen.changes.first().filter(|_| seen.changes.len() > KEPT)?;
+    let oldest = seen.changes.first().filter(|_| seen.changes.len() > HISTORY_LIMIT)?;
     (oldest.outcome().is_some() && oldest.metadata.deletion_timestamp.is_none())
         .then(|| Effect::DeleteChange(oldest.name_any()))
 }
@@ -468,13 +473,15 @@ mod tests {
 
     use super::*;
 
-    /// The outage: a link that could not be added weeks ago keeps a cluster without quorum.
+    /// Otherwise a link that failed to be added weeks ago would block the recovery of quorum.
     #[test]
-    fn what_is_planned_for_the_dead_is_held_back_by_its_own_failures_alone() {
+    fn only_its_own_failures_delay_the_removal_of_dead_nodes() {
         let plan = |actions: serde_json::Value| {
             let stage = json!({
-                "summary": "", "risk": "Live", "course": "Write", "group": {}, "actions": {"n1": actions},
-                "config": {"version": 1, "digest": Digest::of(b""), "text": ""}, "confirmTimeoutSecs": 5,
+                "summary": "", "risk": "Live", "course": "Write", "group": {},
+                "actions": {"n1": actions},
+                "config": {"version": 1, "digest": Digest::of(b""), "text": ""},
+                "confirmTimeoutSecs": 5,
             });
             let stages = vec![serde_json::from_value(stage).unwrap()];
             Plan::proposed(None, 1, "n4 leaves".to_owned(), stages)

@@ -1,7 +1,8 @@
-//! All effects of a pass: exactly one, decided from live reads.
+//! Performs the single effect of a reconcile, which was decided from live reads.
 //!
-//! Each is idempotent: created by a name that follows from the number, applied under one field
-//! manager, and bound to the version of the object that was read where a second writer could matter.
+//! Every effect is idempotent. A change's name follows from its number, and fields are applied
+//! under one field manager. Where a second writer matters, the write is conditional on the
+//! `resourceVersion` that was read.
 
 use std::collections::BTreeMap;
 
@@ -31,26 +32,26 @@ pub enum DispatchError {
     /// A call failed.
     #[error("cannot {doing}")]
     Access {
-        /// What was tried.
+        /// The attempted action.
         doing: &'static str,
         /// The cause.
         #[source]
         source: ApiError,
     },
-    /// What is in the Secret cannot be sealed for a host.
-    #[error("cannot seal what is in the Secret for {host}: {why}")]
+    /// The Secret cannot be encrypted for a host.
+    #[error("cannot encrypt the Secret for {host}: {why}")]
     Seal {
         /// The host.
         host: HostName,
-        /// What is wrong with its key, in words.
+        /// The problem with the host's public key.
         why: String,
     },
-    /// A plan that cannot be written down: a defect of the planner.
-    #[error("the plan cannot be written down: {0}")]
+    /// The plan cannot be converted to a PveChange. This is a bug in the planner.
+    #[error("cannot convert the plan to a PveChange: {0}")]
     Plan(String),
 }
 
-/// What was done, for events and the log.
+/// The effect that was performed, for events and the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Applied {
     /// A change was created under this name.
@@ -59,11 +60,11 @@ pub enum Applied {
     Released(String, u32),
     /// A change got its outcome.
     Finished(String, Ending, String),
-    /// Something that is no news to a user.
+    /// A write that needs no event.
     NoEvent,
-    /// A cluster's object that is being deleted may go.
+    /// The finalizer of a deleted PveCluster was removed.
     DeletionAllowed,
-    /// Somebody else was faster, or the object is no longer there.
+    /// Nothing was written, for example because another writer was first or the object is gone.
     Nothing,
 }
 
@@ -100,8 +101,8 @@ async fn carry_out(
 ) -> Result<Applied, Failure> {
     match effect {
         Effect::Claim(names) => claim(&names, seen, access).await?,
-        Effect::ReleaseHosts(names) => let_go(&names, seen, access).await?,
-        Effect::RegisterAtWitness(due) => serve(due, seen, access).await?,
+        Effect::ReleaseHosts(names) => release_hosts(&names, seen, access).await?,
+        Effect::RegisterAtWitness(due) => register(due, seen, access).await?,
         Effect::Create(plan) => return create(&plan, seen, access).await,
         Effect::HandOff(Handoff { mut sealed, unsealed, certificates }) => {
             sealed.extend(seal(&unsealed, seen)?);
@@ -113,9 +114,11 @@ async fn carry_out(
         Effect::RelayOutcome => write(seen, access, None, |_status| ()).await?,
         Effect::Release(stage) => return Ok(release(stage, seen, access).await?),
         Effect::Finish(ending, why) => return Ok(finish(ending, why, seen, access).await?),
-        Effect::SetClusterFinalizer(held) => return Ok(hold_cluster(held, seen, access).await?),
+        Effect::SetClusterFinalizer(held) => {
+            return Ok(set_cluster_finalizer(held, seen, access).await?);
+        }
         Effect::RemoveFinalizer(name) => {
-            hold(&name, &[], seen, access).await?;
+            set_change_finalizers(&name, &[], seen, access).await?;
         }
         Effect::DeleteChange(name) => {
             if let Some(change) = seen.changes.iter().find(|change| change.name_any() == name) {
@@ -126,7 +129,7 @@ async fn carry_out(
     Ok(Applied::NoEvent)
 }
 
-/// Seals what is in the Secret for hosts, to the key of each.
+/// Encrypts the Secret's PKCS#12 bundle to each host's public key.
 fn seal(hosts: &BTreeMap<HostName, String>, seen: &Observation) -> Result<Vec<SealedFor>, Failure> {
     let Some(bundle) = seen.secret.as_ref().and_then(|found| found.bundle.as_ref()) else {
         return Ok(Vec::new());
@@ -142,7 +145,7 @@ fn seal(hosts: &BTreeMap<HostName, String>, seen: &Observation) -> Result<Vec<Se
     hosts.iter().map(seal).collect()
 }
 
-/// Claims hosts for this cluster, each as it was read: the first claim holds.
+/// Claims hosts for this cluster. Each write is conditional, so the first claim wins.
 async fn claim(names: &[HostName], seen: &Observation, access: &ApiClient) -> Result<(), ApiError> {
     let desired = |name| Some((seen.hosts.get(name)?, super::claim::desired(seen, name)?));
     let claims = names.iter().filter_map(desired).map(|(host, claim)| {
@@ -158,8 +161,8 @@ async fn claim(names: &[HostName], seen: &Observation, access: &ApiClient) -> Re
     futures::future::try_join_all(claims).await.map(drop)
 }
 
-/// Gives up the claim on hosts, each as it was read.
-async fn let_go(
+/// Releases the claims on hosts that are unchanged since they were read.
+async fn release_hosts(
     names: &[HostName],
     seen: &Observation,
     access: &ApiClient,
@@ -176,9 +179,14 @@ async fn let_go(
     Ok(())
 }
 
-/// Writes the cluster's entry at a witness, or takes it away, as that was read: the first that has a name holds it.
-/// A field manager of its own per name lets several clusters write to one list, each its own entry.
-async fn serve(due: Registration, seen: &Observation, access: &ApiClient) -> Result<(), ApiError> {
+/// Writes or removes the cluster's entry at a witness. The write is conditional, so the first
+/// cluster to register a name keeps it. One field manager per name lets several clusters share the
+/// list.
+async fn register(
+    due: Registration,
+    seen: &Observation,
+    access: &ApiClient,
+) -> Result<(), ApiError> {
     let Registration { witness, entry } = due;
     let (Some(cluster), Some(found)) = (&seen.cluster, seen.witnesses.get(&witness)) else {
         return Ok(());
@@ -193,8 +201,8 @@ async fn serve(due: Registration, seen: &Observation, access: &ApiClient) -> Res
     access.apply_status::<PveHost>(target, &status).await
 }
 
-/// Creates the change under the number above every other. A name that is taken means that another
-/// pass was faster, here or in another process: read again.
+/// Creates the change with the next number. If the name exists, another reconcile was first,
+/// possibly in another process.
 async fn create(
     plan: &Plan<Proven>,
     seen: &Observation,
@@ -215,7 +223,7 @@ fn object(plan: &Plan<Proven>, number: u64, cluster: &PveCluster) -> Result<PveC
         name: name.clone(),
         uid: uid.clone(),
         controller: Some(true),
-        // With `true` a foreground deletion would take the change although its finalizer holds.
+        // With `true`, a foreground deletion would delete the change despite its finalizer.
         block_owner_deletion: Some(false),
     };
     let spec = PveChangeSpec {
@@ -235,11 +243,15 @@ fn object(plan: &Plan<Proven>, number: u64, cluster: &PveCluster) -> Result<PveC
     Ok(change)
 }
 
-/// Releases a stage. The first one is held by the finalizer before any host may act on it.
+/// Releases a stage. The finalizer is added first, before any host can act.
 async fn release(stage: u32, seen: &Observation, access: &ApiClient) -> Result<Applied, ApiError> {
     let Some((change, object)) = &seen.open else { return Ok(Applied::Nothing) };
     let held = object.finalizers().iter().any(|name| name == IN_FLIGHT);
-    let version = if held { None } else { hold(&change.name, &[IN_FLIGHT], seen, access).await? };
+    let version = if held {
+        None
+    } else {
+        set_change_finalizers(&change.name, &[IN_FLIGHT], seen, access).await?
+    };
     let total = change.stages.len();
     let released = i32::try_from(stage).unwrap_or(i32::MAX);
     write(seen, access, version, |status| {
@@ -283,9 +295,9 @@ async fn finish(
     Ok(Applied::Finished(change.name.clone(), ending, why))
 }
 
-/// Writes the open change's status: what it was, the hosts' words as they are now, and one edit. It
-/// is bound to the version that was read, or to the one that this pass has written since, so that a
-/// stale pass never takes a release back.
+/// Writes the open change's status with the hosts' current results and one edit. The write is
+/// conditional on the version that this reconcile last read or wrote, so a stale reconcile never
+/// withdraws a release.
 async fn write(
     seen: &Observation,
     access: &ApiClient,
@@ -321,8 +333,9 @@ fn progress(seen: &Observation) -> Vec<HostProgress> {
     seen.view.hosts.iter().filter_map(of).collect()
 }
 
-/// Holds the cluster's object, or lets it go. That only as it was read, since its policy may have changed.
-async fn hold_cluster(
+/// Adds or removes the PveCluster's finalizer. Removal is conditional, because the deletion policy
+/// may have changed.
+async fn set_cluster_finalizer(
     held: bool,
     seen: &Observation,
     access: &ApiClient,
@@ -340,8 +353,8 @@ async fn hold_cluster(
     Ok(if ends { Applied::DeletionAllowed } else { Applied::NoEvent })
 }
 
-/// Sets the finalizers on a change; the version that it then has.
-async fn hold(
+/// Sets the finalizers of a change and returns its new `resourceVersion`.
+async fn set_change_finalizers(
     name: &str,
     finalizers: &[&str],
     seen: &Observation,
@@ -355,19 +368,19 @@ async fn hold(
 }
 
 impl Effect {
-    /// What is tried, for an error's sentence.
+    /// Describes the action for an error message.
     const fn verb(&self) -> &'static str {
         match self {
             Self::Claim(_) => "claim hosts",
-            Self::ReleaseHosts(_) => "give up the claim on hosts",
-            Self::RegisterAtWitness(_) => "tell a witness whom it votes for",
+            Self::ReleaseHosts(_) => "release the claim on hosts",
+            Self::RegisterAtWitness(_) => "update the cluster's entry at the witness",
             Self::Create(_) => "create a change",
-            Self::HandOff(_) => "pass on what one host has for another",
-            Self::RelayOutcome => "pass on what became of a stage",
+            Self::HandOff(_) => "relay keys and certificates to the hosts",
+            Self::RelayOutcome => "relay the outcome of a stage",
             Self::Release(_) => "release a stage",
             Self::Finish(..) => "write a change's outcome",
-            Self::SetClusterFinalizer(_) => "hold the cluster, or let it go",
-            Self::RemoveFinalizer(_) => "take the finalizer from a change",
+            Self::SetClusterFinalizer(_) => "update the finalizer of the PveCluster",
+            Self::RemoveFinalizer(_) => "remove the finalizer from a change",
             Self::DeleteChange(_) => "delete an old change",
         }
     }

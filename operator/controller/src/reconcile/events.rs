@@ -1,4 +1,4 @@
-//! Events: what a user would like to have been told, once each, on transitions only.
+//! Publishes Kubernetes events, once per transition.
 
 use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -16,7 +16,7 @@ use crate::context::Context;
 /// Makes the enum and the list of its variants from one table.
 macro_rules! news {
     ($($(#[$doc:meta])+ $name:ident: $type:ident,)+) => {
-        /// What is told. The variant's name is the event's reason.
+        /// A kind of event. The variant's name is the event's reason.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum ClusterEvent { $($(#[$doc])+ $name),+ }
 
@@ -36,31 +36,31 @@ news! {
     ChangeCreated: Normal,
     /// A change is ready and waits for approval.
     WaitingForApproval: Normal,
-    /// All stages of a change are in force.
+    /// All stages of a change are applied.
     ChangeSucceeded: Normal,
     /// A change ended between two stages, or before the first, because it was outdated or deleted.
     ChangeSuperseded: Normal,
-    /// The hosts undid a stage of a change.
+    /// The hosts rolled back a stage of a change.
     ChangeRolledBack: Warning,
-    /// A stage of a change is neither in force nor undone.
+    /// A stage of a change is neither applied nor rolled back.
     ChangeFailed: Warning,
-    /// The operator cannot go on without a person.
+    /// The operator cannot continue without an administrator.
     Stalled: Warning,
-    /// Somebody changed something without the operator.
+    /// A managed value was edited out of band.
     Drifted: Warning,
-    /// None of the hosts that the operator hears is quorate.
+    /// No connected host is quorate.
     QuorumLost: Warning,
     /// A host is quorate again.
     QuorumRegained: Normal,
     /// Two partitions have quorum at the same time.
     SplitBrain: Warning,
-    /// The operator does not hear the agent of a host.
+    /// An agent's heartbeat is missing.
     HostsSilent: Warning,
-    /// The operator hears the agents of all hosts again.
+    /// All agents are connected again.
     HostsHeard: Normal,
 }
 
-/// Tells what a pass has just done, and logs it.
+/// Logs the effect of a reconcile and publishes its event.
 pub async fn tell(seen: &Observation, sent: &Applied, context: &Context) {
     let (news, name, note) = match sent {
         // No event: stages come and go within seconds, and the change's own object shows them.
@@ -83,9 +83,9 @@ fn log_release(stage: u32) {
 }
 
 fn log(seen: &Observation, news: ClusterEvent, note: &str) {
-    // The one that was just created is not among what was seen.
+    // A change that was just created is not in the observation yet.
     let change = seen.open.as_ref().map_or(seen.view.last_change.next(), |(open, _)| open.number);
-    tracing::info!(change = change.0, reason = ?news, note, "change moved");
+    tracing::info!(change = change.0, reason = ?news, note, "change updated");
 }
 
 const fn ended(ending: Ending) -> ClusterEvent {
@@ -97,21 +97,21 @@ const fn ended(ending: Ending) -> ClusterEvent {
     }
 }
 
-/// Tells in which conditions of the cluster something has changed that a user wants to hear of.
+/// Publishes an event for each notable transition of a condition.
 pub async fn moved(seen: &Observation, now: &[Condition], context: &Context) {
     let status = seen.cluster.as_ref().and_then(|cluster| cluster.status.as_ref());
     let before = status.map(|status| status.conditions.as_slice()).unwrap_or_default();
     for condition in now {
         let old = before.iter().find(|old| old.type_ == condition.type_);
         let Some(news) = news(old, condition) else { continue };
-        // Equal events are counted as one unless what they are about differs.
+        // Equal events form one series unless their related objects differ.
         let open = seen.open.as_ref().filter(|_| news == ClusterEvent::WaitingForApproval);
         let change = open.map(|(change, _)| &change.name);
         publish(seen, (news, &condition.message), change, context).await;
     }
 }
 
-/// What there is to tell of a condition. While its reason stays the same it was told.
+/// Returns the event for a condition, or `None` if its status and reason are unchanged.
 fn news(old: Option<&Condition>, now: &Condition) -> Option<ClusterEvent> {
     let (is_true, reason) = (now.status == "True", now.reason.as_str());
     let was = old.map(|old| old.reason.as_str()).unwrap_or_default();
@@ -134,7 +134,8 @@ fn news(old: Option<&Condition>, now: &Condition) -> Option<ClusterEvent> {
     }
 }
 
-/// Publishes an event. One that gets lost is not tried again: the conditions say the same.
+/// Publishes an event. A lost event is not retried, because the conditions have the same
+/// information.
 async fn publish(
     seen: &Observation,
     (news, note): (ClusterEvent, &str),
@@ -170,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn every_event_has_its_row_in_the_book_and_no_other_has_one() {
+    fn the_documentation_lists_exactly_these_events() {
         const PAGE: &str = include_str!("../../../docs/reference/events.md");
         let rows = PAGE.lines().filter(|line| line.starts_with("| `"));
         let cells = |row: &'static str| row.split(" | ").take(2).collect::<Vec<_>>();
@@ -183,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_condition_is_told_of_when_it_comes_to_be_so_and_not_while_it_stays_so() {
+    fn publishes_an_event_only_on_a_transition() {
         let condition = |type_: &str, (status, reason): (&str, &str)| Condition {
             type_: type_.to_owned(),
             status: status.to_owned(),
@@ -195,7 +196,7 @@ mod tests {
         let (fine, stale) = (("True", "HeartbeatFresh"), ("False", "HeartbeatStale"));
         let (quorate, lost) = (("True", "Quorate"), ("False", "NotQuorate"));
         let (unknown, unformed) = (("Unknown", "Unknown"), ("Unknown", "NotFormed"));
-        for (kind, was, is, told) in [
+        for (kind, was, is, expected) in [
             (kind::HOSTS_CONNECTED, fine, stale, Some(ClusterEvent::HostsSilent)),
             (kind::HOSTS_CONNECTED, unknown, stale, Some(ClusterEvent::HostsSilent)),
             (kind::HOSTS_CONNECTED, fine, ("False", "HostAway"), None),
@@ -214,7 +215,13 @@ mod tests {
             (kind::READY, fine, lost, None),
         ] {
             let (was, is) = (condition(kind, was), condition(kind, is));
-            assert_eq!(news(Some(&was), &is), told, "{kind} from {} to {}", was.reason, is.reason);
+            assert_eq!(
+                news(Some(&was), &is),
+                expected,
+                "{kind} from {} to {}",
+                was.reason,
+                is.reason
+            );
             assert_eq!(news(Some(&is), &is), None, "{kind} stays {}", is.reason);
         }
     }

@@ -1,9 +1,8 @@
-//! How long a new plan waits for high availability that the last change disarmed: it is not back as soon as that change
-//! is over.
+//! Delays a new plan until HA, which the last change disarmed, is active again.
 //!
-//! Proxmox VE's CRM and its LRMs look every 10 s, one after the other (pve.md 7). Until a watchdog runs again, every
-//! host reports that nothing can reset it. A plan made in that time would not disarm high availability again, and its
-//! risky stages would wait forever, or meet the watchdog.
+//! Proxmox VE's CRM and LRMs poll every 10 s, one after the other (pve.md 7). Until a watchdog runs
+//! again, every host reports that it cannot be fenced. A plan made in that time would not disarm
+//! HA, so its risky stages would wait forever or trigger the watchdog.
 
 use std::time::Duration;
 
@@ -11,11 +10,11 @@ use pvecm_core::change::Risk;
 use pvecm_crds::PveChange;
 use pvecm_crds::change::Action;
 
-/// So long it takes at most, with some room: 25 s were seen.
+/// The longest time that re-arming takes, with a margin over the measured 25 s.
 const ARMS_WITHIN: Duration = Duration::from_secs(45);
 
-/// How long a plan of this risk has yet to wait for it. `last` is the newest change, `age` the time since it ended, and
-/// `is_back` says that a watchdog runs.
+/// Returns how much longer a plan of this risk has to wait. `last` is the newest change, `age` is
+/// the time since it ended, and `is_back` is true if a watchdog runs.
 pub(super) fn left(
     (last, age): (&PveChange, Duration),
     is_back: bool,
@@ -47,7 +46,7 @@ mod tests {
         PveChange::new("prod-1", serde_json::from_value(spec).unwrap())
     }
 
-    /// The outage: a retry five seconds later restarts corosync under a watchdog that has just come back.
+    /// Otherwise a retry after five seconds would restart corosync under a re-armed watchdog.
     #[test]
     fn a_risky_plan_waits_until_the_watchdogs_run_again() {
         let (disarmed, other) = (change("disarmHa"), change("reload"));
@@ -55,7 +54,7 @@ mod tests {
             left((change, Duration::from_secs(secs)), is_back, risk).map(|left| left.as_secs())
         };
         assert_eq!(after(&disarmed, 5, false, Risk::NodeRestart), Some(40));
-        assert_eq!(after(&disarmed, 5, true, Risk::NodeRestart), None, "it is disarmed anew");
+        assert_eq!(after(&disarmed, 5, true, Risk::NodeRestart), None, "it is disarmed again");
         assert_eq!(after(&disarmed, 5, false, Risk::Live), None);
         assert_eq!(after(&disarmed, 45, false, Risk::NodeRestart), None);
         assert_eq!(after(&other, 5, false, Risk::NodeRestart), None);

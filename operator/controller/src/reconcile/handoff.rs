@@ -1,9 +1,9 @@
-//! What a change carries to its hosts: secrets from other hosts, copied and never read; the key that a person put into
-//! a Secret; and certificates that a witness issued. Pure.
+//! Relays data to the hosts of a change: encrypted secrets from other hosts, the key from a Secret,
+//! and certificates that a witness issued.
 //!
-//! Only the receiver can decrypt a secret, and only the host with the key can use a certificate. Both are copied into
-//! the change because the receiver may read them there, and removed once it has confirmed. The content of a Secret is
-//! sealed by the operator itself, each copy once, when the stage that takes it is the next.
+//! Only the receiver can decrypt a secret, and only the host with the private key can use a
+//! certificate. Both are copied into the PveChange, which the receiver may read, and removed after
+//! it confirms. The operator encrypts a Secret once per host, just before the stage that needs it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,52 +18,52 @@ use super::advance::OpenChange;
 use super::certificates::{Issued, issued};
 use super::observe::Observation;
 
-/// What a change holds of it.
+/// The data that a change relays.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Handoff {
-    /// Secrets.
+    /// Encrypted secrets.
     pub sealed: Vec<SealedFor>,
-    /// The hosts for which what is in the Secret has yet to be sealed, with the keys to which it is.
+    /// The hosts for which the Secret still has to be encrypted, with their public keys.
     pub unsealed: BTreeMap<HostName, String>,
     /// Certificates.
     pub certificates: Vec<CertificateFor>,
 }
 
-/// What the open change should hold, if it holds something else.
+/// Returns the data that the open change should contain, if it differs from the current data.
 pub fn due(change: &OpenChange, object: &PveChange, seen: &Observation) -> Option<Handoff> {
     let status = object.status.clone().unwrap_or_default();
-    let held = Handoff {
+    let current = Handoff {
         sealed: status.sealed,
         unsealed: BTreeMap::new(),
         certificates: status.certificates,
     };
-    let (kept, unsealed) = imported(change, &held.sealed, seen);
+    let (kept, unsealed) = imported(change, &current.sealed, seen);
     let mut all = sealed_by_hosts(change, &seen.hosts);
     all.extend(kept);
-    let wanted = Handoff {
+    let desired = Handoff {
         sealed: all,
         unsealed,
-        certificates: certificates(change, &held.certificates, seen),
+        certificates: certificates(change, &current.certificates, seen),
     };
-    (wanted != held).then_some(wanted)
+    (desired != current).then_some(desired)
 }
 
-/// What was sealed of the Secret for hosts that have yet to confirm it, and for whom it has yet to be. A Secret that
-/// holds something else than what the plan was made for is given to nobody.
+/// Returns the encrypted copies of the Secret that are still needed, and the hosts that still need
+/// one. A Secret that has changed since planning is given to no host.
 fn imported(
     change: &OpenChange,
-    held: &[SealedFor],
+    current: &[SealedFor],
     seen: &Observation,
 ) -> (Vec<SealedFor>, BTreeMap<HostName, String>) {
     let (mut kept, mut unsealed) = (Vec::new(), BTreeMap::new());
     let within = usize::try_from(change.released).unwrap_or(usize::MAX).saturating_add(1);
     let stages = change.stages.iter().take(within);
     for (host, recipient, authority) in stages.flat_map(Stage::imports) {
-        // One that joined has received the authkey before, which is another secret.
+        // A joining host has already received the authkey, which is a different secret.
         let is_open = !received(change, host, &seen.hosts, imports);
-        match held.iter().find(|held| held.host == host.as_str()).filter(|_| is_open) {
-            Some(held) => kept.push(held.clone()),
-            None if is_open && holds(seen, authority) => {
+        match current.iter().find(|current| current.host == host.as_str()).filter(|_| is_open) {
+            Some(current) => kept.push(current.clone()),
+            None if is_open && is_planned_secret(seen, authority) => {
                 unsealed.insert(host.clone(), recipient.clone());
             }
             None => {}
@@ -77,9 +77,9 @@ fn imports(stage: &Stage, name: &HostName) -> bool {
 }
 
 /// Whether the Secret is the one that a plan was made for.
-fn holds(seen: &Observation, authority: &str) -> bool {
+fn is_planned_secret(seen: &Observation, authority: &str) -> bool {
     match &seen.view.secret {
-        Some(SecretView::Usable(held)) => held.certificate == authority,
+        Some(SecretView::Usable(current)) => current.certificate == authority,
         Some(SecretView::Unusable(_)) | None => false,
     }
 }
@@ -109,11 +109,11 @@ fn sealed_by_hosts(
     copies.into_iter().map(copy).collect()
 }
 
-/// A host that has taken its certificate shows no request any more, and may yet have to confirm: what it was given
-/// stays until it has.
+/// Returns the certificates to relay. A host drops its request when it installs the certificate, so
+/// the certificate is kept until the host confirms the stage.
 fn certificates(
     change: &OpenChange,
-    held: &[CertificateFor],
+    current: &[CertificateFor],
     seen: &Observation,
 ) -> Vec<CertificateFor> {
     let open = seen
@@ -126,13 +126,13 @@ fn certificates(
             host: HostName::to_string(name),
             certificate: certificate.clone(),
         }),
-        Issued::Taken => held.iter().find(|held| held.host == name.as_str()).cloned(),
+        Issued::Taken => current.iter().find(|current| current.host == name.as_str()).cloned(),
         Issued::Unasked | Issued::Unsigned(_) => None,
     };
     open.filter_map(copy).collect()
 }
 
-/// Whether a receiver has confirmed the stage in which it takes what is for it, or there is no such stage.
+/// Whether a host has confirmed the stage in which it receives data, or there is no such stage.
 fn received(
     change: &OpenChange,
     name: &HostName,

@@ -1,9 +1,8 @@
-//! One pass over one cluster: observe -> validate -> plan -> guard -> dispatch -> report.
+//! Reconciles one cluster: observe -> validate -> plan -> guard -> dispatch -> report.
 //!
-//! A pass first looks at the copies that the watches keep, which is free. Only when there is something
-//! to do does it read the objects again from the API server, decide again, and carry out that second
-//! decision: the watch may have missed the very change that matters now. A pass keeps nothing for the
-//! next one.
+//! A reconcile first decides from the watch caches, which costs no request. If a write is needed,
+//! it reads the objects from the API server, decides again and performs that second decision,
+//! because the cache may be stale. No decision is kept for the next reconcile.
 
 mod advance;
 mod certificates;
@@ -47,41 +46,41 @@ pub use spans::Stages;
 pub use status::quorum::{Prediction, Question};
 pub use status::ssh_keys::Unshared;
 
-/// On a change from its first released stage to its outcome.
+/// The finalizer on a change from its first released stage until its outcome.
 pub const IN_FLIGHT: &str = "pvecm.io/in-flight";
 
-/// On a cluster whose deletion separates its hosts.
+/// The finalizer on a cluster whose deletion separates its hosts.
 pub const DISSOLVES: &str = "pvecm.io/dissolve";
 
-/// A cluster at rest is looked at so often without being asked: watches do the work.
-const AT_REST: Duration = Duration::from_mins(10);
-/// A cluster that waits for a report, or for a person.
+/// The resync period of an idle cluster. Watches trigger all other reconciles.
+const IDLE_RESYNC: Duration = Duration::from_mins(10);
+/// The resync period of a cluster that waits for a report or an administrator.
 const WAITING: Duration = Duration::from_secs(30);
-/// About so long hosts take to begin a released stage.
+/// The approximate time that hosts need to start a released stage.
 const BEGUN: Duration = Duration::from_millis(100);
-/// From so many failures in a row on, a user is told.
-const TOLD_FROM: u32 = 3;
+/// The number of consecutive failures from which the status reports the error.
+const REPORT_AFTER_FAILURES: u32 = 3;
 
-/// Why a pass did not come to its end.
+/// Why a reconcile failed.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// Nothing could be observed.
-    #[error("cannot observe")]
+    #[error("cannot observe the cluster")]
     Observe(#[from] ObserveError),
     /// The effect could not be carried out.
-    #[error("cannot dispatch")]
+    #[error("cannot perform the next step")]
     Dispatch(#[from] DispatchError),
     /// The status could not be written.
-    #[error("cannot report")]
+    #[error("cannot write the status")]
     Report(#[source] ApiError),
-    /// A defect of ours.
-    #[error("a pass panicked")]
+    /// A bug in the operator.
+    #[error("the reconcile panicked; this is a bug in the operator")]
     Panicked,
 }
 
-/// Moves one cluster one step closer to its spec; says when to look again without being asked.
+/// Moves a cluster one step closer to its spec. Returns the delay until the next reconcile.
 pub async fn reconcile(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
-    // Also on a replica that waits: it would tell of a cluster that is gone when it leads again.
+    // A standby replica does this too, or it would export a deleted cluster when it leads again.
     if context.stores.cluster(&key).is_none() {
         context.metrics.forget(&key);
     }
@@ -89,10 +88,10 @@ pub async fn reconcile(key: ClusterKey, context: Arc<Context>) -> Option<Duratio
         return None;
     }
     let pass = tracing::info_span!("pass", cluster = %key, change = Empty, stage = Empty);
-    pass_over(key, context).instrument(pass).await
+    reconcile_once(key, context).instrument(pass).await
 }
 
-async fn pass_over(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
+async fn reconcile_once(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
     let outcome = AssertUnwindSafe(step(&key, &context)).catch_unwind().await;
     let outcome = outcome.unwrap_or(Err(Error::Panicked));
     let (verdict, failed) = match outcome {
@@ -102,7 +101,8 @@ async fn pass_over(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
             let reported = match sent {
                 // The object is no longer there to report in.
                 Applied::DeletionAllowed => Ok(()),
-                // What was seen is of the stage before. The release asks for the next pass, which finds the hosts at work.
+                // The observation predates the release, which triggers another reconcile that
+                // reports the new stage.
                 Applied::Released(..) => tokio::time::sleep(BEGUN).map(Ok).await,
                 _ => report(&seen, &verdict, &context).await.map_err(Error::Report),
             };
@@ -112,26 +112,26 @@ async fn pass_over(key: ClusterKey, context: Arc<Context>) -> Option<Duration> {
         Err(error) => (None, Some(error)),
     };
     match (failed, verdict) {
-        // Whoever writes now sees for himself.
+        // The new leader reconciles the cluster itself.
         (Some(_), _) if !context.access.leads() => None,
         (Some(error), _) => handle_error(&key, &error, &context).await,
         (None, Some((verdict, sent))) => {
             context.cluster_backoff.reset(&key);
             context.metrics.seen(&key);
-            Some(next_look(&verdict, &sent, &context))
+            Some(resync_delay(&verdict, &sent, &context))
         }
         (None, None) => None,
     }
 }
 
-/// What a pass did.
+/// The result of a successful reconcile.
 struct Done {
     seen: Observation,
     verdict: Verdict,
     sent: Applied,
 }
 
-/// Observe, decide, and carry out at most one effect.
+/// Observes, decides, and performs at most one effect.
 async fn step(key: &ClusterKey, context: &Context) -> Result<Done, Error> {
     let seen = observe(key, ReadFrom::Cache, context).await?;
     let verdict = decide(&seen);
@@ -151,7 +151,7 @@ async fn step(key: &ClusterKey, context: &Context) -> Result<Done, Error> {
     Ok(Done { seen, verdict, sent })
 }
 
-/// Has the log name the open change, and the stage that it is in.
+/// Adds the open change and its stage to the log span.
 fn mark(seen: &Observation) {
     let Some((change, _)) = &seen.open else { return };
     let pass = Span::current();
@@ -161,10 +161,12 @@ fn mark(seen: &Observation) {
     }
 }
 
-/// When to look again without being asked. What was just written comes back through the watch.
-fn next_look(verdict: &Verdict, sent: &Applied, context: &Context) -> Duration {
+/// Returns the resync delay. The operator's own writes trigger a reconcile through the watch.
+fn resync_delay(verdict: &Verdict, sent: &Applied, context: &Context) -> Duration {
     let (outcome, period) = match (sent, verdict.stand) {
-        (Applied::Nothing, Status::Settled | Status::Paused) => (ReconcileResult::Idle, AT_REST),
+        (Applied::Nothing, Status::Settled | Status::Paused) => {
+            (ReconcileResult::Idle, IDLE_RESYNC)
+        }
         (Applied::Nothing, Status::Working | Status::Waiting) => {
             (ReconcileResult::Waiting, WAITING)
         }
@@ -182,19 +184,19 @@ fn next_look(verdict: &Verdict, sent: &Applied, context: &Context) -> Duration {
     verdict.again.map_or_else(|| spread(period), |again| again.min(period))
 }
 
-/// Counts a failed pass, logs it once with its causes, and tells the user from the third one on.
+/// Counts and logs a failed reconcile. From the third in a row, the status reports it.
 async fn handle_error(key: &ClusterKey, error: &Error, context: &Context) -> Option<Duration> {
     let panicked = matches!(error, Error::Panicked);
     context.metrics.passed(if panicked { ReconcileResult::Panic } else { ReconcileResult::Error });
     let (count, wait) = context.cluster_backoff.failed(key.clone());
-    tracing::warn!(error = %crate::chain(error), count, "pass failed");
+    tracing::warn!(error = %crate::chain(error), count, "reconcile failed");
     if let Some(verdict) = error_verdict(error, count) {
         report_error(key, verdict, context).await;
     }
     Some(wait)
 }
 
-/// What the status says about the `count`th failure in a row. An API error often passes by itself.
+/// Returns the verdict for the `count`th consecutive failure. API errors are often transient.
 fn error_verdict(error: &Error, count: u32) -> Option<Verdict> {
     let message = crate::chain(error);
     match error {
@@ -202,9 +204,9 @@ fn error_verdict(error: &Error, count: u32) -> Option<Verdict> {
         Error::Observe(
             bad @ (ObserveError::Unreadable(_) | ObserveError::NotUnderstood { .. }),
         ) => Some(Verdict::new(Status::Stalled, reason::OBJECT_UNREADABLE, bad.to_string())),
-        Error::Observe(ObserveError::Access(_)) | Error::Dispatch(_) | Error::Report(_) => {
-            (count >= TOLD_FROM).then(|| Verdict::new(Status::Waiting, reason::API_ERROR, message))
-        }
+        Error::Observe(ObserveError::Access(_)) | Error::Dispatch(_) | Error::Report(_) => (count
+            >= REPORT_AFTER_FAILURES)
+            .then(|| Verdict::new(Status::Waiting, reason::API_ERROR, message)),
     }
 }
 

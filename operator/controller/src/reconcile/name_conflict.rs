@@ -1,12 +1,15 @@
-//! Two `PveCluster` objects with the same cluster name in one namespace: the first one keeps the name. Pure.
+//! Two `PveCluster` objects with the same cluster name in one namespace: the first one keeps the
+//! name. Pure.
 //!
-//! The operator tells the cluster of a host by the name in its corosync.conf. With two clusters of the same
-//! name, a host of one would pass for a member of the other, and its file for one that may be adopted.
+//! The operator identifies a host's cluster by the name in its corosync.conf. With two clusters of
+//! one name, a host of one would look like a member of the other, and its configuration could be
+//! adopted.
 
 use kube::ResourceExt as _;
 use pvecm_crds::PveCluster;
 
-/// Of those of a namespace, the one that has a cluster's name already: it is older, or as old and comes first.
+/// Returns the oldest PveCluster in the namespace that had this cluster name before `cluster`. The
+/// UID breaks ties.
 pub fn first_of_name<'a>(
     cluster: &PveCluster,
     others: impl Iterator<Item = &'a PveCluster>,
@@ -20,11 +23,11 @@ pub fn first_of_name<'a>(
     earlier.min_by_key(|other| age(other)).map(kube::ResourceExt::name_any)
 }
 
-/// What is said to the later one.
+/// Returns the error message for the newer cluster.
 pub fn sentence(cluster: &PveCluster, first: &str) -> String {
     format!(
-        "the PveCluster {first} has the name `{}` already: give this one another `spec.clusterName` (make it anew \
-         for that), or put it into another namespace",
+        "PveCluster {first} already uses the cluster name `{}`: recreate this PveCluster with \
+         another `spec.clusterName` or in another namespace",
         cluster.effective_name()
     )
 }
@@ -57,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_that_were_made_in_one_second_one_has_the_name() {
+    fn only_one_of_two_clusters_of_equal_age_keeps_the_name() {
         let both = [cluster("a", Some("prod"), 1), cluster("b", Some("prod"), 1)];
         let refused = both.iter().filter(|one| first_of_name(one, both.iter()).is_some());
         assert_eq!(refused.count(), 1);

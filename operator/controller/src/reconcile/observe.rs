@@ -1,6 +1,4 @@
-//! All reads of a pass: the objects of one cluster, and what they say together.
-//!
-//! Owns the way from objects to the planner's view. Decides nothing.
+//! Reads the objects of one cluster and converts them to the planner's view.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
@@ -27,12 +25,12 @@ use crate::context::Context;
 use crate::heartbeat::Liveness;
 use crate::object_key::{ClusterKey, HostKey};
 
-/// Where to look.
+/// The source of the objects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReadFrom {
-    /// At what the watches brought: free, and perhaps a moment old.
+    /// The watch caches, which cost no request but may be stale.
     Cache,
-    /// At the API server: before anything that cannot be taken back.
+    /// The API server. Used before every irreversible write.
     Live,
 }
 
@@ -45,12 +43,12 @@ pub enum ObserveError {
     /// The cluster or one of its changes is partial.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
-    /// An object says something that its schema should have refused.
-    #[error("{object} is not understood: {why}")]
+    /// An object has a value that its schema should have rejected.
+    #[error("{object} is invalid: {why}")]
     NotUnderstood {
         /// Kind and name.
         object: String,
-        /// What is wrong.
+        /// The validation error.
         why: String,
     },
 }
@@ -60,27 +58,29 @@ pub enum ObserveError {
 pub struct Observation {
     /// Namespace and name.
     pub key: ClusterKey,
-    /// The cluster's object; `None`: it is gone.
+    /// The PveCluster, or `None` if it was deleted.
     pub cluster: Option<Arc<PveCluster>>,
     /// Another cluster of this namespace that had the same name first.
     pub namesake: Option<String>,
-    /// The hosts that the spec or an open change names, or this cluster has claimed, as far as they exist.
+    /// The existing hosts that the spec or an open change lists, or that this cluster has claimed.
     pub hosts: BTreeMap<HostName, Arc<PveHost>>,
-    /// Which of them are heard, and whether the witness is that the spec names.
+    /// The heartbeat state of these hosts and of the spec's witness.
     pub heard: BTreeMap<HostName, Liveness>,
-    /// Who votes for it from outside, or did.
+    /// The cluster's current and former witnesses.
     pub witnesses: BTreeMap<HostName, Witness>,
-    /// The certificates for a QNetd that somebody else runs, where the spec names such.
+    /// The certificates for an external QNetd, if the spec refers to a Secret.
     pub secret: Option<secret::Found>,
     /// The changes under the cluster's label, by number, the oldest first.
     pub changes: Vec<Arc<PveChange>>,
     /// The change without an outcome, the oldest first if there are several.
     pub open: Option<(OpenChange, Arc<PveChange>)>,
-    /// The deadline for the host that joins in the open change's next stage, if that stage is released now.
+    /// The deadline for the host that joins in the open change's next stage, if that stage is
+    /// released now.
     pub join_deadline: Option<Timestamp>,
-    /// What the planner sees.
+    /// The planner's input.
     pub view: ObservedCluster,
-    /// The digest in force whose text a kept change holds: hosts need not send that one.
+    /// The digest of the active corosync.conf, if a stored change contains the file. Hosts then
+    /// need not report its content.
     pub known_digest: Option<String>,
     /// How long ago this process first saw the last outcome.
     pub outcome_age: Duration,
@@ -106,14 +106,14 @@ impl Observation {
     }
 }
 
-/// Looks at one cluster.
+/// Reads the objects of one cluster.
 pub async fn observe(
     key: &ClusterKey,
-    sight: ReadFrom,
+    source: ReadFrom,
     context: &Context,
 ) -> Result<Observation, ObserveError> {
-    let cluster = read_cluster(key, sight, context).await?;
-    let changes = read_changes(key, sight, context).await?;
+    let cluster = read_cluster(key, source, context).await?;
+    let changes = read_changes(key, source, context).await?;
     // An unreadable change may be running, and even a finished one has reserved versions.
     cluster.as_deref().map_or(Ok(()), decode::check)?;
     changes.iter().try_for_each(|change| decode::check(&**change))?;
@@ -124,23 +124,23 @@ pub async fn observe(
     let open = open.transpose()?;
     let mut names = names(cluster.as_deref(), open.as_ref());
     names.extend(context.stores.claimed(key));
-    let mut hosts = read_hosts(key, names, sight, context).await?;
+    let mut hosts = read_hosts(key, names, source, context).await?;
     hosts.retain(|_, host| is_of(host, cluster.as_deref(), open.as_ref()));
     let heard = hosts.keys().map(|name| {
         (name.clone(), context.beats.heard(&HostKey::new(&key.namespace, name.as_str())))
     });
     let mut heard: BTreeMap<_, _> = heard.collect();
-    // A change goes on to where nobody is left alone, also when its cluster's object is gone, or made anew.
-    let obeyed = open.as_ref().map(|(_, object)| object.spec.cluster_ref.uid.as_str());
-    let obeyed = obeyed.or(uid.as_deref());
-    let mut view = view(&hosts, &heard, &changes, (obeyed, (context.time)()));
+    // An open change continues to a safe point even if its PveCluster was deleted or recreated.
+    let owner_uid = open.as_ref().map(|(_, object)| object.spec.cluster_ref.uid.as_str());
+    let owner_uid = owner_uid.or(uid.as_deref());
+    let mut view = view(&hosts, &heard, &changes, (owner_uid, (context.time)()));
     let keys: Vec<_> =
         view.hosts.keys().map(|name| HostKey::new(&key.namespace, name.as_str())).collect();
     for (host, ahead) in view.hosts.values_mut().zip(context.beats.clocks_ahead(&keys)) {
         host.fitness.clock_ahead_secs = ahead;
     }
     let own = view.hosts.values().flat_map(|host| host.addresses.iter().map(IpNet::addr)).collect();
-    let witnesses = witnesses::read((cluster.as_deref(), &own), (key, sight), context).await?;
+    let witnesses = witnesses::read((cluster.as_deref(), &own), (key, source), context).await?;
     let wanted = cluster.as_deref().and_then(|cluster| cluster.spec.witness());
     if let Some((name, witness)) = witnesses.iter().find(|(name, _)| wanted == Some(name.as_str()))
     {
@@ -153,8 +153,8 @@ pub async fn observe(
     let last = changes.iter().rev().find(|change| change.outcome().is_some());
     let outcome_age =
         last.map_or(Duration::ZERO, |last| context.outcomes.age(key, &last.name_any()));
-    let in_force = view.file_in_force().map(|file| file.digest.to_string());
-    let known_digest = in_force.filter(|digest| {
+    let active = view.file_in_force().map(|file| file.digest.to_string());
+    let known_digest = active.filter(|digest| {
         convert::texts(changes.iter().map(AsRef::as_ref)).contains_key(digest.as_str())
     });
     let namesake = cluster.as_deref().and_then(|cluster| {
@@ -189,10 +189,10 @@ fn join_deadline(change: &OpenChange, key: &ClusterKey, context: &Context) -> Op
 
 pub(super) async fn read_cluster(
     key: &ClusterKey,
-    sight: ReadFrom,
+    source: ReadFrom,
     context: &Context,
 ) -> Result<Option<Arc<PveCluster>>, ApiError> {
-    match sight {
+    match source {
         ReadFrom::Cache => Ok(context.stores.cluster(key)),
         ReadFrom::Live => Ok(context.access.get(&key.namespace, &key.name).await?.map(Arc::new)),
     }
@@ -200,10 +200,10 @@ pub(super) async fn read_cluster(
 
 async fn read_changes(
     key: &ClusterKey,
-    sight: ReadFrom,
+    source: ReadFrom,
     context: &Context,
 ) -> Result<Vec<Arc<PveChange>>, ApiError> {
-    let mut changes = match sight {
+    let mut changes = match source {
         ReadFrom::Cache => context.stores.changes(key),
         ReadFrom::Live => {
             let label = format!("{CLUSTER_LABEL}={}", key.name);
@@ -228,7 +228,7 @@ fn names(
     wanted.chain(working.into_iter().map(ToString::to_string)).collect()
 }
 
-/// Whether a host is any of this cluster's: it is named, or obeys this very one.
+/// Whether this cluster lists the host or has claimed it.
 fn is_of(
     host: &PveHost,
     cluster: Option<&PveCluster>,
@@ -236,17 +236,17 @@ fn is_of(
 ) -> bool {
     let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
     let uid = cluster.and_then(|cluster| cluster.metadata.uid.as_ref());
-    let obeys = claim.is_some_and(|claim| uid == Some(&claim.uid));
-    obeys || names(cluster, open).contains(&host.name_any())
+    let is_claimed = claim.is_some_and(|claim| uid == Some(&claim.uid));
+    is_claimed || names(cluster, open).contains(&host.name_any())
 }
 
 pub(super) async fn read_hosts(
     key: &ClusterKey,
     names: BTreeSet<String>,
-    sight: ReadFrom,
+    source: ReadFrom,
     context: &Context,
 ) -> Result<BTreeMap<HostName, Arc<PveHost>>, ObserveError> {
-    let found: Vec<Arc<PveHost>> = match sight {
+    let found: Vec<Arc<PveHost>> = match source {
         ReadFrom::Cache => {
             let key = |name: &String| HostKey::new(&key.namespace, name);
             names.iter().filter_map(|name| context.stores.host(&key(name))).collect()
@@ -313,7 +313,7 @@ fn view(
     convert::observed_with_unreadable(hosts, &changes, (uid.unwrap_or_default(), now))
 }
 
-/// Whether a change belongs to this very cluster and not to an earlier one of its name.
+/// Whether a change belongs to this cluster and not to an earlier one with the same name.
 pub fn of_cluster(change: &PveChange, uid: Option<&str>) -> bool {
     Some(change.spec.cluster_ref.uid.as_str()) == uid
 }

@@ -1,5 +1,5 @@
-//! What became of a stage on the members, for a joining host that cannot hear them any more: they undid
-//! the stage and no longer list the host. Pure.
+//! Relays a rollback to a joining host. The host cannot reach the members, because they have
+//! removed it from the nodelist again.
 
 use std::collections::BTreeMap;
 
@@ -10,9 +10,9 @@ use pvecm_crds::PveChange;
 
 use super::advance::{OpenChange, current_stage};
 
-/// Whether a joining host still works on a stage that a member has undone, and the change does not say so
-/// yet. The word of one member is enough, since the stage ends alike on all of them: so the change is written
-/// only once for this.
+/// Whether a joining host still works on a stage that a member has rolled back, and the PveChange
+/// does not show that yet. One member's result is enough, because all members reach the same
+/// outcome.
 pub fn due(change: &OpenChange, object: &PveChange, hosts: &BTreeMap<HostName, HostView>) -> bool {
     let Some(stage) = current_stage(change).filter(|stage| stage.course == Course::Start) else {
         return false;
@@ -23,10 +23,10 @@ pub fn due(change: &OpenChange, object: &PveChange, hosts: &BTreeMap<HostName, H
         applied.map(|at| at.result)
     };
     let works = |host| matches!(result(host), Some(StageResult::Prepared | StageResult::Acting));
-    let is_undone = |host| result(host).is_some_and(StageResult::is_against);
-    let is_told = object.status.iter().flat_map(|status| &status.hosts).any(|host| {
+    let is_rolled_back = |host| result(host).is_some_and(StageResult::is_against);
+    let is_relayed = object.status.iter().flat_map(|status| &status.hosts).any(|host| {
         u32::try_from(host.stage) == Ok(change.released)
             && StageResult::from(host.result).is_against()
     });
-    !is_told && stage.joining.values().any(works) && stage.group.values().any(is_undone)
+    !is_relayed && stage.joining.values().any(works) && stage.group.values().any(is_rolled_back)
 }

@@ -1,8 +1,8 @@
-//! The Secret with the certificates for a `QNetd` that somebody else runs. It is read in the pass that looks at it, and
-//! kept by nobody: no watch, no copy.
+//! Reads the Secret with the certificates for an external QNetd. It is read in each reconcile, and
+//! never watched or cached.
 //!
-//! What is in it goes to the hosts sealed, as it is. The key stays closed here: who opens it is the host that uses it,
-//! which also sees whose certificate comes with it.
+//! The PKCS#12 bundle is encrypted for the hosts unchanged. Only the host that uses it opens it and
+//! checks its certificate.
 
 use std::collections::BTreeMap;
 
@@ -19,16 +19,16 @@ use zeroize::Zeroizing;
 use crate::client::{ApiClient, ApiError};
 use crate::object_key::ClusterKey;
 
-/// `QNetd`'s own certificate, as its own tool writes it: words, and PEM after them.
+/// QNetd's CA certificate as its certutil writes it: a description followed by PEM.
 const AUTHORITY: &str = "qnetd-cacert.crt";
-/// Key and certificate of the cluster, as corosync's own tool writes them.
+/// The cluster's key and certificate, as corosync's certutil writes them.
 const BUNDLE: &str = "qdevice-net-node.p12";
-/// Some have 3300 bytes, and sealed it has to fit into a change.
+/// The size limit of the bundle, which must fit into a PveChange. A typical one has 3300 bytes.
 const LARGEST: usize = 8192;
 
-/// What was found in it.
+/// The content of the Secret.
 pub struct Found {
-    /// What everybody may know of it.
+    /// The part that is not confidential.
     pub view: SecretView,
     /// Key and certificate of the cluster (PKCS#12).
     pub bundle: Option<Zeroizing<Vec<u8>>>,
@@ -48,21 +48,20 @@ pub async fn read(
 ) -> Result<Option<Found>, ApiError> {
     let Some(name) = cluster.and_then(|cluster| cluster.spec.secret()) else { return Ok(None) };
     let namespace = &key.namespace;
-    let judged = match access.get::<Secret>(namespace, name).await {
-        Ok(Some(secret)) => {
-            judge(secret.data.unwrap_or_default()).map_err(|why| format!("the Secret {name} {why}"))
-        }
+    let validated = match access.get::<Secret>(namespace, name).await {
+        Ok(Some(secret)) => validate(secret.data.unwrap_or_default())
+            .map_err(|why| format!("the Secret {name} {why}")),
         Ok(None) => Err(format!(
-            "there is no Secret {name} in the namespace {namespace}, which `quorum.device.certificatesSecretRef` \
-             names: make it of {AUTHORITY} and {BUNDLE}"
+            "Secret {name} (`quorum.device.certificatesSecretRef`) does not exist in namespace \
+             {namespace}: create it with the keys {AUTHORITY} and {BUNDLE}"
         )),
         Err(ApiError::Refused(error)) if is_forbidden(&error) => Err(format!(
-            "the operator may not read the Secret {name}: give its ServiceAccount a Role with the verb `get` for \
-             `secrets`, resourceNames [{name}], in the namespace {namespace}"
+            "the operator may not read the Secret {name}: give its ServiceAccount a Role with the \
+             verb `get` for `secrets`, resourceNames [{name}], in the namespace {namespace}"
         )),
         Err(error) => return Err(error),
     };
-    Ok(Some(match judged {
+    Ok(Some(match validated {
         Ok((authority, bundle)) => {
             Found { view: SecretView::Usable(authority), bundle: Some(bundle) }
         }
@@ -74,30 +73,31 @@ fn is_forbidden(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if status.is_forbidden())
 }
 
-/// What is in it, or what is the matter with it.
-fn judge(
+/// Validates the Secret's data. An error continues the phrase "the Secret NAME".
+fn validate(
     mut data: BTreeMap<String, ByteString>,
 ) -> Result<(Authority, Zeroizing<Vec<u8>>), String> {
     let bundle = data.remove(BUNDLE).map(|ByteString(bytes)| Zeroizing::new(bytes));
     let authority = data.remove(AUTHORITY).ok_or_else(|| {
         format!(
-            "has no key {AUTHORITY}: QNetd's own certificate, from /etc/corosync/qnetd/nssdb there"
+            "has no key {AUTHORITY}: copy this file from /etc/corosync/qnetd/nssdb on the QNetd \
+             host"
         )
     })?;
-    let authority = certificate(&authority.0).ok_or_else(|| {
-        format!("has no certificate under {AUTHORITY}, neither in PEM nor in DER")
-    })?;
+    let authority = certificate(&authority.0)
+        .ok_or_else(|| format!("has no certificate under {AUTHORITY}: expected PEM or DER"))?;
     let bundle = bundle.ok_or_else(|| {
-        format!("has no key {BUNDLE}: what `corosync-qdevice-net-certutil -M` makes of the signed certificate")
+        format!(
+            "has no key {BUNDLE}: create it from the signed certificate with \
+             `corosync-qdevice-net-certutil -M`"
+        )
     })?;
     if !is_pkcs12(&bundle) {
         return Err(format!("has no PKCS#12 under {BUNDLE}"));
     }
     if bundle.len() > LARGEST {
         let size = bundle.len();
-        return Err(format!(
-            "has {size} bytes under {BUNDLE}: key and certificate of a cluster are {LARGEST} at most"
-        ));
+        return Err(format!("has {size} bytes under {BUNDLE}, above the limit of {LARGEST}"));
     }
     Ok((authority, bundle))
 }
@@ -108,8 +108,8 @@ fn certificate(bytes: &[u8]) -> Option<Authority> {
     Some(Authority { certificate, fingerprint: Digest::of(&parsed.to_der().ok()?) })
 }
 
-/// A sequence that begins with the number 3. What NSS writes has no lengths that a strict parser takes, and what is
-/// in it takes the better part of a second to open.
+/// Checks only for an ASN.1 sequence that starts with version 3. NSS writes lengths that a strict
+/// parser rejects, and decrypting the content takes almost a second.
 fn is_pkcs12(bytes: &[u8]) -> bool {
     let Some((&0x30, rest)) = bytes.split_first() else { return false };
     let more = match rest.first() {
@@ -125,37 +125,37 @@ mod tests {
 
     // Made by the real corosync-qnetd-certutil.
     const OF_QNETD: &[u8] = include_bytes!("secret/qnetd-cacert.crt");
-    /// What that of the real tools begins with.
+    /// The first bytes of a real bundle.
     const OF_CLUSTER: &[u8] = &[0x30, 0x80, 0x02, 0x01, 0x03, 0x30, 0x80];
 
-    fn judged(edit: impl FnOnce(&mut BTreeMap<&str, Vec<u8>>)) -> Result<Authority, String> {
+    fn validated(edit: impl FnOnce(&mut BTreeMap<&str, Vec<u8>>)) -> Result<Authority, String> {
         let mut data =
             BTreeMap::from([(AUTHORITY, OF_QNETD.to_vec()), (BUNDLE, OF_CLUSTER.to_vec())]);
         edit(&mut data);
         let data = data.into_iter().map(|(key, bytes)| (key.to_owned(), ByteString(bytes)));
-        judge(data.collect()).map(|(authority, bundle)| {
+        validate(data.collect()).map(|(authority, bundle)| {
             assert_eq!(*bundle, OF_CLUSTER);
             authority
         })
     }
 
     #[test]
-    fn what_the_tools_of_corosync_write_is_taken_as_it_is_and_in_other_forms() {
-        let authority = judged(|_| ()).unwrap();
+    fn accepts_certutil_output_pem_and_der() {
+        let authority = validated(|_| ()).unwrap();
         assert!(authority.certificate.starts_with("-----BEGIN CERTIFICATE-----\n"));
         let der = Certificate::from_pem(OF_QNETD).unwrap().to_der().unwrap();
         let pem = authority.certificate.clone().into_bytes();
         for form in [der, pem] {
-            assert_eq!(judged(|data| _ = data.insert(AUTHORITY, form)).unwrap(), authority);
+            assert_eq!(validated(|data| _ = data.insert(AUTHORITY, form)).unwrap(), authority);
         }
         assert!(is_pkcs12(&[0x30, 0x82, 0x0c, 0xf5, 0x02, 0x01, 0x03]));
         assert!(is_pkcs12(&[0x30, 0x05, 0x02, 0x01, 0x03]));
     }
 
     #[test]
-    fn what_is_missing_or_something_else_is_named() {
+    fn names_the_missing_or_invalid_key() {
         let refused = |edit: fn(&mut BTreeMap<&str, Vec<u8>>), word: &str| {
-            let why = judged(edit).unwrap_err();
+            let why = validated(edit).unwrap_err();
             assert!(why.contains(word), "{why}");
         };
         refused(|data| _ = data.remove(AUTHORITY), "has no key qnetd-cacert.crt");

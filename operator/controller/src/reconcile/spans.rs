@@ -13,7 +13,7 @@ use super::dispatch::Applied;
 use super::observe::Observation;
 use crate::object_key::ClusterKey;
 
-/// Since when this process has seen the stage that a change is in. For traces alone: nothing is decided by it.
+/// The time at which this process first saw each change's current stage. Used only for traces.
 #[derive(Debug, Default)]
 pub struct Stages(Mutex<HashMap<ClusterKey, Seen>>);
 
@@ -25,14 +25,15 @@ struct Seen {
 }
 
 impl Stages {
-    /// Tells of what has ended with this pass, if anybody wants traces.
+    /// Emits spans for the stage and the change that ended in this reconcile, if tracing is
+    /// enabled.
     pub(super) fn passed(&self, seen: &Observation, sent: &Applied, now: Timestamp) {
         let Some((change, object)) = seen.open.as_ref().filter(|_| traces::are_wanted()) else {
             return;
         };
         let uid = object.uid().unwrap_or_default();
         let mut known = self.0.lock();
-        // One that another process released is as old as this one's first look at it.
+        // A stage that another process released counts from when this process first saw it.
         let first = Seen { change: uid.clone(), stage: change.released, since: now };
         let was = known.get(&seen.key).filter(|was| was.change == uid).cloned().unwrap_or(first);
         let (stage, outcome) = match sent {
@@ -70,7 +71,7 @@ const fn ended_badly(ending: Ending) -> bool {
     matches!(ending, Ending::RolledBack | Ending::Failed)
 }
 
-/// `None`: nothing was released yet.
+/// Returns a stage's summary, or `None` before the first release.
 fn summary(change: &OpenChange, stage: u32) -> Option<&str> {
     let index = usize::try_from(stage).ok()?.checked_sub(1)?;
     change.stages.get(index).map(|stage| stage.summary.as_str())

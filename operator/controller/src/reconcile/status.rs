@@ -1,5 +1,5 @@
-//! The cluster's status: what is so, in numbers and in sentences. Written once per pass, and only if
-//! it differs; no figure in it moves by itself.
+//! Builds the status of a PveCluster. It is written at most once per reconcile, and only if it
+//! changed. It contains no value that changes with time alone.
 
 mod conditions;
 mod drift;
@@ -25,7 +25,7 @@ use crate::heartbeat::Liveness;
 use crate::object_key::ClusterKey;
 pub use quorate::recheck;
 
-/// Writes the status if it is another one than before.
+/// Writes the status if it changed.
 pub async fn report(
     seen: &Observation,
     verdict: &Verdict,
@@ -44,7 +44,7 @@ pub async fn report(
     context.metrics.cluster(&seen.key, &status, &ssh_keys::unshared(&cluster.spec, seen));
     let witnesses = seen.witnesses.values().map(|witness| &*witness.host);
     context.metrics.tokens(&seen.key, seen.hosts.values().map(AsRef::as_ref).chain(witnesses));
-    // The stored copy may be newer than what this pass observed.
+    // The cached object may be newer than the one that this reconcile observed.
     let stored = context.stores.cluster(&seen.key);
     let stored = stored.filter(|stored| stored.uid() == cluster.uid());
     let known = [Some(cluster), stored.as_ref()];
@@ -56,7 +56,8 @@ pub async fn report(
     Ok(())
 }
 
-/// Replaces the status of a cluster that cannot be observed, so that its last known state does not pass for current.
+/// Replaces the status of a cluster that cannot be observed, so that its last known state does not
+/// look current.
 pub async fn report_unobserved(
     key: &ClusterKey,
     verdict: &Verdict,
@@ -94,17 +95,18 @@ fn cluster_name(cluster: &PveCluster) -> String {
     cluster.effective_name().chars().take(15).collect()
 }
 
-/// An operator that has just started has not heard every host yet. What its predecessor wrote of this
-/// spec stands until it has, or else every restart would stall every cluster for a moment.
+/// Whether to keep the existing status of this generation because the operator has just started and
+/// still lacks heartbeats. Otherwise every restart would briefly stall every cluster.
 fn too_early(cluster: &PveCluster, seen: &Observation) -> bool {
-    let told = cluster.status.as_ref().and_then(|status| status.observed_generation);
-    told == cluster.metadata.generation
+    let reported = cluster.status.as_ref().and_then(|status| status.observed_generation);
+    reported == cluster.metadata.generation
         && seen.heard.values().any(|h| *h == Liveness::Unknown)
         && !cluster.status.as_ref().is_some_and(|status| is_too_optimistic(status, seen))
 }
 
-/// Whether the newest ring has lost votes or links since this status was written. The operator may have restarted
-/// because its node failed, and the heartbeat of that node stays undecided for a whole lease duration.
+/// Whether the newest ring has lost votes or links since this status was written. The operator may
+/// have restarted because its node failed, and the heartbeat of that node stays undecided for a
+/// whole lease duration.
 fn is_too_optimistic(status: &PveClusterStatus, seen: &Observation) -> bool {
     let newest = seen.view.hosts.values().filter_map(HostView::ring_sequence).max();
     let mut in_newest = seen.view.hosts.iter().filter(|(_, view)| view.ring_sequence() == newest);
@@ -116,20 +118,19 @@ fn is_too_optimistic(status: &PveClusterStatus, seen: &Observation) -> bool {
     })
 }
 
-/// The whole status.
 fn status(
     cluster: &PveCluster,
     seen: &Observation,
     (verdict, now): (&Verdict, Timestamp),
     margins: &Margins,
 ) -> PveClusterStatus {
-    let in_force = CurrentConfig::of(seen);
-    let config = in_force.as_ref().map(|in_force| &in_force.config);
+    let active = CurrentConfig::of(seen);
+    let config = active.as_ref().map(|active| &active.config);
     let mut nodes = nodes::nodes(&cluster.spec, config, seen);
     let unshared = ssh_keys::unshared(&cluster.spec, seen);
     ssh_keys::mark(&mut nodes, &unshared);
     let incomplete_join = ssh_keys::verdict(verdict, &unshared);
-    let (quorum, device) = quorum::quorum((seen, in_force.as_ref()), &nodes, margins);
+    let (quorum, device) = quorum::quorum((seen, active.as_ref()), &nodes, margins);
     let links = nodes::links(seen, &nodes);
     let drift = drift::differences(cluster, seen);
     let ready = cluster.spec.nodes.iter().filter(|wanted| {
@@ -164,7 +165,7 @@ fn status(
     }
 }
 
-/// That all is as the spec wants it, or when it last was.
+/// Returns the generation and configuration with which the cluster last matched its spec.
 fn met(cluster: &PveCluster, seen: &Observation, verdict: &Verdict) -> Option<SpecMet> {
     let is_so = verdict.stand == Status::Settled && seen.open.is_none();
     let now = is_so.then(|| {
@@ -174,7 +175,7 @@ fn met(cluster: &PveCluster, seen: &Observation, verdict: &Verdict) -> Option<Sp
     now.flatten().or_else(|| cluster.status.as_ref()?.met.clone())
 }
 
-/// The text in force, as far as somebody knows and understands it.
+/// The active corosync.conf, if a host reports it and it can be parsed.
 #[derive(Debug)]
 pub struct CurrentConfig<'a> {
     digest: Digest,
@@ -198,8 +199,9 @@ impl<'a> CurrentConfig<'a> {
     }
 }
 
-/// The version that runs on every host that runs one. One that is known to be off runs none. An outdated report can
-/// contradict the version, but only a current report can establish it.
+/// Returns the `config_version` that all hosts run, ignoring disconnected hosts that are declared
+/// absent. An outdated report can contradict the version, but only a current report can establish
+/// it.
 fn common_version(seen: &Observation) -> Option<i64> {
     let views = seen.view.hosts.values().filter(|view| view.connected || view.absence.is_none());
     let mut versions = views.filter_map(|view| view.running_version);
@@ -207,8 +209,8 @@ fn common_version(seen: &Observation) -> Option<i64> {
     versions.all(|version| version == first).then(|| i64::try_from(first.0).ok()).flatten()
 }
 
-/// The key of the members: the highest generation that one of them knows of, and its fingerprint while
-/// that is the same everywhere.
+/// Returns the highest authkey generation among the members, with the fingerprint if all have the
+/// same key.
 fn authkey(seen: &Observation) -> Option<Authkey> {
     let members = seen.view.hosts.values().filter(|view| view.running_version.is_some());
     let keys: Vec<KeyView> = members.filter_map(|view| view.authkey).collect();

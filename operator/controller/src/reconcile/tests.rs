@@ -1,5 +1,5 @@
-//! Whole passes against a small API server in memory: it answers reads from a map, takes
-//! server-side apply as "these fields are now so", and counts the writes.
+//! Tests whole reconciles against an in-memory API server. It serves reads from a map, treats
+//! server-side apply as a merge, and records the writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -95,14 +95,15 @@ impl Server {
         self.serve(&at, uri.query().unwrap_or_default(), &mut body);
         let held = self.objects.entry(at).or_insert_with(|| json!({}));
         if path.contains("pvechanges") && path.ends_with("/status") {
-            // All of it is the operator's: what it says no more is there no more.
+            // The operator owns all of it, so omitted fields are removed.
             held["status"] = Value::Null;
         }
         merge(held, body);
         (200, held.clone())
     }
 
-    /// Server-side apply on the list of clusters of a witness: each manager has its own entries in it.
+    /// Server-side apply on the list of clusters of a witness: each manager has its own entries in
+    /// it.
     fn serve(&mut self, at: &str, query: &str, body: &mut Value) {
         if !at.contains("pvehosts") {
             return;
@@ -172,12 +173,12 @@ fn host(name: &str) -> Value {
                       "addresses": [{"interface": "eth0", "cidr": "10.0.0.1/24"}]}})
 }
 
-/// The copies that the watches would hold: what the server has at this moment.
+/// Fills the caches with the server's current objects.
 fn context(server: &Shared, leadership: Leadership) -> Arc<Context> {
     hearing(server, leadership, false)
 }
 
-/// One that its host has renewed.
+/// A Lease that its host has renewed.
 fn lease() -> Lease {
     serde_json::from_value(json!({"spec": {"renewTime": "2026-01-01T00:00:00.000000Z"}})).unwrap()
 }
@@ -210,7 +211,7 @@ fn hearing(server: &Shared, leadership: Leadership, just_started: bool) -> Arc<C
     )
 }
 
-/// One pass with fresh copies; the writes that it made.
+/// Reconciles once with fresh caches and returns the writes.
 async fn pass(server: &Shared) -> Vec<String> {
     server.lock().unwrap().writes.clear();
     let key = ClusterKey::new("pve", "prod");
@@ -219,8 +220,8 @@ async fn pass(server: &Shared) -> Vec<String> {
     writes.into_iter().filter(|write| !write.contains("events")).collect()
 }
 
-/// The reasons of the events that the last pass sent.
-fn told(server: &Shared) -> Vec<String> {
+/// The reasons of the events that the last reconcile published.
+fn event_reasons(server: &Shared) -> Vec<String> {
     let events = server.lock().unwrap().writes.clone();
     let events = events.iter().filter(|write| write.contains("events"));
     events.filter_map(|event| Some(event.rsplit_once(' ')?.1.to_owned())).collect()
@@ -239,7 +240,7 @@ fn world() -> Shared {
 }
 
 #[tokio::test]
-async fn a_cluster_goes_from_a_free_host_to_a_released_stage_one_effect_at_a_time() {
+async fn claims_creates_and_releases_with_one_effect_per_reconcile() {
     let server = world();
     let status = format!("PATCH {GROUP}/pveclusters/prod/status");
     let claimed = pass(&server).await;
@@ -261,7 +262,7 @@ async fn a_cluster_goes_from_a_free_host_to_a_released_stage_one_effect_at_a_tim
 }
 
 #[tokio::test]
-async fn a_second_identical_pass_writes_nothing() {
+async fn a_second_identical_reconcile_writes_nothing() {
     let server = world();
     for _ in 0..5 {
         pass(&server).await;
@@ -316,7 +317,7 @@ fn first_change(server: &Shared) -> pvecm_crds::PveChangeStatus {
 }
 
 #[tokio::test]
-async fn under_manual_approval_a_change_is_created_and_waits_and_the_condition_says_how_to_go_on() {
+async fn a_change_waits_for_manual_approval_and_the_condition_gives_the_command() {
     let server = waiting().await;
     assert_eq!(first_change(&server).released_stage, 0);
     let cluster: PveCluster = object(&server, "pveclusters/prod").unwrap();
@@ -332,19 +333,20 @@ async fn under_manual_approval_a_change_is_created_and_waits_and_the_condition_s
 }
 
 #[tokio::test]
-async fn that_a_change_waits_for_approval_is_told_once() {
+async fn publishes_the_approval_event_once() {
     let server = waiting().await;
-    assert_eq!(told(&server), ["WaitingForApproval"]);
+    assert_eq!(event_reasons(&server), ["WaitingForApproval"]);
     edit(&server, "pvehosts/n1", |host| {
         host["status"]["drift"] = json!([{"key": "totem.token", "pmxcfs": "5", "running": "4"}]);
     });
     pass(&server).await;
-    assert_eq!(told(&server), ["Drifted"], "the status is another one, what waits is not");
+    assert_eq!(event_reasons(&server), ["Drifted"], "the approval event is not repeated");
 }
 
-/// The hosts remember the fifth generation of this very cluster's spec, and the API server has the first one again.
+/// The hosts have applied generation 5 of this cluster's spec, and the API server is back at
+/// generation 1.
 #[tokio::test]
-async fn what_a_spec_from_a_restored_backup_asks_for_waits_although_nothing_else_would() {
+async fn a_spec_from_a_restored_backup_always_needs_approval() {
     let server = world();
     edit(&server, "pvehosts/n1", |host| {
         host["status"]["ledger"]["askedBy"] = json!({"clusterUid": "u-1", "generation": 5});
@@ -358,7 +360,7 @@ async fn what_a_spec_from_a_restored_backup_asks_for_waits_although_nothing_else
     let ready = conditions.iter().find(|c| c.type_ == "Ready").unwrap();
     assert_eq!(ready.reason, "WaitingForApproval");
     assert!(ready.message.contains("was restored from a backup"), "{}", ready.message);
-    // Another cluster's generations are no measure.
+    // The generations of another cluster are not compared.
     edit(&server, "pvehosts/n1", |host| {
         host["status"]["ledger"]["askedBy"]["clusterUid"] = json!("u-0");
     });
@@ -375,7 +377,7 @@ async fn an_approved_change_begins() {
 }
 
 #[tokio::test]
-async fn a_rollout_that_no_longer_asks_supersedes_what_waits_and_begins_anew_by_itself() {
+async fn switching_to_automatic_approval_replaces_the_waiting_change() {
     let server = waiting().await;
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["spec"]["rollout"]["approval"] = json!("Automatic");
@@ -390,7 +392,7 @@ async fn a_rollout_that_no_longer_asks_supersedes_what_waits_and_begins_anew_by_
 }
 
 #[tokio::test]
-async fn an_approved_change_that_the_guards_would_no_longer_let_through_does_not_begin() {
+async fn an_approved_change_does_not_start_if_the_guards_now_refuse_it() {
     let server = waiting().await;
     edit(&server, "pvehosts/n1", |host| {
         host["status"]["addresses"][0]["cidr"] = json!("10.0.0.9/24");
@@ -411,7 +413,7 @@ fn stalled(server: &Shared) -> (String, String) {
 }
 
 #[tokio::test]
-async fn an_approved_change_waits_while_a_host_is_not_what_it_was_made_for() {
+async fn an_approved_change_waits_while_a_host_differs_from_the_plan() {
     let server = waiting().await;
     edit(&server, "pvechanges/prod-42", |change| change["spec"]["approved"] = json!(true));
     edit(&server, "pvehosts/n1", |host| host["status"]["running"] = json!({"configVersion": 0}));
@@ -427,7 +429,7 @@ async fn an_approved_change_waits_while_a_host_is_not_what_it_was_made_for() {
     assert_eq!(first_change(&server).released_stage, 1);
 }
 
-/// Whoever deletes a PveHost and enrols it again has an object without a claim, and its agent obeys nobody.
+/// A recreated PveHost has no claim, so its agent applies no change.
 #[tokio::test]
 async fn a_host_that_is_enrolled_again_is_claimed_for_the_change_that_waits_for_it() {
     let server = waiting().await;
@@ -441,7 +443,7 @@ async fn a_host_that_is_enrolled_again_is_claimed_for_the_change_that_waits_for_
 }
 
 #[tokio::test]
-async fn a_change_that_waits_for_a_paused_host_needs_a_person() {
+async fn a_paused_host_stalls_a_change() {
     let server = waiting().await;
     edit(&server, "pvechanges/prod-42", |change| change["spec"]["approved"] = json!(true));
     edit(&server, "pvehosts/n1", |host| host["spec"]["paused"] = json!(true));
@@ -449,9 +451,9 @@ async fn a_change_that_waits_for_a_paused_host_needs_a_person() {
     assert_eq!(stalled(&server), ("True".to_owned(), "HostPaused".to_owned()));
 }
 
-/// A change ends where no vote is missing, and until then its hosts are its own.
+/// A change ends only when no vote is missing, and keeps its hosts until then.
 #[tokio::test]
-async fn the_hosts_of_a_change_obey_it_also_when_its_cluster_is_gone() {
+async fn a_change_keeps_its_hosts_after_the_cluster_is_deleted() {
     let server = world();
     for _ in 0..3 {
         pass(&server).await;
@@ -472,7 +474,7 @@ async fn a_replica_without_the_lease_writes_nothing() {
 }
 
 #[tokio::test]
-async fn the_change_of_a_deleted_cluster_ends_and_lets_go() {
+async fn the_change_of_a_deleted_cluster_ends_and_loses_its_finalizer() {
     let server = world();
     for _ in 0..2 {
         pass(&server).await;
@@ -483,7 +485,7 @@ async fn the_change_of_a_deleted_cluster_ends_and_lets_go() {
     assert_eq!(change.outcome(), Some(Outcome::Superseded));
 }
 
-/// The outage: an alert for a cluster that was deleted while another replica led fires for ever.
+/// Otherwise an alert would fire forever for a cluster that was deleted under another leader.
 #[tokio::test]
 async fn a_replica_without_the_lease_forgets_a_cluster_that_is_gone() {
     let (server, key) = (world(), ClusterKey::new("pve", "prod"));
@@ -499,7 +501,7 @@ async fn a_replica_without_the_lease_forgets_a_cluster_that_is_gone() {
 }
 
 #[tokio::test]
-async fn a_restarted_operator_leaves_the_status_as_it_is_until_it_has_heard_the_hosts() {
+async fn a_restarted_operator_keeps_the_status_until_it_has_heartbeats() {
     let server = world();
     for _ in 0..5 {
         pass(&server).await;
@@ -510,9 +512,9 @@ async fn a_restarted_operator_leaves_the_status_as_it_is_until_it_has_heard_the_
     assert_eq!(server.lock().unwrap().writes, Vec::<String>::new());
 }
 
-/// Flux and Argo CD fail at once where something is stalled.
+/// Flux and Argo CD fail immediately on a stalled object.
 #[tokio::test]
-async fn a_host_that_a_restarted_operator_has_not_heard_yet_stalls_no_new_cluster() {
+async fn an_unknown_heartbeat_after_a_restart_does_not_stall_a_new_cluster() {
     let server = world();
     let key = ClusterKey::new("pve", "prod");
     for just_started in [true, false] {
@@ -526,7 +528,7 @@ async fn a_host_that_a_restarted_operator_has_not_heard_yet_stalls_no_new_cluste
 }
 
 #[tokio::test]
-async fn drift_is_told_once_with_key_and_host_and_shown_until_it_is_over() {
+async fn reports_drift_with_key_and_host_and_publishes_one_event() {
     let server = world();
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["spec"]["rollout"] = json!({"paused": true});
@@ -536,7 +538,7 @@ async fn drift_is_told_once_with_key_and_host_and_shown_until_it_is_over() {
         host["status"]["drift"] = json!([{"key": "totem.token", "pmxcfs": "5", "running": "4"}]);
     });
     pass(&server).await;
-    assert_eq!(told(&server), ["Drifted"]);
+    assert_eq!(event_reasons(&server), ["Drifted"]);
     let status = object::<PveCluster>(&server, "pveclusters/prod").unwrap().status.unwrap();
     let row = &status.drift[0];
     assert_eq!((row.key.as_str(), row.hosts.as_slice()), ("totem.token", &["n1".to_owned()][..]));
@@ -544,7 +546,7 @@ async fn drift_is_told_once_with_key_and_host_and_shown_until_it_is_over() {
     assert_eq!(drifted.status, "True");
     assert!(drifted.message.contains("totem.token on n1"), "{}", drifted.message);
     assert_eq!(pass(&server).await, Vec::<String>::new());
-    assert!(told(&server).is_empty());
+    assert!(event_reasons(&server).is_empty());
 }
 
 /// n1, claimed by a cluster with this UID, whose spec names another host.
@@ -558,27 +560,30 @@ fn left_out(uid: &str) -> Shared {
 }
 
 #[tokio::test]
-async fn a_host_that_the_spec_names_no_more_is_let_go_once_it_has_nothing_of_a_cluster() {
-    let let_go = format!("PATCH {GROUP}/pvehosts/n1/status");
+async fn releases_a_host_that_left_the_spec_once_it_is_empty() {
+    let release_claim = format!("PATCH {GROUP}/pvehosts/n1/status");
     let server = left_out("u-1");
     let key = ClusterKey::new("pve", "prod");
     let again = reconcile(key, context(&server, Leadership::always())).await.unwrap();
-    assert!(server.lock().unwrap().writes.contains(&let_go));
-    assert!(again.as_secs() <= 1, "its news are nobody's now: {again:?}");
+    assert!(server.lock().unwrap().writes.contains(&release_claim));
+    assert!(again.as_secs() <= 1, "its updates no longer trigger a reconcile: {again:?}");
     let server = left_out("u-1");
     edit(&server, "pvehosts/n1", |host| {
         host["status"]["files"] = json!({"disk": {"version": 3, "digest": digest("")}});
     });
-    assert!(!pass(&server).await.contains(&let_go), "it may still have to be removed");
+    assert!(!pass(&server).await.contains(&release_claim), "it may still have to be removed");
     let server = left_out("u-1");
     let mut member = host("n2");
-    let text = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: 3\n}\n\
-                quorum {\n  provider: corosync_votequorum\n}\nnodelist {\n\
-                node {\n  name: n1\n  nodeid: 1\n  ring0_addr: 10.0.0.1\n}\n}\n";
+    let text = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: 3\n}\nquorum {\n  \
+                provider: corosync_votequorum\n}\nnodelist {\nnode {\n  name: n1\n  nodeid: 1\n  \
+                ring0_addr: 10.0.0.1\n}\n}\n";
     member["status"]["files"] =
         json!({"pmxcfs": {"version": 3, "digest": digest(text), "text": text}});
     server.lock().unwrap().put("pvehosts", member);
-    assert!(!pass(&server).await.contains(&let_go), "its vote is missing as long as it is listed");
+    assert!(
+        !pass(&server).await.contains(&release_claim),
+        "its vote is missing as long as it is listed"
+    );
 }
 
 fn digest(text: &str) -> String {
@@ -586,6 +591,6 @@ fn digest(text: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_host_that_obeys_an_earlier_cluster_of_this_name_is_nobody_to_remove() {
+async fn does_not_remove_a_host_of_an_earlier_cluster_with_the_same_name() {
     assert!(!pass(&left_out("u-0")).await.contains(&format!("PATCH {GROUP}/pvehosts/n1/status")));
 }

@@ -1,11 +1,11 @@
-//! Which clusters a witness votes for. A cluster has an entry at a witness while the witness is to vote for it, or may
-//! still be voting. Pure.
+//! Registers a cluster at its witness. The entry exists while the witness should vote for the
+//! cluster or may still be voting.
 //!
-//! `QNetd` tells clusters apart by the name in corosync.conf, so a name belongs to one cluster, the first that has it.
-//! An entry is removed only when nothing of the cluster can be talking to that witness any more. It stays when the
-//! `PveCluster` is deleted but the cluster itself lives on: the daemons go on voting, and their certificates are still
-//! for this name. The next `PveCluster` of that name in the namespace takes the entry over if it is the same cluster,
-//! adopted again. As long as nodes other than its own are connected to the witness under the name, the entry is theirs.
+//! QNetd identifies clusters by the name in corosync.conf, so a name belongs to the first cluster
+//! that registers it. An entry is removed only when no node can be using the witness. It stays when
+//! the PveCluster is deleted but the cluster keeps running, because the daemons keep voting with
+//! certificates for this name. A new PveCluster with that name in the namespace takes over the
+//! entry, unless nodes other than its own are connected under the name.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -23,16 +23,16 @@ use super::dissolution;
 use super::observe::Observation;
 use super::witnesses::Witness;
 
-/// What is to stand at a witness under the cluster's name.
+/// The desired entry for the cluster's name at a witness.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Registration {
-    /// Where.
+    /// The witness.
     pub witness: HostName,
-    /// What; `None`: nothing.
+    /// The entry, or `None` to remove it.
     pub entry: Option<ServedCluster>,
 }
 
-/// What differs, at one witness at a time.
+/// Returns the first witness entry that has to change.
 pub fn due(seen: &Observation) -> Option<Registration> {
     let cluster = seen.cluster.as_deref()?;
     let named = cluster.spec.witness().filter(|_| !dissolution::ends(seen));
@@ -56,8 +56,8 @@ pub fn due(seen: &Observation) -> Option<Registration> {
     })
 }
 
-/// The entry, with the requests of the cluster's own hosts that are made for this very witness: none is signed for
-/// a host that obeys another cluster, and no request goes to a witness that it was not made for.
+/// Builds the entry. It contains only the certificate requests that this cluster's hosts made for
+/// this witness.
 fn written(cluster: &PveCluster, seen: &Observation, witness: &Witness) -> ServedCluster {
     let authority = witness.view.authority.as_ref().map(|authority| authority.fingerprint);
     let hosts = seen.view.hosts.values().filter(|host| host.claim == Claim::Ours);
@@ -79,15 +79,15 @@ fn written(cluster: &PveCluster, seen: &Observation, witness: &Witness) -> Serve
     }
 }
 
-/// The certificates that the witness has to refuse: those of nodes that were removed as dead. If such a node of a
-/// two-node cluster is switched on with its old file, it has quorum with the vote of the witness, beside the other
-/// node that goes on alone. The same is true of a dead node that still waits to be removed: the others have left the
-/// witness by then, and nobody there would keep it out. An entry in this list stays: a node that joins again has
-/// another certificate.
+/// Returns the certificates that the witness must reject: those of nodes that were removed as dead.
+/// If such a node of a two-node cluster boots with its old configuration, the witness's vote would
+/// give it quorum beside the surviving node. The same applies to a dead node that awaits removal
+/// after the others have left the witness. Entries are permanent, because a node that rejoins gets
+/// a new certificate.
 fn refused(seen: &Observation, witness: &Witness) -> Vec<String> {
     let authority = witness.view.authority.as_ref().map(|authority| authority.fingerprint);
     let known = witness.entry.iter().flat_map(|entry| entry.refused.iter().cloned());
-    let Some(config) = in_force(&seen.view) else { return known.collect() };
+    let Some(config) = active_config(&seen.view) else { return known.collect() };
     let is_gone = |host: &&HostView| {
         let is_it = |gone: &Tombstone| {
             gone.keeps_key.is_some()
@@ -106,7 +106,8 @@ fn refused(seen: &Observation, witness: &Witness) -> Vec<String> {
         let certificate = host.device.certificate.as_ref()?;
         host.device.issued.clone().filter(|_| Some(certificate.authority) == authority)
     };
-    // `pvecm qdevice setup` gives all nodes one and the same: refused to the dead it would be refused to everybody.
+    // `pvecm qdevice setup` gives all nodes the same certificate. Rejecting it would lock out the
+    // live nodes too.
     let living = seen.view.hosts.values().filter(|host| !is_gone(host));
     let in_use: BTreeSet<&String> = living.filter_map(|host| host.device.issued.as_ref()).collect();
     let gone = seen.view.hosts.values().filter(is_gone).filter_map(of_it);
@@ -115,21 +116,22 @@ fn refused(seen: &Observation, witness: &Witness) -> Vec<String> {
     all.into_iter().take(64).collect()
 }
 
-/// The file of those who have quorum; `None`: nobody has any, or has told of it.
-fn in_force(view: &ObservedCluster) -> Option<Config> {
+/// Returns the configuration of the quorate hosts, if one has reported it.
+fn active_config(view: &ObservedCluster) -> Option<Config> {
     let mut quorate = view.current().filter(|(_, host)| host.quorate);
     let text = quorate.find_map(|(_, host)| host.pmxcfs_file.as_ref()?.text.as_ref())?;
     Config::read(&Document::parse(text.as_bytes())).ok()
 }
 
-/// Whether anything of the cluster may be talking to a witness, or come to do so.
+/// Whether a node of the cluster may be using the witness, now or during the open change.
 fn is_used(seen: &Observation, witness: &Witness) -> bool {
     let hosts = seen.view.hosts.values().filter(|host| host.claim == Claim::Ours);
     let mut alive = hosts.filter(|host| host.declared_dead().is_none());
     seen.open.is_some() || alive.any(|host| may_use(host, &witness.view.addresses))
 }
 
-/// A file that is not known may say anything, and so may a name in the place of an address.
+/// Assumes that the host uses the witness if its configuration is unknown or has a host name
+/// instead of an address.
 fn may_use(host: &HostView, witness: &[IpAddr]) -> bool {
     let mut files = host.pmxcfs_file.iter().chain(&host.disk_file);
     host.unreadable.is_some()

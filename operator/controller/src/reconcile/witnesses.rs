@@ -1,6 +1,8 @@
-//! The witnesses of a cluster: the host that its spec names, and every host that has an entry for the cluster.
+//! The witnesses of a cluster: the host that its spec names, and every host that has an entry for
+//! the cluster.
 //!
-//! They are not members: no cluster claims them, and all that they are told is which clusters they vote for.
+//! Witnesses are not members. No cluster claims them, and they only learn which clusters to vote
+//! for.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -20,34 +22,34 @@ use crate::context::Context;
 use crate::heartbeat::Liveness;
 use crate::object_key::{ClusterKey, HostKey};
 
-/// One of them.
+/// A host that runs corosync-qnetd.
 #[derive(Debug)]
 pub struct Witness {
-    /// Its object.
+    /// Its PveHost.
     pub host: Arc<PveHost>,
-    /// Whether it is heard.
+    /// Its heartbeat state.
     pub heard: Liveness,
-    /// What it says.
+    /// Its reported state.
     pub view: WitnessView,
-    /// What stands there under the cluster's name, if that is this cluster's, or one's that is there no more.
+    /// Its entry for the cluster's name, if that belongs to this PveCluster or to a deleted one.
     pub entry: Option<ServedCluster>,
 }
 
-/// Reads them; `own` are the addresses of the cluster's hosts. A cluster whose object is gone has none: its daemons go
-/// on voting, so its name stays where it is.
+/// Reads the witnesses of a cluster. `own` has the addresses of the cluster's hosts. A deleted
+/// PveCluster has no witnesses: its daemons keep voting, so its entry must stay.
 pub async fn read(
     (cluster, own): (Option<&PveCluster>, &BTreeSet<IpAddr>),
-    (key, sight): (&ClusterKey, ReadFrom),
+    (key, source): (&ClusterKey, ReadFrom),
     context: &Context,
 ) -> Result<BTreeMap<HostName, Witness>, ObserveError> {
     let Some(cluster) = cluster else { return Ok(BTreeMap::new()) };
     let mut names: BTreeSet<String> =
         cluster.spec.witness().into_iter().map(ToOwned::to_owned).collect();
     names.extend(context.stores.serving(key, &cluster.effective_name()));
-    let hosts = read_hosts(key, names, sight, context).await?;
+    let hosts = read_hosts(key, names, source, context).await?;
     let reads = hosts.into_iter().map(|(name, host)| async {
         let heard = context.beats.heard(&HostKey::new(&key.namespace, name.as_str()));
-        let witness = witness((cluster, own), (host, heard), (key, sight), context).await?;
+        let witness = witness((cluster, own), (host, heard), (key, source), context).await?;
         Ok::<_, ObserveError>((name, witness))
     });
     Ok(try_join_all(reads).await?.into_iter().collect())
@@ -56,13 +58,15 @@ pub async fn read(
 async fn witness(
     (cluster, own): (&PveCluster, &BTreeSet<IpAddr>),
     (host, heard): (Arc<PveHost>, Liveness),
-    (key, sight): (&ClusterKey, ReadFrom),
+    (key, source): (&ClusterKey, ReadFrom),
     context: &Context,
 ) -> Result<Witness, ObserveError> {
     let name = cluster.effective_name();
     let mut served = host.status.iter().flat_map(|status| &status.clusters);
     let entry = match served.find(|served| served.cluster_name == name) {
-        Some(entry) => is_free(cluster, entry, (key, sight), context).await?.then(|| entry.clone()),
+        Some(entry) => {
+            is_free(cluster, entry, (key, source), context).await?.then(|| entry.clone())
+        }
         None => None,
     };
     let holder = |served: &ServedCluster| match &entry {
@@ -75,17 +79,17 @@ async fn witness(
     Ok(Witness { host, heard, view, entry })
 }
 
-/// Whether an entry is a cluster's own, or was one's of the same name that is there no more.
+/// Whether an entry belongs to this PveCluster or to a deleted one.
 async fn is_free(
     cluster: &PveCluster,
     entry: &ServedCluster,
-    (key, sight): (&ClusterKey, ReadFrom),
+    (key, source): (&ClusterKey, ReadFrom),
     context: &Context,
 ) -> Result<bool, ApiError> {
     if cluster.uid().as_deref() == Some(entry.uid.as_str()) {
         return Ok(true);
     }
     let holder = ClusterKey::new(&key.namespace, &entry.name);
-    let holder = read_cluster(&holder, sight, context).await?;
+    let holder = read_cluster(&holder, source, context).await?;
     Ok(holder.and_then(|holder| holder.uid()).as_deref() != Some(entry.uid.as_str()))
 }

@@ -1,9 +1,10 @@
-//! Cuts the JSON of a list into its items while it arrives. Pure, and parses nothing: it counts brackets outside of strings.
+//! Splits a streamed JSON list into its items. It only counts brackets outside of strings, and
+//! parses nothing.
 
-/// Brackets around an item: those of the list, and those of its one array.
+/// The nesting depth of an item: the list object and its only array.
 const AROUND: usize = 2;
 
-/// A list as far as it has come.
+/// The state of a partly received list.
 #[derive(Debug, Default)]
 pub struct ListSplitter {
     depth: usize,
@@ -16,7 +17,7 @@ pub struct ListSplitter {
 }
 
 impl ListSplitter {
-    /// Takes in the next bytes, and hands over each item that ends in them.
+    /// Consumes the next bytes, and passes on each item that they complete.
     pub fn feed<E>(
         &mut self,
         bytes: &[u8],
@@ -47,7 +48,7 @@ impl ListSplitter {
         Ok(())
     }
 
-    /// The list without its items. Of one that broke off it is no JSON.
+    /// Returns the list without its items. For a truncated list, this is not valid JSON.
     pub fn frame(&self) -> &[u8] {
         &self.frame
     }
@@ -95,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn items_and_frame_are_the_list_in_whatever_pieces_it_comes() {
+    fn splits_a_list_at_any_chunk_size() {
         for text in [format!("{}", list()), format!("{:#}\n", list())] {
             for size in 1..=text.len() {
                 let (items, frame) = cut(text.as_bytes(), size);
@@ -108,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_that_breaks_off_anywhere_has_no_frame() {
+    fn a_truncated_list_has_no_valid_frame() {
         let text = list().to_string().into_bytes();
         for end in 0..text.len() {
             assert!(cut(&text[..end], 7).1.is_err(), "after {end} bytes");

@@ -1,7 +1,7 @@
-//! Objects as the watches read them: without what no pass looks at.
+//! Decodes watched objects without the fields that no reconcile reads.
 //!
-//! `metadata.managedFields` is up to half of what the API server sends, and as a tree of maps it takes far more room than the
-//! rest. So it is passed over in the text, and never built.
+//! `metadata.managedFields` is up to half of a response, and needs far more memory than the rest
+//! when decoded. The decoder skips it.
 
 use std::time::Duration;
 
@@ -23,13 +23,13 @@ pub trait Watched: Kind + Send + Sync + 'static {
     /// Its `status`.
     type Status: DeserializeOwned;
 
-    /// So long its events may be left to gather.
+    /// How long events may be delayed to process them in a batch.
     const GATHERED: Duration = Duration::ZERO;
 
     /// The field selector of its lists and watches.
     const FIELDS: Option<&str> = None;
 
-    /// An object with what is kept of these parts.
+    /// Builds the object from the parts to keep.
     fn of(metadata: ObjectMeta, spec: Self::Spec, status: Option<Self::Status>) -> Self;
 }
 
@@ -46,7 +46,7 @@ impl Watched for PveHost {
     type Spec = PveHostSpec;
     type Status = PveHostStatus;
 
-    /// What was measured on request is for people, and may be most of an object.
+    /// Drops on-demand measurements. Only users read them, and they can be most of an object.
     fn of(metadata: ObjectMeta, spec: Self::Spec, status: Option<Self::Status>) -> Self {
         let status = status.map(|status| PveHostStatus { measured: None, ..status });
         Self { metadata, spec, status }
@@ -66,7 +66,7 @@ impl Watched for Lease {
     type Spec = Option<LeaseSpec>;
     type Status = IgnoredAny;
 
-    /// A fleet sends hundreds a second, and waking up for one costs more than reading it.
+    /// A fleet sends hundreds of renewals per second, and a wakeup costs more than decoding one.
     const GATHERED: Duration = Duration::from_millis(200);
 
     /// A kubelet holds its Lease under the Lease's name, as an agent does.
@@ -77,7 +77,7 @@ impl Watched for Lease {
     }
 }
 
-/// An object that is read so.
+/// An object that is decoded without its unused fields.
 #[derive(Debug, Clone)]
 pub struct Pruned<K>(pub K);
 
@@ -110,11 +110,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_an_object_all_is_read_but_who_wrote_it() {
+    fn decodes_everything_but_managed_fields() {
         let text = json!({
             "apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
             "metadata": {
-                "name": "prod", "namespace": "pve", "uid": "u-1", "resourceVersion": "7", "generation": 2,
+                "name": "prod", "namespace": "pve", "uid": "u-1", "resourceVersion": "7",
+                "generation": 2,
                 "deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": ["pvecm.io/dissolve"],
                 "managedFields": [{"manager": "flux", "fieldsV1": {"f:spec": {}}}],
                 "labels": {"site": "north"}, "ofALaterKubernetes": true,

@@ -1,7 +1,7 @@
 //! Lists the objects of one kind and watches them from there on.
 //!
-//! Not kube's `watcher`, which reads a list in pages or as a watch. This one asks for all at once, which the API server
-//! answers from its memory, and takes each object in as it arrives (ADR 0018).
+//! kube's `watcher` reads a list in pages or as a watch. This reflector requests the whole list,
+//! which the API server answers from its cache, and decodes each object as it arrives (ADR 0018).
 
 use std::marker::PhantomData;
 use std::pin::pin;
@@ -19,29 +19,29 @@ use super::decoding::Decoder;
 use super::list_splitter::ListSplitter;
 use super::prune::Watched;
 
-/// After so long the API server ends a watch.
+/// The server-side timeout of a watch.
 const WATCH_SECONDS: u32 = 30;
-/// One that goes on for so long is dead.
+/// A watch that lasts this long counts as dead.
 const DEAD: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 5);
-/// Events that have gathered come one by one, each within this time.
+/// The longest gap between two events of one batch.
 const DRAINED: Duration = Duration::from_millis(1);
-/// The API server no longer knows what has happened since a version.
+/// The HTTP status for a `resourceVersion` that has expired.
 const GONE: u16 = 410;
 
-/// Why a request did not come to its end.
+/// Why a list or watch failed.
 #[derive(Debug, thiserror::Error)]
 pub enum Broken {
-    /// The API server refused, or its answer broke off.
+    /// The API server returned an error, or the response was truncated.
     #[error(transparent)]
     Request(#[from] kube::Error),
-    /// It neither went on nor ended.
+    /// The watch timed out.
     #[error("the API server did not end a watch within {} s", DEAD.as_secs())]
     Silent,
-    /// There is nothing to watch from.
+    /// The list has no version to watch from.
     #[error("a list has no resourceVersion")]
     NoVersion,
-    /// No API server wrote it.
-    #[error("a list is no text")]
+    /// The response is not UTF-8.
+    #[error("a list response is not valid UTF-8")]
     NoText(#[from] std::str::Utf8Error),
 }
 
@@ -57,29 +57,30 @@ struct Frame {
     metadata: ListMeta,
 }
 
-/// How far the objects of one kind have been followed.
+/// The list and watch state for one kind.
 pub struct Reflector<K> {
     client: Client,
     objects: Request,
-    /// `None`: they have to be listed.
+    /// The version to watch from, or `None` if a list is needed.
     version: Option<String>,
     decoder: Decoder,
     kind: PhantomData<K>,
 }
 
 impl<K: Watched> Reflector<K> {
-    /// Of one namespace, or of all.
+    /// Creates a reflector for one namespace, or for all.
     pub fn new(client: Client, scope: Option<&str>) -> Self {
         let objects = Request::new(K::url_path(&(), scope));
         Self { client, objects, version: None, decoder: Decoder::default(), kind: PhantomData }
     }
 
-    /// The next request is for a list.
+    /// Makes the next request a list.
     pub fn forget(&mut self) {
         self.version = None;
     }
 
-    /// One request to its end, a list or a watch. Whenever it fails or is dropped, the next one misses nothing.
+    /// Runs one list or watch to its end. If it fails or is cancelled, the next call misses no
+    /// event.
     pub async fn go_on(&mut self, take: &mut impl FnMut(Event<K>)) -> Result<(), Broken> {
         let Some(version) = self.version.clone() else { return self.list(take).await };
         let went = timeout(DEAD, self.watch(&version, take)).await.unwrap_or(Err(Broken::Silent));
@@ -139,7 +140,7 @@ impl<K: Watched> Reflector<K> {
     }
 }
 
-/// The same events, with a pause wherever they have run dry.
+/// Batches events by pausing whenever the stream has none ready.
 fn gathered<T>(events: impl Stream<Item = T>, pause: Duration) -> impl Stream<Item = T> {
     stream::unfold(Box::pin(events), move |mut events| async move {
         if let Ok(event) = timeout(DRAINED, events.next()).await {
@@ -179,10 +180,11 @@ mod tests {
         event("ERROR", &json!({"status": "Failure", "code": code}))
     }
 
-    /// What is asked and taken in, with one request for each answer. An empty one never comes.
-    async fn story(answers: &[String]) -> String {
-        let told = Arc::new(Mutex::new(Vec::new()));
-        let (asked, mut left) = (told.clone(), Vec::from(answers).into_iter());
+    /// Returns the requests and events for these responses, one request each. An empty response
+    /// never arrives.
+    async fn run_with(answers: &[String]) -> String {
+        let log = Arc::new(Mutex::new(Vec::new()));
+        let (asked, mut left) = (log.clone(), Vec::from(answers).into_iter());
         let server = tower::service_fn(move |request: http::Request<Body>| {
             let mut query = request.uri().query().unwrap_or_default().split('&');
             let from = query.find_map(|pair| pair.strip_prefix("resourceVersion="));
@@ -196,33 +198,34 @@ mod tests {
             }
         });
         let mut reflector = Reflector::<Lease>::new(Client::new(server, "pve"), None);
-        let tell = |text: &str| told.lock().push(text.to_owned());
-        let mut take = |event| tell(format!("{event:?}").split('(').next().unwrap());
+        let record = |text: &str| log.lock().push(text.to_owned());
+        let mut take = |event| record(format!("{event:?}").split('(').next().unwrap());
         for _ in answers {
-            reflector.go_on(&mut take).await.unwrap_or_else(|_| tell("broken"));
+            reflector.go_on(&mut take).await.unwrap_or_else(|_| record("broken"));
         }
-        told.lock().join(", ").replace("list, Init, InitApply, InitDone", "listed")
+        log.lock().join(", ").replace("list, Init, InitApply, InitDone", "listed")
     }
 
     #[tokio::test(start_paused = true)]
-    async fn each_watch_goes_on_where_the_last_one_ended() {
+    async fn each_watch_resumes_where_the_last_one_ended() {
         let moved = [("ADDED", "6"), ("DELETED", "7"), ("BOOKMARK", "8"), ("MODIFIED", "9")];
         let moved = moved.map(|(what, version)| event(what, &lease(version)));
-        let told = story(&[&[list("5")], &moved[..]].concat()).await;
-        assert_eq!(told, "listed, watch 5, Apply, watch 6, Delete, watch 7, watch 8, Apply");
+        let log = run_with(&[&[list("5")], &moved[..]].concat()).await;
+        assert_eq!(log, "listed, watch 5, Apply, watch 6, Delete, watch 7, watch 8, Apply");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_a_version_that_is_gone_costs_a_list() {
-        let told = story(&[list("5"), failure(500), String::new(), failure(GONE), list("9")]).await;
-        assert_eq!(told, "listed, watch 5, broken, watch 5, broken, watch 5, broken, listed");
+    async fn only_an_expired_version_causes_a_relist() {
+        let log =
+            run_with(&[list("5"), failure(500), String::new(), failure(GONE), list("9")]).await;
+        assert_eq!(log, "listed, watch 5, broken, watch 5, broken, watch 5, broken, listed");
     }
 
-    /// The outage: the hosts that did not come any more are taken for deleted.
+    /// Otherwise the hosts that are missing from the list would count as deleted.
     #[tokio::test(start_paused = true)]
     async fn a_list_that_breaks_off_or_has_no_version_is_not_complete() {
         for bad in [list("5").replace("]}", ""), list("5").replacen("resourceVersion", "x", 1)] {
-            assert_eq!(story(&[bad, list("6")]).await, "list, Init, InitApply, broken, listed");
+            assert_eq!(run_with(&[bad, list("6")]).await, "list, Init, InitApply, broken, listed");
         }
     }
 
@@ -232,7 +235,7 @@ mod tests {
         bad["spec"] = json!({"renewTime": "9999-12-31T23:59:59.000000Z"});
         let list = json!({"metadata": {"resourceVersion": "5"}, "items": [bad]}).to_string();
         let events = event("MODIFIED", &bad) + &event("ADDED", &lease("7"));
-        let steps = story(&[list, events, event("DELETED", &bad)]).await;
+        let steps = run_with(&[list, events, event("DELETED", &bad)]).await;
         assert_eq!(steps, "listed, watch 5, Apply, Apply, watch 7, Delete");
     }
 

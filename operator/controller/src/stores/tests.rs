@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use super::*;
 use crate::heartbeat::Liveness;
 
-/// An API server without objects, whose watches stay silent, and that shows nothing of the namespace `closed`.
+/// An empty API server whose watches send nothing, and that forbids the namespace `closed`.
 fn empty(lists: Arc<AtomicUsize>) -> Client {
     let service = tower::service_fn(move |request: Request<Body>| {
         let lists = lists.clone();
@@ -34,9 +34,9 @@ fn empty(lists: Arc<AtomicUsize>) -> Client {
     Client::new(service, "pve")
 }
 
-/// The outage: a cluster that is made anew may not have its hosts, which the one that is gone has claimed.
+/// Otherwise the deleted cluster's claims would keep a recreated cluster from its hosts.
 #[tokio::test(start_paused = true)]
-async fn the_hosts_of_a_cluster_that_goes_are_looked_at() {
+async fn deleting_a_cluster_triggers_its_hosts() {
     let object = |kind: &str, name: &str, more: serde_json::Value| {
         let mut object = serde_json::json!({"apiVersion": "pvecm.io/v1alpha1", "kind": kind,
             "metadata": {"name": name, "namespace": "pve"}, "spec": {"nodes": [{"name": "n1"}]}});
@@ -71,9 +71,9 @@ fn nowhere() -> Notifiers {
     Notifiers { clusters, hosts, beats: Arc::new(Heartbeats::default()) }
 }
 
-/// The outage: a namespace is deleted, and after the next restart nobody serves the others.
+/// Otherwise one deleted namespace would block all others after the next restart.
 #[tokio::test(start_paused = true)]
-async fn a_namespace_that_is_closed_keeps_nobody_waiting() {
+async fn a_forbidden_namespace_does_not_block_the_sync() {
     let restored = watch::Sender::new(0);
     let source = Source { client: empty(Arc::default()), restores: restored.subscribe() };
     let (warm, mut is_warm) = watch::channel(false);
@@ -99,7 +99,7 @@ async fn after_a_restore_every_kind_is_listed_again() {
     assert_eq!(lists.load(Ordering::SeqCst), 8);
 }
 
-/// The outage: an operator that could read nothing begins to lead, and takes every object for gone.
+/// Otherwise an operator that could read nothing would lead and treat every object as deleted.
 #[tokio::test(start_paused = true)]
 async fn a_list_that_failed_is_waited_for() {
     for (code, namespaces) in [(403_u16, vec![]), (500, vec!["pve".to_owned()])] {

@@ -1,4 +1,4 @@
-//! The watches that fill the stores: one per kind and scope, for ever.
+//! Runs the watches that fill the stores, one per kind and scope.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -14,13 +14,13 @@ use super::prune::Watched;
 use super::reflector::{Broken, Reflector};
 use super::{Intake, Notifiers, Stores, intakes};
 
-/// Where kube's own backoff is cut. An API server that comes back answers the first watches with "expired", and hosts would
-/// count as silent until their Leases are watched again.
+/// The cap on kube's backoff. A restarted API server answers the first watches with "expired", and
+/// hosts would count as disconnected until their Leases are watched again.
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 
 const FORBIDDEN: u16 = 403;
 
-/// Counts the watches whose first list has not come yet; tells when there are none.
+/// Counts the watches that still wait for their initial list, and signals when none is left.
 #[derive(Debug, Clone)]
 struct InitialSync {
     cold: Arc<AtomicUsize>,
@@ -35,12 +35,12 @@ impl InitialSync {
     }
 }
 
-/// Where objects come from.
+/// The source of the watched objects.
 #[derive(Clone)]
 pub struct Source {
-    /// The way to the API server.
+    /// The API client.
     pub client: Client,
-    /// How often that was found to be restored from a backup.
+    /// The number of detected API server restores.
     pub restores: watch::Receiver<u64>,
 }
 
@@ -51,7 +51,7 @@ impl std::fmt::Debug for Source {
 }
 
 impl Source {
-    /// Follows the objects of a kind for ever.
+    /// Lists and watches one kind forever.
     fn follow<K: Watched, T: FnMut(Event<K>) + Send>(
         &self,
         scope: Option<&str>,
@@ -60,7 +60,8 @@ impl Source {
     ) -> impl Future<Output = ()> + Send + use<K, T> {
         let mut reflector = Reflector::new(self.client.clone(), scope);
         let (mut restores, mut cold) = (self.restores.clone(), Some(warmth.clone()));
-        // Nobody waits for a namespace that was deleted, with the Role in it: the clusters in the others go on.
+        // Do not wait for a namespace that was deleted along with its Role. The other namespaces
+        // must still be served.
         let is_one_of_several = scope.is_some();
         let is_closed =
             move |broken: &Broken| is_one_of_several && broken.code() == Some(FORBIDDEN);
@@ -69,7 +70,8 @@ impl Source {
             loop {
                 let went = tokio::select! {
                     went = reflector.go_on(&mut take) => went,
-                    // A watch would go on from where it was, and the restored store is not there yet.
+                    // A watch would resume from a version that the restored API server has not
+                    // reached.
                     Ok(()) = restores.changed() => {
                         reflector.forget();
                         continue;
@@ -88,12 +90,12 @@ async fn back_off<K: Watched>(went: Result<(), Broken>, pauses: &mut DefaultBack
         *pauses = DefaultBackoff::default();
         return;
     };
-    tracing::warn!(kind = %K::kind(&()), error = crate::chain(&broken), "watch broke");
+    tracing::warn!(kind = %K::kind(&()), error = crate::chain(&broken), "watch failed");
     sleep(pauses.next().unwrap_or(LONGEST_PAUSE).min(LONGEST_PAUSE)).await;
 }
 
-/// Starts all watches. They run until the set is dropped, and begin anew with each restore that is counted; `warm`
-/// turns true once all first lists have come.
+/// Starts all watches. They run until the set is dropped, and relist after each detected restore.
+/// `warm` becomes true once all initial lists are complete.
 #[must_use]
 pub fn watch_all(
     source: &Source,

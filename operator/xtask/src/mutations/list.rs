@@ -324,7 +324,7 @@ pub const BUGS: &[Bug] = &[
             (STAGE_LEAVE, "is_seen(corosync, removed.node_id)", "false"),
             (
                 DRIVE,
-                "rest.find_map(|stage| drops_the_living(stage, hosts))",
+                "rest.find_map(|stage| removes_live_node(stage, hosts))",
                 "{ let _ = &mut rest; None::<&'static str> }",
             ),
         ],
@@ -398,7 +398,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the PveCluster is deleted before its hosts are separated",
-        edits: &[(DISSOLUTION, "!obeys && !named", "{ let _ = (obeys, named); true }")],
+        edits: &[(DISSOLUTION, "!has_hosts && !named", "{ let _ = (has_hosts, named); true }")],
     },
     Bug {
         name: "an unmounted /etc/pve counts as having no guests",

@@ -1,4 +1,4 @@
-//! What the hosts' words on the released stage come to, each held against what that host observes.
+//! Combines the hosts' results for the released stage, and checks each against the host's state.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,21 +9,21 @@ use pvecm_core::observed::HostView;
 
 use super::{Ending, OpenChange, current_stage, replaced};
 
-/// Where the hosts are with the released stage.
+/// The overall progress of the released stage.
 pub(super) enum Progress {
     Held,
     Ended(Ending, String),
     Running(String),
 }
 
-/// What one host says of the released stage.
+/// Returns one host's result for the released stage.
 fn result(change: &OpenChange, view: &HostView) -> Option<StageResult> {
     let applied = view.applied.as_ref()?;
     let same = change.is_of(applied) && applied.stage == change.released;
     same.then_some(applied.result)
 }
 
-/// Weighs what the hosts say of the released stage.
+/// Combines the hosts' results for the released stage.
 pub(super) fn progress(
     change: &OpenChange,
     stage: &Stage,
@@ -33,13 +33,14 @@ pub(super) fn progress(
     let mut running = None;
     let mut silent = None;
     let mut gone = None;
-    // All have confirmed it, and a person was faster than this look: it will never be seen.
+    // If corosync.conf was edited right after all hosts confirmed, the stage's version never shows.
     let past = stage.course != Course::Local && replaced(stage, hosts, stage.config.digest);
-    // Of several that ended alike a joiner is asked first: the others know no more than that they do not hear it.
+    // For equal outcomes, prefer a joining host's message. The members only know that it is
+    // unreachable.
     let others = stage.hosts().collect::<BTreeSet<_>>().into_iter();
     let others = others.filter(|host| !stage.joining.values().any(|joiner| joiner == *host));
     for host in stage.joining.values().chain(others) {
-        match word(change, stage, (host, hosts.get(host))) {
+        match host_result(change, stage, (host, hosts.get(host))) {
             HostResult::Seen => {}
             HostResult::Unseen(_) if past => {}
             HostResult::Working(_) if is_left_behind(change, stage, host, hosts) => {}
@@ -59,8 +60,8 @@ pub(super) fn progress(
             }
         }
     }
-    // An end is written only when no host that is heard is still at work: the next plan must not
-    // meet a host that is about to write.
+    // Write the outcome only when no connected host is still working. The next plan must not race
+    // with a host that is about to write.
     match (ended, running, silent, gone) {
         (_, Some(_), _, Some(gone)) if blocked_by_dead_nodes(stage, hosts) => {
             Progress::Ended(Ending::Failed, format!("{gone}, and the others are too few to decide"))
@@ -68,19 +69,19 @@ pub(super) fn progress(
         (_, Some(busy), _, _) => Progress::Running(busy),
         (Some((ending, sentence)), None, _, _) => Progress::Ended(ending, sentence),
         (None, None, Some(silent), _) => Progress::Running(silent),
-        // What is left to do without it is another plan's business.
+        // A new plan covers the remaining work without that host.
         (None, None, None, Some(gone)) => Progress::Ended(Ending::Superseded, gone),
         (None, None, None, None) if past => {
-            let why = "every host confirmed it, and has another corosync.conf since then";
+            let why = "all hosts confirmed the stage, but corosync.conf has been replaced since";
             Progress::Ended(Ending::Superseded, why.to_owned())
         }
         (None, None, None, None) => Progress::Held,
     }
 }
 
-/// Whether a host without quorum is still in a stage that a member has left for a newer change. That shows only after
-/// the API server was restored from a backup. The host cannot write to /etc/pve, and may never learn the outcome: the
-/// newer change may have removed it.
+/// Whether a host without quorum is still in a stage that a member has left for a newer change.
+/// That shows only after the API server was restored from a backup. The host cannot write to
+/// /etc/pve, and may never learn the outcome: the newer change may have removed it.
 fn is_left_behind(
     change: &OpenChange,
     stage: &Stage,
@@ -88,13 +89,14 @@ fn is_left_behind(
     hosts: &BTreeMap<HostName, HostView>,
 ) -> bool {
     let has_moved_on = |member: &HostName| {
-        hosts.get(member).is_some_and(|view| outgrown(change, member, view).is_some())
+        hosts.get(member).is_some_and(|view| applied_newer_change(change, member, view).is_some())
     };
     hosts.get(host).is_some_and(|view| !view.quorate) && stage.group.values().any(has_moved_on)
 }
 
-/// Whether those who are left decide nothing any more, and the dead are why: nobody has quorum, or most of the hosts that
-/// vote on the stage are dead. A recovery or a removal can begin only when this stage has ended.
+/// Whether dead nodes keep the others from deciding the stage: no host has quorum, or most hosts
+/// that vote on the stage are dead. A recovery or removal can start only after this stage has
+/// ended.
 fn blocked_by_dead_nodes(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> bool {
     let views = || stage.group.values().filter_map(|host| hosts.get(host));
     let is_dead = |view: &HostView| !view.connected && view.declared_dead().is_some();
@@ -103,8 +105,8 @@ fn blocked_by_dead_nodes(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) ->
     2 * dead > stage.group.len() || (dead > 0 && !has_quorum)
 }
 
-/// That a host may never say anything of this change: its object is deleted, or it is not heard, and dead or away by a
-/// person's word.
+/// Returns why a host may never report on this change: its PveHost was deleted, or it is
+/// disconnected and declared dead or away.
 pub(super) fn gone(host: &HostName, view: Option<&HostView>) -> Option<String> {
     let Some(view) = view else { return Some(format!("PveHost {host} was deleted meanwhile")) };
     let absence = view.absence.as_ref().filter(|_| !view.connected)?;
@@ -112,9 +114,9 @@ pub(super) fn gone(host: &HostName, view: Option<&HostView>) -> Option<String> {
     Some(format!("{host} was declared {state} meanwhile ({})", absence.because))
 }
 
-/// The hosts that have to end the released stage as failed, since the change ends without their word: the hosts that
-/// would decide with them are dead, or nobody waits for them, and nobody may be left to tell them the outcome when they
-/// are back.
+/// Returns the hosts that must end the released stage as failed, because the change ends without
+/// their result. Either their peers are dead or they are absent themselves, and no peer may be left
+/// to give them the outcome later.
 pub fn given_up<'a>(
     change: &'a OpenChange,
     hosts: &'a BTreeMap<HostName, HostView>,
@@ -132,20 +134,20 @@ pub fn given_up<'a>(
     given_up.map(|(host, _)| host)
 }
 
-/// What one host's word on the released stage comes to.
+/// One host's state in the released stage.
 enum HostResult {
-    /// Confirmed, and it shows.
+    /// Confirmed, and the host's state agrees.
     Seen,
-    /// Confirmed, and this does not show yet.
+    /// Confirmed, but the host's state does not agree yet.
     Unseen(String),
     Working(String),
     Silent(String),
-    /// It is not waited for.
+    /// The host is not waited for.
     Gone(String),
     Ended(Ending, String),
 }
 
-fn word(
+fn host_result(
     change: &OpenChange,
     stage: &Stage,
     (host, view): (&HostName, Option<&HostView>),
@@ -158,10 +160,10 @@ fn word(
             return unseen(host, stage, view).map_or(HostResult::Seen, HostResult::Unseen);
         }
         Some(StageResult::Prepared | StageResult::Acting) if view.connected => {
-            return HostResult::Working(format!("{host} is working on it"));
+            return HostResult::Working(format!("{host} is applying the stage"));
         }
         Some(StageResult::Prepared | StageResult::Acting) | None => {
-            return match (outgrown(change, host, view), gone(host, Some(view))) {
+            return match (applied_newer_change(change, host, view), gone(host, Some(view))) {
                 (Some(why), _) => HostResult::Ended(Ending::Superseded, why),
                 (None, Some(why)) => HostResult::Gone(why),
                 (None, None) => HostResult::Silent(silence(host, view)),
@@ -170,24 +172,25 @@ fn word(
         Some(StageResult::RolledBack | StageResult::Refused) => Ending::RolledBack,
         Some(StageResult::Failed) => Ending::Failed,
     };
-    let said = view.applied.as_ref().map_or("", |applied| applied.message.as_str());
-    // What the group ended together names the host that it is about.
-    let named = stage.hosts().any(|host| said.starts_with(host.as_str()));
-    HostResult::Ended(ending, if named { said.to_owned() } else { format!("{host}: {said}") })
+    let message = view.applied.as_ref().map_or("", |applied| applied.message.as_str());
+    // A result that the group agreed on already starts with the name of the affected host.
+    let named = stage.hosts().any(|host| message.starts_with(host.as_str()));
+    HostResult::Ended(ending, if named { message.to_owned() } else { format!("{host}: {message}") })
 }
 
-/// That a host has obeyed a newer change, or another one under this number: it never goes back, and this
-/// one, made from an API server that was restored from a backup, would be waited for without end.
-fn outgrown(change: &OpenChange, host: &HostName, view: &HostView) -> Option<String> {
+/// Returns a message if a host has applied a newer change, or another one with this number. That
+/// happens after a restore of the API server. Agents never go back, so this change would wait
+/// forever.
+fn applied_newer_change(change: &OpenChange, host: &HostName, view: &HostView) -> Option<String> {
     let applied = view.applied.as_ref()?;
     let newest = applied.change.0;
     match applied.change.cmp(&change.number) {
         Ordering::Less => None,
         Ordering::Equal => (applied.digest != change.digest).then(|| {
-            format!("{host} has obeyed another change {newest} before the API server was restored")
+            format!("{host} applied a different change {newest} before the API server was restored")
         }),
         Ordering::Greater => {
-            Some(format!("{host} has obeyed change {newest} already, and obeys no older one"))
+            Some(format!("{host} has already applied change {newest} and rejects older ones"))
         }
     }
 }
@@ -196,25 +199,26 @@ fn silence(host: &HostName, view: &HostView) -> String {
     if view.connected {
         format!("{host} has not reported yet")
     } else {
-        format!("the agent on {host} is not heard")
+        format!("the agent on {host} is not connected")
     }
 }
 
-/// What a host that says "confirmed" does not show: its two files and its daemon must be at the
-/// stage's text.
+/// Returns the first mismatch on a host that confirmed the stage. Both of its corosync.conf files
+/// and its running corosync must have the stage's configuration.
 fn unseen(host: &HostName, stage: &Stage, view: &HostView) -> Option<String> {
     match stage.course {
         Course::Local => return None,
-        // Who confirmed a datacenter.cfg told of it in the same breath, and a person may be faster than the next.
+        // A host reports datacenter.cfg together with its confirmation, and a manual edit may
+        // follow at once.
         Course::Write | Course::Start | Course::Restart | Course::Outage | Course::Datacenter => {}
     }
     let ConfText { version, digest, text: _ } = &stage.config;
     let files = [("/etc/pve", &view.pmxcfs_file), ("/etc/corosync", &view.disk_file)];
     for (place, file) in files {
         if file.as_ref().map(|file| file.digest) != Some(*digest) {
-            return Some(format!("{host} does not show version {version} in {place} yet"));
+            return Some(format!("{host} does not have version {version} in {place} yet"));
         }
     }
     let runs = view.running_version == Some(*version);
-    (!runs).then(|| format!("the daemon on {host} does not run version {version} yet"))
+    (!runs).then(|| format!("corosync on {host} does not run version {version} yet"))
 }

@@ -109,7 +109,7 @@ fn hosts(version: u64, applied: impl Into<Option<AppliedStage>>) -> Hosts {
     ["n1", "n2", "n3"].map(|name| (host(name), view(version, applied.clone()))).into()
 }
 
-/// The spec is the one that the change was made for, and holds nothing back.
+/// The spec is unchanged since planning and blocks nothing.
 fn usual(hosts: &Hosts) -> AdvanceContext<'_> {
     AdvanceContext {
         hosts,
@@ -151,7 +151,7 @@ fn a_release_that_a_restored_api_server_has_forgotten_is_made_again() {
     assert_eq!(at(&change(0), &hosts), Next::Release(1));
     assert_eq!(at(&change(1), &hosts), Next::Release(2));
     waits_for(&at(&change(2), &hosts), "n2");
-    // Another change is none of its business, and there is no stage after the last.
+    // Reports on another change are ignored, and there is no stage after the last.
     hosts.get_mut(&host("n2")).unwrap().applied =
         Some(AppliedStage { change: ChangeNumber(8), ..applied(2, StageResult::Acting) });
     waits_for(&at(&change(0), &hosts), "n3");
@@ -169,14 +169,14 @@ fn a_host_that_reports_a_started_stage_does_not_replace_the_approval() {
 }
 
 #[test]
-fn a_host_that_is_not_heard_holds_the_release_and_is_named() {
+fn a_disconnected_host_blocks_the_release_and_is_named() {
     let mut hosts = hosts(4, None);
     hosts.get_mut(&host("n2")).unwrap().connected = false;
     waits_for(&at(&change(0), &hosts), "n2");
 }
 
 #[test]
-fn a_host_that_obeys_another_cluster_or_is_paused_holds_the_release() {
+fn a_foreign_or_paused_host_blocks_the_release() {
     let mut claimed = hosts(4, None);
     claimed.get_mut(&host("n2")).unwrap().claim = Claim::Other("old".to_owned());
     waits_for(&at(&change(0), &claimed), "old");
@@ -186,19 +186,19 @@ fn a_host_that_obeys_another_cluster_or_is_paused_holds_the_release() {
 }
 
 #[test]
-fn one_host_with_another_file_holds_the_release_and_all_of_them_supersede_it() {
+fn another_configuration_blocks_on_one_host_and_supersedes_on_all() {
     let mut one = hosts(4, None);
     one.insert(host("n3"), view(40, None));
     waits_for(&at(&change(0), &one), "n3");
     ends(&at(&change(0), &hosts(40, None)), Ending::Superseded);
 }
 
-/// What puts it back is planned only where no change is open.
+/// The repair is planned only while no change is open.
 #[test]
 fn a_disk_that_was_edited_while_it_waited_supersedes_what_has_not_begun() {
     let mut edited = hosts(4, None);
     edited.get_mut(&host("n3")).unwrap().disk_file = Some(FileView::from(&conf(40)));
-    waits_for(&at(&change(0), &edited), "n3 has another corosync.conf");
+    waits_for(&at(&change(0), &edited), "corosync.conf on n3 is not the one");
     edited.get_mut(&host("n3")).unwrap().drift = vec![HostDrift {
         key: "totem.token".to_owned(),
         pmxcfs: None,
@@ -217,7 +217,7 @@ fn a_host_whose_object_is_deleted_is_not_waited_for() {
     fewer.remove(&host("n3"));
     ends(&at(&change(1), &fewer), Ending::Superseded);
     fewer.get_mut(&host("n2")).unwrap().applied = Some(applied(1, StageResult::Acting));
-    waits_for(&at(&change(1), &fewer), "n2 is working on it");
+    waits_for(&at(&change(1), &fewer), "n2 is applying the stage");
 }
 
 #[test]
@@ -248,7 +248,7 @@ fn a_change_that_has_begun_is_not_asked_about_again() {
 }
 
 #[test]
-fn a_waiting_change_for_another_file_than_the_one_in_force_is_superseded() {
+fn a_waiting_change_for_an_outdated_configuration_is_superseded() {
     ends(&asking(&change(0), &hosts(40, None)), Ending::Superseded);
 }
 
@@ -267,7 +267,7 @@ fn a_waiting_formation_is_superseded_when_the_host_got_a_cluster_meanwhile() {
 }
 
 #[test]
-fn a_pause_holds_the_next_stage_and_no_outcome() {
+fn a_pause_blocks_the_next_stage_but_not_the_outcome() {
     let around = |hosts| AdvanceContext { paused: true, ..usual(hosts) };
     let held = hosts(5, Some(applied(1, StageResult::Confirmed)));
     waits_for(&drive(&change(1), around(&held)), "paused");
@@ -276,7 +276,7 @@ fn a_pause_holds_the_next_stage_and_no_outcome() {
 }
 
 #[test]
-fn nobody_rests_where_a_vote_is_missing_and_a_change_that_has_not_begun_waits_all_the_same() {
+fn a_started_change_does_not_pause_while_a_vote_is_missing() {
     let at = |released, next: Stage| {
         let mut change = change(released);
         change.stages[usize::try_from(released).unwrap()] = next;
@@ -312,11 +312,11 @@ fn the_next_stage_waits_for_the_last_host_and_for_what_it_shows() {
 
     let mut acting = confirmed.clone();
     acting.insert(host("n2"), view(5, Some(applied(1, StageResult::Acting))));
-    waits_for(&at(&change(1), &acting), "n2 is working");
+    waits_for(&at(&change(1), &acting), "n2 is applying");
 
     let mut old_daemon = confirmed.clone();
     old_daemon.get_mut(&host("n3")).unwrap().running_version = Some(ConfigVersion(4));
-    waits_for(&at(&change(1), &old_daemon), "daemon on n3");
+    waits_for(&at(&change(1), &old_daemon), "corosync on n3");
 
     let mut old_disk = confirmed;
     old_disk.get_mut(&host("n1")).unwrap().disk_file = Some(FileView::from(&conf(4)));
@@ -333,7 +333,7 @@ fn a_result_of_another_change_or_stage_counts_for_nothing() {
 }
 
 #[test]
-fn a_roll_back_ends_the_change_with_the_hosts_sentence_once_nobody_works_on_it() {
+fn a_rollback_ends_the_change_with_the_hosts_message_once_all_have_finished() {
     let mut hosts = hosts(6, Some(applied(1, StageResult::RolledBack)));
     hosts.insert(host("n2"), view(5, Some(applied(1, StageResult::Acting))));
     waits_for(&at(&change(1), &hosts), "n2");
@@ -368,7 +368,7 @@ fn a_deleted_change_ends_at_the_next_boundary_and_not_inside_a_stage() {
 }
 
 #[test]
-fn a_local_stage_holds_by_the_word_of_the_hosts_that_act() {
+fn a_local_stage_needs_only_the_confirmation_of_its_hosts() {
     let mut change = change(1);
     change.stages[0] = Stage {
         group: BTreeMap::new(),
@@ -382,20 +382,20 @@ fn a_local_stage_holds_by_the_word_of_the_hosts_that_act() {
 }
 
 #[test]
-fn a_confirmed_stage_that_a_person_wrote_over_before_it_was_seen_ends_the_change() {
+fn a_manual_edit_right_after_a_confirmed_stage_ends_the_change() {
     let confirmed = applied(2, StageResult::Confirmed);
     let mut hosts = hosts(9, confirmed);
     ends(&at(&change(2), &hosts), Ending::Superseded);
-    // A single host that differs is a disagreement, which is waited out.
+    // If only one host differs, the change waits.
     hosts.insert(host("n2"), view(7, Some(applied(2, StageResult::Confirmed))));
     assert!(matches!(at(&change(2), &hosts), Next::Wait(_)));
 }
 
 #[test]
-fn a_change_from_a_restored_backup_ends_where_the_hosts_have_obeyed_a_newer_one() {
+fn a_restored_change_ends_if_the_hosts_have_applied_a_newer_one() {
     let newer = AppliedStage { change: ChangeNumber(12), ..applied(1, StageResult::Confirmed) };
     ends(&at(&change(1), &hosts(7, newer.clone())), Ending::Superseded);
-    // Not while one of them is at work, and an older one is a host that has yet to begin.
+    // It waits while a host is working. A host with an older change has not started yet.
     let mut busy = hosts(7, newer);
     busy.insert(host("n2"), view(5, Some(applied(1, StageResult::Acting))));
     waits_for(&at(&change(1), &busy), "n2");
@@ -404,14 +404,14 @@ fn a_change_from_a_restored_backup_ends_where_the_hosts_have_obeyed_a_newer_one(
 }
 
 #[test]
-fn a_change_that_has_the_number_of_another_one_ends_and_takes_nothing_of_it_for_its_own() {
+fn a_change_with_a_reused_number_ends_and_ignores_the_old_results() {
     let other = AppliedStage { digest: Digest::of(b"other"), ..applied(2, StageResult::Confirmed) };
     ends(&at(&change(1), &hosts(7, other.clone())), Ending::Superseded);
     ends(&at(&change(2), &hosts(7, other)), Ending::Superseded);
 }
 
-/// A change whose second stage restarts something, and hosts at the boundary before it; n2's watchdog is
-/// so.
+/// A change whose second stage restarts a daemon, with the hosts just before that stage and n2 in
+/// the given HA state.
 fn restarting(action: Option<Action>, ha: HaState) -> Next {
     let mut change = change(1);
     change.stages[1].risk = Risk::NodeRestart;
@@ -433,16 +433,16 @@ fn a_stage_that_stalls_a_host_whose_watchdog_runs_waits_and_names_it() {
 }
 
 #[test]
-fn a_change_whose_disarming_was_undone_meanwhile_ends_and_is_planned_anew() {
+fn a_change_ends_if_ha_was_rearmed() {
     let disarmed = |ha| restarting(Some(Action::DisarmHa {}), ha);
     assert_eq!(disarmed(HaState::Disarmed), Next::Release(2));
     ends(&disarmed(HaState::Active), Ending::Superseded);
     waits_for(&disarmed(HaState::Unknown), "n2");
 }
 
-/// Approved or not, before its first stage and after: the guards have looked at it once.
+/// This applies with or without approval and at any stage, because the guards check only once.
 #[test]
-fn a_change_that_drops_a_dead_machine_ends_once_that_one_is_heard_or_the_word_is_taken_back() {
+fn the_removal_of_a_dead_host_ends_if_it_reconnects_or_is_no_longer_declared_dead() {
     let gone = Tombstone {
         name: "n3".parse().unwrap(),
         node_id: NodeId::try_from(3).unwrap(),
@@ -469,9 +469,9 @@ fn a_change_that_drops_a_dead_machine_ends_once_that_one_is_heard_or_the_word_is
         let next = at(&drops(released), &hosts);
         assert!(!matches!(next, Next::Finish(..)), "{released}: {next:?}");
         hosts.get_mut(&host("n3")).unwrap().connected = true;
-        let heard = at(&drops(released), &hosts);
-        let is_said = format!("{heard:?}").contains("declared dead is heard");
-        assert!(matches!(heard, Next::Finish(..)) && is_said, "{released}: {heard:?}");
+        let reconnected = at(&drops(released), &hosts);
+        let is_said = format!("{reconnected:?}").contains("declared dead is connected again");
+        assert!(matches!(reconnected, Next::Finish(..)) && is_said, "{released}: {reconnected:?}");
         let mut hosts = dead(version, stage);
         hosts.get_mut(&host("n3")).unwrap().absence = None;
         let back = at(&drops(released), &hosts);
@@ -480,7 +480,7 @@ fn a_change_that_drops_a_dead_machine_ends_once_that_one_is_heard_or_the_word_is
     }
 }
 
-/// n3 is off for good or for days, by a person's word.
+/// An administrator has declared n3 dead or away.
 fn without_n3(is_dead: bool, mut hosts: Hosts) -> Hosts {
     let view = hosts.get_mut(&host("n3")).unwrap();
     view.connected = false;
@@ -489,8 +489,8 @@ fn without_n3(is_dead: bool, mut hosts: Hosts) -> Hosts {
     hosts
 }
 
-/// The outage: quorum is lost with a machine, and no recovery is planned as long as a change waits for its approval that
-/// needs the same machine.
+/// Otherwise a change that waits for approval and needs a dead host would block the recovery of
+/// quorum.
 #[test]
 fn a_change_that_waits_for_approval_ends_when_one_of_its_hosts_is_dead() {
     let asks = |hosts: &Hosts| {
@@ -506,8 +506,8 @@ fn a_change_that_waits_for_approval_ends_when_one_of_its_hosts_is_dead() {
     ends(&asks(&hosts), Ending::Superseded);
 }
 
-/// The outage: n3 died and its removal waits for approval, n2 follows, and the recovery is never planned. The removal has
-/// no stage with the dead in it.
+/// The removal of dead node n3 waits for approval when n2 dies too. No stage of it involves a dead
+/// host, so it would block the recovery forever.
 #[test]
 fn a_change_that_has_not_begun_ends_when_quorum_is_lost_with_dead_machines() {
     let mut all = hosts(4, None);
@@ -522,7 +522,7 @@ fn a_change_that_has_not_begun_ends_when_quorum_is_lost_with_dead_machines() {
         let need = Some(Need::Always);
         drive(change, AdvanceContext { need, ..usual(hosts) })
     };
-    assert!(matches!(asks(&removes, &all), Next::Ask(_)), "nobody is dead");
+    assert!(matches!(asks(&removes, &all), Next::Ask(_)), "no host is dead");
     let n3 = all.get_mut(&host("n3")).unwrap();
     (n3.connected, n3.absence) =
         (false, Some(Absence { is_dead: true, because: "burnt".to_owned() }));
@@ -534,7 +534,7 @@ fn a_change_that_has_not_begun_ends_when_quorum_is_lost_with_dead_machines() {
 }
 
 #[test]
-fn of_a_join_that_was_undone_the_joiners_own_reason_is_said() {
+fn a_rolled_back_join_reports_the_error_of_the_joining_host() {
     let mut starts = change(1);
     let joiner = starts.stages[0].group.pop_last().unwrap();
     starts.stages[0].joining.extend([joiner]);
@@ -545,8 +545,8 @@ fn of_a_join_that_was_undone_the_joiners_own_reason_is_said() {
     assert!(why.ends_with("n3: pmxcfs is not mounted at /etc/pve"), "{why}");
 }
 
-/// The outage: a machine burns down in the middle of a change, which waits for it from then on, and with it every other
-/// change, that which would remove the machine among them.
+/// Otherwise a host that dies during a change would block all later changes, including its own
+/// removal.
 #[test]
 fn a_stage_in_which_a_host_died_ends_when_the_others_are_through() {
     for (is_dead, state) in [(true, "dead"), (false, "away")] {
@@ -557,10 +557,10 @@ fn a_stage_in_which_a_host_died_ends_when_the_others_are_through() {
             format!("stage 1 of 2: n3 was declared {state} meanwhile (PDU port 7 off)")
         );
         let working = without_n3(is_dead, hosts(4, applied(1, StageResult::Acting)));
-        waits_for(&at(&change(1), &working), "n1 is working on it");
+        waits_for(&at(&change(1), &working), "n1 is applying the stage");
         let mut silent = through;
         silent.get_mut(&host("n3")).unwrap().absence = None;
-        waits_for(&at(&change(1), &silent), "the agent on n3 is not heard");
+        waits_for(&at(&change(1), &silent), "the agent on n3 is not connected");
     }
 }
 
@@ -571,11 +571,12 @@ fn a_stage_that_needs_a_host_which_died_before_is_not_begun() {
     ends(&at(&change(0), &hosts), Ending::Superseded);
 }
 
-/// The outage: two of three die in a stage. The third waits for their votes, and the recovery for the third.
+/// Two of three hosts die in a stage. The third would wait for their votes, and the recovery for
+/// the third.
 #[test]
 fn a_stage_whose_majority_died_has_failed() {
     let mut hosts = without_n3(true, hosts(4, applied(1, StageResult::Acting)));
-    waits_for(&at(&change(1), &hosts), "n1 is working on it");
+    waits_for(&at(&change(1), &hosts), "n1 is applying the stage");
     let mut without_quorum = hosts.clone();
     for view in without_quorum.values_mut() {
         view.quorate = false;
@@ -586,11 +587,15 @@ fn a_stage_whose_majority_died_has_failed() {
     let Next::Finish(Ending::Failed, why) = at(&change(1), &hosts) else { panic!() };
     assert!(why.ends_with("(PDU port 7 off), and the others are too few to decide"), "{why}");
     let open = change(1);
-    let told = |ending| given_up(&open, &hosts, ending).cloned().collect::<Vec<_>>();
-    assert_eq!(told(Ending::Failed), ["n1", "n2", "n3"].map(host), "nobody else tells them");
-    assert_eq!(told(Ending::Superseded), ["n2", "n3"].map(host));
+    let aborted = |ending| given_up(&open, &hosts, ending).cloned().collect::<Vec<_>>();
+    assert_eq!(
+        aborted(Ending::Failed),
+        ["n1", "n2", "n3"].map(host),
+        "only the operator can end their stage"
+    );
+    assert_eq!(aborted(Ending::Superseded), ["n2", "n3"].map(host));
     for name in ["n2", "n3"] {
         hosts.get_mut(&host(name)).unwrap().absence.as_mut().unwrap().is_dead = false;
     }
-    waits_for(&at(&change(1), &hosts), "n1 is working on it");
+    waits_for(&at(&change(1), &hosts), "n1 is applying the stage");
 }

@@ -1,4 +1,4 @@
-//! The eight conditions, always all of them. Pure but for the time of a flip.
+//! Builds the eight conditions of a PveCluster. All of them are always present.
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -14,26 +14,26 @@ use super::quorate::quorate;
 use super::{Observation, Status, Verdict};
 use crate::heartbeat::Liveness;
 
-/// What the conditions are made from.
+/// The inputs of the conditions.
 #[derive(Debug, Clone, Copy)]
 pub struct Facts<'a> {
-    /// What was observed.
+    /// The observed objects.
     pub seen: &'a Observation,
-    /// What it came to.
+    /// The result of the reconcile.
     pub verdict: &'a Verdict,
-    /// The nodes as they are reported.
+    /// The nodes as the status reports them.
     pub nodes: &'a [NodeStatus],
-    /// The links that are not as they should be.
+    /// The broken or degraded links.
     pub links: &'a [LinkFault],
-    /// What is to be said of a device that does not vote everywhere.
+    /// The error message if a member does not get the QDevice's votes.
     pub device: Option<&'a str>,
-    /// What somebody changed beside the operator.
+    /// The out-of-band edits.
     pub drift: &'a [Difference],
-    /// The time of day.
+    /// The current time.
     pub now: Timestamp,
 }
 
-/// One condition before it gets its times.
+/// A condition without its transition time and generation.
 pub(super) struct Claim {
     kind: &'static str,
     status: &'static str,
@@ -52,7 +52,7 @@ impl Claim {
     }
 }
 
-/// All conditions; a time moves only where the status flips.
+/// Returns all conditions. A transition time changes only when the condition's status does.
 pub fn conditions(cluster: &PveCluster, facts: &Facts<'_>) -> Vec<Condition> {
     let claims = [
         ready(facts.verdict, (facts.nodes, facts.links), facts.device),
@@ -122,7 +122,7 @@ fn ready(
         return Claim::new(kind::READY, "False", reason::NODE_UNHEALTHY, sentence);
     }
     if let Some(node) = here.iter().find(|node| !node.online) {
-        let sentence = format!("{} is not in the membership", node.name);
+        let sentence = format!("{} is not in the corosync membership", node.name);
         return Claim::new(kind::READY, "False", reason::NODE_UNHEALTHY, sentence);
     }
     let is_missed = |fault: &&LinkFault| absent.iter().any(|node| node.name == fault.to);
@@ -135,7 +135,7 @@ fn ready(
         let sentence = limited(why);
         return Claim::new(kind::READY, "False", reason::DEVICE_NOT_VOTING, sentence);
     }
-    // What is wanted is not in force on a machine that is off, however well that is known.
+    // An offline node does not have the desired configuration, even if its absence is declared.
     if let Some((node, absence)) =
         absent.first().and_then(|node| Some((node, node.absence.as_ref()?)))
     {
@@ -143,12 +143,12 @@ fn ready(
         let (reason, what) = match absence.kind {
             AbsenceKind::Away => (
                 Blocker::HostAway.reason(),
-                format!("{name} is away ({because}) and follows when it is back"),
+                format!("{name} is declared away ({because}) and will be updated when it returns"),
             ),
             AbsenceKind::Dead => (
                 reason::NODE_UNHEALTHY,
                 format!(
-                    "{name} is declared dead ({because}) and is left out: take it out of spec.nodes"
+                    "{name} is declared dead ({because}) and is skipped: remove it from spec.nodes"
                 ),
             ),
         };
@@ -164,7 +164,7 @@ fn reconciling(verdict: &Verdict) -> Claim {
             Claim::new(kind::RECONCILING, "True", &verdict.reason, &verdict.sentence)
         }
         Status::Settled | Status::Paused | Status::Stalled => {
-            Claim::new(kind::RECONCILING, "False", &verdict.reason, "nothing is being changed")
+            Claim::new(kind::RECONCILING, "False", &verdict.reason, "no change is in progress")
         }
     }
 }
@@ -173,7 +173,7 @@ fn stalled(verdict: &Verdict) -> Claim {
     match verdict.stand {
         Status::Stalled => Claim::new(kind::STALLED, "True", &verdict.reason, &verdict.sentence),
         Status::Settled | Status::Working | Status::Waiting | Status::Paused => {
-            Claim::new(kind::STALLED, "False", reason::AS_WANTED, "nobody has to act")
+            Claim::new(kind::STALLED, "False", reason::AS_WANTED, "no manual action is needed")
         }
     }
 }
@@ -204,36 +204,37 @@ fn hosts_connected(seen: &Observation) -> Claim {
     let mut all =
         seen.heard.iter().filter(|(_, heard)| **heard == Liveness::Silent).map(|(n, _)| n);
     if !silent.is_empty() && all.all(|name| is_known(&name)) {
-        let sentence = format!("not heard, and known to be away: {silent}");
+        let sentence = format!("no heartbeat from hosts that are declared away: {silent}");
         let reason = Blocker::HostAway.reason();
         Claim::new(kind::HOSTS_CONNECTED, "False", reason, sentence)
     } else if !silent.is_empty() {
-        let sentence = format!("not heard: {silent}");
+        let sentence = format!("no heartbeat from {silent}; check pvecm-agent there");
         Claim::new(kind::HOSTS_CONNECTED, "False", reason::HEARTBEAT_STALE, sentence)
     } else if !unknown.is_empty() {
-        let sentence = format!("not heard since this operator started: {unknown}");
+        let sentence = format!("no heartbeat since the operator started: {unknown}");
         Claim::new(kind::HOSTS_CONNECTED, "Unknown", reason::UNKNOWN, sentence)
     } else if seen.heard.is_empty() {
         Claim::new(kind::HOSTS_CONNECTED, "False", reason::NEVER_SEEN, "there are no hosts yet")
     } else {
-        let sentence = "the agents of all hosts are heard";
+        let sentence = "all agents are connected";
         Claim::new(kind::HOSTS_CONNECTED, "True", reason::HEARTBEAT_FRESH, sentence)
     }
 }
 
-/// What carries and is not good is no reason not to be ready. Of who is known to be off nobody expects a link.
+/// A degraded link shows here but does not affect `Ready`. Links to nodes that are offline and
+/// declared absent are ignored.
 fn links_healthy(facts: &Facts<'_>) -> Claim {
     let is_off = |name: &String| {
         facts.nodes.iter().any(|node| node.name == *name && node.absence.is_some() && !node.online)
     };
     let faults: Vec<_> = facts.links.iter().filter(|fault| !is_off(&fault.to)).collect();
     if facts.seen.view.current().next().is_none() {
-        let sentence = "no agent of this cluster is heard";
+        let sentence = "no agent of this cluster is connected";
         return Claim::new(kind::LINKS_HEALTHY, "Unknown", reason::UNKNOWN, sentence);
     }
     let Some(worst) = faults.iter().map(|fault| fault.class).max_by_key(|class| severity(*class))
     else {
-        let sentence = "every configured link is connected and good";
+        let sentence = "all configured links are connected and within their limits";
         return Claim::new(kind::LINKS_HEALTHY, "True", reason::AS_WANTED, sentence);
     };
     let reason = match worst {
@@ -249,17 +250,17 @@ fn severity(class: LinkClass) -> pvecm_core::link_quality::LinkClass {
     class.into()
 }
 
-/// So many are named in a condition: the rest stands in the status, row by row.
+/// The most items that a condition's message lists. The status has the full list.
 const NAMED: usize = 3;
 
-/// The first of so many.
+/// Joins the first [`NAMED`] items and says how many of `all` are omitted.
 fn named(first: impl Iterator<Item = String>, all: usize) -> String {
     let mut said: Vec<_> = first.collect();
     said.extend(all.checked_sub(NAMED + 1).map(|more| format!("and {} more", more + 1)));
     limited(&said.join("; "))
 }
 
-/// Names key and host.
+/// The `Drifted` condition. Its message names the keys and hosts.
 fn drifted(facts: &Facts<'_>) -> Claim {
     let (drift, view) = (facts.drift, &facts.seen.view);
     if !view.hosts.is_empty() && view.current().next().is_none() {
@@ -271,7 +272,7 @@ fn drifted(facts: &Facts<'_>) -> Claim {
         );
     }
     if drift.is_empty() {
-        let sentence = "no managed value was edited elsewhere";
+        let sentence = "no managed value was edited out of band";
         return Claim::new(kind::DRIFTED, "False", reason::AS_WANTED, sentence);
     }
     let sentence = named(drift.iter().take(NAMED).map(ToString::to_string), drift.len());
@@ -280,10 +281,10 @@ fn drifted(facts: &Facts<'_>) -> Claim {
 
 fn paused(cluster: &PveCluster) -> Claim {
     if cluster.spec.rollout.paused {
-        let sentence = "`rollout.paused` is true: nothing new is started";
+        let sentence = "`rollout.paused` is true: no new change is started";
         Claim::new(kind::PAUSED, "True", reason::PAUSED, sentence)
     } else {
-        Claim::new(kind::PAUSED, "False", reason::NOT_PAUSED, "changes are carried out")
+        Claim::new(kind::PAUSED, "False", reason::NOT_PAUSED, "the rollout is not paused")
     }
 }
 
@@ -298,9 +299,8 @@ mod tests {
         NodeStatus { name: "n3".to_owned(), absence: Some(absence), ..NodeStatus::default() }
     }
 
-    /// A person who looks why the cluster is not ready is told what is left to do.
     #[test]
-    fn a_cluster_without_one_of_its_nodes_is_not_ready_and_says_what_becomes_of_that_one() {
+    fn ready_is_false_without_a_node_and_gives_the_next_step() {
         let settled = Verdict::new(Status::Settled, reason::AS_WANTED, "as wanted");
         let here = NodeStatus { name: "n1".to_owned(), online: true, ..NodeStatus::default() };
         let fault = |to: &str| LinkFault {
@@ -315,27 +315,34 @@ mod tests {
         let with = |node: NodeStatus| said(&[here.clone(), node], &[fault("n3")]);
         let (status, reason, message) = with(absent(AbsenceKind::Away));
         assert_eq!((status, reason.as_str()), ("False", "HostAway"));
-        assert_eq!(message, "as wanted; n3 is away (PDU port 7 off) and follows when it is back");
+        assert_eq!(
+            message,
+            "as wanted; n3 is declared away (PDU port 7 off) and will be updated when it returns"
+        );
         let (status, reason, message) = with(absent(AbsenceKind::Dead));
         assert_eq!((status, reason.as_str()), ("False", "NodeUnhealthy"));
         let left_out =
-            "n3 is declared dead (PDU port 7 off) and is left out: take it out of spec.nodes";
+            "n3 is declared dead (PDU port 7 off) and is skipped: remove it from spec.nodes";
         assert_eq!(message, format!("as wanted; {left_out}"));
         let silent = NodeStatus { absence: None, ..absent(AbsenceKind::Dead) };
-        assert_eq!(said(&[silent], &[]).2, "n3 is not in the membership");
+        assert_eq!(said(&[silent], &[]).2, "n3 is not in the corosync membership");
         let broken = said(std::slice::from_ref(&here), &[fault("n2")]);
         assert_eq!((broken.0, broken.1.as_str()), ("False", "LinkNotConnected"));
         let lossy = LinkFault { class: LinkClass::Lossy, ..fault("n2") };
-        assert_eq!(said(std::slice::from_ref(&here), &[lossy]).0, "True", "it carries");
+        assert_eq!(
+            said(std::slice::from_ref(&here), &[lossy]).0,
+            "True",
+            "a lossy link still works"
+        );
         assert_eq!(said(&[here], &[]).0, "True");
     }
 
-    /// A cluster that is believed to survive a failure more than it does.
+    /// Otherwise the cluster would seem to tolerate one more failure than it does.
     #[test]
-    fn a_cluster_whose_device_does_not_vote_is_not_ready_once_all_else_is_well() {
+    fn ready_is_false_if_only_the_qdevice_does_not_vote() {
         let settled = Verdict::new(Status::Settled, reason::AS_WANTED, "as wanted");
         let here = NodeStatus { name: "n1".to_owned(), online: true, ..NodeStatus::default() };
-        let device = Some("n1 does not count the votes of the device");
+        let device = Some("the QDevice provides no votes to n1");
         let Claim { status, reason, message, .. } =
             ready(&settled, (std::slice::from_ref(&here), &[]), device);
         assert_eq!((status, reason.as_str()), ("False", "DeviceNotVoting"));

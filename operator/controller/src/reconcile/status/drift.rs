@@ -1,4 +1,4 @@
-//! What somebody changed beside the operator, as the status shows it. Pure.
+//! Reports out-of-band edits in the status.
 
 use pvecm_core::drift::{self, Difference};
 use pvecm_crds::cluster::Drifted;
@@ -6,13 +6,13 @@ use pvecm_crds::{PveCluster, convert};
 
 use super::Observation;
 
-/// Everything that differs. A spec that is not understood wants nothing that could be held against it.
+/// Returns all differences from the spec, or none if the spec is invalid.
 pub fn differences(cluster: &PveCluster, seen: &Observation) -> Vec<Difference> {
     let desired = convert::desired(cluster);
     desired.map(|desired| drift::differences(&desired, &seen.view)).unwrap_or_default()
 }
 
-/// A row of the status.
+/// Converts a difference to an entry of `status.drift`.
 pub fn row(difference: &Difference) -> Drifted {
     let Difference { hosts, key, spec, pmxcfs, disk, running } = difference;
     let clipped =

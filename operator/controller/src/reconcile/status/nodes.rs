@@ -1,4 +1,4 @@
-//! The figures of a status: nodes and broken links. Pure.
+//! Builds the node and link entries of the status.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use pvecm_crds::host::{Absence, HostLinkFault};
 
 use super::Observation;
 
-/// Every node of the file and of the spec, the spec's first.
+/// Returns the nodes of the spec, followed by those that only corosync.conf lists.
 pub fn nodes(
     spec: &PveClusterSpec,
     config: Option<&Config>,
@@ -33,7 +33,7 @@ pub fn nodes(
         online: listed.is_some_and(|node| online(node.id, seen)),
         addresses: listed.map(addresses).unwrap_or_default(),
         message: match view {
-            None => Some("the spec does not name this node".to_owned()),
+            None => Some("this node is not in spec.nodes".to_owned()),
             Some(view) => trouble(view, seen),
         },
         absence: absence(&name, spec, seen),
@@ -42,7 +42,7 @@ pub fn nodes(
     wanted.chain(others).take(128).map(status).collect()
 }
 
-/// What a person says of a wanted node's machine, while it may be acted upon.
+/// Returns the declared absence of a node in the spec, while the declaration is valid.
 fn absence(name: &str, spec: &PveClusterSpec, seen: &Observation) -> Option<Absence> {
     let node = spec.nodes.iter().find(|node| node.name == name)?;
     let host = node.host().parse::<HostName>().ok()?;
@@ -63,33 +63,33 @@ fn online(node: NodeId, seen: &Observation) -> bool {
     seen.view.current().any(|(_, view)| view.quorate && view.members.contains(&node))
 }
 
-/// What is wrong with a wanted node's host.
+/// Returns the problem with the host of a node in the spec, if any.
 fn trouble(view: Option<&HostView>, seen: &Observation) -> Option<String> {
-    let Some(view) = view else { return Some("there is no PveHost of this node".to_owned()) };
+    let Some(view) = view else { return Some("this node has no PveHost".to_owned()) };
     match seen.view.freshness(view) {
         Freshness::Current => reported_trouble(view),
         Freshness::Superseded => {
             Some("the agent has not reported since the membership changed".to_owned())
         }
-        Freshness::Disconnected => Some("the agent is not heard".to_owned()),
+        Freshness::Disconnected => Some("the agent is not connected".to_owned()),
         Freshness::Unreadable(error) => Some(format!("the PveHost is invalid: {error}")),
     }
 }
 
 fn reported_trouble(view: &HostView) -> Option<String> {
     if view.running_version.is_none() {
-        let why = view.idle.as_deref().unwrap_or("corosync does not run");
+        let why = view.idle.as_deref().unwrap_or("corosync is not running");
         Some(why.to_owned())
     } else if !view.quorate {
         Some("not quorate".to_owned())
     } else if !view.pmxcfs_writable {
-        Some("/etc/pve takes no writes".to_owned())
+        Some("/etc/pve is read-only".to_owned())
     } else {
         None
     }
 }
 
-/// The links between two nodes that are configured and not as they should be, by the nodes' names.
+/// Returns the configured links that are broken or degraded, with the names of both nodes.
 pub fn links(seen: &Observation, nodes: &[NodeStatus]) -> Vec<LinkFault> {
     let names: BTreeMap<i64, &String> =
         nodes.iter().filter_map(|node| Some((node.node_id?, &node.name))).collect();

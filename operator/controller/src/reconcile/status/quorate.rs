@@ -1,7 +1,8 @@
 //! The `Quorate` condition of a cluster.
 //!
-//! After a partition the minority may report its new ring first. The reports of the majority are then superseded, as
-//! they would be if its nodes had lost power. The condition is `Unknown` for a moment to tell these cases apart.
+//! After a partition the minority may report its new ring first. The reports of the majority are
+//! then superseded, as they would be if its nodes had lost power. The condition is `Unknown` for a
+//! moment to tell these cases apart.
 
 use std::time::Duration;
 
@@ -15,7 +16,8 @@ use pvecm_crds::limited;
 use super::Observation;
 use super::conditions::Claim;
 
-/// How long the majority has to report. Transition times are rounded down to seconds, so one second is guaranteed.
+/// How long the majority has to report. Transition times are rounded down to seconds, so one second
+/// is guaranteed.
 const GRACE: SignedDuration = SignedDuration::from_secs(2);
 /// How often the cluster is reconciled during that time.
 const RECHECK: Duration = Duration::from_millis(500);
@@ -34,7 +36,12 @@ pub(super) fn quorate(seen: &Observation, now: Timestamp) -> Claim {
         let message = "the membership changed, and the nodes that had quorum have not reported yet";
         Claim::new(kind::QUORATE, "Unknown", reason::UNKNOWN, message)
     } else if current().next().is_none() {
-        Claim::new(kind::QUORATE, "Unknown", reason::UNKNOWN, "no agent of this cluster is heard")
+        Claim::new(
+            kind::QUORATE,
+            "Unknown",
+            reason::UNKNOWN,
+            "no agent of this cluster is connected",
+        )
     } else if current().all(|view| view.disk_file.is_none()) {
         Claim::new(kind::QUORATE, "Unknown", reason::NOT_FORMED, "there is no cluster yet")
     } else {
@@ -48,7 +55,8 @@ pub fn recheck(seen: &Observation) -> Option<Duration> {
     undecided(seen).map(|_| RECHECK)
 }
 
-/// The stored condition, if only superseded reports claim quorum and the condition is not `False` yet.
+/// The stored condition, if only superseded reports claim quorum and the condition is not `False`
+/// yet.
 fn undecided(seen: &Observation) -> Option<&Condition> {
     let conditions = &seen.cluster.as_ref()?.status.as_ref()?.conditions;
     let old = conditions.iter().find(|old| old.type_ == kind::QUORATE && old.status != "False")?;

@@ -1,5 +1,5 @@
-//! Votes, how many failures they survive, and who does not count the device's. Pure but for what is remembered of
-//! the last look.
+//! Reports the votes, the number of tolerated failures, and the members that lack the QDevice's
+//! votes. Pure, apart from a cache of the last prediction.
 
 use pvecm_core::conf::{Document, Overview};
 use pvecm_core::ids::Digest;
@@ -11,27 +11,27 @@ use pvecm_crds::host::HostQuorum;
 use super::{CurrentConfig, Observation};
 use crate::context::Margins;
 
-/// What a file foretells of a cluster that stands so.
+/// The failure tolerance that corosync.conf predicts for the current membership.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Prediction {
-    /// The file's device.
+    /// The configured QDevice.
     pub device: Option<Device>,
-    /// How many further nodes may fail; `None`: it is not foretold.
+    /// How many more nodes may fail, or `None` if that cannot be predicted.
     pub margin: Option<Margin>,
 }
 
-/// The device of a file.
+/// The QDevice as corosync.conf configures it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Device {
     /// Its votes.
     pub votes: u64,
-    /// Where it is.
+    /// The address of its QNetd.
     pub address: String,
-    /// Why every corosync-qdevice ends at its start.
+    /// The reason why corosync-qdevice exits at startup with this configuration.
     pub never_votes: Option<String>,
 }
 
-/// What a file was asked about: while that is the same, so is the answer.
+/// The inputs of a [`Prediction`], used as its cache key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Question {
     digest: Digest,
@@ -39,11 +39,10 @@ pub struct Question {
 }
 
 impl Prediction {
-    /// Reads it from a file.
     fn of(CurrentConfig { text, config, .. }: &CurrentConfig<'_>, standing: &Standing) -> Self {
         let document = Document::parse(text.as_bytes());
-        let electorate = VoteModel::of(&document).ok();
-        let model = electorate.as_ref().and_then(VoteModel::device);
+        let votes_model = VoteModel::of(&document).ok();
+        let model = votes_model.as_ref().and_then(VoteModel::device);
         let device = config.quorum.device.as_ref().and_then(|device| {
             Some(Device {
                 votes: Overview::of(&document).quorum.votes.device_votes?.value,
@@ -51,27 +50,28 @@ impl Prediction {
                 never_votes: model.and_then(|device| device.never_votes.clone()),
             })
         });
-        let margin = electorate.and_then(|electorate| Margin::of(&electorate, standing));
+        let margin = votes_model.and_then(|votes_model| Margin::of(&votes_model, standing));
         Self { device, margin }
     }
 }
 
-/// The votes as the quorate part counts them, and what is to be said of a device that does not vote.
+/// Returns the votes as the quorate partition counts them, and a message if the QDevice does not
+/// vote.
 pub fn quorum(
-    (seen, in_force): (&Observation, Option<&CurrentConfig<'_>>),
+    (seen, active): (&Observation, Option<&CurrentConfig<'_>>),
     nodes: &[NodeStatus],
     margins: &Margins,
 ) -> (Option<QuorumStatus>, Option<String>) {
     let Some((view, counts)) = counted(seen) else { return (None, None) };
     let standing = standing(view, counts);
     let has_device = standing.has_device;
-    let foretold = in_force.map(|in_force| {
-        let question = Question { digest: in_force.digest, standing };
-        margins.of(&seen.key, question, |question| Prediction::of(in_force, &question.standing))
+    let predicted = active.map(|active| {
+        let question = Question { digest: active.digest, standing };
+        margins.of(&seen.key, question, |question| Prediction::of(active, &question.standing))
     });
-    let Prediction { device, margin } = foretold.unwrap_or_default();
-    let silent = device.iter().flat_map(|_| silent(seen, in_force)).collect::<Vec<_>>();
-    let fault = device.as_ref().and_then(|device| fault(device, &silent, seen));
+    let Prediction { device, margin } = predicted.unwrap_or_default();
+    let lacking_votes = device.iter().flat_map(|_| lacking_votes(seen, active)).collect::<Vec<_>>();
+    let fault = device.as_ref().and_then(|device| fault(device, &lacking_votes, seen));
     let votes = device.map(|device| i64::try_from(device.votes).unwrap_or(i64::MAX));
     let cast = votes.map(|votes| if has_device { votes } else { 0 });
     let online = nodes.iter().filter(|node| node.online).filter_map(|node| node.votes);
@@ -79,8 +79,8 @@ pub fn quorum(
     let counted = |present| failures_survived(present, counts.quorum_votes, &online);
     let failures_survived = margin.map_or_else(|| counted(counts.total_votes), |m| few(m.nodes));
     let without = cast.map(|cast| {
-        let foretold = margin.and_then(|margin| margin.without_device).map(few);
-        foretold.unwrap_or_else(|| counted(counts.total_votes - cast))
+        let predicted = margin.and_then(|margin| margin.without_device).map(few);
+        predicted.unwrap_or_else(|| counted(counts.total_votes - cast))
     });
     let is_unreachable =
         seen.view.current().any(|(_, view)| view.quorate && view.device.unreachable);
@@ -90,14 +90,14 @@ pub fn quorum(
         expected: counts.expected_votes,
         needed: counts.quorum_votes,
         device: cast,
-        device_missing_on: silent.into_iter().take(64).collect(),
+        device_missing_on: lacking_votes.into_iter().take(64).collect(),
         failures_survived,
         failures_survived_without_device: without,
     };
     (Some(status), fault)
 }
 
-/// The current report that counts most votes, of the quorate ones if there are any.
+/// Returns the current report with the most votes, preferring quorate hosts.
 fn counted(seen: &Observation) -> Option<(&HostView, &HostQuorum)> {
     let counts = seen.view.current().filter_map(|(name, view)| {
         Some((view, seen.hosts.get(name)?.status.as_ref()?.quorum.as_ref()?))
@@ -116,31 +116,31 @@ fn standing(view: &HostView, counts: &HostQuorum) -> Standing {
     }
 }
 
-/// The members that run the file with the device and cannot rely on its votes.
-fn silent<'a>(
+/// Returns the members that run the configuration with the QDevice but cannot rely on its votes.
+fn lacking_votes<'a>(
     seen: &'a Observation,
-    in_force: Option<&'a CurrentConfig<'_>>,
+    active: Option<&'a CurrentConfig<'_>>,
 ) -> impl Iterator<Item = String> + 'a {
-    let version = in_force.map(|in_force| in_force.config.version);
+    let version = active.map(|active| active.config.version);
     let runs =
         move |view: &&HostView| view.running_version.is_some() && view.running_version == version;
     let members = seen.view.current().map(|(_, view)| view).filter(runs);
     members.filter(|view| !view.device.is_reliable()).map(|view| view.hostname.clone())
 }
 
-fn fault(device: &Device, silent: &[String], seen: &Observation) -> Option<String> {
+fn fault(device: &Device, lacking_votes: &[String], seen: &Observation) -> Option<String> {
     let Device { votes: _, address, never_votes } = device;
-    let first = silent.first()?;
+    let first = lacking_votes.first()?;
     if let Some(why) = never_votes {
-        return Some(format!("the device never votes: {why}"));
+        return Some(format!("the QDevice cannot vote: {why}"));
     }
-    let (who, verb) = (silent.join(", "), if silent.len() == 1 { "does" } else { "do" });
-    let of = if silent.len() == 1 { format!(" on {first}") } else { " there".to_owned() };
-    let unheard = seen.view.witness.as_ref().is_some_and(|witness| !witness.connected);
-    let unheard = if unheard { "; its agent is not heard either" } else { "" };
+    let who = lacking_votes.join(", ");
+    let of = if lacking_votes.len() == 1 { format!(" on {first}") } else { " there".to_owned() };
+    let agent_note = seen.view.witness.as_ref().is_some_and(|witness| !witness.connected);
+    let agent_note = if agent_note { "; the agent on the witness is disconnected too" } else { "" };
     Some(format!(
-        "{who} {verb} not count the votes of the device at {address}: look at `systemctl status \
-         corosync-qdevice`{of}, and whether TCP port 5403 of {address} is reached from there{unheard}"
+        "the QDevice at {address} provides no votes to {who}: check `systemctl status \
+         corosync-qdevice`{of}, and that TCP port 5403 of {address} is reachable{agent_note}"
     ))
 }
 
@@ -168,10 +168,10 @@ mod tests {
     use crate::object_key::ClusterKey;
 
     #[test]
-    fn the_same_file_and_membership_are_gone_through_once() {
+    fn caches_the_prediction_per_configuration_and_membership() {
         let (margins, asked) = (Margins::default(), Cell::new(0));
         let key = ClusterKey::new("pve", "prod");
-        let look = |has_device: bool| {
+        let predict = |has_device: bool| {
             let members = BTreeSet::new();
             let standing = Standing { members, has_device, present: 3, expected: 3, needed: 2 };
             let question = Question { digest: Digest::of(b"text"), standing };
@@ -180,10 +180,10 @@ mod tests {
                 Prediction::default()
             });
         };
-        [true, true, false, false].into_iter().for_each(look);
+        [true, true, false, false].into_iter().for_each(predict);
         assert_eq!(asked.get(), 2);
         margins.forget(&key);
-        look(false);
+        predict(false);
         assert_eq!(asked.get(), 3);
     }
 

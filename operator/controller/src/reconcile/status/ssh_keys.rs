@@ -1,4 +1,5 @@
-//! New members whose certificate and SSH keys are not set up yet. A join is complete only when they are. Pure.
+//! New members whose certificate and SSH keys are not set up yet. A join is complete only when they
+//! are. Pure.
 
 use pvecm_core::ids::HostName;
 use pvecm_crds::cluster::{NodeStatus, PveClusterSpec};
@@ -12,7 +13,8 @@ use super::{Observation, Status, Verdict};
 pub struct Unshared {
     /// The node's name.
     pub node: String,
-    /// Whether an attempt has failed. Otherwise the first one is still running, or the agent is too old to report it.
+    /// Whether an attempt has failed. Otherwise the first one is still running, or the agent is too
+    /// old to report it.
     pub has_failed: bool,
     /// The agent's message, with the error of `pvecm updatecerts` if there is one.
     pub message: String,

@@ -1,4 +1,4 @@
-//! Changes whose hosts take certificates that a witness issues.
+//! Tests changes whose hosts need certificates from a witness.
 
 use pvecm_crds::PveChangeStatus;
 use pvecm_crds::change::CertificateFor;
@@ -9,7 +9,7 @@ use super::*;
 
 const REQUEST: &str = "request of n1";
 
-/// n1 has asked for a certificate in stage 1 of 2, and takes it in the second.
+/// n1 has requested a certificate in stage 1 and installs it in stage 2.
 fn asked() -> Shared {
     let server = voting();
     told_before(&server, &[entry("prod", "u-1", &[REQUEST])]);
@@ -26,7 +26,8 @@ fn asked() -> Shared {
         json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",
                "metadata": {"name": "prod-42", "namespace": "pve", "resourceVersion": "7",
                             "finalizers": [IN_FLIGHT], "labels": {"pvecm.io/cluster": "prod"}},
-               "spec": {"clusterRef": {"name": "prod", "uid": "u-1"}, "number": 42, "approved": true,
+               "spec": {"clusterRef": {"name": "prod", "uid": "u-1"}, "number": 42,
+                   "approved": true,
                         "plan": {"generation": 1, "summary": "a device", "risk": "Live",
                                  "stages": [stage(asking), stage(json!({"takeCertificate": {}}))]}},
                "status": {"releasedStage": 1}}),
@@ -61,7 +62,7 @@ fn certificate() -> CertificateFor {
     CertificateFor { host: "n1".to_owned(), certificate: "certificate".to_owned() }
 }
 
-/// What a pass comes to, with or without news from w1.
+/// Returns the verdict, with or without a heartbeat from w1.
 async fn verdict(server: &Shared, is_heard: bool) -> Verdict {
     let context = context(server, Leadership::always());
     if !is_heard {
@@ -70,7 +71,7 @@ async fn verdict(server: &Shared, is_heard: bool) -> Verdict {
     decide(&observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap())
 }
 
-/// What a verdict ends the change with.
+/// Returns the message with which a verdict ends the change.
 fn ends(verdict: &Verdict) -> Option<&str> {
     match &verdict.effect {
         Some(Effect::Finish(Ending::Superseded, why)) => Some(why),
@@ -78,9 +79,9 @@ fn ends(verdict: &Verdict) -> Option<&str> {
     }
 }
 
-/// The outage: daemons without a certificate that the witness lets in, and votes that are expected and never cast.
+/// Otherwise the witness would reject the daemons, and their expected votes would be missing.
 #[tokio::test]
-async fn a_stage_that_takes_certificates_begins_once_the_witness_has_signed_for_each_host() {
+async fn a_stage_starts_once_the_witness_has_signed_all_certificates() {
     let server = asked();
     let waits = verdict(&server, true).await;
     assert!(waits.effect.is_none());
@@ -99,33 +100,33 @@ async fn a_stage_that_takes_certificates_begins_once_the_witness_has_signed_for_
 }
 
 #[tokio::test]
-async fn who_keeps_a_certificate_from_being_signed_is_named() {
+async fn names_the_host_that_blocks_signing() {
     let server = asked();
     let silent = verdict(&server, false).await;
-    let not_heard = "the agent on w1 is not heard, which has to sign the certificates of n1";
-    assert_eq!(silent.sentence, format!("stage 2 waits: {not_heard}"));
+    let disconnected =
+        "witness w1 must sign the certificates of n1, but its agent is not connected";
+    assert_eq!(silent.sentence, format!("stage 2 waits: {disconnected}"));
     assert_eq!((silent.stand, silent.reason.as_str()), (Status::Stalled, "HostNotConnected"));
     edit(&server, "pvehosts/w1", |host| host["spec"]["paused"] = json!(true));
     let paused = verdict(&server, true).await.sentence;
-    assert!(paused.contains("w1 is paused, which has to sign"), "{paused}");
+    assert!(paused.contains("w1 must sign the certificates of n1, but it is paused"), "{paused}");
     edit(&server, "pvehosts/n1", |host| host["status"]["device"] = Value::Null);
     let unasked = verdict(&server, true).await.sentence;
-    assert!(unasked.contains("n1 does not show its request for a certificate yet"), "{unasked}");
+    assert!(unasked.contains("n1 has not published its certificate request yet"), "{unasked}");
     asks(&server, "n1", REQUEST, AUTHORITY);
     server.lock().unwrap().objects.remove(&format!("{GROUP}/pvehosts/w1"));
     let gone = verdict(&server, true).await.sentence;
     assert!(gone.contains("the witness that n1 asked for certificates has no PveHost"), "{gone}");
 }
 
-/// The outage: a witness that is gone for good holds every other change of its cluster without end.
+/// Otherwise a permanently lost witness would block all other changes of its cluster.
 #[tokio::test]
-async fn a_change_that_waits_for_a_witness_ends_with_another_spec_with_its_deletion_and_where_it_waits_in_vain()
- {
+async fn waiting_for_a_witness_ends_on_a_spec_edit_a_deletion_or_a_new_ca() {
     let server = asked();
     edit(&server, "pveclusters/prod", |o| o["metadata"]["generation"] = json!(2));
     for is_heard in [true, false] {
         let verdict = verdict(&server, is_heard).await;
-        assert!(ends(&verdict).unwrap().contains("the spec changed while this was waited for"));
+        assert!(ends(&verdict).unwrap().contains("the spec changed while the change was waiting"));
     }
     signed(&server, REQUEST);
     for _ in 0..2 {
@@ -151,14 +152,18 @@ async fn a_change_that_waits_for_a_witness_ends_with_another_spec_with_its_delet
     edit(&server, "pvehosts/w1", |host| {
         host["status"]["witness"]["fingerprint"] = json!(fingerprint("b"));
     });
-    let other = "w1 has another certificate than when n1 asked it for theirs";
+    let other = "the CA certificate of w1 changed after n1 requested certificates";
     assert_eq!(ends(&verdict(&server, true).await), Some(other));
-    assert_eq!(ends(&verdict(&server, false).await), None, "what it was is not what it is");
+    assert_eq!(
+        ends(&verdict(&server, false).await),
+        None,
+        "an outdated report must not end the change"
+    );
 }
 
-/// A host that dies between taking it and saying so finds it again.
+/// A host that crashes between installing and confirming needs the certificate again.
 #[tokio::test]
-async fn a_certificate_goes_from_the_change_once_its_host_has_confirmed_it_and_not_before() {
+async fn keeps_a_certificate_in_the_change_until_its_host_confirms() {
     let server = asked();
     signed(&server, REQUEST);
     for _ in 0..2 {
@@ -191,7 +196,7 @@ async fn a_change_that_ends_leaves_no_certificate_behind() {
 }
 
 #[tokio::test]
-async fn an_operator_that_has_not_heard_the_witness_yet_leaves_the_status_as_it_is() {
+async fn keeps_the_status_until_the_witness_heartbeat_is_known() {
     let server = asked();
     for _ in 0..2 {
         pass(&server).await;

@@ -1,4 +1,4 @@
-//! Two clusters that want the same.
+//! Tests two clusters that compete for a host or a name.
 
 use super::*;
 
@@ -10,7 +10,7 @@ fn second(name: &str, spec: &Value) -> Value {
            "spec": spec})
 }
 
-/// What the second one is told, and what is written for it.
+/// Reconciles the second cluster and returns its condition and the writes.
 async fn told_to_second(server: &Shared) -> (String, String, Vec<String>) {
     server.lock().unwrap().writes.clear();
     reconcile(ClusterKey::new("pve", "other"), context(server, Leadership::always())).await;
@@ -26,9 +26,9 @@ async fn told_to_second(server: &Shared) -> (String, String, Vec<String>) {
     )
 }
 
-/// The first has both; nothing of the second is written but its own status.
+/// The first cluster keeps the host. Only the status of the second one is written.
 #[tokio::test]
-async fn a_host_that_two_clusters_name_obeys_the_first() {
+async fn the_first_cluster_keeps_a_host_that_two_list() {
     let server = world();
     pass(&server).await;
     let spec =
@@ -46,16 +46,16 @@ async fn a_host_that_two_clusters_name_obeys_the_first() {
 /// A member of a cluster that is called `other`.
 fn of_another(host: &mut Value) {
     let text = "totem {\n  cluster_name: other\n  config_version: 3\n  version: 2\n}\nquorum {\n  \
-                provider: corosync_votequorum\n}\nnodelist {\n  node {\n    name: n1\n    nodeid: 1\n    \
-                ring0_addr: 10.0.0.1\n  }\n}\n";
+                provider: corosync_votequorum\n}\nnodelist {\n  node {\n    name: n1\n    nodeid: \
+                1\n    ring0_addr: 10.0.0.1\n  }\n}\n";
     let digest = pvecm_core::ids::Digest::of(text.as_bytes()).to_string();
     let file = json!({"version": 3, "digest": digest, "text": text});
     host["status"]["files"] = json!({"pmxcfs": file, "disk": file});
 }
 
-/// Somebody mistyped a name. Claimed for good, that host would hold up both clusters.
+/// The host name is a typo. A permanent claim would block both clusters.
 #[tokio::test]
-async fn a_member_of_another_cluster_is_not_claimed_and_let_go_where_it_was() {
+async fn a_member_of_another_cluster_is_released_and_not_claimed() {
     let patch = format!("PATCH {GROUP}/pvehosts/n1/status");
     let server = world();
     edit(&server, "pvehosts/n1", of_another);
@@ -67,7 +67,7 @@ async fn a_member_of_another_cluster_is_not_claimed_and_let_go_where_it_was() {
     server.lock().unwrap().put("pvehosts", host("n2"));
     edit(&server, "pveclusters/prod", |cluster| cluster["spec"]["nodes"][0]["name"] = json!("n2"));
     pass(&server).await;
-    assert!(pass(&server).await.contains(&patch), "it is let go");
+    assert!(pass(&server).await.contains(&patch), "the claim is released");
 }
 
 #[tokio::test]
@@ -82,7 +82,10 @@ async fn of_two_clusters_of_one_name_the_second_is_refused_and_touches_no_host()
     server.lock().unwrap().put("pveclusters", second("other", &spec));
     let (reason, sentence, writes) = told_to_second(&server).await;
     assert_eq!(reason, "NameTaken");
-    assert!(sentence.contains("the PveCluster prod has the name `prod` already"), "{sentence}");
+    assert!(
+        sentence.contains("PveCluster prod already uses the cluster name `prod`"),
+        "{sentence}"
+    );
     assert_eq!(writes, [format!("PATCH {GROUP}/pveclusters/other/status")]);
     pass(&server).await;
     assert!(pass(&server).await.contains(&format!("POST {GROUP}/pvechanges")), "prod goes on");

@@ -1,4 +1,4 @@
-//! Clusters whose object is deleted to end them.
+//! Tests `deletionPolicy: Dissolve`.
 
 use super::*;
 
@@ -21,9 +21,9 @@ fn held(server: &Shared) -> Vec<String> {
     cluster.metadata.finalizers.unwrap_or_default()
 }
 
-/// Without it a deletion would be over before a host was separated.
+/// Without the finalizer, a deletion would finish before any host was separated.
 #[tokio::test]
-async fn an_object_whose_deletion_separates_hosts_is_held_before_anything_else_and_no_other_one() {
+async fn adds_the_finalizer_first_and_only_for_dissolve() {
     let server = dissolving();
     let writes = pass(&server).await;
     assert_eq!(writes[0], format!("PATCH {GROUP}/pveclusters/prod"));
@@ -41,7 +41,7 @@ async fn an_object_whose_deletion_separates_hosts_is_held_before_anything_else_a
 }
 
 #[tokio::test]
-async fn a_cluster_that_ends_lets_its_empty_hosts_go_claims_none_and_then_goes_itself() {
+async fn a_dissolving_cluster_releases_its_empty_hosts_and_is_then_deleted() {
     let server = dissolving();
     edit(&server, "pvehosts/n1", |host| {
         host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
@@ -50,7 +50,7 @@ async fn a_cluster_that_ends_lets_its_empty_hosts_go_claims_none_and_then_goes_i
     deleted(&server);
     let claim = format!("PATCH {GROUP}/pvehosts/n1/status");
     assert!(pass(&server).await.contains(&claim));
-    assert_eq!(held(&server), [DISSOLVES], "it obeys until that is written");
+    assert_eq!(held(&server), [DISSOLVES], "the host stays claimed until that is written");
     edit(&server, "pvehosts/n1", |host| host["status"]["cluster"] = Value::Null);
     let host: PveHost = object(&server, "pvehosts/n1").unwrap();
     assert!(host.status.unwrap().cluster.is_none());
@@ -60,7 +60,7 @@ async fn a_cluster_that_ends_lets_its_empty_hosts_go_claims_none_and_then_goes_i
 
 /// An older cluster of that name was orphaned, and its nodes go on voting at a witness.
 #[tokio::test]
-async fn a_namesakes_entry_at_a_witness_holds_nobody() {
+async fn the_witness_entry_of_an_older_cluster_does_not_block_deletion() {
     let server = witness::voting();
     edit(&server, "pveclusters/prod", |o| {
         o["spec"]["deletionPolicy"] = json!("Dissolve");

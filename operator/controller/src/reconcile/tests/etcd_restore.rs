@@ -1,9 +1,9 @@
-//! An API server that is restored in the middle of a pass.
+//! Tests a restore of the API server during a reconcile.
 
 use super::super::decide::Effect;
 use super::*;
 
-/// The change is under way again, and could be deleted from under its hosts.
+/// The change is running again, and without the finalizer it could be deleted while hosts apply it.
 #[tokio::test]
 async fn a_change_that_has_moved_since_it_was_read_keeps_its_finalizer() {
     let server = world();

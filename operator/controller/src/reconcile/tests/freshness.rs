@@ -1,4 +1,5 @@
-//! The status is built from current host reports only. Every heartbeat in these tests is fresh unless stated otherwise.
+//! The status is built from current host reports only. Every heartbeat in these tests is fresh
+//! unless stated otherwise.
 
 use pvecm_crds::cluster::PveClusterStatus;
 
@@ -110,7 +111,7 @@ async fn two_powered_off_nodes_lose_quorum_after_a_short_wait_for_their_reports(
     form_ring(&server, "3.13", &[3]);
     let status = reconciled(&server).await;
     assert_eq!((condition(&status, "Quorate").0, online(&status)), ("Unknown", vec![]));
-    assert!(!told(&server).contains(&"QuorumLost".to_owned()));
+    assert!(!event_reasons(&server).contains(&"QuorumLost".to_owned()));
     let again = reconcile(ClusterKey::new("pve", "prod"), operator(&server, false)).await;
     assert!(again.unwrap() <= Duration::from_secs(1), "{again:?}");
     edit(&server, "pveclusters/prod", |cluster| {
@@ -119,7 +120,7 @@ async fn two_powered_off_nodes_lose_quorum_after_a_short_wait_for_their_reports(
         }
     });
     assert_eq!(condition(&reconciled(&server).await, "Quorate").0, "False");
-    assert!(told(&server).contains(&"QuorumLost".to_owned()));
+    assert!(event_reasons(&server).contains(&"QuorumLost".to_owned()));
 }
 
 #[tokio::test]
@@ -148,7 +149,7 @@ async fn two_quorate_partitions_are_named_as_a_split_brain() {
     let (_, reason, message) = condition(&status, "Ready");
     assert!(message.starts_with("split brain: [n1, n2] and [n3]"), "{message}");
     assert_eq!((reason, condition(&status, "Quorate").1), ("NotQuorate", "SplitBrain"));
-    assert!(told(&server).contains(&"SplitBrain".to_owned()));
+    assert!(event_reasons(&server).contains(&"SplitBrain".to_owned()));
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! Links that are not as they should be, and what they may be like.
+//! Tests link faults and link limits.
 
 use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::host::LinkClass;
@@ -6,7 +6,7 @@ use pvecm_crds::host::LinkClass;
 use super::quorum::running;
 use super::*;
 
-/// What n1 says of its link to n2.
+/// Sets n1's report on its link to n2.
 async fn told_by_n1(faults: Value) -> PveClusterStatus {
     let server = running("", (2, 2, 2), &[]);
     edit(&server, "pvehosts/n1", |host| host["status"]["linkFaults"] = faults);
@@ -21,11 +21,11 @@ fn healthy(status: &PveClusterStatus) -> (&str, &str, &str) {
 }
 
 #[tokio::test]
-async fn links_that_are_slow_lossy_or_broken_are_told_with_who_sees_them_and_the_worst_counts() {
+async fn reports_link_faults_with_the_worst_as_the_reason() {
     let status = told_by_n1(json!([])).await;
     assert_eq!(
         healthy(&status),
-        ("True", "AsWanted", "every configured link is connected and good")
+        ("True", "AsWanted", "all configured links are connected and within their limits")
     );
 
     let lossy = json!({"link": 0, "nodeId": 2, "class": "Lossy"});
@@ -43,9 +43,9 @@ async fn links_that_are_slow_lossy_or_broken_are_told_with_who_sees_them_and_the
     assert_eq!(status.links.len(), 2);
 }
 
-/// The hosts judge, and read no `PveCluster`.
+/// The agents evaluate the limits, but cannot read a PveCluster.
 #[tokio::test]
-async fn what_the_spec_says_of_its_links_is_handed_to_the_hosts_once() {
+async fn writes_the_link_limits_to_the_hosts_once() {
     let server = world();
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["spec"]["rollout"] = json!({"paused": true});
@@ -53,8 +53,8 @@ async fn what_the_spec_says_of_its_links_is_handed_to_the_hosts_once() {
     pass(&server).await;
     let claim =
         |server: &Shared| object::<PveHost>(server, "pvehosts/n1").unwrap().status.unwrap().cluster;
-    let told = claim(&server).map(|cluster| cluster.limits);
-    assert!(told.is_none_or(|limits| limits.is_empty()));
+    let written = claim(&server).map(|cluster| cluster.limits);
+    assert!(written.is_none_or(|limits| limits.is_empty()));
     edit(&server, "pvehosts/n1", |host| {
         host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
     });
@@ -67,5 +67,5 @@ async fn what_the_spec_says_of_its_links_is_handed_to_the_hosts_once() {
     let limits = claim(&server).unwrap().limits;
     let found = (limits[0].link, limits[0].round_trip_millis, limits[0].loss_percent);
     assert_eq!(found, (0, 10, 3));
-    assert!(!claimed(pass(&server).await), "told once");
+    assert!(!claimed(pass(&server).await), "written once");
 }

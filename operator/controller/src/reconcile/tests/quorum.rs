@@ -1,4 +1,4 @@
-//! Votes, and what they survive.
+//! Tests the reported votes and failure tolerance.
 
 use pvecm_crds::cluster::QuorumStatus;
 
@@ -13,12 +13,14 @@ pub(super) fn text(nodes: u32, device: &str) -> String {
     };
     let nodes: String = (1..=nodes).map(node).collect();
     format!(
-        "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 3\n  secauth: on\n}}\nquorum {{\n  \
-         provider: corosync_votequorum\n  {device}}}\nnodelist {{\n{nodes}}}\n"
+        "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 3\n  secauth: \
+         on\n}}\nquorum {{\n  provider: corosync_votequorum\n  {device}}}\nnodelist \
+         {{\n{nodes}}}\n"
     )
 }
 
-/// n1 and n2 run a file; so many votes are there, expected and needed, and these hosts count the device's.
+/// n1 and n2 run a configuration with these present, expected and needed votes. The given hosts get
+/// the QDevice's votes.
 pub(super) fn running(
     device: &str,
     (present, expected, needed): (u32, u32, u32),
@@ -52,7 +54,7 @@ async fn quorum(server: &Shared) -> QuorumStatus {
 }
 
 #[tokio::test]
-async fn a_device_that_votes_is_told_with_what_it_is_good_for() {
+async fn reports_a_voting_qdevice_and_the_failures_that_it_covers() {
     let votes = quorum(&running(DEVICE, (3, 3, 2), &["n1", "n2"])).await;
     assert_eq!((votes.device, votes.device_missing_on.len()), (Some(1), 0));
     assert_eq!((votes.failures_survived, votes.failures_survived_without_device), (1, Some(0)));
@@ -82,16 +84,16 @@ async fn the_vote_of_an_unreachable_witness_is_no_margin() {
     assert_eq!((votes.failures_survived, votes.device_missing_on), (0, vec!["n2".to_owned()]));
 }
 
-/// Daemons that were told another number, as a recovery does: the arithmetic of what they count holds.
+/// After a recovery changes the expected votes, the numbers of the running daemons apply.
 #[tokio::test]
-async fn votes_that_the_file_does_not_foretell_are_counted_as_they_are() {
+async fn uses_the_reported_votes_if_they_differ_from_the_configuration() {
     let votes = quorum(&running(DEVICE, (3, 3, 1), &["n1", "n2"])).await;
     assert_eq!((votes.failures_survived, votes.failures_survived_without_device), (2, Some(1)));
 }
 
-/// The deadlock: hosts leave out a text that the operator is said to have, and nobody has it any more.
+/// Otherwise hosts would omit a configuration that the operator no longer has, which is a deadlock.
 #[tokio::test]
-async fn a_text_that_no_change_holds_any_more_is_asked_for_again() {
+async fn requests_a_configuration_again_when_no_change_contains_it() {
     let (server, text) = (running("", (2, 2, 2), &[]), text(2, ""));
     edit(&server, "pveclusters/prod", |cluster| cluster["spec"]["rollout"] = json!({}));
     let claim = |known: Value| {
@@ -109,9 +111,9 @@ async fn a_text_that_no_change_holds_any_more_is_asked_for_again() {
     assert!(!claims(pass(&server).await), "it is on its way");
 }
 
-/// What a person edits on a cluster that was only adopted is told from what a new spec asks for by this alone.
+/// On an adopted cluster, only this record distinguishes a manual edit from a spec edit.
 #[tokio::test]
-async fn that_all_was_as_wanted_is_remembered_with_the_file() {
+async fn records_the_last_synced_generation_and_configuration() {
     let (server, text) = (running("", (2, 2, 2), &[]), text(2, ""));
     edit(&server, "pvehosts/n2", |host| {
         host["status"]["addresses"] = json!([{"interface": "eth0", "cidr": "10.0.0.2/24"}]);
@@ -129,7 +131,7 @@ async fn that_all_was_as_wanted_is_remembered_with_the_file() {
 }
 
 #[tokio::test]
-async fn that_quorum_is_lost_is_told_once_and_so_is_its_return() {
+async fn publishes_one_event_each_for_lost_and_regained_quorum() {
     let server = running("", (2, 2, 2), &[]);
     pass(&server).await;
     let vote = |quorate: bool| {
@@ -138,15 +140,15 @@ async fn that_quorum_is_lost_is_told_once_and_so_is_its_return() {
         }
     };
     let of_quorum = || {
-        let mut told = told(&server);
-        told.retain(|reason| reason.starts_with("Quorum"));
-        told
+        let mut reasons = event_reasons(&server);
+        reasons.retain(|reason| reason.starts_with("Quorum"));
+        reasons
     };
     vote(false);
     pass(&server).await;
     assert_eq!(of_quorum(), ["QuorumLost"]);
     pass(&server).await;
-    assert!(told(&server).is_empty());
+    assert!(event_reasons(&server).is_empty());
     vote(true);
     pass(&server).await;
     assert_eq!(of_quorum(), ["QuorumRegained"]);

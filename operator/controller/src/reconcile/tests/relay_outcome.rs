@@ -1,9 +1,9 @@
-//! A host that starts in a stage and cannot hear what became of it.
+//! Tests a joining host that cannot learn the outcome of its stage from the members.
 
 use super::super::decide::Effect;
 use super::*;
 
-/// How a host stands in a change.
+/// A host's result in a change.
 fn applied(server: &Shared, host: &str, (plan, result): (&str, &str)) {
     edit(server, &format!("pvehosts/{host}"), |host| {
         host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
@@ -14,8 +14,8 @@ fn applied(server: &Shared, host: &str, (plan, result): (&str, &str)) {
     });
 }
 
-/// n2 has undone the start of n1, which held and is still at it. The digest of the plan, too.
-fn undone(course: &str, result: &str) -> (Shared, String) {
+/// n2 has rolled back the start of n1, which is still working. Also returns the plan's digest.
+fn rolled_back(course: &str, result: &str) -> (Shared, String) {
     let server = world();
     server.lock().unwrap().put("pvehosts", host("n2"));
     let text = json!({"version": 8, "digest": digest(""), "text": ""});
@@ -42,11 +42,11 @@ fn first(server: &Shared) -> PveChange {
     object(server, "pvechanges/prod-42").unwrap()
 }
 
-/// Without this the change waits for n1, and n1 for a word of hosts that list it no more.
+/// Otherwise the change would wait for n1, and n1 for members that no longer list it.
 #[tokio::test]
-async fn a_joiner_is_told_once_that_the_members_undid_its_start_and_the_change_ends_with_it() {
+async fn relays_a_rollback_to_the_joining_host_once() {
     for result in ["RolledBack", "Refused", "Failed"] {
-        let (server, digest) = undone("Start", result);
+        let (server, digest) = rolled_back("Start", result);
         let change = format!("PATCH {GROUP}/pvechanges/prod-42/status");
         assert!(pass(&server).await.contains(&change), "{result}");
         let status = first(&server).status.unwrap();
@@ -63,12 +63,12 @@ async fn a_joiner_is_told_once_that_the_members_undid_its_start_and_the_change_e
     }
 }
 
-/// At work is what every host is for a moment: nobody else needs the operator to hear of the rest.
+/// Every host is busy for a moment. Only a joining host needs the operator to relay results.
 #[tokio::test]
-async fn nothing_is_passed_on_while_nobody_has_undone_the_stage_or_to_who_stays_on_the_list() {
+async fn relays_nothing_without_a_rollback_or_to_a_member() {
     for (course, result) in [("Start", "Acting"), ("Start", "Confirmed"), ("Restart", "RolledBack")]
     {
-        let (server, _) = undone(course, result);
+        let (server, _) = rolled_back(course, result);
         pass(&server).await;
         assert!(first(&server).status.unwrap().hosts.is_empty(), "{course} {result}");
     }
@@ -76,8 +76,8 @@ async fn nothing_is_passed_on_while_nobody_has_undone_the_stage_or_to_who_stays_
 
 /// Another change has its number, since the API server was restored from a backup.
 #[tokio::test]
-async fn what_a_host_says_of_another_plan_is_not_passed_on() {
-    let (server, own) = undone("Start", "RolledBack");
+async fn does_not_relay_a_result_of_another_plan() {
+    let (server, own) = rolled_back("Start", "RolledBack");
     applied(&server, "n1", (&own, "RolledBack"));
     applied(&server, "n2", (&digest("another"), "RolledBack"));
     pass(&server).await;
@@ -91,7 +91,7 @@ async fn what_a_host_says_of_another_plan_is_not_passed_on() {
 #[tokio::test(start_paused = true)]
 async fn the_release_of_a_join_has_a_deadline_by_the_clock_of_the_joining_host() {
     for (course, deadline) in [("Start", json!("2026-01-01T00:00:30Z")), ("Restart", Value::Null)] {
-        let (server, _) = undone(course, "Acting");
+        let (server, _) = rolled_back(course, "Acting");
         edit(&server, "pvechanges/prod-42", |change| change["status"] = json!({}));
         let context = context(&server, Leadership::always());
         let seen =

@@ -1,4 +1,4 @@
-//! The certificates for a QNetd that somebody else runs, on their way from a Secret to the hosts.
+//! Tests how the certificates for an external QNetd get from a Secret to the hosts.
 
 use age::x25519::Identity;
 use k8s_openapi::ByteString;
@@ -13,7 +13,7 @@ const SECRET: &str = "/api/v1/namespaces/pve/secrets/qnetd";
 const BUNDLE: &[u8] = &[0x30, 0x80, 0x02, 0x01, 0x03, 0x42];
 const OF_QNETD: &[u8] = include_bytes!("../secret/qnetd-cacert.crt");
 
-/// n1 alone, claimed, with a QNetd of somebody else that is to vote.
+/// A claimed single node n1, with an external QNetd in the spec.
 fn lent() -> Shared {
     let server = world();
     edit(&server, "pveclusters/prod", |cluster| {
@@ -40,14 +40,19 @@ async fn seen(server: &Shared) -> Observation {
 }
 
 #[tokio::test]
-async fn a_secret_that_is_missing_that_may_not_be_read_or_is_of_no_use_is_told_with_what_to_do() {
+async fn reports_a_missing_forbidden_or_invalid_secret_with_the_fix() {
     let server = lent();
     let said = async || match seen(&server).await.view.secret {
         Some(SecretView::Unusable(why)) => why,
         other => panic!("{other:?}"),
     };
     let missing = said().await;
-    assert!(missing.contains("there is no Secret qnetd in the namespace pve"), "{missing}");
+    assert!(
+        missing.contains(
+            "Secret qnetd (`quorum.device.certificatesSecretRef`) does not exist in namespace pve"
+        ),
+        "{missing}"
+    );
     let forbidden = status(403, "Forbidden");
     server.lock().unwrap().objects.insert(SECRET.to_owned(), forbidden);
     let forbidden = said().await;
@@ -59,7 +64,7 @@ async fn a_secret_that_is_missing_that_may_not_be_read_or_is_of_no_use_is_told_w
 }
 
 #[tokio::test]
-async fn what_is_in_a_secret_stands_in_nothing_that_is_written_or_logged() {
+async fn never_writes_or_logs_the_content_of_the_secret() {
     let server = lent();
     put(&server, BUNDLE);
     let seen = seen(&server).await;
@@ -76,7 +81,7 @@ async fn a_cluster_without_such_a_device_has_no_secret_read() {
     assert!(seen(&server).await.secret.is_none());
 }
 
-/// A change in which n1 takes what is in the Secret, sealed to this key, with the certificate of this QNetd.
+/// A change in which n1 imports the Secret, encrypted to this key, with this QNetd's certificate.
 fn importing(server: &Shared, key: &Identity, authority: &str) {
     let stage = |action: Value| {
         json!({"summary": "a stage", "risk": "Live", "course": "Local", "confirmTimeoutSeconds": 30,
@@ -85,7 +90,7 @@ fn importing(server: &Shared, key: &Identity, authority: &str) {
     };
     let import = json!({"importCertificate": {"cluster": "prod", "authority": authority,
         "witness": "10.9.0.1", "generation": 0, "recipient": key.to_public().to_string()}});
-    // As of a host that joins: the authkey is another secret of the same change.
+    // As on a joining host, the authkey is a second secret of the same change.
     let stages = [
         stage(json!({"receiveAuthkey": {"generation": 0}})),
         stage(import),
@@ -96,7 +101,8 @@ fn importing(server: &Shared, key: &Identity, authority: &str) {
         json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",
                "metadata": {"name": "prod-42", "namespace": "pve", "resourceVersion": "7",
                             "finalizers": [IN_FLIGHT], "labels": {"pvecm.io/cluster": "prod"}},
-               "spec": {"clusterRef": {"name": "prod", "uid": "u-1"}, "number": 42, "approved": true,
+               "spec": {"clusterRef": {"name": "prod", "uid": "u-1"}, "number": 42,
+                   "approved": true,
                         "plan": {"generation": 1, "summary": "a device", "risk": "Live",
                                  "stages": stages}},
                "status": {"releasedStage": 1}}),
@@ -118,7 +124,7 @@ fn change(server: &Shared) -> PveChangeStatus {
     object::<PveChange>(server, "pvechanges/prod-42").unwrap().status.unwrap()
 }
 
-/// A change that takes what lies in the Secret now.
+/// A change that imports the Secret's current content.
 async fn under_way() -> (Shared, Identity) {
     let (server, key) = (lent(), Identity::generate());
     put(&server, BUNDLE);
@@ -127,9 +133,9 @@ async fn under_way() -> (Shared, Identity) {
     (server, key)
 }
 
-/// The outage: the key of a cluster that anybody reads who reads changes.
+/// Otherwise any reader of a PveChange could read the cluster's key.
 #[tokio::test]
-async fn what_is_in_the_secret_is_sealed_once_to_its_receiver_before_the_stage_and_gone_after_it() {
+async fn encrypts_the_secret_once_before_the_stage_and_removes_it_afterwards() {
     let (server, key) = under_way().await;
     pass(&server).await;
     let sealed = change(&server).sealed;
@@ -139,7 +145,7 @@ async fn what_is_in_the_secret_is_sealed_once_to_its_receiver_before_the_stage_a
     assert_eq!(change(&server).released_stage, 1, "it is there before a host looks for it");
     pass(&server).await;
     assert_eq!((change(&server).released_stage, change(&server).sealed), (2, sealed.clone()));
-    // Another Secret, or none: what was sealed is taken all the same.
+    // The encrypted copy is used even if the Secret is replaced or deleted.
     server.lock().unwrap().objects.remove(SECRET);
     pass(&server).await;
     assert_eq!(change(&server).sealed, sealed);
@@ -151,33 +157,29 @@ async fn what_is_in_the_secret_is_sealed_once_to_its_receiver_before_the_stage_a
 }
 
 #[tokio::test]
-async fn a_stage_that_takes_it_waits_for_a_secret_and_ends_where_that_has_become_another_one() {
+async fn an_import_waits_for_the_secret_and_ends_if_it_was_replaced() {
     let (server, key) = under_way().await;
     server.lock().unwrap().objects.remove(SECRET);
     let waits = decide(&seen(&server).await);
     assert!(waits.effect.is_none());
     assert_eq!((waits.stand, waits.reason.as_str()), (Status::Stalled, "SecretUnusable"));
-    assert!(
-        waits.sentence.starts_with("stage 2 waits: there is no Secret qnetd"),
-        "{}",
-        waits.sentence
-    );
+    assert!(waits.sentence.starts_with("stage 2 waits: Secret qnetd ("), "{}", waits.sentence);
     put(&server, BUNDLE);
     importing(&server, &key, "another QNetd's");
     let ended = decide(&seen(&server).await);
     let Some(Effect::Finish(Ending::Superseded, why)) = ended.effect else { panic!() };
-    assert!(why.contains("the certificates of another QNetd now"), "{why}");
+    assert!(why.contains("now contains the certificates of another QNetd"), "{why}");
     edit(&server, "pveclusters/prod", |o| {
         o["spec"]["quorum"] = json!({"device": {"type": "None"}});
     });
     let ended = decide(&seen(&server).await);
     let Some(Effect::Finish(Ending::Superseded, why)) = ended.effect else { panic!() };
-    assert!(why.contains("the spec names no Secret any more"), "{why}");
+    assert!(why.contains("the spec no longer refers to a Secret"), "{why}");
 }
 
-/// A key that is none is a defect of whoever wrote it: nothing is sealed for anybody.
+/// An invalid public key is a bug in its writer. The Secret is then encrypted for no host.
 #[tokio::test]
-async fn what_cannot_be_sealed_is_a_failure_that_names_the_host() {
+async fn an_encryption_error_names_the_host() {
     let (server, _) = under_way().await;
     let stages = |o: &mut Value| {
         let action = &mut o["spec"]["plan"]["stages"][1]["actions"][0]["actions"][0];
@@ -188,6 +190,6 @@ async fn what_cannot_be_sealed_is_a_failure_that_names_the_host() {
     let (seen, context) = (seen(&server).await, context(&server, Leadership::always()));
     let effect = decide(&seen).effect.unwrap();
     let why = dispatch(effect, &seen, &context.access).await.unwrap_err().to_string();
-    assert!(why.starts_with("cannot seal what is in the Secret for n1"), "{why}");
+    assert!(why.starts_with("cannot encrypt the Secret for n1"), "{why}");
     assert_eq!(change(&server).sealed, []);
 }

@@ -3,13 +3,15 @@
 use super::quorum::running;
 use super::*;
 
-/// The true ones of Ready, Reconciling and Stalled, the status and the metrics, while n2 reports this reason.
+/// The true ones of Ready, Reconciling and Stalled, the status and the metrics, while n2 reports
+/// this reason.
 async fn reported(reason: Option<&str>) -> (Vec<String>, Value, String) {
     let server = running("", (2, 2, 2), &[]);
     edit(&server, "pveclusters/prod", |cluster| cluster["spec"]["rollout"] = json!({}));
     let conditions = reason.map(|reason| {
         json!({"type": "KeysShared", "status": "False", "reason": reason,
-               "message": "pvecm updatecerts: \"CA\" expires", "lastTransitionTime": "2026-01-01T00:00:00Z"})
+               "message": "pvecm updatecerts: \"CA\" expires",
+               "lastTransitionTime": "2026-01-01T00:00:00Z"})
     });
     edit(&server, "pvehosts/n2", |host| {
         host["status"]["addresses"][0]["cidr"] = json!("10.0.0.2/24");

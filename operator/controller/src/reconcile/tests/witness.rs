@@ -1,4 +1,4 @@
-//! Hosts that vote from outside.
+//! Tests the registration of clusters at witnesses.
 
 use pvecm_crds::host::ServedCluster;
 
@@ -20,7 +20,7 @@ fn witness(name: &str) -> Value {
                                   "fingerprint": fingerprint(AUTHORITY)}}})
 }
 
-/// n1 alone, claimed, with w1 as its witness; what is planned waits for approval.
+/// A claimed single node n1, with w1 as its witness. Changes wait for approval.
 pub fn voting() -> Shared {
     let server = world();
     edit(&server, "pveclusters/prod", |cluster| {
@@ -63,13 +63,13 @@ fn written_to(witness: &str) -> String {
     format!("PATCH {GROUP}/pvehosts/{witness}/status")
 }
 
-/// A pass that writes to w1 writes nothing else but the cluster's own status.
+/// A reconcile that writes to w1 writes nothing else except the cluster's status.
 async fn writes_to_witness(server: &Shared) -> bool {
     pass(server).await.contains(&written_to("w1"))
 }
 
 #[tokio::test]
-async fn a_cluster_has_its_name_at_its_witness_before_anything_is_planned_and_is_written_once() {
+async fn registers_at_the_witness_once_before_planning() {
     let server = voting();
     let writes = pass(&server).await;
     assert_eq!(writes, [written_to("w1"), format!("PATCH {GROUP}/pveclusters/prod/status")]);
@@ -82,7 +82,7 @@ async fn a_cluster_has_its_name_at_its_witness_before_anything_is_planned_and_is
 }
 
 #[tokio::test]
-async fn a_paused_cluster_and_one_whose_witness_is_none_write_nothing_to_it() {
+async fn does_not_register_while_paused_or_at_a_host_that_is_no_witness() {
     let server = voting();
     edit(&server, "pveclusters/prod", |o| o["spec"]["rollout"] = json!({"paused": true}));
     assert!(!writes_to_witness(&server).await);
@@ -101,10 +101,10 @@ fn other_cluster(server: &Shared) {
     server.lock().unwrap().put("pveclusters", other);
 }
 
-/// The outage: two writers of one list, of whom the second takes the first one's entry out; its witness then signs
-/// nothing more for it, and gives its name away.
+/// Otherwise the second writer would remove the first one's entry. The witness would stop signing
+/// for that cluster and free its name.
 #[tokio::test]
-async fn two_clusters_have_their_names_at_one_witness_and_each_takes_only_its_own_away() {
+async fn two_clusters_share_a_witness_and_each_removes_only_its_own_entry() {
     let server = voting();
     other_cluster(&server);
     pass(&server).await;
@@ -117,7 +117,7 @@ async fn two_clusters_have_their_names_at_one_witness_and_each_takes_only_its_ow
     assert_eq!(served(&server, "w1"), [entry("other", "u-2", &[])]);
 }
 
-/// The outage: two passes that both saw the name free write it one after the other.
+/// Otherwise two reconciles that both saw the name as free would both register it.
 #[tokio::test]
 async fn an_entry_is_written_only_at_a_witness_that_is_still_as_it_was_read() {
     let server = voting();
@@ -137,8 +137,7 @@ async fn an_entry_is_written_only_at_a_witness_that_is_still_as_it_was_read() {
 }
 
 #[tokio::test]
-async fn a_name_of_a_cluster_that_is_there_is_left_to_it_and_one_of_a_cluster_that_is_gone_is_taken_over()
- {
+async fn takes_over_a_name_only_from_a_deleted_cluster() {
     let server = voting();
     other_cluster(&server);
     let held = ServedCluster { cluster_name: "prod".to_owned(), ..entry("other", "u-2", &["r"]) };
@@ -150,7 +149,7 @@ async fn a_name_of_a_cluster_that_is_there_is_left_to_it_and_one_of_a_cluster_th
     assert_eq!(served(&server, "w1"), [entry("prod", "u-1", &[])]);
 }
 
-/// The outage: two clusters of one name at one QNetd, and a vote for a node of one in the other.
+/// Otherwise two clusters would share a name at one QNetd, and get each other's votes.
 #[tokio::test]
 async fn a_name_of_a_cluster_that_is_gone_is_not_taken_over_while_others_vote_under_it() {
     let server = voting();
@@ -167,7 +166,7 @@ async fn a_name_of_a_cluster_that_is_gone_is_not_taken_over_while_others_vote_un
     voters(&["10.0.0.1"]);
     assert!(writes_to_witness(&server).await);
     assert_eq!(served(&server, "w1"), [entry("prod", "u-1", &[])]);
-    // Once it has its name, nothing that comes later takes that away.
+    // A registered name is not lost to later connections.
     voters(&["10.0.0.1", "10.0.0.7"]);
     assert!(!writes_to_witness(&server).await);
     assert_eq!(served(&server, "w1"), [entry("prod", "u-1", &[])]);
@@ -182,9 +181,10 @@ pub fn asks(server: &Shared, host: &str, request: &str, authority: &str) {
     });
 }
 
-/// The outage: a witness signs for a machine that obeys somebody else, who then votes under this cluster's name.
+/// Otherwise the witness would sign for another cluster's host, which could then vote under this
+/// cluster's name.
 #[tokio::test]
-async fn the_requests_of_a_clusters_own_hosts_for_this_very_witness_are_handed_to_it() {
+async fn relays_only_requests_of_own_hosts_for_this_witness() {
     let server = voting();
     pass(&server).await;
     asks(&server, "n1", "request of n1", AUTHORITY);
@@ -202,14 +202,15 @@ async fn the_requests_of_a_clusters_own_hosts_for_this_very_witness_are_handed_t
 /// A member that runs with a device at this address.
 fn member(address: &str) -> Value {
     let text = format!(
-        "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 3\n}}\nquorum {{\n  provider: \
-         corosync_votequorum\n  device {{\n    model: net\n    net {{\n      host: {address}\n    }}\n  }}\n}}\n\
-         nodelist {{\n  node {{\n    name: n1\n    nodeid: 1\n    ring0_addr: 10.0.0.1\n  }}\n}}\n"
+        "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 3\n}}\nquorum {{\n  \
+         provider: corosync_votequorum\n  device {{\n    model: net\n    net {{\n      host: \
+         {address}\n    }}\n  }}\n}}\nnodelist {{\n  node {{\n    name: n1\n    nodeid: 1\n    \
+         ring0_addr: 10.0.0.1\n  }}\n}}\n"
     );
     json!({"version": 3, "digest": digest(&text), "text": text})
 }
 
-/// The outage: the witness gives the name to another cluster while daemons of this one still vote under it.
+/// Otherwise the witness could give the name to another cluster while this one still uses it.
 #[tokio::test]
 async fn an_entry_stays_as_long_as_a_member_may_use_that_witness() {
     let moved = || {
@@ -236,8 +237,7 @@ async fn an_entry_stays_as_long_as_a_member_may_use_that_witness() {
 }
 
 #[tokio::test]
-async fn the_name_of_a_cluster_that_is_deleted_and_runs_on_stays_and_that_of_a_dissolved_one_goes_first()
- {
+async fn an_orphaned_cluster_keeps_its_entry_and_a_dissolved_one_removes_it() {
     let server = voting();
     pass(&server).await;
     server.lock().unwrap().objects.remove(&format!("{GROUP}/pveclusters/prod"));
@@ -262,7 +262,7 @@ async fn the_name_of_a_cluster_that_is_deleted_and_runs_on_stays_and_that_of_a_d
     assert!(finalizers(&server).is_empty());
 }
 
-/// n1 goes on without n2, which was taken off the list as dead and has its old certificate.
+/// n1 runs without n2, which was removed as dead and still has its old certificate.
 fn widowed() -> Shared {
     let server = quorum::running("", (1, 1, 1), &[]);
     edit(&server, "pveclusters/prod", |cluster| {
@@ -293,15 +293,15 @@ async fn update_claims_and_witness(server: &Shared) {
     pass(server).await;
 }
 
-/// The outage: a machine that is switched on with its old file reaches nobody but the witness, and has quorum with its
-/// vote, beside the other one of two.
+/// Otherwise a removed node that boots with its old configuration would get quorum from the
+/// witness, beside the surviving node.
 #[tokio::test]
-async fn a_node_that_was_taken_off_as_dead_is_refused_at_the_witness_and_stays_so() {
+async fn the_witness_permanently_rejects_a_node_removed_as_dead() {
     let refused = |server: &Shared| served(server, "w1")[0].refused.clone();
     let server = widowed();
     update_claims_and_witness(&server).await;
     assert_eq!(refused(&server), ["n2's own"]);
-    // Also when its object is there no more.
+    // This also applies after its PveHost is deleted.
     edit(&server, "pvehosts/n2", |host| host["status"]["device"] = Value::Null);
     assert!(!writes_to_witness(&server).await);
     assert_eq!(refused(&server), ["n2's own"]);
@@ -318,20 +318,19 @@ async fn a_node_that_was_taken_off_as_dead_is_refused_at_the_witness_and_stays_s
     }
 }
 
-/// Those of `pvecm qdevice setup` are one and the same on all nodes.
+/// `pvecm qdevice setup` gives all nodes the same certificate.
 #[tokio::test]
-async fn a_certificate_by_which_the_living_vote_is_not_refused_to_the_dead() {
+async fn does_not_reject_a_certificate_that_live_nodes_use() {
     let server = widowed();
     edit(&server, "pvehosts/n1", |host| host["status"]["device"] = json!({"issued": "n2's own"}));
     update_claims_and_witness(&server).await;
     assert_eq!(served(&server, "w1")[0].refused, Vec::<String>::new());
 }
 
-/// The outage: with `lms` each of the dead that are still listed has quorum alone as soon as the living have left the
-/// witness.
+/// Otherwise, with `lms`, each dead node in the nodelist could get quorum alone once the live nodes
+/// have left the witness.
 #[tokio::test]
-async fn a_dead_node_that_waits_to_be_taken_off_is_refused_as_soon_as_the_others_have_left_the_witness()
- {
+async fn rejects_a_listed_dead_node_once_the_others_have_left_the_witness() {
     let refused = async |device: &str, is_heard: bool| {
         let (server, text) = (widowed(), quorum::text(2, device));
         edit(&server, "pvehosts/n1", |host| {
@@ -356,7 +355,7 @@ async fn a_dead_node_that_waits_to_be_taken_off_is_refused_as_soon_as_the_others
 }
 
 #[tokio::test]
-async fn news_of_a_witness_are_for_all_who_name_it_and_for_those_whose_name_it_has() {
+async fn a_witness_update_triggers_the_clusters_that_list_it_or_are_registered() {
     let server = voting();
     told_before(&server, &[entry("gone", "u-3", &[])]);
     other_cluster(&server);

@@ -2,21 +2,25 @@
 
 use super::*;
 
-/// corosync does not support a reload across versions, and an upgrade may begin while a change waits between its stages.
+/// corosync does not support a reload across versions, and an upgrade may begin while a change
+/// waits between its stages.
 #[test]
-fn a_reload_waits_while_members_have_different_corosyncs() {
+fn a_reload_waits_while_members_run_different_corosync_versions() {
     let mut all = hosts(5, applied(1, StageResult::Confirmed));
     assert_eq!(at(&change(1), &all), Next::Release(2));
     for (host, version) in all.values_mut().zip(["3.1.9-pve1", "3.1.10-pve1", "3.1.9-pve1"]) {
         host.fitness.corosync_version = Some(version.to_owned());
     }
     let Next::Wait(why) = at(&change(1), &all) else { panic!("it goes on") };
-    assert!(why.ends_with("n1 and n2 have different corosyncs: finish the upgrade first"), "{why}");
+    assert!(
+        why.ends_with("n1 and n2 run different corosync versions: finish the upgrade first"),
+        "{why}"
+    );
 }
 
-/// Without the daemons the list expects votes that nobody casts: one failure more than usual would be too many.
+/// Without corosync-qdevice, expected votes are missing, so the cluster tolerates one failure less.
 #[test]
-fn a_change_does_not_rest_between_a_device_and_its_daemons() {
+fn a_change_does_not_pause_while_the_qdevice_daemons_are_stopped() {
     let hosts = hosts(5, applied(1, StageResult::Confirmed));
     for (at, action) in [(0, Action::StopDevice {}), (1, Action::StartDevice {})] {
         let mut votes = change(1);
@@ -28,7 +32,7 @@ fn a_change_does_not_rest_between_a_device_and_its_daemons() {
     }
 }
 
-/// Guests came under high availability after the plan was made, and `Disarm` is what the stall advises.
+/// HA became active after planning, and the stall message advises `Disarm`.
 #[test]
 fn a_change_that_would_wait_for_a_watchdog_makes_room_for_one_that_disarms_it() {
     let begun = hosts(5, applied(1, StageResult::Confirmed));
@@ -49,7 +53,7 @@ fn a_change_that_would_wait_for_a_watchdog_makes_room_for_one_that_disarms_it() 
     }
 }
 
-/// The request that made it was given up for lost, and arrived when the next change was under way.
+/// Its create request timed out, but reached the API server after the next change had started.
 #[test]
 fn a_change_that_appears_behind_a_newer_one_never_begins() {
     let late = OpenChange { overtaken: true, ..change(0) };
@@ -58,7 +62,8 @@ fn a_change_that_appears_behind_a_newer_one_never_begins() {
     ends(&at(&late, &before_a_restore), Ending::Superseded);
 }
 
-/// n1 lost power during the stage, and a later change removed it. Its corosync is blocked, so the stage never ends there.
+/// n1 lost power during the stage, and a later change removed it. Its corosync is blocked, so the
+/// stage never ends there.
 #[test]
 fn a_restored_change_does_not_wait_for_a_host_without_quorum_that_the_others_have_left_behind() {
     let stuck = HostView {
@@ -78,7 +83,8 @@ fn a_restored_change_does_not_wait_for_a_host_without_quorum_that_the_others_hav
     waits_for(&at(&change(1), &rolled_back), "n1");
 }
 
-/// HA became active after the leaving node had stopped. Waiting would leave its vote missing forever.
+/// HA became active after the leaving node had stopped. Waiting would leave its vote missing
+/// forever.
 #[test]
 fn a_removal_that_meets_a_watchdog_after_the_stop_is_planned_again_with_disarming() {
     let mut hosts = hosts(5, applied(1, StageResult::Confirmed));
