@@ -39,9 +39,9 @@ pub fn run(name: &str) -> Result<()> {
         lifetime: Lifetime::Detached,
         use_cluster: None,
     };
-    let mut printed = Ok(());
-    let lab = Lab::up(options, &mut |step| printed = printer.line(step))?;
-    printed?;
+    let mut result = Ok(());
+    let lab = Lab::up(options, &mut |step| result = printer.line(step))?;
+    result?;
     printer.line(&format!("kubectl apply -f {SAMPLE}"))?;
     kubectl(&lab, &["apply", "-f", &repository().join(SAMPLE).to_string_lossy()])?;
     let began = Instant::now();

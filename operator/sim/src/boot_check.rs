@@ -45,7 +45,7 @@ async fn run(shared: Shared, (at, pid): (usize, u64)) {
         }
         Ok(Err(error)) => {
             shared.with(|world| {
-                world.broken(format!("the boot check on n{} failed: {error:#}", at + 1))
+                world.broken(format!("the boot check on n{} failed: {error:#}", at + 1));
             });
             false
         }

@@ -82,7 +82,7 @@ impl Votes {
                 require(self.rolls_back(), "rolled back before the vote was decided")?;
             }
             Phase::Failed { .. } => {
-                require(!self.stays(), "failed although the vote to commit was won")?
+                require(!self.stays(), "failed although the vote to commit was won")?;
             }
         }
         let both = (self.begins() && self.never_begins()) || (self.stays() && self.rolls_back());

@@ -325,7 +325,7 @@ fn a_missing_or_unsuitable_host_blocks_creation() {
             }),
             (Blocker::SshMissing, "port 22 of n1", |w| w.host(1).fitness.lacks_ssh = true),
             (Blocker::HaNotIdle, "n1 cannot join while its HA watchdog is active", |w| {
-                w.host(1).ha = HaState::Active
+                w.host(1).ha = HaState::Active;
             }),
             (Blocker::ClocksDiffer, "n3 and n1", |w| {
                 w.host(1).fitness.clock_ahead_secs = Some(6);

@@ -79,7 +79,7 @@ fn on_udpu_only_the_transport_can_change() {
         ("Add link 1", |world| world.desired.links.push(wanted_link(1, None))),
         ("Set token 4000", |world| world.desired.totem.token_millis = Some(4000)),
         ("Join n4 to the cluster", |world| {
-            world.desired.nodes.push(World::new(4).desired.nodes[3].clone())
+            world.desired.nodes.push(World::new(4).desired.nodes[3].clone());
         }),
         ("Remove n3 from the cluster", |world| world.desired.nodes.truncate(2)),
         ("ip_version ipv4", |world| world.desired.totem.ip_version = Some(IpVersion::Ipv4)),

@@ -287,7 +287,7 @@ fn isolated_host_alternates_between_both_keys() {
         harness.on(Event::Laid(Ok(Key::New)));
         harness.on(Event::Probes(Ok(())));
         (1..=3).for_each(|from| {
-            harness.deliver_with_key(from, Phase::Holds, key_state(Key::New, None))
+            harness.deliver_with_key(from, Phase::Holds, key_state(Key::New, None));
         });
         assert_eq!(harness.phase(), Phase::Sealed);
         harness
