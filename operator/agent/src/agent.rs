@@ -1,5 +1,5 @@
-//! The loop: recover, observe, publish, and work on the released stage. Events drive it; the timer only
-//! stands in for what sends none (FUSE, links).
+//! The agent's loop: recover, observe, publish, and run the released stage. It is driven by events,
+//! and a timer polls the sources that send none (FUSE, links).
 
 mod authkey_cleanup;
 mod backoff;
@@ -69,33 +69,35 @@ pub(crate) use ssh_keys::sharing_failure;
 use status_throttle::StatusThrottle;
 use witness::WitnessWork;
 
-/// How often the timer looks while a stage runs, and at rest.
+/// The polling interval while a stage runs, and while idle.
 const BUSY: Duration = Duration::from_millis(200);
 const REST: Duration = Duration::from_secs(2);
-/// corosync says twenty things within a millisecond of a reload: one look is enough for all of them.
+/// corosync sends about twenty events within a millisecond of a reload. One observation covers them
+/// all.
 const SETTLE: Duration = Duration::from_millis(15);
-/// The votes of one round come within a turn or two of the token, and a stage waits for four such rounds.
+/// The votes of one round arrive within one or two token rotations, and a stage waits for four
+/// rounds.
 const ROUND: Duration = Duration::from_millis(4);
-/// So long after the last word from either side the API server must hold what was told.
+/// The API server must have the published status this long after the last update from either side.
 const HELD: Duration = Duration::from_secs(15);
-/// Messages of attempts that this host has not begun yet.
+/// How many messages are buffered for attempts that this host has not started yet.
 const KEPT_MESSAGES: usize = 256;
 
-/// Where the world comes in.
+/// The loop's input channels.
 #[derive(Debug)]
 pub struct Inputs {
     /// From corosync.
     pub corosync: mpsc::UnboundedReceiver<CorosyncEvent>,
     /// From the API server.
     pub wanted: mpsc::UnboundedReceiver<ApiUpdate>,
-    /// When the token ends.
+    /// When the token expires.
     pub token_expiry: watch::Receiver<Option<jiff::Timestamp>>,
-    /// Where the loop says that it turns.
+    /// Records each iteration for the watchdog.
     pub(crate) beat: LoopHeartbeat,
 }
 
 impl Inputs {
-    /// What comes in, with nobody yet who watches whether the loop turns.
+    /// Creates inputs that no watchdog observes.
     #[must_use]
     pub fn new(
         corosync: mpsc::UnboundedReceiver<CorosyncEvent>,
@@ -130,9 +132,9 @@ pub struct Agent {
     stale_since: Option<Instant>,
     reloads: RetryBackoff,
     idle: ExitReasonWatch,
-    /// Something came that a stage may be found in.
+    /// An update arrived that may have released a stage.
     news: bool,
-    /// Since when nobody has looked whether the API server holds what was told.
+    /// Since when the API server's copy of the status has not been verified.
     unheld: Option<Instant>,
     pace: StatusThrottle,
     drift: DriftDebouncer,
@@ -151,7 +153,7 @@ pub struct Agent {
     /// `None` while corosync does not run.
     links: Option<LinkWork>,
     measuring: MeasureWork,
-    /// `None`: nobody wants them.
+    /// `None` if metrics are disabled.
     figures: Option<MetricsExporter>,
     jobs: mpsc::UnboundedSender<JobEvent>,
     job_answers: mpsc::UnboundedReceiver<JobEvent>,
@@ -166,7 +168,7 @@ impl std::fmt::Debug for Agent {
 }
 
 impl Agent {
-    /// An agent that has not looked at anything yet.
+    /// Creates an agent that has not observed its host yet.
     #[must_use]
     pub fn new(
         host: Host,
@@ -221,13 +223,13 @@ impl Agent {
         }
     }
 
-    /// Sets how long after the last stage high availability that was disarmed for it is armed again.
+    /// Sets how long after the last stage HA is re-armed.
     #[must_use]
     pub fn arming_after(self, grace: Duration) -> Self {
         Self { arm_after: grace, ..self }
     }
 
-    /// Works until an error after which nothing may go on, which is only a ledger that cannot be kept.
+    /// Runs the loop. Returns only if the ledger cannot be written.
     pub async fn work(
         &mut self,
         mut inputs: Inputs,
@@ -238,13 +240,13 @@ impl Agent {
         let mut last_tick = Instant::now();
         loop {
             inputs.beat.beat();
-            self.step().context("the ledger cannot be kept")?;
+            self.step().context("cannot update the ledger")?;
             self.publish(out, *inputs.token_expiry.borrow());
             self.export_metrics();
             let pause = if self.busy() || self.sharing.is_running() { BUSY } else { REST };
             let in_stage = self.group_runs();
-            // In a fixed order, so that a simulation repeats. What comes first cannot keep the rest
-            // waiting: the timer has its period, and jobs are few.
+            // The order is fixed so that simulations are reproducible. No branch can starve the
+            // others: the timer has its period, and jobs are few.
             let look = tokio::select! {
                 biased;
                 () = tokio::time::sleep_until(last_tick + pause) => {
@@ -261,7 +263,7 @@ impl Agent {
                     true
                 }
                 Some(event) = inputs.corosync.recv() => {
-                    self.hear(event, &mut inputs.corosync).await? || !self.busy()
+                    self.handle_events(event, &mut inputs.corosync).await? || !self.busy()
                 }
                 Some(wanted) = inputs.wanted.recv() => {
                     self.wanted(wanted);
@@ -285,7 +287,7 @@ impl Agent {
 
     fn look(&mut self) -> anyhow::Result<()> {
         let seen = Observation::take(&self.host).after(&self.observed);
-        // While a stage runs the places differ because it makes them differ.
+        // A running stage causes temporary differences, which are not drift.
         if self.busy() || self.ledger_file.ledger().pending.is_some() {
             self.drift.pause();
         } else if self.drift.is_due(!seen.has_places_of(&self.observed)) {
@@ -296,7 +298,7 @@ impl Agent {
         self.note_start()
     }
 
-    /// Remembers what a daemon was started with: nothing tells later.
+    /// Records the values that corosync started with, because they cannot be read later.
     fn note_start(&mut self) -> anyhow::Result<()> {
         let Some(ticks) = self.observed.corosync.as_ref().and_then(|corosync| corosync.started)
         else {
@@ -310,7 +312,7 @@ impl Agent {
         }
         let values = started_with(&self.observed);
         self.observed.started.clone_from(&values);
-        // Nothing yet: the daemon is still starting, or its file is not understood.
+        // No values yet: corosync is still starting, or its file cannot be parsed.
         if !values.is_empty() {
             let started = Started { boot_id, ticks, values };
             self.ledger_file.change(|ledger| ledger.started = Some(started))?;
@@ -318,7 +320,7 @@ impl Agent {
         Ok(())
     }
 
-    /// Whether a full look is due.
+    /// Handles a timer tick. Returns whether a full observation is needed.
     fn timer(&mut self) -> anyhow::Result<bool> {
         if let Some(run) = &mut self.group_run {
             run.on(Event::Tick, &mut self.ledger_file)?;
@@ -326,8 +328,8 @@ impl Agent {
         Ok(self.busy() || self.moved() || self.drift.is_due(false) || self.stale_since.is_some())
     }
 
-    /// Whether anything differs that nothing tells of: FUSE, the disk, the network cards and the state of
-    /// links have no events.
+    /// Whether a source without events has changed: FUSE, the disk, the network interfaces or the
+    /// links.
     fn moved(&mut self) -> bool {
         let (host, seen) = (&self.host, &self.observed);
         let stamp = host.cluster_files.stamp();
@@ -351,8 +353,8 @@ impl Agent {
             || (seen.mounted && Ha::read(&host.ha.files()) != seen.ha)
     }
 
-    /// Takes in an event and those that come with it; whether a look is due.
-    async fn hear(
+    /// Handles an event and those that follow closely. Returns whether an observation is needed.
+    async fn handle_events(
         &mut self,
         event: CorosyncEvent,
         more: &mut mpsc::UnboundedReceiver<CorosyncEvent>,
@@ -365,7 +367,8 @@ impl Agent {
         Ok(moved)
     }
 
-    /// Whether the daemon may look different now. What another agent says changes nothing on this host.
+    /// Handles an event. Returns whether corosync's state may have changed, which is never so for
+    /// an agent's message.
     fn corosync(&mut self, event: CorosyncEvent) -> anyhow::Result<bool> {
         match event {
             CorosyncEvent::Changed => {}
@@ -376,7 +379,7 @@ impl Agent {
             }
             CorosyncEvent::Message { from, bytes } => {
                 let message = serde_json::from_slice::<Message>(&bytes).ok();
-                // Only corosync knows who sent it: a member must not vote in another one's name.
+                // Trust only corosync's sender ID, so that a member cannot vote in another's name.
                 if let Some(message) = message.filter(|message| message.from == from) {
                     self.message(message)?;
                 }
@@ -403,8 +406,9 @@ impl Agent {
     fn wanted(&mut self, wanted: ApiUpdate) {
         match wanted {
             ApiUpdate::Host(host) => {
-                // Mostly it is this agent's own word that comes back.
-                self.news |= self.pve_host.as_deref().map(orders) != Some(orders(&host))
+                // Most updates only echo this agent's own status.
+                self.news |= self.pve_host.as_deref().map(foreign_fields)
+                    != Some(foreign_fields(&host))
                     || pvecm_crds::decode::check(&*host).is_err();
                 self.unheld = Some(Instant::now());
                 let known = host.status.as_ref().map(|status| status.conditions.as_slice());
@@ -486,7 +490,7 @@ impl Agent {
     }
 }
 
-/// What others say in a host's object.
-fn orders(host: &PveHost) -> (&PveHostSpec, Option<&HostCluster>) {
+/// The parts of a PveHost that the agent does not write.
+fn foreign_fields(host: &PveHost) -> (&PveHostSpec, Option<&HostCluster>) {
     (&host.spec, host.status.as_ref().and_then(|status| status.cluster.as_ref()))
 }

@@ -1,8 +1,8 @@
-//! Certificates of the QDevice, as far as they have to be understood. Pure.
+//! Parses and checks QDevice certificates. No I/O.
 //!
-//! `QNetd` lets a node in by the name in its certificate, so a request is signed only when it asks for the name of its
-//! own cluster and for nothing else: the tool that signs copies whatever a request asks for, another name beside the
-//! first or the right to sign for others included (measured).
+//! QNetd admits a node by the name in its certificate, so a request is signed only if it asks for
+//! its own cluster's name and nothing else. The signing tool copies whatever is requested,
+//! including extra names and the CA flag (measured).
 
 use pvecm_core::ids::{ClusterName, Digest};
 use rustls::crypto::ring::default_provider;
@@ -16,15 +16,15 @@ use x509_cert::request::CertReq;
 /// `commonName`.
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 
-/// What QNetd would say to it.
-const FOREIGN: &str = "the certificate is not signed by the witness that is to vote";
+/// The error for a certificate that QNetd would reject.
+const FOREIGN: &str = "the certificate is not signed by the configured witness";
 
-/// The fingerprint of a certificate in PEM: SHA-256 of what it is made of, whatever its lines look like.
+/// Returns the SHA-256 digest of a PEM certificate's DER encoding.
 pub fn fingerprint(certificate: &str) -> Result<Digest, String> {
     to_der::<Certificate>(certificate).map(|bytes| Digest::of(&bytes))
 }
 
-/// PEM as the tools of `QNetd` want it: bare bytes.
+/// Converts PEM to DER, which the QNetd tools read.
 pub fn to_der<T>(pem: &str) -> Result<Vec<u8>, String>
 where
     T: DecodePem + Encode + PemLabel,
@@ -32,7 +32,7 @@ where
     T::from_pem(pem).and_then(|parsed| parsed.to_der()).map_err(not_understood::<T>)
 }
 
-/// What those tools write, as it travels.
+/// Converts the DER output of the QNetd tools to PEM.
 pub fn to_pem<T>(bytes: &[u8]) -> Result<String, String>
 where
     T: for<'a> Decode<'a> + EncodePem + PemLabel,
@@ -42,7 +42,7 @@ where
 }
 
 fn not_understood<T: PemLabel>(error: x509_cert::der::Error) -> String {
-    format!("what is given as a {} is none: {error}", T::PEM_LABEL.to_lowercase())
+    format!("invalid {}: {error}", T::PEM_LABEL.to_lowercase())
 }
 
 /// Whether a request asks for this cluster's name and nothing else.
@@ -50,7 +50,7 @@ pub fn asks_for(request: &str, cluster: &ClusterName) -> Result<(), String> {
     let request = CertReq::from_pem(request).map_err(not_understood::<CertReq>)?;
     if !is_named(&request.info.subject, cluster) {
         let asked = &request.info.subject;
-        return Err(format!("the request is for `{asked}`, and not for `CN={cluster}` alone"));
+        return Err(format!("the request is for `{asked}`, but only `CN={cluster}` is allowed"));
     }
     if !request.info.attributes.is_empty() {
         return Err(format!("the request for CN={cluster} asks for more than that name"));
@@ -58,7 +58,7 @@ pub fn asks_for(request: &str, cluster: &ClusterName) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether that is the name of this cluster and nothing else.
+/// Whether the subject consists of this cluster's name only.
 fn is_named(subject: &Name, cluster: &ClusterName) -> bool {
     let mut names = subject.0.iter().flat_map(|name| name.0.iter());
     let (Some(name), None) = (names.next(), names.next()) else { return false };
@@ -67,7 +67,7 @@ fn is_named(subject: &Name, cluster: &ClusterName) -> bool {
     name.oid == COMMON_NAME && is_text && is_own
 }
 
-/// Whether a certificate that was made elsewhere is for this cluster, and signed by the certificate of this witness.
+/// Checks that an imported certificate is for this cluster and is signed by this witness.
 pub fn is_for(certificate: &str, cluster: &ClusterName, authority: &str) -> Result<(), String> {
     let parse = |pem| Certificate::from_pem(pem).map_err(not_understood::<Certificate>);
     let (issued, authority) = (parse(certificate)?, parse(authority)?);
@@ -81,7 +81,8 @@ pub fn is_for(certificate: &str, cluster: &ClusterName, authority: &str) -> Resu
     Ok(())
 }
 
-/// Whether a witness would let somebody in by a certificate: what an earlier key of its signed is worth nothing any more.
+/// Whether the witness would accept the certificate. One that was signed by an earlier CA is not
+/// accepted.
 pub fn opens(certificate: &str, cluster: &ClusterName, authority: &str) -> Result<bool, String> {
     match is_for(certificate, cluster, authority) {
         Ok(()) => Ok(true),
@@ -90,18 +91,18 @@ pub fn opens(certificate: &str, cluster: &ClusterName, authority: &str) -> Resul
     }
 }
 
-/// Whether a certificate is the answer to a request, and signed by the certificate of this witness.
+/// Checks that a certificate matches the request and is signed by this witness.
 pub fn answers(certificate: &str, request: &str, authority: &str) -> Result<(), String> {
     let parse = |pem| Certificate::from_pem(pem).map_err(not_understood::<Certificate>);
     let (issued, authority) = (parse(certificate)?, parse(authority)?);
     let request = CertReq::from_pem(request).map_err(not_understood::<CertReq>)?;
     let of = &issued.tbs_certificate;
     if of.subject_public_key_info != request.info.public_key {
-        return Err("the certificate is for another key than the one that asked for it".to_owned());
+        return Err("the certificate is for another key than the request".to_owned());
     }
     if of.subject != request.info.subject {
         let (named, asked) = (&of.subject, &request.info.subject);
-        return Err(format!("the certificate is for `{named}`, and `{asked}` was asked for"));
+        return Err(format!("the certificate is for `{named}`, but the request is for `{asked}`"));
     }
     if !is_signed(&issued, &authority) {
         return Err(FOREIGN.to_owned());
@@ -123,7 +124,8 @@ fn is_signed(certificate: &Certificate, authority: &Certificate) -> bool {
 mod tests {
     use super::*;
 
-    // Made by the real tools: certutil of two nodes, corosync-qnetd-certutil of a witness and of another one.
+    // Made by the real tools: certutil of two nodes, corosync-qnetd-certutil of a witness and of
+    // another one.
     const AUTHORITY: &str = include_str!("certificate/authority.crt");
     const REQUEST: &str = include_str!("certificate/n1.csr");
     const CERTIFICATE: &str = include_str!("certificate/n1.crt");
@@ -144,16 +146,16 @@ mod tests {
         assert!(asks_for(CERTIFICATE, &lab()).is_err());
     }
 
-    /// The tool would sign it: an authority of its own, for a second name.
+    /// The signing tool would accept this request for a CA certificate with a second name.
     #[test]
     fn a_request_that_asks_for_more_than_a_name_is_refused() {
         let why = asks_for(EXTENDED, &lab()).unwrap_err();
         assert!(why.contains("asks for more"), "{why}");
     }
 
-    /// A daemon that starts with a certificate that QNetd does not take has no vote to give.
+    /// With a certificate that QNetd rejects, corosync-qdevice provides no vote.
     #[test]
-    fn a_certificate_is_for_the_key_that_asked_and_from_the_witness_that_was_asked() {
+    fn a_certificate_must_match_the_request_and_the_witness() {
         assert_eq!(answers(CERTIFICATE, REQUEST, AUTHORITY), Ok(()));
         let why = answers(OF_N2, REQUEST, AUTHORITY).unwrap_err();
         assert!(why.contains("another key"), "{why}");
@@ -162,8 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_that_was_made_elsewhere_is_for_this_cluster_and_from_the_witness_that_is_to_vote()
-     {
+    fn an_imported_certificate_must_match_the_cluster_and_the_witness() {
         assert_eq!(is_for(CERTIFICATE, &lab(), AUTHORITY), Ok(()));
         let why = is_for(CERTIFICATE, &"prod".parse().unwrap(), AUTHORITY).unwrap_err();
         assert_eq!(why, "the certificate is for `CN=lab`, and the cluster is `prod`");
@@ -171,16 +172,16 @@ mod tests {
         assert!(why.contains("not signed by"), "{why}");
     }
 
-    /// The machine of a witness was installed anew, and it is told of the dead of before as well.
+    /// A reinstalled witness is also asked to revoke certificates from before the reinstallation.
     #[test]
-    fn nobody_has_to_be_refused_whom_another_witness_had_let_in() {
+    fn a_certificate_from_another_witness_needs_no_revocation() {
         assert_eq!(opens(CERTIFICATE, &lab(), AUTHORITY), Ok(true));
         assert_eq!(opens(BY_ANOTHER, &lab(), AUTHORITY), Ok(false));
         assert!(opens(CERTIFICATE, &"prod".parse().unwrap(), AUTHORITY).is_err());
     }
 
     #[test]
-    fn what_travels_and_what_the_tools_take_are_the_same() {
+    fn pem_and_der_round_trip() {
         let bytes = to_der::<CertReq>(REQUEST).unwrap();
         assert_eq!(to_pem::<CertReq>(&bytes).unwrap(), REQUEST);
         let crlf = AUTHORITY.replace('\n', "\r\n");

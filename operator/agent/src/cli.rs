@@ -1,4 +1,4 @@
-//! The command line, and what starts where.
+//! The command line and the start-up of each subcommand.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -36,50 +36,51 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Work until told to stop (the default).
+    /// Run the agent until it is stopped (the default).
     Run(Run),
-    /// At boot, before corosync starts: ask whether the cluster has changed while this host was off, take its
-    /// newer file, or hold corosync where the host is no member any more.
+    /// Check at boot whether the cluster changed while this host was off. Installs a newer
+    /// corosync.conf, or blocks corosync if the host was removed.
     Gate {
-        /// The file that enrolment made.
+        /// The bootstrap file from enrolment.
         #[arg(long, default_value = BOOTSTRAP_PATH)]
         bootstrap: PathBuf,
     },
-    /// Take this host's bootstrap file: try it, install it and start the agent with it.
+    /// Use this host's bootstrap file: test it, install it and start the agent with it.
     Enrol(Enrol),
-    /// Say in plain words what is missing on this host; exit code 1 when something is wrong.
+    /// Check this host for problems; exits with 1 if a check fails.
     Doctor {
-        /// The file that enrolment made.
+        /// The bootstrap file from enrolment.
         #[arg(long, default_value = BOOTSTRAP_PATH)]
         bootstrap: PathBuf,
     },
     /// Print what the agent sees of this host, as the status of its `PveHost`.
     Observe {
-        /// Look once and end.
+        /// Observe once and exit.
         #[arg(long, required = true)]
         once: bool,
     },
 }
 
-// What `run` is told. Its description stands with the verb.
+// The arguments of `run`. Its help text is on the `Command` variant.
 #[derive(Debug, Parser)]
 struct Run {
-    /// The file that enrolment made.
+    /// The bootstrap file from enrolment.
     #[arg(long, default_value = BOOTSTRAP_PATH)]
     bootstrap: PathBuf,
-    /// Write figures of quorum, links and stages there, for the textfile collector of `node_exporter`, which takes
-    /// names that end in `.prom`.
+    /// Write quorum, link and stage metrics to FILE, for the textfile collector of
+    /// `node_exporter`, which takes names that end in `.prom`.
     #[arg(long, env = "PVECM_METRICS_FILE", value_name = "FILE")]
     metrics_file: Option<PathBuf>,
-    /// Send this host's part of the trace of each change to this OpenTelemetry collector, by OTLP over HTTP.
+    /// Send this host's part of the trace of each change to this OpenTelemetry collector, by OTLP
+    /// over HTTP.
     #[arg(long, env = "OTEL_EXPORTER_OTLP_ENDPOINT", value_name = "URL")]
     otlp_endpoint: Option<String>,
 }
 
 impl Cli {
-    /// Does what was asked for.
+    /// Runs the subcommand.
     pub fn run(self) -> anyhow::Result<ExitCode> {
-        // Without the verb only the environment can say anything of it.
+        // Without a subcommand, the options of `run` come from the environment only.
         let command = self.command.unwrap_or_else(|| Command::Run(Run::parse_from(["run"])));
         let format = if self.json { Format::Json } else { Format::Text };
         pvecm_telemetry::start(format, command.host(), std::io::stderr);
@@ -97,7 +98,8 @@ impl Cli {
 }
 
 impl Command {
-    /// Whose log it is: namespace and name of the `PveHost`, as far as the bootstrap file tells.
+    /// Returns the namespace and name of the PveHost for the log, if the bootstrap file is
+    /// readable.
     fn host(&self) -> Option<String> {
         let (Self::Run(Run { bootstrap, .. }) | Self::Gate { bootstrap }) = self else {
             return None;
@@ -109,11 +111,11 @@ impl Command {
 
 fn observe_once() -> anyhow::Result<()> {
     let host = Host::real()?;
-    let (events, mut told) = mpsc::unbounded_channel();
+    let (events, mut received) = mpsc::unbounded_channel();
     watch_corosync(events);
-    // The membership comes by callback, within milliseconds where corosync runs at all.
+    // A running corosync delivers its membership by callback within milliseconds.
     if host.corosync.view().is_some() {
-        let _ = told.blocking_recv();
+        let _ = received.blocking_recv();
     }
     let identity = Identity { boot_id: host.clock.now().boot_id, ..identity(&host, String::new()) };
     print!("{}", serde_yaml::to_string(&status(&Observation::take(&host), &identity, None))?);
@@ -129,26 +131,26 @@ fn identity(host: &Host, sealing_key: String) -> Identity {
     }
 }
 
-/// Carries out what talks to the API server.
+/// Runs a future that talks to the API server.
 fn block_on<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
     rustls::crypto::ring::default_provider()
         .install_default()
         .map_err(|_| anyhow::anyhow!("the TLS library was set up twice"))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let done = runtime.block_on(work);
-    // A name server that says nothing is waited for on a thread of its own, and nobody needs that answer any more.
+    // Do not wait for a DNS lookup that hangs on a blocking thread.
     runtime.shutdown_background();
     done
 }
 
 async fn serve(run: Run) -> anyhow::Result<()> {
     let bootstrap_path = run.bootstrap.as_path();
-    std::fs::create_dir_all(STATE_FOLDER).context("cannot make the state folder")?;
+    std::fs::create_dir_all(STATE_FOLDER).context("cannot create the state directory")?;
     let state = |name: &str| FileStore(Path::new(STATE_FOLDER).join(name));
     let bootstrap = Arc::new(api::read_bootstrap(bootstrap_path)?);
     let own = format!("{}/{}", bootstrap.namespace, bootstrap.host);
     traces::start(run.otlp_endpoint.as_deref(), "pvecm-agent", Some(own));
-    clear_folders(run.metrics_file.as_deref().and_then(Path::parent));
+    remove_temporary_files(run.metrics_file.as_deref().and_then(Path::parent));
     let host = Host::real()?;
     let key = SealingKey::open(&state("sealing.key"))?;
     let ledger_file = LedgerFile::open(Arc::new(state("ledger.json")))?;
@@ -170,27 +172,27 @@ async fn serve(run: Run) -> anyhow::Result<()> {
     let (end_in, end) = oneshot::channel();
     let inputs = Inputs { corosync, wanted, token_expiry, beat };
     std::thread::Builder::new().name("host".to_owned()).spawn(move || {
-        // Nobody listens any more only while the program ends.
-        let _ = end_in.send(work_alone(agent, inputs, &status_in));
+        // The receiver is gone only during shutdown.
+        let _ = end_in.send(run_loop(agent, inputs, &status_in));
     })?;
     systemd::notify("READY=1");
     tokio::select! {
-        ended = end => ended.context("the loop ended without a word")?,
+        ended = end => ended.context("the agent's loop stopped unexpectedly")?,
         ended = api::serve(bootstrap, bootstrap_path.to_owned(), outlets) => ended,
     }
 }
 
-/// Removes what a killed agent was writing: it may be a key.
-fn clear_folders(of_metrics: Option<&Path>) {
+/// Removes temporary files that a killed agent left behind. They may contain a key.
+fn remove_temporary_files(of_metrics: Option<&Path>) {
     for folder in ["/etc/corosync", STATE_FOLDER].map(Path::new).into_iter().chain(of_metrics) {
         if let Err(error) = remove_unfinished(folder) {
-            tracing::warn!(%error, folder = %folder.display(), "what an earlier life was writing stays");
+            tracing::warn!(%error, folder = %folder.display(), "cannot remove leftover temporary files");
         }
     }
 }
 
-/// The loop on this thread: it may wait for /etc/pve, and the API server's thread may not.
-fn work_alone(
+/// Runs the loop on this thread. The loop may block on /etc/pve, which the API thread must not.
+fn run_loop(
     mut agent: Agent,
     inputs: Inputs,
     status: &watch::Sender<Option<PveHostStatus>>,

@@ -1,5 +1,5 @@
-//! A corosync.conf as it was found. Owns what is asked of one again and again: at rest each look finds the
-//! same bytes, and nothing is worked out about them twice.
+//! A corosync.conf with its digest, version and parsed form cached. Most observations find the same
+//! bytes, so nothing is computed twice.
 
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::{ConfigVersion, Digest};
 
-/// The bytes of a file, and what they mean as soon as somebody asks.
+/// The bytes of a file, parsed on first use.
 #[derive(Debug, Clone)]
 pub struct ConfFile(Arc<Known>);
 
@@ -59,14 +59,14 @@ impl ConfFile {
         *self.0.version.get_or_init(|| Document::parse(&self.0.bytes).version())
     }
 
-    /// What corosync takes from it, where it takes it.
+    /// Returns the configuration, if it is valid.
     #[must_use]
     pub fn config(&self) -> Option<&Config> {
         let read = || Config::read(&Document::parse(&self.0.bytes)).ok();
         self.0.config.get_or_init(read).as_ref()
     }
 
-    /// The one of these that has the same bytes, so that what is known about them stays known.
+    /// Returns the file in `known` with the same bytes, to reuse its cache, or else `self`.
     #[must_use]
     pub fn or_known(self, known: [&Option<Self>; 2]) -> Self {
         known.into_iter().flatten().find(|known| **known == self).cloned().unwrap_or(self)
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_bytes_are_one_file_and_what_is_known_of_them_stays() {
+    fn equal_files_share_their_cache() {
         let text = "totem {\n  config_version: 7\n}\n";
         let before = Some(file(text));
         let (same, other) = (file(text), file("totem {\n  config_version: 8\n}\n"));

@@ -1,27 +1,27 @@
-//! Secrets on their way from host to host, encrypted to the receiver's key (age, X25519).
+//! Encrypts secrets that are sent between hosts with the receiver's key (age, X25519).
 
 use age::secrecy::ExposeSecret;
 use age::x25519::{Identity, Recipient};
 
 use crate::ports::LedgerStore;
 
-/// Why a secret could not be sealed or opened. Never names the secret.
+/// Why a secret could not be encrypted or decrypted. Never contains the secret.
 #[derive(Debug, thiserror::Error)]
 pub enum SealError {
-    /// The key file could not be read or made.
-    #[error("cannot keep this host's sealing key")]
+    /// The key file could not be read or created.
+    #[error("cannot read or write this host's sealing key")]
     Disk(#[source] std::io::Error),
-    /// The key file holds something else.
+    /// The key file does not contain a key.
     #[error("this host's sealing key is damaged: {0}")]
     Key(&'static str),
-    /// The receiver's key is none.
+    /// The receiver's key is invalid.
     #[error("the receiver's sealing key is not valid: {0}")]
     Recipient(&'static str),
     /// Encryption failed.
     #[error("cannot encrypt")]
     Encrypt(#[source] age::EncryptError),
-    /// It was not sealed for this host, or was changed on its way.
-    #[error("cannot decrypt what was sealed for this host")]
+    /// The secret was encrypted for another host, or was modified.
+    #[error("cannot decrypt the secret sent to this host")]
     Decrypt(#[source] age::DecryptError),
 }
 
@@ -35,7 +35,7 @@ impl std::fmt::Debug for SealingKey {
 }
 
 impl SealingKey {
-    /// Reads the key, or makes and keeps one when there is none yet.
+    /// Reads the key, or generates and stores one if there is none.
     pub fn open(store: &dyn LedgerStore) -> Result<Self, SealError> {
         if let Some(bytes) = store.load().map_err(SealError::Disk)? {
             let text = String::from_utf8_lossy(&bytes);
@@ -46,19 +46,19 @@ impl SealingKey {
         Ok(Self(key))
     }
 
-    /// The public half.
+    /// Returns the public key.
     #[must_use]
     pub fn public(&self) -> String {
         self.0.to_public().to_string()
     }
 
-    /// Opens what was sealed for this host.
+    /// Decrypts a secret that was encrypted for this host.
     pub fn open_sealed(&self, armoured: &str) -> Result<Vec<u8>, SealError> {
         age::decrypt(&self.0, armoured.as_bytes()).map_err(SealError::Decrypt)
     }
 }
 
-/// Seals bytes for the owner of a public key.
+/// Encrypts a secret for the owner of a public key.
 pub fn seal(recipient: &str, secret: &[u8]) -> Result<String, SealError> {
     let recipient: Recipient = recipient.parse().map_err(SealError::Recipient)?;
     age::encrypt_and_armor(&recipient, secret).map_err(SealError::Encrypt)
@@ -70,7 +70,7 @@ mod tests {
     use crate::fake::MemoryStore;
 
     #[test]
-    fn what_is_sealed_for_a_host_is_opened_by_that_host_alone() {
+    fn only_the_receiver_can_decrypt_a_secret() {
         let (own, other) = (MemoryStore::default(), MemoryStore::default());
         let key = SealingKey::open(&own).unwrap();
         let sealed = seal(&key.public(), b"authkey").unwrap();

@@ -1,4 +1,5 @@
-//! A host in memory, for tests: corosync, pmxcfs, systemd and the disk as far as stages see them.
+//! An in-memory host for tests, with as much of corosync, pmxcfs, systemd and the disk as stages
+//! use.
 
 mod corosync;
 mod pmxcfs;
@@ -51,18 +52,18 @@ pub struct World {
     pub pmxcfs_conf: Option<Vec<u8>>,
     pub pmxcfs_runs: bool,
     pub database_aside: Option<Attempt>,
-    /// A copy of the database, as far as it is looked at here.
+    /// A backup of the database, reduced to its corosync.conf.
     pub database_copy: Option<(Attempt, Option<Vec<u8>>)>,
-    /// pmxcfs runs outside of any cluster, which is no unit's.
+    /// pmxcfs runs in local mode, outside its unit.
     pub local_runs: bool,
-    /// Outside of any cluster pmxcfs does not start.
+    /// pmxcfs fails to start in local mode.
     pub local_fails: bool,
     /// corosync.conf is in /etc/pve again when pmxcfs was started.
     pub conf_comes_back: bool,
-    /// Whose folders and keys were put away.
+    /// The nodes whose directories and keys were archived.
     pub put_away: Option<BTreeSet<NodeName>>,
     pub set_aside: BTreeMap<DiskFile, Vec<u8>>,
-    /// Who else is in the membership.
+    /// The other members.
     pub others: BTreeSet<NodeId>,
     pub corosync_hangs: bool,
     pub guests: BTreeSet<u32>,
@@ -71,7 +72,8 @@ pub struct World {
     /// Which of them were locked, in order, and which one cannot be written.
     pub locked: Vec<ReferenceKind>,
     pub refuses_naming: Option<ReferenceKind>,
-    /// datacenter.cfg, what a person makes of it while its lock is waited for, and whether no write comes through.
+    /// datacenter.cfg, a manual edit made while the agent waits for its lock, and whether writes
+    /// fail.
     pub datacenter: Vec<u8>,
     pub datacenter_meanwhile: Option<Vec<u8>>,
     pub refuses_datacenter: bool,
@@ -85,21 +87,21 @@ pub struct World {
     pub running: Option<String>,
     /// The authkey that the daemon read last.
     pub daemon_key: Option<Vec<u8>>,
-    /// The disk takes no authkey.
+    /// Writing the authkey fails.
     pub refuses_key: bool,
-    /// Which daemon runs; each start counts one up.
+    /// Identifies the corosync process. Each start increments it.
     pub started: Option<u64>,
     pub corosync_starts: bool,
     pub corosync_ends: bool,
-    /// What the host tells of a corosync that does not run, and how often it was asked.
+    /// corosync's exit reason, and how often it was queried.
     pub idle: Option<Idle>,
     pub asked_why_idle: u32,
-    /// What the gate puts on the disk, and how often it asked.
+    /// The file that the boot check installs.
     pub gate_finds: Option<Vec<u8>>,
-    /// systemd ends it, whatever it found.
+    /// The boot check times out, whatever it found.
     pub gate_is_late: bool,
     pub gate_asked: u32,
-    /// The daemon does not start with this text.
+    /// corosync fails to start with this configuration.
     pub starts_not_with: Option<String>,
     /// No file of corosync is replaced.
     pub disk_is_full: bool,
@@ -107,12 +109,12 @@ pub struct World {
     pub backups_are_full: bool,
     pub refuses_conf: bool,
     pub refuses_reload: bool,
-    /// /etc/pve takes no writes, whatever corosync says.
+    /// /etc/pve is read-only even with quorum.
     pub is_read_only: bool,
     /// What votequorum counts, and what it expects after a reload. Without it the host is quorate.
     pub votes: Option<Votes>,
     pub listed_votes: u32,
-    /// What cmap has besides.
+    /// Additional cmap keys.
     pub cmap: BTreeMap<String, String>,
     /// Links to other nodes.
     pub links: BTreeMap<(NodeId, LinkNumber), bool>,
@@ -120,12 +122,12 @@ pub struct World {
     pub reloads: u32,
     pub foreign_lock: bool,
     pub owes_lock: bool,
-    /// What a person writes while the lock is waited for.
+    /// A manual edit made while the agent waits for the lock.
     pub meanwhile: Option<Vec<u8>>,
     pub sent: Vec<Vec<u8>>,
-    /// The handing over of keys, and whether they are not seen afterwards.
+    /// The attempts to share SSH keys.
     pub shared: Vec<Arrival>,
-    /// What became of root's keys on a host that leaves.
+    /// The operations on root's keys of a leaving host.
     pub root_keys: Vec<&'static str>,
     pub keeps_keys_back: bool,
     pub cards: Vec<InterfaceAddress>,
@@ -134,7 +136,7 @@ pub struct World {
     pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
     /// Daemons of Ceph with data on this host.
     pub ceph_services: BTreeSet<String>,
-    /// Nothing takes connections on port 22.
+    /// Nothing listens on port 22.
     pub lacks_ssh: bool,
     pub root_login_refusal: Option<String>,
     pub lacks_carrier: bool,
@@ -143,17 +145,17 @@ pub struct World {
     pub cluster_log: Vec<LogEntry>,
     /// How often all packages were upgraded.
     pub upgrades: u64,
-    /// Addresses at which nobody answers.
+    /// Addresses that do not reply.
     pub silent: BTreeSet<IpAddr>,
-    /// What comes back from an address, where it is not all that was sent.
+    /// Measurements that override the lossless default.
     pub measured: BTreeMap<IpAddr, Measured>,
-    /// Other machines that have one of this host's own addresses, where it is not that there are none.
+    /// The results of duplicate-address checks. The default is no duplicate.
     pub claimed: BTreeMap<IpAddr, Result<Option<String>, String>>,
-    /// Who was asked, by which card.
+    /// The measured paths: interface and target address.
     pub asked: Vec<(String, IpAddr)>,
     pub millis: u64,
     pub device: Device,
-    /// High availability: its files, whether its CRM takes commands up, and what was asked for.
+    /// HA's files, whether its CRM is down, and the commands that it received.
     pub ha: HaFiles,
     pub crm_is_away: bool,
     pub ha_commands: Vec<&'static str>,
@@ -179,7 +181,7 @@ impl FakeHost {
         fake
     }
 
-    /// The only member of a cluster with this text.
+    /// The only member of a cluster with this configuration.
     pub fn member(text: &str) -> Self {
         let fake = Self::fresh();
         fake.world().disk.insert(DiskFile::Conf, text.into());
@@ -190,7 +192,8 @@ impl FakeHost {
         fake
     }
 
-    /// Waits for what a job of this host does in a thread of its own; whether it came.
+    /// Waits up to ten seconds for a background job to make `done` true, and returns whether it
+    /// did.
     pub fn comes(&self, done: impl Fn(&World) -> bool) -> bool {
         let end = Instant::now() + Duration::from_secs(10);
         while !done(&self.world()) && Instant::now() < end {
@@ -241,7 +244,7 @@ impl Disk for FakeHost {
     }
     fn copy_database_aside(&self, attempt: Attempt) -> io::Result<()> {
         let mut world = self.world();
-        assert!(!world.pmxcfs_runs && !world.local_runs, "a database in use is no copy");
+        assert!(!world.pmxcfs_runs && !world.local_runs, "the database is in use");
         if world.backups_are_full {
             return Err(io::Error::other("no space left"));
         }

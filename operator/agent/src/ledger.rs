@@ -1,7 +1,8 @@
-//! What this host remembers across crashes: the highest change it accepted, the stage it is in, the
-//! last result. A stale leader, a restored control plane or a rewritten change end here.
+//! The ledger: the state that this host keeps across crashes, such as the highest accepted change,
+//! the pending stage and the last result. It protects against a stale leader, a restored control
+//! plane and a rewritten change.
 //!
-//! Pure but for [`LedgerFile`], which keeps the copy on the disk equal to the one in memory.
+//! Only [`LedgerFile`] does I/O. It keeps the file equal to the copy in memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -15,10 +16,10 @@ use serde::{Deserialize, Serialize};
 use crate::claim::ClaimFacts;
 use crate::ports::{Arrival, BootTime, LedgerStore};
 
-/// Of so many stages the outcome is kept for those who were away.
+/// The number of stage outcomes that are kept for members that were offline.
 pub(crate) const KEPT_ANSWERS: usize = 32;
 
-/// Everything that is remembered.
+/// The agent's persistent state.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Ledger {
@@ -26,35 +27,34 @@ pub struct Ledger {
     pub highest: ChangeNumber,
     /// Digest of that change's plan.
     pub digest: Option<Digest>,
-    /// Whose spec asked for it.
+    /// The spec that requested that change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub asked_by: Option<AskedBy>,
     /// The stage that was begun and has no outcome.
     pub pending: Option<Pending>,
-    /// The last stage of the group, which has its outcome: hosts that were away ask for it.
+    /// The last finished group stage. Hosts that were offline ask for its outcome.
     pub ended: Option<Pending>,
-    /// What this host says of stages before that one, for members which may not have heard how these ended. They are
-    /// the last ones of their kind, so there are few.
+    /// This host's outcome messages for earlier stages, kept only if a member may have missed them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub answers: Vec<Message>,
     /// The outcome of the last stage.
     pub last: Option<Last>,
     /// High availability was disarmed for a change and is to be armed again.
     pub disarmed: Option<Disarmed>,
-    /// Fewer votes are expected for a change than the list has.
+    /// The expected votes are lowered for a change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lowered: Option<Lowered>,
     /// Sealing keys of other hosts as they were first used.
     pub pinned: BTreeMap<HostName, String>,
-    /// The daemon that was seen last.
+    /// The corosync process that was observed last.
     pub started: Option<Started>,
     /// The generation of the authkey that a change gave this host last.
     pub key_generation: u32,
-    /// The change for which another authkey lies beside the one in force.
+    /// The change for which a new authkey is staged next to the active one.
     pub laid: Option<ChangeNumber>,
-    /// The change for which this host took the authkey of a cluster that it is to join.
+    /// The change for which this host received the authkey of the cluster that it is to join.
     pub received: Option<ChangeNumber>,
-    /// This host became a member so, and the cluster does not have its keys yet.
+    /// How this host became a member, while the cluster does not have its SSH keys yet.
     pub unshared: Option<Arrival>,
     /// Why the last attempt to give the cluster those keys failed.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -62,15 +62,16 @@ pub struct Ledger {
     /// The addresses that the other nodes' own names resolve to, by node name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub node_addresses: BTreeMap<String, IpAddr>,
-    /// Who has left the cluster that this host is a member of.
+    /// The nodes that were removed from this host's cluster.
     pub tombstones: BTreeSet<Tombstone>,
-    /// On a witness: the certificates that it issued, by the digest of the request, as long as they are asked for.
+    /// On a witness: the certificates that it issued, by the digest of the request, as long as they
+    /// are asked for.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub issued: BTreeMap<Digest, String>,
-    /// On a witness: the certificates with which `QNetd` lets nobody in any more.
+    /// On a witness: the digests of revoked certificates.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub refused: BTreeSet<Digest>,
-    /// Secrets that were sealed for others in the highest change, by receiver.
+    /// Secrets that were encrypted for other hosts in the highest change, by receiver.
     pub sealed: BTreeMap<HostName, String>,
     /// The last value of `spec.paused` that the agent saw.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -87,7 +88,7 @@ pub struct AskedBy {
     pub generation: i64,
 }
 
-/// That high availability was disarmed, or is about to be, until it is seen armed again.
+/// Records that HA is disarmed, or is about to be, until it is observed armed again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Disarmed {
@@ -95,13 +96,13 @@ pub struct Disarmed {
     pub change: ChangeNumber,
     /// When the last stage of that change began or ended here.
     pub since: BootTime,
-    /// It was seen disarmed or on the way to it.
+    /// HA was observed disarmed or disarming.
     pub seen: bool,
-    /// The change goes no further: nothing more is waited for.
+    /// The change has stopped, so no grace period applies.
     pub overdue: bool,
 }
 
-/// That corosync was told to expect fewer votes than the list has, or is about to be, until it expects as many
+/// Records that the expected votes are lowered, or are about to be, until they match the nodelist
 /// again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -110,12 +111,12 @@ pub struct Lowered {
     pub change: ChangeNumber,
     /// When the last stage of that change began or ended here.
     pub since: BootTime,
-    /// The change goes no further: nothing more is waited for.
+    /// The change has stopped, so no grace period applies.
     pub overdue: bool,
 }
 
-/// A daemon, and what it was started with. Its cmap does not tell: of some keys it shows what it was told
-/// at a reload and does not follow (facts/corosync.md 5.3).
+/// A corosync process and the values that it started with. cmap cannot provide them: for some keys
+/// it shows a reloaded value that corosync ignores (facts/corosync.md 5.3).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Started {
@@ -127,27 +128,30 @@ pub struct Started {
     pub values: BTreeMap<String, String>,
 }
 
-/// A stage under way.
+/// A stage in progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Pending {
     /// Which attempt.
     pub attempt: Attempt,
-    /// The stage as it was admitted, texts included: no API is needed to finish or undo it.
+    /// The admitted stage with its configurations, so that it can finish or roll back without the
+    /// API server.
     pub stage: Stage,
-    /// What the plan says is in force before the stage; `None`: no cluster may be there.
+    /// The configuration that the plan expects before the stage; `None` if the host must not be in
+    /// a cluster.
     pub expects: Option<Parent>,
     /// /etc/pve/corosync.conf as it was found before the stage; `None`: there was none.
     pub parent: Option<String>,
-    /// /etc/pve/datacenter.cfg as it was found before a stage that changes it. It may hold any bytes.
+    /// /etc/pve/datacenter.cfg as it was found before a stage that changes it. It may hold any
+    /// bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub datacenter: Option<Vec<u8>>,
     /// Which daemon ran before the stage, by [`Started::ticks`].
     #[serde(default)]
     pub daemon: Option<u64>,
-    /// Whether there was an authkey before the stage. One that the stage made goes when it is undone.
+    /// Whether an authkey existed before the stage. A rollback removes one that the stage created.
     pub had_authkey: bool,
-    /// The two authkeys of a stage that exchanges them, as they lay when it began.
+    /// The two authkeys at the start of a stage that exchanges them.
     #[serde(default)]
     pub keys: Option<Keys>,
     /// Facts from the host's object at the start of the stage.
@@ -155,12 +159,12 @@ pub struct Pending {
     pub claim: ClaimFacts,
     /// How far this host got, with the time left when that was written.
     pub record: Option<Record>,
-    /// When the time left was true.
+    /// When the remaining time was recorded.
     pub recorded_at: BootTime,
 }
 
 impl Pending {
-    /// The record with what is left of its time now; nothing is left after a reboot.
+    /// Returns the record with the time that remains now. No time remains after a reboot.
     #[must_use]
     pub fn record_at(&self, now: &BootTime) -> Option<Record> {
         let record = self.record.clone()?;
@@ -170,7 +174,7 @@ impl Pending {
         Some(Record { remaining_ms: record.remaining_ms.map(left), ..record })
     }
 
-    /// What this host says of the stage once that has its outcome.
+    /// Returns this host's outcome message, once the stage has an outcome.
     fn answer(&self, me: &HostName) -> Option<Message> {
         let Self { attempt, stage, keys, record, .. } = self;
         let phase = record.as_ref()?.phase.clone();
@@ -183,7 +187,7 @@ impl Pending {
     }
 }
 
-/// What became of the last stage.
+/// The result of the last stage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Last {
@@ -193,9 +197,9 @@ pub struct Last {
     pub digest: Digest,
     /// The stage, counted from 1.
     pub stage: u32,
-    /// What became of it.
+    /// Its result.
     pub result: StageResult,
-    /// One sentence; empty when there is nothing to say.
+    /// A short explanation, which may be empty.
     pub message: String,
 }
 
@@ -206,9 +210,9 @@ pub enum Admission {
     New,
     /// The newest one, unchanged.
     Known,
-    /// The newest one's number with another plan: somebody rewrote it.
+    /// The newest change's number with a different plan.
     Rewritten,
-    /// This host has passed it.
+    /// Older than the newest change.
     Older,
 }
 
@@ -224,22 +228,21 @@ impl Ledger {
         }
     }
 
-    /// Notes that a stage with high availability disarmed begins: its time starts anew.
+    /// Records the start of a stage that runs with HA disarmed, and restarts the grace period.
     pub fn disarm_for(&mut self, change: ChangeNumber, now: BootTime) {
         let before = self.disarmed.take().filter(|note| note.change == change);
         let seen = before.is_some_and(|note| note.seen);
         self.disarmed = Some(Disarmed { change, since: now, seen, overdue: false });
     }
 
-    /// Notes, before the stage begins, that it lays another authkey beside the one in force: whatever ends
-    /// the agent in between, the key is removed when the change is over. The same of one that a host takes
-    /// which is to join: it is removed where the change did not make a member of it.
+    /// Records, before the stage starts, that it stages a new authkey or receives one for a join.
+    /// An unused key is then removed after the change, even if the agent crashes in between.
     pub fn record_staged_key(&mut self, me: &HostName, change: ChangeNumber, stage: &Stage) {
-        let lays =
+        let stages_key =
             |action: &Action| matches!(action, Action::MakeAuthkey { .. } | Action::LayAuthkey {});
         let receives = |action: &Action| matches!(action, Action::ReceiveAuthkey { .. });
         let own = stage.actions.get(me).map(Vec::as_slice).unwrap_or_default();
-        if own.iter().any(lays) {
+        if own.iter().any(stages_key) {
             self.laid = Some(change);
         }
         if own.iter().any(receives) {
@@ -247,8 +250,8 @@ impl Ledger {
         }
     }
 
-    /// Notes, before the stage begins, that it has corosync expect fewer votes: whatever ends the agent in between,
-    /// they are put back when the change goes no further.
+    /// Records, before the stage starts, that it lowers the expected votes. They are then restored
+    /// if the change stops, even if the agent crashes in between.
     pub fn note_lowering(&mut self, me: &HostName, change: ChangeNumber, pending: &Pending) {
         let lowers = |action: &Action| matches!(action, Action::SetExpectedVotes { .. });
         let mut own = pending.stage.actions.get(me).into_iter().flatten();
@@ -258,12 +261,12 @@ impl Ledger {
         }
     }
 
-    /// Notes of the pending stage, which ended so, what it did with keys on this host: whom a secret was
-    /// sealed for, and which authkey is in force here now.
+    /// Records the key changes of the pending stage, which ended with `result`: the receivers of
+    /// encrypted secrets, and the generation of the active authkey.
     pub fn note_keys(&mut self, me: &HostName, result: StageResult) {
         let Some(Pending { stage, .. }) = &self.pending else { return };
         for action in stage.actions.values().flatten() {
-            // A joiner may have been installed anew since an earlier join of it was undone.
+            // A joining host may have been reinstalled since an earlier join was rolled back.
             let comes =
                 matches!(action, Action::SealAuthkey { .. }) && result == StageResult::Confirmed;
             for (to, recipient) in action.receivers() {
@@ -283,7 +286,8 @@ impl Ledger {
         }
     }
 
-    /// Notes of the pending stage, which ended so, that this host became a member in it, or is none any more.
+    /// Records that this host joined or left a cluster in the pending stage, which ended with
+    /// `result`.
     pub fn note_arrival(&mut self, me: &HostName, result: StageResult) {
         let pending = self.pending.as_ref().filter(|_| result == StageResult::Confirmed);
         for action in
@@ -296,15 +300,16 @@ impl Ledger {
                     (self.unshared, self.sharing_error) = (None, None);
                     self.node_addresses.clear();
                 }
-                _stays_what_it_was => {}
+                _other => {}
             }
         }
     }
 
-    /// Records who left the cluster in the pending stage, which ended with `result`, or before this host joined. A
-    /// host that leaves forgets the dead nodes of its old cluster, and its answers for late members. If nobody is
-    /// left to decide with, the stage failed, but its nodelist may be in force all the same (`stays`): then a node
-    /// that is not on it has left.
+    /// Records the nodes that left the cluster in the pending stage, which ended with `result`, or
+    /// before this host joined. A host that leaves forgets the tombstones of its old cluster and
+    /// its answers for late members. A stage fails if no members remain to decide it, but its
+    /// nodelist may still be active (`stays`). Nodes that are missing from that nodelist have then
+    /// left.
     pub fn note_departures(&mut self, me: &HostName, result: StageResult, stays: bool) {
         let succeeded = result == StageResult::Confirmed;
         let Some(Pending { stage, .. }) = &self.pending else { return };
@@ -312,10 +317,10 @@ impl Ledger {
         for action in stage.actions.get(me).into_iter().flatten().filter(is_so) {
             match action {
                 Action::Bury(tombstone) => {
-                    // Beside the operator a number may have been given a second time: who had it last counts.
+                    // A node ID may have been reused out of band. Its last owner counts.
                     self.tombstones.retain(|other| other.node_id != tombstone.node_id);
                     self.tombstones.insert(tombstone.clone());
-                    // Whoever comes under its name may be another machine, with a key of its own.
+                    // A later host with the same name may be another machine with its own key.
                     let staying: BTreeSet<_> = stage.group.values().collect();
                     self.pinned.retain(|host, _| staying.contains(host));
                 }
@@ -325,14 +330,13 @@ impl Ledger {
                     self.ended = None;
                     self.answers.clear();
                 }
-                _nobody_leaves => {}
+                _other => {}
             }
         }
     }
 
-    /// Keeps this host's answer about the last stage of the group when another one begins, since no run answers
-    /// for it any more. A member that was away since then, also through several changes, would otherwise wait for
-    /// that outcome and take part in nothing.
+    /// Archives this host's outcome message for the last group stage when the next one starts. A
+    /// member that has been offline since then would otherwise wait for that outcome forever.
     pub fn archive_ended(&mut self, me: &HostName, all_know: bool) {
         let Some(ended) = self.ended.take().filter(|_| !all_know) else { return };
         self.answers.extend(ended.answer(me));
@@ -340,14 +344,15 @@ impl Ledger {
         self.answers.drain(..too_many);
     }
 
-    /// Whether the answer about an attempt may have made room for newer ones.
+    /// Whether the answer for an attempt may have been evicted by newer ones.
     #[must_use]
     pub fn may_have_forgotten(&self, attempt: Attempt) -> bool {
         let oldest = self.answers.first().filter(|_| self.answers.len() >= KEPT_ANSWERS);
         oldest.is_some_and(|oldest| attempt.change <= oldest.attempt.change)
     }
 
-    /// Notes that the pending stage ended so: after one that is not in force nothing more comes.
+    /// Records that the pending stage ended with `result`. No further stage follows an unconfirmed
+    /// one.
     pub fn note_end(&mut self, result: StageResult, now: BootTime) {
         let ended = self.pending.take();
         self.ended = ended.filter(|p| p.stage.course != Course::Local).or(self.ended.take());
@@ -361,18 +366,18 @@ impl Ledger {
     }
 }
 
-/// Why the ledger cannot be trusted or kept.
+/// Why the ledger cannot be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum LedgerError {
     /// The disk failed.
-    #[error("cannot keep the ledger")]
+    #[error("cannot read or write the ledger")]
     Disk(#[source] std::io::Error),
-    /// It is there and makes no sense. Going on without it could repeat an old change.
-    #[error("the ledger is damaged; nothing is done on this host until a person looked at it")]
+    /// The file cannot be parsed. Continuing without it could repeat an old change.
+    #[error("the ledger is damaged; the agent changes nothing on this host until it is restored")]
     Damaged(#[source] serde_json::Error),
 }
 
-/// The ledger and its place on the disk.
+/// The ledger and its storage.
 pub struct LedgerFile {
     store: Arc<dyn LedgerStore>,
     ledger: Ledger,
@@ -385,7 +390,7 @@ impl std::fmt::Debug for LedgerFile {
 }
 
 impl LedgerFile {
-    /// Reads the ledger; none yet is an empty one.
+    /// Reads the ledger. A missing file gives an empty ledger.
     pub fn open(store: Arc<dyn LedgerStore>) -> Result<Self, LedgerError> {
         let bytes = store.load().map_err(LedgerError::Disk)?;
         let parse = |bytes: Vec<u8>| serde_json::from_slice(&bytes).map_err(LedgerError::Damaged);
@@ -393,14 +398,13 @@ impl LedgerFile {
         Ok(Self { store, ledger })
     }
 
-    /// What is remembered.
+    /// Returns the ledger.
     #[must_use]
     pub fn ledger(&self) -> &Ledger {
         &self.ledger
     }
 
-    /// Changes what is remembered. When this returns well, it is on the disk; on an error nothing
-    /// changed. A change to the same is no write.
+    /// Edits the ledger and writes it to disk, unless it is unchanged. On an error nothing changes.
     pub fn change(&mut self, edit: impl FnOnce(&mut Ledger)) -> Result<(), LedgerError> {
         let mut next = self.ledger.clone();
         edit(&mut next);
@@ -420,7 +424,7 @@ mod tests {
     use crate::adapters::FileStore;
     use crate::fake::MemoryStore;
 
-    fn book_at(number: u64) -> LedgerFile {
+    fn ledger_at(number: u64) -> LedgerFile {
         let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         ledger_file
             .change(|ledger| {
@@ -450,7 +454,7 @@ mod tests {
 
     #[test]
     fn a_change_is_judged_by_its_number_and_digest() {
-        let ledger_file = book_at(5);
+        let ledger_file = ledger_at(5);
         let admit = |number, plan: &[u8]| {
             ledger_file.ledger().admit(ChangeNumber(number), Digest::of(plan))
         };
@@ -460,10 +464,10 @@ mod tests {
         assert_eq!(admit(4, b"plan"), Admission::Older);
     }
 
-    /// Its first join was undone, and it was installed anew before the second.
+    /// The host's first join was rolled back, and it was reinstalled before the second.
     #[test]
-    fn the_sealing_key_with_which_a_joiner_came_in_the_end_is_the_one_that_counts() {
-        let mut ledger_file = book_at(5);
+    fn pins_the_sealing_key_of_the_last_confirmed_join() {
+        let mut ledger_file = ledger_at(5);
         let mut seals = |recipient: &str, result| {
             let stage = serde_json::from_value(serde_json::json!({
                 "summary": "", "risk": "Live", "course": "Local", "group": {}, "confirmTimeoutSecs": 30,
@@ -484,9 +488,9 @@ mod tests {
     }
 
     #[test]
-    fn what_was_kept_is_read_again_and_a_torn_file_is_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("ledger.json");
+    fn reloads_the_ledger_and_rejects_a_truncated_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("ledger.json");
         let store = Arc::new(FileStore(path.clone()));
         let mut ledger_file = LedgerFile::open(store.clone()).unwrap();
         ledger_file.change(|ledger| ledger.highest = ChangeNumber(3)).unwrap();

@@ -1,9 +1,10 @@
-//! The agent of one Proxmox VE host: observes it, publishes what it sees, carries out released stages together with the
-//! agents of the other hosts, and leaves the host as it is when nobody answers.
+//! The agent of one Proxmox VE host. It observes the host, publishes its status, and runs released
+//! stages together with the other hosts' agents. It leaves the host unchanged when the API server
+//! is unreachable.
 //!
-//! Where to read next: [`agent`] (the loop), [`stage`] (one stage), [`ports`] (what it needs of its host), [`ledger`]
-//! (what it remembers), [`boot_check`] (what comes before corosync at boot). The decisions about a stage are made in
-//! `pvecm_core::protocol`.
+//! Start with [`agent`] (the loop), [`stage`] (one stage), [`ports`] (the host's interfaces),
+//! [`ledger`] (persistent state) and [`boot_check`] (runs before corosync at boot).
+//! `pvecm_core::protocol` makes the decisions about a stage.
 
 pub mod adapters;
 pub mod agent;
@@ -30,5 +31,5 @@ pub mod stage;
 mod systemd;
 mod watchdog;
 
-/// Where the agent keeps what must survive it.
+/// The directory of the agent's persistent state.
 pub const STATE_FOLDER: &str = "/var/lib/pvecm-agent";

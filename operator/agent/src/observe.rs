@@ -1,4 +1,4 @@
-//! One look at the host, and the status that it makes. Decides nothing about the cluster.
+//! Observes the host and builds its status. Makes no decisions about the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -30,7 +30,7 @@ use crate::ports::{
 };
 use crate::stage::authkey::fingerprint;
 
-/// What was seen.
+/// A snapshot of the host.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts, not states of one thing")]
 pub struct Observation {
@@ -38,7 +38,7 @@ pub struct Observation {
     pub corosync: Option<CorosyncView>,
     /// pmxcfs is at /etc/pve.
     pub mounted: bool,
-    /// /etc/pve takes writes.
+    /// /etc/pve is writable.
     pub writable: bool,
     /// /etc/pve/corosync.conf.
     pub pmxcfs_conf: Option<ConfFile>,
@@ -46,7 +46,7 @@ pub struct Observation {
     pub disk_conf: Option<ConfFile>,
     /// /etc/pve/datacenter.cfg; empty where it is missing, `None` where it cannot be read.
     pub datacenter: Option<Vec<u8>>,
-    /// /etc/corosync/authkey, as far as it is anybody's to know.
+    /// The fingerprint of /etc/corosync/authkey.
     pub authkey: Option<Fingerprint>,
     /// Identifies root's public SSH key.
     pub root_key: Option<Digest>,
@@ -56,7 +56,7 @@ pub struct Observation {
     pub inventory: Option<Inventory>,
     /// The same for each member that is offline, as far as it is known.
     pub missing: BTreeMap<String, Inventory>,
-    /// Addresses on the network cards.
+    /// Addresses of the network interfaces.
     pub addresses: Vec<InterfaceAddress>,
     /// The host name up to the first dot.
     pub hostname: String,
@@ -64,11 +64,11 @@ pub struct Observation {
     pub others: BTreeMap<String, IpAddr>,
     /// What the own name and those of the others resolve to here, as far as it is known.
     pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
-    /// Nothing takes connections on port 22, as far as it is known.
+    /// Nothing is known to listen on port 22.
     pub lacks_ssh: bool,
     /// Why sshd refuses root's key, if it is known to.
     pub root_login_refusal: Option<String>,
-    /// Why corosync does not run, where that was told.
+    /// Why corosync is not running, if known.
     pub idle: Option<Idle>,
     /// The certificates of its QDevice.
     pub certificates: InstalledCertificates,
@@ -79,7 +79,7 @@ pub struct Observation {
 }
 
 impl Observation {
-    /// Looks at everything.
+    /// Observes the host.
     #[must_use]
     pub fn take(host: &Host) -> Self {
         let mounted = host.cluster_files.mounted();
@@ -113,7 +113,7 @@ impl Observation {
         }
     }
 
-    /// The same look; where it found the files of an earlier one again, with what is known of them.
+    /// Reuses the parsed files of an earlier observation where their bytes are unchanged.
     #[must_use]
     pub fn after(mut self, before: &Self) -> Self {
         let known = |file: ConfFile| file.or_known([&before.pmxcfs_conf, &before.disk_conf]);
@@ -123,7 +123,7 @@ impl Observation {
         self
     }
 
-    /// Whether the places that may differ are those of another look, each as it was.
+    /// Whether both copies of corosync.conf and cmap are the same as in `other`.
     #[must_use]
     pub fn has_places_of(&self, other: &Self) -> bool {
         fn cmap(seen: &Observation) -> Option<&Arc<BTreeMap<String, String>>> {
@@ -134,15 +134,15 @@ impl Observation {
             && cmap(self) == cmap(other)
     }
 
-    /// Whether the quorum service says yes.
+    /// Whether corosync reports quorum.
     #[must_use]
     pub fn quorate(&self) -> bool {
         self.corosync.as_ref().is_some_and(|corosync| corosync.quorate)
     }
 
-    /// The cluster's file lies on the disk and the daemon runs an older one. All members read their files with a
-    /// reload, so that without quorum it is made up for only where this is news to nobody else: this host may be
-    /// without quorum because of the older one.
+    /// Whether the cluster's file is on disk but corosync runs an older version. A reload affects
+    /// all members, so without quorum this is true only if all other members already run that
+    /// version. The old version may be why this host lacks quorum.
     #[must_use]
     pub fn missed_a_reload(&self) -> bool {
         let same = self.pmxcfs_conf.is_some() && self.pmxcfs_conf == self.disk_conf;
@@ -162,7 +162,7 @@ impl Observation {
     }
 }
 
-/// A file that cannot be read (pmxcfs just died) counts as not there; the next look tells.
+/// An unreadable file (pmxcfs just died) counts as missing until the next observation.
 fn found(read: std::io::Result<Option<Vec<u8>>>) -> Option<ConfFile> {
     read.ok().flatten().map(ConfFile::from)
 }
@@ -176,7 +176,7 @@ fn others(host: &Host, own: &str) -> BTreeMap<String, IpAddr> {
 /// The versions of the packages that a cluster is made of.
 #[derive(Debug, Clone, Default)]
 pub struct Installed {
-    /// When dpkg last noted anything.
+    /// When dpkg's database last changed.
     pub changed: Option<SystemTime>,
     /// Version of corosync's package.
     pub corosync: Option<String>,
@@ -187,7 +187,8 @@ pub struct Installed {
 }
 
 impl Installed {
-    /// What is installed now. The time comes first: what changes meanwhile is read again.
+    /// Reads the installed versions. The timestamp is read first, so that a concurrent upgrade
+    /// triggers another read.
     #[must_use]
     pub fn read(machine: &dyn SystemInfo) -> Self {
         Self {
@@ -199,7 +200,7 @@ impl Installed {
     }
 }
 
-/// What the host is, beside what is seen at every look.
+/// Facts about the host that rarely change.
 #[derive(Debug, Clone, Default)]
 pub struct Identity {
     /// Its packages.
@@ -212,7 +213,7 @@ pub struct Identity {
     pub sealing_key: String,
 }
 
-/// The part of the status that follows from a look alone.
+/// Builds the part of the status that follows from an observation alone.
 #[must_use]
 pub fn status(seen: &Observation, identity: &Identity, known: Option<&str>) -> PveHostStatus {
     let corosync = seen.corosync.as_ref();
@@ -271,12 +272,12 @@ pub fn status(seen: &Observation, identity: &Identity, known: Option<&str>) -> P
     }
 }
 
-/// As many as the schema has room for.
+/// Limits the addresses to the number that the schema allows.
 fn few(addresses: &BTreeSet<IpAddr>) -> Vec<String> {
     addresses.iter().take(16).map(ToString::to_string).collect()
 }
 
-/// As far as the schema has room for a name.
+/// Truncates a name to the length that the schema allows.
 pub(crate) fn limited(name: &str) -> String {
     name.chars().take(128).collect()
 }
@@ -294,15 +295,15 @@ fn started((key, value): (&String, &String)) -> StartedWith {
     StartedWith { key: key.clone(), value: value.clone() }
 }
 
-/// What a daemon that is seen for the first time was started with: what its file says, as long as it is
-/// the one that the daemon holds. A reload between its start and this look could hide here another value
-/// (the agent was not there); nobody is restarted for that, since it is no different from what is wanted.
+/// Returns the start-up values of a newly observed corosync, from its file if it runs that version.
+/// A reload while the agent was down can hide a different start-up value. That causes no restart,
+/// because the result matches the desired value.
 #[must_use]
 pub fn started_with(seen: &Observation) -> BTreeMap<String, String> {
     let config = seen.disk_conf.as_ref().and_then(ConfFile::config);
     let holds = config.filter(|config| Some(config.version) == seen.running_version());
     let mut started = holds.map(values_at_start).unwrap_or_default();
-    // Of this one the daemon itself tells.
+    // cmap reports the transport reliably.
     let runs = seen.corosync.as_ref().map(|corosync| runs_on(&corosync.values));
     if let Some((transport, runs)) = started.get_mut(TRANSPORT).zip(runs) {
         *transport = runs;
@@ -310,7 +311,7 @@ pub fn started_with(seen: &Observation) -> BTreeMap<String, String> {
     started
 }
 
-/// A number for the wire, which has no unsigned ones. What does not fit is as good as the largest.
+/// Converts to the API's signed integers, saturating at the maximum.
 #[must_use]
 pub fn number(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
@@ -329,7 +330,7 @@ fn file_view(file: &ConfFile, known: Option<&str>) -> FileView {
 }
 
 fn membership(corosync: &CorosyncView) -> Option<Membership> {
-    // corosync answers a moment before it has told its first membership.
+    // corosync answers queries a moment before it reports its first membership.
     if corosync.ring.is_empty() {
         return None;
     }
@@ -364,7 +365,7 @@ pub fn link_faults(corosync: &CorosyncView) -> Vec<HostLinkFault> {
         .collect()
 }
 
-/// The condition of the links that are not as they should be.
+/// Builds the `LinksHealthy` condition.
 fn links_fact(faults: &[HostLinkFault]) -> ConditionUpdate {
     let broken = faults.iter().filter(|fault| fault.class == LinkClass::Broken).count();
     let (reason, message) = match faults.first() {
@@ -380,8 +381,8 @@ fn links_fact(faults: &[HostLinkFault]) -> ConditionUpdate {
     (kind::LINKS_HEALTHY, faults.is_empty(), reason, message)
 }
 
-/// Where this host's own places differ at this moment. A host without /etc/pve has nothing to hold the
-/// others against.
+/// Returns the differences between /etc/pve, the disk and the running corosync. Without a file in
+/// /etc/pve there is no reference, and so no drift.
 #[must_use]
 pub fn drift(seen: &Observation) -> Vec<HostDrift> {
     let Some(pmxcfs) = &seen.pmxcfs_conf else { return Vec::new() };
@@ -389,7 +390,7 @@ pub fn drift(seen: &Observation) -> Vec<HostDrift> {
     of_host(&Places { pmxcfs, disk: seen.disk_conf.as_deref(), cmap })
 }
 
-/// The wire form of what differs.
+/// Converts drift to its API form.
 #[must_use]
 pub fn drift_status(drift: &[HostDrift]) -> Vec<HostDriftStatus> {
     let entry = |HostDrift { key, pmxcfs, disk, running }: HostDrift| HostDriftStatus {
@@ -404,7 +405,7 @@ pub fn drift_status(drift: &[HostDrift]) -> Vec<HostDriftStatus> {
 /// The facts behind the conditions: type, status, reason, message.
 pub type ConditionUpdate = (&'static str, bool, &'static str, String);
 
-/// The facts that follow from a look, and from what has differed for a while.
+/// Derives the conditions from an observation, the debounced drift and the link faults.
 #[must_use]
 pub fn facts(
     seen: &Observation,
@@ -417,23 +418,24 @@ pub fn facts(
     let why_not = if !seen.mounted {
         "pmxcfs is not mounted at /etc/pve"
     } else if !seen.writable {
-        "/etc/pve takes no writes"
+        "/etc/pve is read-only"
     } else {
         "corosync runs without quorum"
     };
-    let said = |fine: bool, text: &str| if fine { String::new() } else { text.to_owned() };
+    let message_unless =
+        |fine: bool, text: &str| if fine { String::new() } else { text.to_owned() };
     let because = |fine: bool, why: &'static str| if fine { reason::AS_WANTED } else { why };
     let no_quorum =
-        if runs { "this host is not in the quorate part" } else { "corosync does not run" };
+        if runs { "this host is not in the quorate partition" } else { "corosync does not run" };
     let drifted = !drift.is_empty();
     let drift: Vec<String> = drift.iter().map(HostDrift::to_string).collect();
     let mut facts = vec![
-        (kind::READY, ready, because(ready, reason::NOT_READY), said(ready, why_not)),
+        (kind::READY, ready, because(ready, reason::NOT_READY), message_unless(ready, why_not)),
         (
             kind::QUORATE,
             quorate,
             because(quorate, Blocker::NotQuorate.reason()),
-            said(quorate, no_quorum),
+            message_unless(quorate, no_quorum),
         ),
         links_fact(faults),
         (kind::DRIFTED, drifted, because(!drifted, reason::EDITED_ELSEWHERE), drift.join("; ")),
@@ -449,7 +451,8 @@ pub fn facts(
     facts
 }
 
-/// What is missing is missing because corosync does not run, and why that is so was told.
+/// Replaces the reason and message of false conditions with the known reason why corosync is not
+/// running.
 fn explain_idle(facts: &mut [ConditionUpdate], idle: &Idle) {
     let why = match idle {
         Idle::Held(_) => reason::HELD,
@@ -468,7 +471,7 @@ fn explain_idle(facts: &mut [ConditionUpdate], idle: &Idle) {
 pub struct Conditions(BTreeMap<String, Condition>);
 
 impl Conditions {
-    /// Goes on with the times that the API server holds from an earlier run.
+    /// Adopts the transition times that an earlier run stored in the API server.
     pub fn seed(&mut self, known: &[Condition]) {
         for condition in known {
             if !self.0.contains_key(&condition.type_) {
@@ -477,7 +480,7 @@ impl Conditions {
         }
     }
 
-    /// The conditions of these facts.
+    /// Builds the conditions from these updates.
     pub fn update(
         &mut self,
         facts: Vec<ConditionUpdate>,
@@ -510,10 +513,9 @@ impl Conditions {
 mod tests {
     use super::*;
 
-    /// A transport that somebody wrote into the file is not the daemon's, whatever it read since: to believe
-    /// the file would be to leave out the stop that is due.
+    /// A reload does not change the transport. Trusting the file would skip the required restart.
     #[test]
-    fn the_transport_of_a_daemon_is_the_one_that_it_tells_itself() {
+    fn reads_the_transport_from_cmap_instead_of_the_file() {
         let text =
             b"totem {\n version: 2\n cluster_name: a\n config_version: 5\n transport: udpu\n}\n\
             nodelist {\n node {\n name: n1\n nodeid: 1\n ring0_addr: 10.0.0.1\n }\n}\n\
@@ -529,6 +531,9 @@ mod tests {
         let version = ("totem.config_version", "5");
         assert_eq!(started(&[version, (TRANSPORT, "udpu")])[TRANSPORT], "udpu");
         assert_eq!(started(&[version])[TRANSPORT], "knet", "without the key it is knet");
-        assert!(started(&[("totem.config_version", "4")]).is_empty(), "it holds another file");
+        assert!(
+            started(&[("totem.config_version", "4")]).is_empty(),
+            "corosync runs another version"
+        );
     }
 }

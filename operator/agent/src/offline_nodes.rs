@@ -1,5 +1,5 @@
-//! What the cluster's own files still have of members that are not there. A dead machine reports nothing any more,
-//! and its last report does not change when somebody moves its guests away.
+//! Reads the guests and references of offline members from /etc/pve. A dead machine sends no more
+//! reports, so its last one does not change when its guests are moved.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +10,16 @@ use crate::inventory::Inventory;
 use crate::observe::{guest_ids, limited};
 use crate::ports::{CorosyncView, Host, Votes};
 
-/// Of each node that the file lists and corosync does not see. Without quorum the files may be old.
-/// A node whose inventory cannot be read is omitted, because an entry without guests means that it has none.
+/// Returns the inventory of each listed node that is not a member. Returns none without quorum, as
+/// the files may be stale.
+/// A node whose inventory cannot be read is omitted, because an entry without guests means that it
+/// has none.
 pub fn missing(
     host: &Host,
     corosync: Option<&CorosyncView>,
     file: Option<&ConfFile>,
 ) -> BTreeMap<String, Inventory> {
-    // While every vote is there the file need not be understood: this is asked several times a second.
+    // Skip parsing the file while all votes are present, because this runs several times a second.
     let lacks_votes = |votes: Votes| votes.total < votes.expected;
     let lacks = |c: &&CorosyncView| c.quorate && c.votes.is_none_or(lacks_votes);
     let Some(corosync) = corosync.filter(lacks) else {
@@ -29,7 +31,7 @@ pub fn missing(
     missing.filter_map(|node| read(node.name.as_str())).collect()
 }
 
-/// In the words of the API.
+/// Converts the inventories to their API form.
 pub fn told(missing: &BTreeMap<String, Inventory>) -> Vec<MissingNode> {
     let told = |(name, left): (&String, &Inventory)| MissingNode {
         name: name.clone(),
@@ -49,13 +51,13 @@ mod tests {
     use crate::fake::FakeHost;
     use crate::observe::{Identity, Observation, status};
 
-    const TEXT: &str = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: 1\n}\n\
-                        nodelist {\n  node {\n    name: n1\n    nodeid: 1\n    ring0_addr: 10.0.0.1\n  }\n  \
-                        node {\n    name: n2\n    nodeid: 2\n    ring0_addr: 10.0.0.2\n  }\n}\n\
-                        quorum {\n  provider: corosync_votequorum\n}\n";
+    const TEXT: &str = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: \
+                        1\n}\nnodelist {\n  node {\n    name: n1\n    nodeid: 1\n    ring0_addr: \
+                        10.0.0.1\n  }\n  node {\n    name: n2\n    nodeid: 2\n    ring0_addr: \
+                        10.0.0.2\n  }\n}\nquorum {\n  provider: corosync_votequorum\n}\n";
 
     #[test]
-    fn who_is_quorate_tells_what_a_missing_member_has_left() {
+    fn a_quorate_host_reports_the_inventory_of_an_offline_member() {
         let fake = FakeHost::member(TEXT);
         let votes = |total| Some(Votes { expected: 3, total, needed: 2 });
         fake.world().votes = votes(2);

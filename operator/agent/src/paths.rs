@@ -1,4 +1,4 @@
-//! The ways that a text has from this host to the other nodes, and by which network cards they go.
+//! The network paths from this host to the other nodes of a configuration, and their interfaces.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, ToSocketAddrs as _};
@@ -10,7 +10,7 @@ use pvecm_core::link_quality::{Measured, Passage};
 
 use crate::ports::{Host, InterfaceAddress, NetworkPath};
 
-/// An address of another node that is to be reached, and the own one that it is reached from.
+/// A peer's address on a link, and the local address that it is reached from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PathRequest {
     /// The link.
@@ -26,17 +26,17 @@ pub struct PathRequest {
 }
 
 impl PathRequest {
-    /// The card by which the link talks, and where to.
+    /// Resolves the addresses and finds the local interface.
     pub fn way<'a>(&self, cards: &'a [InterfaceAddress]) -> Result<NetworkPath<'a>, String> {
         let Self { link, own, name, address, .. } = self;
         let Some((from, card)) = resolved(own).zip(self.card(cards)) else {
             return Err(format!(
-                "{own}, the address of this host on link {link}, is on no network card"
+                "{own}, the address of this host on link {link}, is not on any network interface"
             ));
         };
         let Some(peer) = resolved(address) else {
             return Err(format!(
-                "{address}, the address of {name} on link {link}, is not known here"
+                "cannot resolve {address}, the address of {name} on link {link}"
             ));
         };
         Ok(NetworkPath { card: &card.interface, from, address: peer })
@@ -47,7 +47,7 @@ impl PathRequest {
         cards.iter().find(|card| network(card).is_some_and(|network| network.addr() == own))
     }
 
-    /// What a firewall has to let through.
+    /// Returns the traffic that a firewall must allow.
     #[must_use]
     pub fn passage(&self, config: &Config, cards: &[InterfaceAddress]) -> Passage {
         let Self { link, own, address, .. } = self;
@@ -60,12 +60,12 @@ impl PathRequest {
     }
 }
 
-/// What is new in a text, as far as this node would talk by it; without an old text all that it has.
+/// Returns this node's paths that are in `new` but not in `old`, or all paths if there is no `old`.
 #[must_use]
 pub fn asks(new: &Config, old: Option<&Config>, me: NodeId) -> Vec<PathRequest> {
     let Some(own) = new.node(me) else { return Vec::new() };
     let before = |id: NodeId| old.and_then(|old| old.node(id));
-    // A link that is renumbered goes the way that it went.
+    // A renumbered link keeps its path.
     let known = |id: NodeId, mine: &String, theirs: &String| {
         let pair = before(me).zip(before(id));
         pair.is_some_and(|(me, other)| {
@@ -86,7 +86,7 @@ pub fn asks(new: &Config, old: Option<&Config>, me: NodeId) -> Vec<PathRequest> 
     asks
 }
 
-/// The own addresses that a node did not have, each with the first that asks from it.
+/// Returns this node's new local addresses, each with the first request that uses it.
 #[must_use]
 pub fn own_new<'a>(
     asks: &'a [PathRequest],
@@ -105,7 +105,7 @@ pub fn own_new<'a>(
     new
 }
 
-/// Measures ways in use. What cannot be measured says why.
+/// Measures paths that are in use. An error says why a path could not be measured.
 #[must_use]
 pub fn measured(
     host: &Host,
@@ -115,8 +115,8 @@ pub fn measured(
     let ways: Vec<_> = asks.iter().map(|ask| ask.way(cards)).collect();
     let known: Vec<NetworkPath<'_>> = ways.iter().flatten().copied().collect();
     let mut found = host.network.survey(&known, &[]).ways.into_iter();
-    let nobody = || Err("nobody has asked".to_owned());
-    ways.into_iter().map(|way| way.and_then(|_| found.next().unwrap_or_else(nobody))).collect()
+    let unmeasured = || Err("the path was not measured".to_owned());
+    ways.into_iter().map(|way| way.and_then(|_| found.next().unwrap_or_else(unmeasured))).collect()
 }
 
 fn network(card: &InterfaceAddress) -> Option<IpNet> {

@@ -1,9 +1,8 @@
-//! What the agent needs of its host, as traits. The adapters in [`crate::adapters`] are the real ones; a
-//! simulation and the tests bring their own.
+//! The traits through which the agent accesses its host. [`crate::adapters`] has the real
+//! implementations, and the simulation and the tests have their own.
 //!
-//! Calls are short and blocking. Those that may take long give a future instead: the real ones block
-//! inside it, on the thread of the job that waits for them ([`Workers`]); a simulation has other
-//! things happen meanwhile.
+//! Calls are short and blocking. Slow ones return a future instead. The real implementations block
+//! inside it on the job's thread ([`Workers`]), while the simulation runs other events meanwhile.
 
 mod host;
 mod qdevice;
@@ -33,7 +32,7 @@ pub use qdevice::{
     StoredCertificate,
 };
 
-/// Why corosync did not do what was asked.
+/// Why a request to corosync failed.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum CorosyncError {
     /// It does not run, or its connection broke.
@@ -44,14 +43,14 @@ pub enum CorosyncError {
     Refused(String),
 }
 
-/// What the running daemon says at one moment.
+/// A snapshot of the running corosync.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct CorosyncView {
     /// Keys and values of cmap, the values as text: `totem.`, `nodelist.`, `quorum.`, `runtime.`.
     pub values: Arc<BTreeMap<String, String>>,
     /// Each configured link to another node, and whether it is connected.
     pub links: BTreeMap<(NodeId, LinkNumber), bool>,
-    /// The quorum service says that this host is in the quorate part.
+    /// This host is in the quorate partition.
     pub quorate: bool,
     /// Representative and number of the current ring.
     pub ring: String,
@@ -63,19 +62,20 @@ pub struct CorosyncView {
     pub votes: Option<Votes>,
     /// The QDevice.
     pub device: DeviceState,
-    /// When the daemon was started, in clock ticks since the machine was: another number is another
-    /// daemon. `None`: not known.
+    /// The process's start time in clock ticks since boot, which identifies the process. `None` if
+    /// unknown.
     pub started: Option<u64>,
 }
 
 impl CorosyncView {
-    /// Whether it has links of its own: without knet the network carries what it carries, and nobody tells.
+    /// Whether corosync reports link states, which only the knet transport does.
     #[must_use]
     pub fn has_links(&self) -> bool {
         runs_on(&self.values) == Transport::Knet.to_string()
     }
 
-    /// Whether all other members run this version of the file; each of them tells all after a reload.
+    /// Whether all other members run this version. Each member announces its version after a
+    /// reload.
     #[must_use]
     pub fn others_run(&self, version: ConfigVersion) -> bool {
         let version = version.to_string();
@@ -85,8 +85,8 @@ impl CorosyncView {
     }
 }
 
-/// The transport of a daemon by its cmap, which shows the one that it was started with, whatever it was asked
-/// to take at a reload (facts/corosync.md 5.6).
+/// Returns the running transport. cmap shows the one that corosync started with, even after a
+/// reload with another (facts/corosync.md 5.6).
 #[must_use]
 pub fn runs_on(values: &BTreeMap<String, String>) -> String {
     values.get(TRANSPORT).cloned().unwrap_or_else(|| Transport::Knet.to_string())
@@ -95,18 +95,18 @@ pub fn runs_on(values: &BTreeMap<String, String>) -> String {
 /// Votes as votequorum counts them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Votes {
-    /// With everybody present.
+    /// The votes with all nodes present.
     pub expected: u32,
-    /// Present, the device's included.
+    /// The votes present, including the QDevice's.
     pub total: u32,
-    /// Needed.
+    /// The votes needed for quorum.
     pub needed: u32,
 }
 
-/// What corosync reports by itself, all in one order.
+/// An event from corosync. All events arrive in one order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CorosyncEvent {
-    /// Something changed: look again.
+    /// corosync's state changed and must be read again.
     Changed,
     /// The process group has these members now.
     Group(BTreeSet<NodeId>),
@@ -123,22 +123,22 @@ pub enum CorosyncEvent {
 
 /// The running corosync.
 pub trait Corosync: Send + Sync {
-    /// What it says now; `None`: it does not run.
+    /// Returns its current state; `None` if it is not running.
     fn view(&self) -> Option<CorosyncView>;
     /// Whether each configured link is connected: the cheap part of [`Corosync::view`].
     fn links(&self) -> Option<BTreeMap<(NodeId, LinkNumber), bool>>;
     /// What knet has counted on each link that it has.
     fn pings(&self) -> BTreeMap<(NodeId, LinkNumber), Pings>;
-    /// The QDevice, of which nothing tells when its votes come or go (measured).
+    /// Returns the QDevice's state. corosync sends no event when its vote comes or goes (measured).
     fn device(&self) -> Option<DeviceState>;
     /// Multicasts to the process group of the agents.
     fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError>;
-    /// Has every member read its own file again.
+    /// Makes every member reload its own corosync.conf.
     fn reload(&self) -> Result<(), CorosyncError>;
-    /// Has every member expect so many votes, and this one none of a device, until the next reload or until somebody
-    /// comes who expects more.
+    /// Sets the expected votes on all members and drops this node's QDevice votes, until the next
+    /// reload or until a node joins that expects more.
     fn set_expected_votes(&self, votes: u32) -> Result<(), CorosyncError>;
-    /// Runs corosync's own check on a text, on this host. An error is one sentence.
+    /// Validates a configuration with this host's corosync.
     fn check(&self, text: &str) -> Result<(), String>;
 }
 
@@ -146,30 +146,34 @@ pub trait Corosync: Send + Sync {
 pub trait ClusterFiles: Send + Sync {
     /// Whether pmxcfs is mounted there.
     fn mounted(&self) -> bool;
-    /// Whether it takes writes, by the bit that pmxcfs shows for that.
+    /// Whether it is writable, according to the mode bit that pmxcfs sets.
     fn writable(&self) -> bool;
     /// corosync.conf; `None`: there is none.
     fn read_conf(&self) -> io::Result<Option<Vec<u8>>>;
-    /// Replaces corosync.conf by a temporary file of our own name and a rename. Blocks for more than a
-    /// second where pmxcfs reloads corosync (facts/pmxcfs.md 2). `None` removes the file.
+    /// Replaces corosync.conf by a temporary file of our own name and a rename. Blocks for more
+    /// than a second where pmxcfs reloads corosync (facts/pmxcfs.md 2). `None` removes the file.
     fn replace_conf<'a>(&'a self, text: Option<&'a [u8]>) -> BoxFuture<'a, io::Result<()>>;
-    /// Something that changes whenever the cluster's files may have changed.
+    /// Returns a value that changes whenever the cluster's files may have changed.
     fn stamp(&self) -> Option<String>;
-    /// Takes the locks of Proxmox VE, waiting at most so long. Dropping it gives them back.
+    /// Acquires Proxmox VE's locks on corosync.conf, waiting at most `at_most_ms`. Dropping the
+    /// guard releases them.
     fn lock(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>>;
-    /// Whether an agent of this host has taken these locks and not given them back. [`Self::lock`] goes on with them.
+    /// Whether an agent on this host acquired these locks and never released them. [`Self::lock`]
+    /// reuses them.
     fn owes_lock(&self) -> bool;
-    /// Every guest in the database by ID, with the node in whose directory it is. Fails while pmxcfs is down.
+    /// Every guest in the database by ID, with the node in whose directory it is. Fails while
+    /// pmxcfs is down.
     fn guests(&self) -> io::Result<BTreeMap<u32, String>>;
-    /// The nodes, and the address that each has for its own name, as far as it has told.
+    /// Returns the address that each node has published for its own name.
     fn node_addresses(&self) -> BTreeMap<String, IpAddr>;
     /// Writes to the cluster log. It takes up to a second, so it runs in a job.
     fn log(&self, entry: &LogEntry) -> Result<(), String>;
-    /// The file in which such things are; `None`: there is none.
+    /// Reads the file that contains references of this kind; `None` if it does not exist.
     fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>>;
     /// Replaces that file by a temporary file of our own name and a rename.
     fn replace_naming(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()>;
-    /// Takes Proxmox VE's lock on that file, waiting at most so long. Dropping it gives it back.
+    /// Acquires Proxmox VE's lock on that file, waiting at most `at_most_ms`. Dropping the guard
+    /// releases it.
     fn lock_naming(
         &self,
         kind: ReferenceKind,
@@ -181,13 +185,14 @@ pub trait ClusterFiles: Send + Sync {
     fn read_datacenter(&self) -> io::Result<Vec<u8>>;
     /// Replaces it by a temporary file of our own name and a rename.
     fn replace_datacenter(&self, bytes: &[u8]) -> io::Result<()>;
-    /// Takes Proxmox VE's lock on it, waiting at most so long. Dropping it gives it back.
+    /// Acquires Proxmox VE's lock on datacenter.cfg, waiting at most `at_most_ms`. Dropping the
+    /// guard releases it.
     fn lock_datacenter(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>>;
-    /// Moves the folder of a node that has left, and its lines in the common files of keys, to where nobody
-    /// looks. Moves its guests only where they went along with it.
+    /// Archives a removed node's directory and its lines in the shared key files. Archives its
+    /// guests only if they left with it.
     fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()>;
-    /// Moves all that is of other nodes there as well: their folders with the guests in them, the keys of these
-    /// and of whoever has a folder, and what high availability was to do for the cluster.
+    /// Archives everything of the other nodes: their directories with their guests, the keys of
+    /// `peers` and of every node with a directory, and the cluster's HA configuration.
     fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()>;
 }
 
@@ -206,14 +211,13 @@ pub trait ConfLock: Send {
     fn is_own(&self) -> bool;
 }
 
-/// Proxmox VE's high availability, as far as changes touch it. It is told what to do; what it does is seen
-/// in its files.
+/// Proxmox VE's HA stack. The agent sends it commands and reads the effect from its files.
 pub trait HighAvailability: Send + Sync {
-    /// Its files as they are. What cannot be read is never taken for missing.
+    /// Reads its files. An unreadable file is never reported as missing.
     fn files(&self) -> HaFiles;
-    /// Asks for the watchdogs of the whole cluster to be released. An error is one sentence.
+    /// Requests that all watchdogs in the cluster are released.
     fn disarm(&self) -> BoxFuture<'_, Result<(), String>>;
-    /// Asks for it to be armed again.
+    /// Requests that HA is re-armed.
     fn arm(&self) -> BoxFuture<'_, Result<(), String>>;
     /// Stops this host's LRM and then its CRM, if they are installed. Each releases its lock.
     fn stop_daemons(&self) -> BoxFuture<'_, Result<(), String>>;
@@ -221,7 +225,8 @@ pub trait HighAvailability: Send + Sync {
     fn start_daemons(&self) -> BoxFuture<'_, Result<(), String>>;
     /// Writes a placeholder `lrm_status` for a removed node.
     fn keep_lrm_status(&self, node: &NodeName) -> io::Result<()>;
-    /// Deletes that placeholder, and the node's directory if it is then empty. Any other file stays.
+    /// Deletes that placeholder, and the node's directory if it is then empty. Any other file
+    /// stays.
     fn drop_lrm_status(&self, node: &NodeName) -> io::Result<()>;
 }
 
@@ -230,13 +235,13 @@ pub trait HighAvailability: Send + Sync {
 pub enum DiskFile {
     /// /etc/corosync/corosync.conf, mode 0644.
     Conf,
-    /// /etc/corosync/corosync.conf.trial, mode 0644: written and removed to see that the disk takes it.
+    /// /etc/corosync/corosync.conf.trial, mode 0644: written and removed to test the disk.
     TrialConf,
     /// /etc/corosync/authkey, mode 0400.
     Authkey,
-    /// /etc/corosync/authkey.new, mode 0400: the key that is to be exchanged for it.
+    /// /etc/corosync/authkey.new, mode 0400: the staged key.
     NewAuthkey,
-    /// /etc/corosync/authkey.old, mode 0400: the key that it was exchanged for.
+    /// /etc/corosync/authkey.old, mode 0400: the previous key.
     OldAuthkey,
 }
 
@@ -248,19 +253,19 @@ pub trait Disk: Send + Sync {
     fn replace(&self, file: DiskFile, bytes: &[u8]) -> io::Result<()>;
     /// Removes the file; fine when it is not there.
     fn remove(&self, file: DiskFile) -> io::Result<()>;
-    /// Renames what lies in the backup folder under the name of an attempt that only begins. The numbers of changes are
-    /// in the ledger: when the agent was purged and installed again, they began anew.
+    /// Renames old backups that have the name of an attempt that is just starting. Change numbers
+    /// restart when the agent is purged and reinstalled.
     fn keep_older_apart(&self, attempt: Attempt) -> io::Result<()>;
-    /// Moves the database of pmxcfs (which must not run) into its backup folder. Does nothing when
-    /// there is no database. What this attempt set aside before stays what it was.
+    /// Moves the database of the stopped pmxcfs to its backup directory, if it exists. An earlier
+    /// backup of this attempt is not overwritten.
     fn set_database_aside(&self, attempt: Attempt) -> io::Result<()>;
-    /// Moves the database that this attempt set aside back; fine when it set none aside.
+    /// Restores this attempt's database backup, if there is one.
     fn bring_database_back(&self, attempt: Attempt) -> io::Result<()>;
-    /// Copies the database of pmxcfs (which must not run) into the same backup folder, unless this attempt has: a
-    /// second time it may be changed already.
+    /// Copies the database of the stopped pmxcfs to the backup directory. Does so once per attempt,
+    /// because a retry may find it modified.
     fn copy_database_aside(&self, attempt: Attempt) -> io::Result<()>;
-    /// Moves corosync's file, every authkey, and what corosync remembers of its rings, into the same backup folder. Does nothing when they are not
-    /// there.
+    /// Moves corosync.conf, all authkeys and corosync's ring state to the backup directory, if they
+    /// exist.
     fn set_corosync_aside(&self, attempt: Attempt) -> io::Result<()>;
 }
 
@@ -275,35 +280,35 @@ pub enum Unit {
     Qdevice,
     /// `corosync-qnetd.service`
     Qnetd,
-    /// `pvecm-agent-gate.service`: it is started once for each question.
+    /// `pvecm-agent-gate.service`, which runs the boot check once per start.
     Gate,
 }
 
-/// The service manager. Each call waits until the unit is there, or fails in words.
+/// The service manager. Each call waits for its result.
 pub trait Services: Send + Sync {
     /// Starts a unit; fine when it runs.
     fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
     /// Stops a unit; fine when it does not run.
     fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
-    /// Has a unit started with the machine.
+    /// Enables a unit at boot.
     fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
-    /// Has it no longer started with the machine.
+    /// Disables a unit at boot.
     fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
-    /// Whether it is. No process is started.
+    /// Whether a unit is enabled. No process is started.
     fn is_enabled(&self, unit: Unit) -> bool;
-    /// Runs pmxcfs outside of any cluster until [`Services::stop_local_pmxcfs`], which is the only way
-    /// to take corosync.conf out of its database. The unit must be stopped.
+    /// Runs pmxcfs outside of any cluster until [`Services::stop_local_pmxcfs`], which is the only
+    /// way to take corosync.conf out of its database. The unit must be stopped.
     fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>>;
-    /// Ends what [`Services::start_local_pmxcfs`] began.
+    /// Stops the pmxcfs that [`Services::start_local_pmxcfs`] started.
     fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>>;
-    /// Why corosync does not run although its file is there, as far as anything on this host tells.
+    /// Returns why corosync is not running although it has a configuration, if that is known.
     fn exit_reason(&self) -> Option<Idle>;
 }
 
-/// An address on a network card.
+/// An address of a network interface.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct InterfaceAddress {
-    /// The card.
+    /// The interface's name.
     pub interface: String,
     /// The address with its prefix length.
     pub cidr: String,
@@ -317,17 +322,19 @@ impl InterfaceAddress {
     }
 }
 
-/// What the machine says of itself.
+/// Information about the machine.
 pub trait SystemInfo: Send + Sync {
     /// Addresses, without loopback and link-local ones, sorted.
     fn addresses(&self) -> Vec<InterfaceAddress>;
     /// The host name up to the first dot.
     fn hostname(&self) -> String;
-    /// What that name and those of others resolve to on this machine; one that is missing is not known yet.
+    /// Resolves the host's own name and `others`. A name that is missing from the result is not
+    /// resolved yet.
     fn resolved(&self, others: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>>;
-    /// Nothing takes connections on port 22, as far as it is known.
+    /// Whether it is known that nothing listens on port 22.
     fn lacks_ssh(&self) -> bool;
-    /// Whether the last attempt to connect to QNetd failed. Calls keep the attempts going, and do not block.
+    /// Whether the last attempt to connect to QNetd failed. Calls keep the attempts going, and do
+    /// not block.
     fn is_qnetd_unreachable(&self, address: SocketAddr) -> bool;
     /// Why sshd refuses root's key. `None`: it accepts the key, or that is unknown.
     fn root_login_refusal(&self) -> Option<String>;
@@ -343,33 +350,34 @@ pub trait SystemInfo: Send + Sync {
     fn package_version(&self, package: &str) -> Option<String>;
 }
 
-/// An address, and from where on this host it is reached, or the own one itself.
+/// A target address and the local address that it is reached from. Both are equal in a
+/// duplicate-address check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NetworkPath<'a> {
-    /// The network card that has the own address.
+    /// The network interface with the local address.
     pub card: &'a str,
-    /// The own address.
+    /// The local address.
     pub from: IpAddr,
-    /// The address.
+    /// The target address.
     pub address: IpAddr,
 }
 
-/// What is found of the ways to other hosts.
+/// The measurements of the network paths to other hosts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PathSurvey {
-    /// What comes back of each way; an error is why nothing can be sent, in words.
+    /// The measurement of each path, or why nothing could be sent.
     pub ways: Vec<Result<Measured, String>>,
-    /// Of each own address, the hardware address of another machine that has it too; an error is why nobody can
-    /// be asked, in words.
+    /// For each local address, the MAC address of another machine that also uses it, or why that
+    /// could not be checked.
     pub claimed: Vec<Result<Option<String>, String>>,
 }
 
-/// The ways to the other hosts.
+/// The network paths to the other hosts.
 pub trait Network: Send + Sync {
-    /// Measures ways to others, and asks who else has these own addresses. All side by side: it takes a second, and
-    /// four at most.
+    /// Measures the paths and checks the `own` addresses for duplicates, in parallel. Takes one to
+    /// four seconds.
     fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey;
-    /// Whether somebody takes a TCP connection there within three seconds; an error is why not, in words.
+    /// Checks that a TCP connection succeeds within three seconds.
     fn answers(&self, at: SocketAddr) -> BoxFuture<'_, Result<(), String>>;
 }
 
@@ -377,29 +385,31 @@ pub trait Network: Send + Sync {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Arrival {
-    /// The cluster was made of it.
+    /// It created the cluster.
     Formed,
-    /// It joined others, with certificates of what it was before.
+    /// It joined a cluster, and still has its standalone certificates.
     Joined,
 }
 
 /// The trust between root on the nodes of a cluster, and the certificates that go with it.
 pub trait SshTrust: Send + Sync {
-    /// Whether the cluster's files have this node's keys and certificate, and root here takes those of the cluster.
+    /// Whether /etc/pve has this node's keys and certificate, and root here accepts the cluster's
+    /// keys.
     fn is_shared(&self) -> bool;
-    /// Brings that about; it may take a minute. An error is one sentence.
+    /// Shares the keys and sets up the certificate. May take a minute.
     fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), String>>;
     /// Makes pvedaemon and pveproxy read the node's certificate again.
     fn reload_daemons(&self) -> Result<(), String>;
     /// The digest of root's public key, if there is one.
     fn root_key(&self) -> Option<Digest>;
-    /// Keeps the keys that open this host to people: the cluster's files, where they are, are about to go.
+    /// Saves the administrators' authorized keys before the cluster's files, which contain them,
+    /// are removed.
     fn keep_keys(&self, keys: &[RootKey]) -> io::Result<()>;
-    /// The cluster's files are gone: root takes the keys that were kept.
+    /// Installs the saved keys for root after the cluster's files are gone.
     fn take_kept_keys(&self) -> io::Result<()>;
 }
 
-/// A moment that means the same after the agent was restarted, until the machine is.
+/// A point in time that stays valid across agent restarts, but not across reboots.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct BootTime {
@@ -413,25 +423,25 @@ pub struct BootTime {
 pub trait Clock: Send + Sync {
     /// Now.
     fn now(&self) -> BootTime;
-    /// The time of day, for people to read.
+    /// The wall-clock time.
     fn time(&self) -> jiff::Timestamp;
     /// Waits.
     fn sleep_ms(&self, millis: u64) -> BoxFuture<'_, ()>;
 }
 
-/// Where a job goes on beside the loop: checks, writes behind a lock, starting services.
+/// Runs jobs in the background: checks, writes that wait for a lock, service starts.
 pub trait Workers: Send + Sync {
-    /// Carries a job through. It answers in a way of its own, if it comes to its end.
+    /// Starts a job. The job reports its own result.
     fn spawn(&self, job: BoxFuture<'static, ()>);
 }
 
-/// Where figures are put that others read. One that is lost is no loss: the next one comes.
+/// The destination of metrics. A lost write is harmless, because the next one replaces it.
 pub trait MetricsSink: Send + Sync {
-    /// Puts this text in the place of the last one, as a whole.
+    /// Atomically replaces the previous metrics.
     fn show(&self, text: &str) -> io::Result<()>;
 }
 
-/// Where the ledger lies. What [`LedgerStore::save`] returned from is on the disk.
+/// The ledger's storage. Data is durable once [`LedgerStore::save`] returns.
 pub trait LedgerStore: Send + Sync {
     /// The bytes; `None`: there is no ledger yet.
     fn load(&self) -> io::Result<Option<Vec<u8>>>;

@@ -1,7 +1,7 @@
-//! High availability that was disarmed for a change is armed again, by the hosts alone if need be.
+//! The rule for re-arming HA after a change, which the hosts apply even without the operator. No
+//! I/O.
 //!
-//! Owns the rule when that is due and by whom. Pure: the note of the ledger, a look and a moment in, a
-//! duty out. It is due when no stage has followed for 5 minutes and the cluster is quorate and writable.
+//! HA is re-armed when no stage has followed for 5 minutes and the cluster is quorate and writable.
 
 use std::time::Duration;
 
@@ -10,43 +10,44 @@ use pvecm_core::ha::{Arming, Asked, Ha};
 use crate::ledger::Disarmed;
 use crate::ports::BootTime;
 
-/// How long after the last stage, where the bootstrap file does not say.
+/// The default delay after the last stage.
 pub const GRACE: Duration = Duration::from_secs(300);
-/// A host waits so much longer for each agent with a lower number: one asks, the rest only if it does not.
+/// The extra delay for each agent with a lower node ID, so that normally only one sends the
+/// command.
 const TURN: Duration = Duration::from_secs(15);
 
-/// What stands around a note.
+/// The circumstances of the decision.
 #[derive(Debug, Clone, Copy)]
 pub struct RearmContext<'a> {
     /// Now.
     pub now: &'a BootTime,
-    /// Time since the last stage after which it is due.
+    /// The delay after the last stage.
     pub grace: Duration,
     /// How many agents with a lower node id are in the group.
     pub rank: u32,
-    /// This host is quorate, /etc/pve takes writes and nobody paused the host.
+    /// This host is quorate and not paused, and /etc/pve is writable.
     pub able: bool,
 }
 
-/// What is to be done about a note.
+/// What to do about the ledger's record that HA is disarmed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RearmAction {
     /// Nothing now.
     Nothing,
-    /// Keep this in its place.
+    /// Replace the record with this one.
     Keep(Disarmed),
-    /// It is armed: take the note out.
+    /// HA is armed, so remove the record.
     Forget,
-    /// Ask for arming.
+    /// Send the `arm-ha` command.
     Arm,
 }
 
-/// Judges a note. Not to be asked while a stage is under way.
+/// Decides the next action. Do not call it while a stage runs.
 #[must_use]
 pub fn duty(note: &Disarmed, ha: &Ha, moment: RearmContext<'_>) -> RearmAction {
     let RearmContext { now, grace, rank, able } = moment;
     if now.boot_id != note.since.boot_id {
-        // Nobody knows how long the machine was off, and the others may be in the next stage.
+        // The downtime is unknown, and the others may be in the next stage.
         return RearmAction::Keep(Disarmed { since: now.clone(), ..note.clone() });
     }
     if ha.arming != Arming::Armed && !note.seen {
@@ -62,7 +63,7 @@ pub fn duty(note: &Disarmed, ha: &Ha, moment: RearmContext<'_>) -> RearmAction {
         return RearmAction::Nothing;
     }
     match ha.asked {
-        // The command was never taken up, or somebody armed it before this host looked.
+        // The CRM never picked up the disarm command, or HA was re-armed before this host noticed.
         _ if ha.is_armed() => RearmAction::Forget,
         Some(Asked::Arm) => RearmAction::Nothing,
         Some(Asked::Disarm) | None => RearmAction::Arm,
@@ -92,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn five_minutes_after_the_last_stage_the_lowest_host_arms_and_the_next_one_in_its_place() {
+    fn the_lowest_node_rearms_after_five_minutes_and_the_next_one_later() {
         let (note, ha) = (note(false, true), ha(Arming::Disarmed, None));
         assert_eq!(duty_at(&note, ha, (300_999, 0, true)), RearmAction::Nothing);
         assert_eq!(duty_at(&note, ha, (301_000, 0, true)), RearmAction::Arm);
@@ -101,28 +102,28 @@ mod tests {
     }
 
     #[test]
-    fn after_a_stage_that_failed_it_is_due_at_once() {
+    fn rearms_immediately_after_a_failed_stage() {
         let ha = ha(Arming::Disarmed, None);
         assert_eq!(duty_at(&note(true, true), ha, (1_001, 0, true)), RearmAction::Arm);
     }
 
     #[test]
-    fn without_quorum_nothing_is_asked_for() {
+    fn does_not_rearm_without_quorum() {
         let ha = ha(Arming::Disarmed, None);
         assert_eq!(duty_at(&note(true, true), ha, (900_000, 0, false)), RearmAction::Nothing);
     }
 
     #[test]
-    fn what_was_asked_for_is_not_asked_for_again() {
+    fn does_not_repeat_a_queued_command() {
         let ha = ha(Arming::Disarmed, Some(Asked::Arm));
         assert_eq!(duty_at(&note(true, true), ha, (900_000, 0, true)), RearmAction::Nothing);
     }
 
     #[test]
-    fn armed_again_by_whomever_the_note_goes() {
+    fn forgets_the_record_once_ha_is_armed() {
         let armed = ha(Arming::Armed, None);
         assert_eq!(duty_at(&note(false, true), armed, (1_001, 0, true)), RearmAction::Forget);
-        // What was never seen disarmed may still become so: the command waits for the CRM.
+        // HA may still become disarmed, because the command is queued for the CRM.
         assert_eq!(duty_at(&note(false, false), armed, (1_001, 0, true)), RearmAction::Nothing);
         assert_eq!(duty_at(&note(false, false), armed, (301_000, 0, true)), RearmAction::Forget);
         let asked = ha(Arming::Armed, Some(Asked::Disarm));
@@ -130,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_seen_disarmed_is_noted_and_a_reboot_begins_the_wait_anew() {
+    fn records_the_disarmed_state_and_restarts_the_delay_after_a_reboot() {
         let disarmed = ha(Arming::Disarming, None);
         let seen = RearmAction::Keep(note(false, true));
         assert_eq!(duty_at(&note(false, false), disarmed, (1_001, 0, true)), seen);

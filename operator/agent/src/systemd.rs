@@ -1,4 +1,4 @@
-//! Talking to systemd about ourselves: ready, and still alive.
+//! Readiness and watchdog notifications to systemd.
 
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
@@ -6,7 +6,7 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 /// Sends one state line; nothing happens when systemd did not start us.
 pub fn notify(state: &str) {
     if let Err(error) = send(state) {
-        tracing::warn!(%error, "cannot talk to systemd");
+        tracing::warn!(%error, "cannot notify systemd");
     }
 }
 

@@ -1,8 +1,8 @@
-//! Whether the loop still turns, watched from the thread that talks to the API server.
+//! Detects a hung loop, from the thread that talks to the API server.
 //!
-//! A file system that never answers holds whoever asks it in the kernel, where nothing can end it:
-//! not systemd, not we. So the loop has a thread of its own, and this one goes on with heartbeat and
-//! status, says what is wrong, and keeps systemd from a restart that could not help.
+//! A call to a hung file system blocks in the kernel and cannot be killed, so the loop has its own
+//! thread. This thread continues the heartbeat, reports the problem in the status, and keeps
+//! systemd from a useless restart.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,12 +15,12 @@ use tokio::sync::watch;
 
 use crate::systemd;
 
-/// How often it looks. systemd waits for 45 s (`WatchdogSec` in the unit).
+/// The check interval. systemd's timeout is 45 s (`WatchdogSec` in the unit).
 const EVERY: Duration = Duration::from_secs(5);
-/// A loop that did not turn for so long hangs; its longest pause is two seconds.
+/// The loop counts as hung after this long without an iteration. Its longest pause is two seconds.
 const HANGS: Duration = Duration::from_secs(10);
 
-/// When the loop turned last.
+/// The time of the loop's last iteration.
 #[derive(Debug, Clone)]
 pub struct LoopHeartbeat {
     since: Instant,
@@ -34,7 +34,7 @@ impl Default for LoopHeartbeat {
 }
 
 impl LoopHeartbeat {
-    /// The loop turned.
+    /// Records an iteration.
     pub fn beat(&self) {
         let now = u64::try_from(self.since.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.millis.store(now, Ordering::Relaxed);
@@ -46,7 +46,7 @@ impl LoopHeartbeat {
     }
 }
 
-/// Never returns.
+/// Feeds systemd's watchdog and reports a hung loop. Never returns.
 pub async fn supervise(beat: LoopHeartbeat, status: watch::Sender<Option<PveHostStatus>>) {
     let mut hangs = false;
     loop {
@@ -54,13 +54,14 @@ pub async fn supervise(beat: LoopHeartbeat, status: watch::Sender<Option<PveHost
         tokio::time::sleep(EVERY).await;
         let hung = std::mem::replace(&mut hangs, beat.age() > HANGS);
         if hangs && !hung {
-            tracing::warn!("the host does not answer: /etc/pve or corosync hangs");
+            tracing::warn!("the agent's loop is blocked: /etc/pve or corosync hangs");
             status.send_if_modified(|status| status.as_mut().is_some_and(not_ready));
         }
     }
 }
 
-/// What was seen last is as old as the last turn: the host is not ready, whatever it said.
+/// Sets `Ready` to false, because the last observation is stale. Returns whether the status
+/// changed.
 fn not_ready(status: &mut PveHostStatus) -> bool {
     let ready = status.conditions.iter_mut().find(|condition| condition.type_ == kind::READY);
     let Some(ready) = ready.filter(|ready| ready.status == "True") else { return false };
@@ -77,7 +78,7 @@ mod tests {
     use crate::observe::{Conditions, Observation, facts};
 
     #[tokio::test(start_paused = true)]
-    async fn a_loop_that_stands_still_is_published_as_a_host_that_is_not_ready() {
+    async fn a_hung_loop_makes_the_host_not_ready() {
         let mut facts = facts(&Observation::default(), &[], &[]);
         facts[0].1 = true;
         let now = Time(jiff::Timestamp::now());

@@ -1,5 +1,5 @@
-//! The manual pages and completions in the package are those of the command line as it is. They lie in the tree, so
-//! that a package for another machine is made without running what is in it.
+//! Checks that the packaged man pages and completions match the command line. They are committed,
+//! so that a cross-compiled package can be built without running its binary.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,19 +9,22 @@ use clap_complete::Shell;
 use clap_mangen::Man;
 use pvecm_agent::cli::Cli;
 
-/// Compares, or writes anew.
-fn keep(path: &Path, anew: &[u8]) {
+/// Compares the file with `generated`, or rewrites it if `UPDATE_GUIDE` is set.
+fn keep(path: &Path, generated: &[u8]) {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("debian").join(path);
     if std::env::var_os("UPDATE_GUIDE").is_some() {
-        fs::write(&path, anew).expect("the page can be written");
+        fs::write(&path, generated).expect("the page can be written");
     }
-    let lies = fs::read(&path).unwrap_or_default();
+    let committed = fs::read(&path).unwrap_or_default();
     let name = path.display();
-    assert!(lies == anew, "{name} is stale: with UPDATE_GUIDE set, this test writes it anew");
+    assert!(
+        committed == generated,
+        "{name} is stale; run this test with UPDATE_GUIDE set to regenerate it"
+    );
 }
 
 #[test]
-fn manual_pages_are_those_of_the_command_line() {
+fn man_pages_match_the_command_line() {
     let mut all = Cli::command();
     all.build();
     let verbs = all.get_subcommands().filter(|verb| verb.get_name() != "help").cloned();
@@ -36,7 +39,7 @@ fn manual_pages_are_those_of_the_command_line() {
 }
 
 #[test]
-fn completions_are_those_of_the_command_line() {
+fn completions_match_the_command_line() {
     let shells = [
         (Shell::Bash, "pvecm-agent.bash"),
         (Shell::Zsh, "_pvecm-agent"),

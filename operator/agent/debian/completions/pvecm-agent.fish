@@ -27,32 +27,32 @@ end
 complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -l json -d 'Write the log as JSON'
 complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -s h -l help -d 'Print help'
 complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -s V -l version -d 'Print version'
-complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -f -a "run" -d 'Work until told to stop (the default)'
-complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -f -a "gate" -d 'At boot, before corosync starts: ask whether the cluster has changed while this host was off, take its newer file, or hold corosync where the host is no member any more'
-complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -f -a "enrol" -d 'Take this host\'s bootstrap file: try it, install it and start the agent with it'
-complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -f -a "doctor" -d 'Say in plain words what is missing on this host; exit code 1 when something is wrong'
+complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -f -a "run" -d 'Run the agent until it is stopped (the default)'
+complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -f -a "gate" -d 'Check at boot whether the cluster changed while this host was off. Installs a newer corosync.conf, or blocks corosync if the host was removed'
+complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -f -a "enrol" -d 'Use this host\'s bootstrap file: test it, install it and start the agent with it'
+complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -f -a "doctor" -d 'Check this host for problems; exits with 1 if a check fails'
 complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -f -a "observe" -d 'Print what the agent sees of this host, as the status of its `PveHost`'
 complete -c pvecm-agent -n "__fish_pvecm_agent_needs_command" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand run" -l bootstrap -d 'The file that enrolment made' -r -F
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand run" -l metrics-file -d 'Write figures of quorum, links and stages there, for the textfile collector of `node_exporter`, which takes names that end in `.prom`' -r -F
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand run" -l bootstrap -d 'The bootstrap file from enrolment' -r -F
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand run" -l metrics-file -d 'Write quorum, link and stage metrics to FILE, for the textfile collector of `node_exporter`, which takes names that end in `.prom`' -r -F
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand run" -l otlp-endpoint -d 'Send this host\'s part of the trace of each change to this OpenTelemetry collector, by OTLP over HTTP' -r
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand run" -l json -d 'Write the log as JSON'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand run" -s h -l help -d 'Print help'
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand gate" -l bootstrap -d 'The file that enrolment made' -r -F
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand gate" -l bootstrap -d 'The bootstrap file from enrolment' -r -F
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand gate" -l json -d 'Write the log as JSON'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand gate" -s h -l help -d 'Print help'
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -l other-name -d 'Take a file for a `PveHost` that has another name than this machine. A `PveCluster` then names it with `hostRef`'
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -l other-name -d 'Accept a file for a `PveHost` that has another name than this machine. A `PveCluster` then names it with `hostRef`'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -l json -d 'Write the log as JSON'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -s h -l help -d 'Print help'
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand doctor" -l bootstrap -d 'The file that enrolment made' -r -F
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand doctor" -l bootstrap -d 'The bootstrap file from enrolment' -r -F
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand doctor" -l json -d 'Write the log as JSON'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand doctor" -s h -l help -d 'Print help'
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand observe" -l once -d 'Look once and end'
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand observe" -l once -d 'Observe once and exit'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand observe" -l json -d 'Write the log as JSON'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand observe" -s h -l help -d 'Print help'
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand help; and not __fish_seen_subcommand_from run gate enrol doctor observe help" -f -a "run" -d 'Work until told to stop (the default)'
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand help; and not __fish_seen_subcommand_from run gate enrol doctor observe help" -f -a "gate" -d 'At boot, before corosync starts: ask whether the cluster has changed while this host was off, take its newer file, or hold corosync where the host is no member any more'
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand help; and not __fish_seen_subcommand_from run gate enrol doctor observe help" -f -a "enrol" -d 'Take this host\'s bootstrap file: try it, install it and start the agent with it'
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand help; and not __fish_seen_subcommand_from run gate enrol doctor observe help" -f -a "doctor" -d 'Say in plain words what is missing on this host; exit code 1 when something is wrong'
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand help; and not __fish_seen_subcommand_from run gate enrol doctor observe help" -f -a "run" -d 'Run the agent until it is stopped (the default)'
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand help; and not __fish_seen_subcommand_from run gate enrol doctor observe help" -f -a "gate" -d 'Check at boot whether the cluster changed while this host was off. Installs a newer corosync.conf, or blocks corosync if the host was removed'
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand help; and not __fish_seen_subcommand_from run gate enrol doctor observe help" -f -a "enrol" -d 'Use this host\'s bootstrap file: test it, install it and start the agent with it'
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand help; and not __fish_seen_subcommand_from run gate enrol doctor observe help" -f -a "doctor" -d 'Check this host for problems; exits with 1 if a check fails'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand help; and not __fish_seen_subcommand_from run gate enrol doctor observe help" -f -a "observe" -d 'Print what the agent sees of this host, as the status of its `PveHost`'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand help; and not __fish_seen_subcommand_from run gate enrol doctor observe help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'

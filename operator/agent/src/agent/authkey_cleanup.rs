@@ -1,5 +1,5 @@
-//! The part of the loop that removes authkeys that nobody needs any more: those that a change laid beside the
-//! one in force, and the key that a host received for a cluster of which it did not become a member.
+//! Removes unused authkeys: those that a change staged next to the active one, and the key that a
+//! host received for a cluster that it did not join.
 
 use pvecm_core::ids::ChangeNumber;
 
@@ -12,7 +12,7 @@ impl Agent {
         self.changes_known && !self.is_open(change) && !self.is_paused_for(Work::Other)
     }
 
-    /// A change that has ended exchanges nothing any more, whether it has before or not.
+    /// Removes staged keys once their change has ended.
     pub(super) fn forget_keys(&mut self) -> anyhow::Result<()> {
         let Some(change) = self.ledger_file.ledger().laid else { return Ok(()) };
         if !self.may_clean_up(change) {
@@ -20,14 +20,14 @@ impl Agent {
         }
         match authkey::forget(&self.host) {
             Ok(()) => self.ledger_file.change(|ledger| ledger.laid = None)?,
-            Err(error) => tracing::warn!(error, "a key that nobody needs any more stays"),
+            Err(error) => tracing::warn!(error, "cannot remove an unused authkey"),
         }
         Ok(())
     }
 
-    /// Removes the authkey of a cluster from a host that received it to join, if the join ended before the
-    /// host was listed. A host with a corosync.conf keeps its key: it is a member, or its files are for
-    /// somebody else to judge.
+    /// Removes the authkey that this host received for a join that ended before the host was added.
+    /// A host with a corosync.conf keeps its key: either it is a member, or an administrator must
+    /// decide about its files.
     pub(super) fn forget_received(&mut self) -> anyhow::Result<()> {
         let Some(change) = self.ledger_file.ledger().received else { return Ok(()) };
         if !self.may_clean_up(change) {
@@ -41,7 +41,7 @@ impl Agent {
         };
         match removed {
             Ok(()) => self.ledger_file.change(|ledger| ledger.received = None)?,
-            Err(error) => tracing::warn!(%error, "the key of a cluster that was not joined stays"),
+            Err(error) => tracing::warn!(%error, "cannot remove the authkey of an aborted join"),
         }
         Ok(())
     }
@@ -73,7 +73,7 @@ mod tests {
         ApiUpdate::Changes(BTreeMap::from([("prod-7".to_owned(), Arc::new(change))]))
     }
 
-    /// The agent of a host whose ledger has this in it.
+    /// An agent whose ledger was edited by `note`.
     fn agent(fake: &FakeHost, note: impl FnOnce(&mut Ledger)) -> Agent {
         let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         ledger_file.change(note).unwrap();
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_was_laid_goes_when_its_change_has_ended_and_not_before() {
+    fn removes_a_staged_key_only_after_its_change_has_ended() {
         let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
         fake.world().disk.insert(DiskFile::NewAuthkey, b"new".to_vec());
         let mut agent = agent(&fake, |ledger| ledger.laid = Some(ChangeNumber(7)));
@@ -94,18 +94,18 @@ mod tests {
             (fake.world().disk.contains_key(&DiskFile::NewAuthkey), agent.ledger_file.ledger().laid)
         };
         let kept = (true, Some(ChangeNumber(7)));
-        assert_eq!(is_left(None), kept, "nobody has said yet what became of the change");
+        assert_eq!(is_left(None), kept, "the state of the change is still unknown");
         assert_eq!(is_left(Some(change(None))), kept);
         assert_eq!(is_left(Some(change(Some("RolledBack")))), (false, None));
     }
 
     #[test]
-    fn the_key_of_a_cluster_goes_where_its_change_ended_without_a_member_here() {
+    fn removes_a_received_key_if_the_host_did_not_join() {
         let left = |fake: &FakeHost, outcome: Option<&str>| {
             fake.world().disk.insert(DiskFile::Authkey, b"key".to_vec());
             let mut agent = agent(fake, |ledger| ledger.received = Some(ChangeNumber(7)));
             agent.forget_received().unwrap();
-            assert!(fake.world().disk.contains_key(&DiskFile::Authkey), "nobody has said yet");
+            assert!(fake.world().disk.contains_key(&DiskFile::Authkey), "the changes are unknown");
             agent.wanted(change(outcome));
             agent.forget_received().unwrap();
             let has_key = fake.world().disk.contains_key(&DiskFile::Authkey);

@@ -1,4 +1,4 @@
-//! When something that did not help is tried again: after pauses that double, up to a minute.
+//! Exponential backoff for retries, up to one minute.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,7 +13,7 @@ use crate::ports::Host;
 const SHORTEST: Duration = Duration::from_secs(10);
 const LONGEST: Duration = Duration::from_secs(60);
 
-/// The tries so far.
+/// The state of a series of attempts.
 #[derive(Debug, Default)]
 pub(super) struct RetryBackoff {
     last: Option<(Instant, Duration)>,
@@ -21,18 +21,18 @@ pub(super) struct RetryBackoff {
 }
 
 impl RetryBackoff {
-    /// All is well: the next try comes at once.
+    /// Resets the backoff, so that the next attempt is due immediately.
     pub(super) fn forget(&mut self) {
         self.last = None;
     }
 
-    /// Whether a try goes on.
+    /// Whether an attempt is running.
     #[cfg(test)]
     pub(super) fn goes_on(&self) -> bool {
         self.goes_on.load(Ordering::Acquire)
     }
 
-    /// Whether it is time for the next try, which is then taken to be made.
+    /// Whether the next attempt is due. If so, records it as made.
     pub(super) fn is_due(&mut self) -> bool {
         let pause = match self.last {
             Some((at, pause)) if at.elapsed() < pause => return false,
@@ -43,7 +43,7 @@ impl RetryBackoff {
         true
     }
 
-    /// Works on it beside the loop, unless it is too early, or the last try still goes on.
+    /// Runs the job in the background, unless it is too early or the last attempt is still running.
     pub(super) fn again(
         &mut self,
         host: &Host,
@@ -57,7 +57,7 @@ impl RetryBackoff {
         let (job, goes_on) = (job(host.clone()), self.goes_on.clone());
         let tried = async move {
             let done = job.await;
-            tracing::warn!(what, ?done, "a daemon is begun anew");
+            tracing::warn!(what, ?done, "attempted to restart a daemon");
             goes_on.store(false, Ordering::Release);
         };
         host.workers.spawn(tried.boxed());

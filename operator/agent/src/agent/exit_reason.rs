@@ -1,4 +1,4 @@
-//! The part of the loop that finds out why corosync does not run.
+//! Finds out why corosync is not running.
 
 use std::time::Duration;
 
@@ -9,29 +9,30 @@ use tokio::time::Instant;
 use super::Agent;
 use crate::observe::Observation;
 
-/// So often the journal is asked that knows no reason. It may be behind, and a corosync that started and ended between
-/// two looks was not seen going.
-const LOOKS: u32 = 5;
-/// After the first look; each time twice as long.
+/// How often the journal is searched for a reason. The journal may lag, and a corosync that starts
+/// and exits between two observations goes unnoticed.
+const MAX_SEARCHES: u32 = 5;
+/// The pause after the first search. It doubles each time.
 const AGAIN: Duration = Duration::from_secs(5);
 
-/// How often it was asked since corosync went, and when that was the last time.
+/// The number of searches since corosync stopped, and the time of the last one.
 #[derive(Debug, Default)]
 pub(super) struct ExitReasonWatch {
-    looks: u32,
+    searches: u32,
     last: Option<Instant>,
 }
 
 impl ExitReasonWatch {
     fn is_time(&self) -> bool {
         self.last.is_none_or(|last| {
-            self.looks < LOOKS && last.elapsed() >= AGAIN * 2_u32.pow(self.looks - 1)
+            self.searches < MAX_SEARCHES && last.elapsed() >= AGAIN * 2_u32.pow(self.searches - 1)
         })
     }
 }
 
 impl Agent {
-    /// Asked when corosync is gone and no stage has stopped it, until there is a reason: it takes a look into the journal.
+    /// Returns why corosync is not running, unless a stage stopped it. Searches the journal only
+    /// until a reason is found.
     pub(super) fn exit_reason(&mut self, before: Observation) -> Option<Idle> {
         let is_due = self.observed.corosync.is_none() && self.observed.disk_conf.is_some();
         let pending = self.ledger_file.ledger().pending.as_ref();
@@ -47,7 +48,8 @@ impl Agent {
         if is_known || !self.idle.is_time() {
             return before.idle;
         }
-        self.idle = ExitReasonWatch { looks: self.idle.looks + 1, last: Some(Instant::now()) };
+        self.idle =
+            ExitReasonWatch { searches: self.idle.searches + 1, last: Some(Instant::now()) };
         self.host.services.exit_reason()
     }
 }
@@ -65,7 +67,7 @@ mod tests {
     use crate::observe::{Identity, facts};
 
     #[test]
-    fn why_corosync_does_not_run_is_asked_once_each_time_that_it_went_and_told_in_the_conditions() {
+    fn looks_up_the_reason_once_per_exit_and_reports_it_in_conditions() {
         let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let fake = FakeHost::member("totem {\n  config_version: 6\n}\n");
@@ -80,11 +82,11 @@ mod tests {
         };
         assert_eq!(look(true), (None, 0));
         assert_eq!(look(false), (Some(outrun.clone()), 1));
-        assert_eq!(look(false), (Some(outrun.clone()), 1), "no process at rest");
+        assert_eq!(look(false), (Some(outrun.clone()), 1), "no process is started while idle");
         assert_eq!(look(true), (None, 1));
         assert_eq!(look(false), (Some(outrun), 2));
-        let said = facts(&agent.observed, &[], &[]);
-        let of = |wanted: &str| said.iter().find(|(kind, ..)| *kind == wanted).unwrap();
+        let conditions = facts(&agent.observed, &[], &[]);
+        let of = |wanted: &str| conditions.iter().find(|(kind, ..)| *kind == wanted).unwrap();
         for kind in [kind::READY, kind::QUORATE] {
             let (_, holds, reason, message) = of(kind);
             assert!(!holds && *reason == reason::OUTRUN, "{reason}");
@@ -92,9 +94,10 @@ mod tests {
         }
         assert!(of(kind::LINKS_HEALTHY).1);
     }
-    /// A corosync that starts with an old file at boot ends within a second, and the agent looks once a second.
+    /// A corosync that boots with an outdated file exits within a second, faster than the agent
+    /// polls.
     #[tokio::test(start_paused = true)]
-    async fn a_journal_that_knows_no_reason_yet_is_asked_again_and_not_for_ever() {
+    async fn retries_the_journal_a_limited_number_of_times() {
         let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let fake = FakeHost::member("totem {\n  config_version: 6\n}\n");
@@ -103,10 +106,13 @@ mod tests {
         fake.world().corosync_runs = false;
         for second in 0..600 {
             agent.look().unwrap();
-            assert!(second > 4 || fake.world().asked_why_idle == 1, "it is asked all the time");
+            assert!(
+                second > 4 || fake.world().asked_why_idle == 1,
+                "the journal is searched on every poll"
+            );
             tokio::time::advance(Duration::from_secs(1)).await;
         }
-        assert_eq!(fake.world().asked_why_idle, LOOKS);
+        assert_eq!(fake.world().asked_why_idle, MAX_SEARCHES);
         fake.world().idle = Some(Idle::Outrun { theirs: 8, mine: 6 });
         let mut look = |runs: bool| {
             fake.world().corosync_runs = runs;

@@ -1,4 +1,4 @@
-//! How a stage ended, in the ledger.
+//! Records a stage's result in the ledger.
 
 use pvecm_core::change::StageResult;
 use pvecm_core::protocol::{Attempt, WhichConfig};
@@ -31,7 +31,7 @@ impl Agent {
         self.end(attempt, (result, message), sealed)
     }
 
-    /// Notes the outcome of the group's stage. The run itself stays: it answers hosts that are late.
+    /// Records the outcome of the group's stage. The run is kept to answer late peers.
     pub(super) fn finish_group(&mut self) -> anyhow::Result<()> {
         let Some(run) = &self.group_run else { return Ok(()) };
         let (attempt, outcome) = (run.attempt(), run.outcome.clone());
@@ -48,14 +48,15 @@ impl Agent {
         sealed: EncryptedSecrets,
     ) -> anyhow::Result<()> {
         let _log = self.log_of(attempt).entered();
-        tracing::info!(?result, why = message, "a stage ended");
+        tracing::info!(?result, why = message, "stage finished");
         let Some(digest) = self.ledger_file.ledger().digest else { return Ok(()) };
         let now = self.host.clock.now();
         let last = Last { change: attempt.change, digest, stage: attempt.stage, result, message };
         let name = self.name.clone();
         let pending = self.ledger_file.ledger().pending.as_ref();
-        let lies = pending.map(|p| which(&p.stage, None, self.observed.pmxcfs_conf.as_deref()));
-        let stays = result == StageResult::Failed && lies == Some(WhichConfig::New);
+        let installed =
+            pending.map(|p| which(&p.stage, None, self.observed.pmxcfs_conf.as_deref()));
+        let stays = result == StageResult::Failed && installed == Some(WhichConfig::New);
         self.ledger_file.change(|ledger| {
             ledger.note_keys(&name, result);
             ledger.note_arrival(&name, result);

@@ -1,5 +1,5 @@
-//! The part of the loop that answers members which were away when a stage ended. They stay in that stage until
-//! somebody tells them its outcome, and take part in nothing else.
+//! Answers members that were offline when a stage ended. They stay in that stage, and join no
+//! other, until they learn its outcome.
 
 use pvecm_core::protocol::{Message, Phase};
 
@@ -7,14 +7,15 @@ use super::Agent;
 use crate::stage::run::{GroupRun, say};
 
 impl Agent {
-    /// Takes up the last stage of the group again, as one that is over.
+    /// Restores the last finished group stage, so that it can answer late peers.
     pub(super) fn answer_late_peers(&mut self) {
         let ended = self.ledger_file.ledger().ended.clone();
         let _log = ended.as_ref().map(|ended| self.log_of(ended.attempt).entered());
         self.group_run = ended.and_then(|ended| GroupRun::over(ended, &self.name, self.jobs()));
     }
 
-    /// Whether a message is about a stage of long ago. Whoever asks how it ended is told.
+    /// Returns whether the message is about an earlier stage, and replies with its outcome if the
+    /// sender asks for it.
     pub(super) fn answers(&self, asked: &Message) -> bool {
         let mut kept = self.ledger_file.ledger().answers.iter();
         let known = kept.find(|answer| answer.attempt == asked.attempt).cloned();
@@ -25,9 +26,10 @@ impl Agent {
         true
     }
 
-    /// The answer to a host that gave up on a stage which this one never saw and will not begin, since its ledger has a
-    /// newer change: the API server was restored from a backup just after the release. Nothing was written, for that takes
-    /// everybody; but the few who prepared cannot know it, and would wait for the votes of the others for ever.
+    /// The answer to a host that voted to abort a stage which this host never saw and will not
+    /// start, because its ledger has a newer change. This happens when the API server is restored
+    /// from a backup just after a release. Nothing was written, since that needs all votes, but the
+    /// prepared hosts cannot know that and would wait forever.
     fn never_begun(&self, asked: &Message) -> Option<Message> {
         let (ledger, attempt) = (self.ledger_file.ledger(), asked.attempt);
         if !matches!(asked.phase, Phase::GaveUp { .. }) || ledger.may_have_forgotten(attempt) {
@@ -49,31 +51,32 @@ mod tests {
     use crate::agent::links::tests::{TEXT, member, node};
     use crate::ledger::KEPT_ANSWERS;
 
-    fn said(change: u64, phase: Phase) -> Message {
+    fn message_about(change: u64, phase: Phase) -> Message {
         let attempt = Attempt { change: ChangeNumber(change), stage: 1, attempt: 1 };
         Message::bare(attempt, node(2), phase)
     }
 
-    /// What a member answers whose newest change is number 5, and that keeps so many answers about number 4.
+    /// Returns the answer of a member whose newest change is 5 and that keeps `kept` answers about
+    /// change 4.
     fn answer(asked: Message, kept: usize) -> Option<Phase> {
         let (fake, mut agent) = member(TEXT);
         agent.ledger_file.change(|ledger| ledger.highest = ChangeNumber(5)).unwrap();
         agent
             .ledger_file
-            .change(|ledger| ledger.answers = vec![said(4, Phase::Confirmed); kept])
+            .change(|ledger| ledger.answers = vec![message_about(4, Phase::Confirmed); kept])
             .unwrap();
         agent.look().unwrap();
         agent.message(asked).unwrap();
         fake.world().sent.pop().map(|bytes| from_slice::<Message>(&bytes).unwrap().phase)
     }
 
-    /// The outage: one host prepares for no stage any more, and every later change is undone.
+    /// Otherwise that host prepares no further stage, and every later change is rolled back.
     #[test]
-    fn who_prepared_alone_is_told_that_nothing_was_written() {
-        let gave_up = |change| said(change, Phase::GaveUp { sentence: String::new() });
+    fn a_host_that_prepared_alone_learns_that_nothing_was_written() {
+        let gave_up = |change| message_about(change, Phase::GaveUp { sentence: String::new() });
         assert!(matches!(answer(gave_up(3), 1), Some(Phase::Unwritten { .. })));
         assert_eq!(answer(gave_up(5), 1), None, "this host may yet begin it");
-        assert_eq!(answer(said(3, Phase::Going), 1), None, "it has begun");
+        assert_eq!(answer(message_about(3, Phase::Going), 1), None, "it has begun");
         assert_eq!(answer(gave_up(3), KEPT_ANSWERS), None, "this host may have been in it");
     }
 }

@@ -1,8 +1,8 @@
-//! The part of the loop that reports how good the links in use are.
+//! Reports the quality of the links in use.
 //!
-//! knet pings the links all the time and counts the answers, so at rest the agent asks nobody and starts no process.
-//! Only where a link stays down does it ping the other node: if that node answers, something on the way lets echo
-//! requests pass but not corosync.
+//! knet pings all links and counts the replies, so normally the agent sends nothing and starts no
+//! process. It pings a peer only if a link stays down. If the peer replies, a firewall lets ICMP
+//! through but blocks corosync.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,30 +23,32 @@ use crate::observe::{Observation, link_faults};
 use crate::paths::{asks, measured};
 use crate::ports::{CorosyncView, Host};
 
-/// How often knet's counters are read: several times while a link is judged, which one late answer does not decide then.
-const LOOK: Duration = Duration::from_secs(10);
-/// So long a link is down before the other node is asked, and then again.
+/// How often knet's counters are read. A link's class depends on several samples, so one late reply
+/// does not change it.
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
+/// How long a link must be down before the peer is pinged, and the interval after that.
 const PATIENCE: Duration = Duration::from_secs(10);
 const AGAIN: Duration = Duration::from_secs(60);
 
-/// How often a stage asks whether a link has come. corosync sends no event for that.
+/// How often a stage polls for a link to come up. corosync sends no event for that.
 const AWAITED: Duration = Duration::from_millis(70);
 
 type At = (NodeId, LinkNumber);
 
-/// What is remembered of the links.
+/// The state of link monitoring.
 #[derive(Debug, Default)]
 pub(super) struct LinkWork {
     watches: BTreeMap<At, LinkWatch>,
-    looked: Option<Instant>,
+    sampled_at: Option<Instant>,
     down_since: BTreeMap<At, Instant>,
     asked: Option<Instant>,
     answer: Option<Receiver<BTreeMap<At, String>>>,
-    /// Why links are down, as far as it was found out.
+    /// Why links are down, if known.
     why: BTreeMap<At, String>,
 }
 
-/// Ends when the links are no longer as they were seen; never, unless one to a member was down then.
+/// Completes when the link states differ from `seen`. Never completes unless a link to a member was
+/// down.
 pub(super) async fn changed(host: &Host, seen: &Observation) {
     let lacks_one = |corosync: &&CorosyncView| {
         corosync.links.iter().any(|((node, _), up)| !up && corosync.members.contains(node))
@@ -63,7 +65,7 @@ pub(super) async fn changed(host: &Host, seen: &Observation) {
 }
 
 impl Agent {
-    /// What is told of the links is true.
+    /// Updates the link classes, and diagnoses links that stay down.
     pub(super) fn monitor_links(&mut self) {
         if self.observed.corosync.is_none() {
             self.links = None;
@@ -72,14 +74,14 @@ impl Agent {
         if self.links.is_none() {
             let Some(host) = &self.pve_host else { return };
             let told = host.status.iter().flat_map(|status| &status.link_faults);
-            let watches = told.filter_map(|fault| Some((at(fault)?, goes_on(fault))));
+            let watches = told.filter_map(|fault| Some((at(fault)?, resume_watch(fault))));
             self.links = Some(LinkWork { watches: watches.collect(), ..LinkWork::default() });
         }
         self.watch_links();
-        self.take_why();
+        self.collect_diagnosis();
         let due = self.unexplained();
         if !due.is_empty() {
-            self.ask_about(&due);
+            self.diagnose(&due);
         }
     }
 
@@ -93,10 +95,10 @@ impl Agent {
         work.watches.retain(|at, _| corosync.links.contains_key(at));
         work.why.retain(|at, _| !is_up(at));
         work.down_since.retain(|at, _| !is_up(at));
-        let is_due = work.looked.is_none_or(|at| at.elapsed() >= LOOK);
+        let is_due = work.sampled_at.is_none_or(|at| at.elapsed() >= SAMPLE_INTERVAL);
         let pings = if is_due { self.host.corosync.pings() } else { BTreeMap::new() };
         if is_due {
-            work.looked = Some(Instant::now());
+            work.sampled_at = Some(Instant::now());
         }
         for (at, connected) in &corosync.links {
             let watch = work.watches.entry(*at).or_default();
@@ -109,8 +111,8 @@ impl Agent {
         }
     }
 
-    /// What the last question came to.
-    fn take_why(&mut self) {
+    /// Collects the result of the running diagnosis.
+    fn collect_diagnosis(&mut self) {
         let Some(work) = &mut self.links else { return };
         let Some(answer) = &mut work.answer else { return };
         match answer.try_recv() {
@@ -124,7 +126,7 @@ impl Agent {
         }
     }
 
-    /// The links that are down for a while, when it is time to ask.
+    /// Returns the links that have been down for a while, if a diagnosis is due.
     fn unexplained(&self) -> BTreeSet<At> {
         let has_links = self.observed.corosync.as_ref().is_some_and(CorosyncView::has_links);
         let Some(work) = self.links.as_ref().filter(|_| has_links) else { return BTreeSet::new() };
@@ -135,8 +137,8 @@ impl Agent {
         down.map(|(at, _)| *at).collect()
     }
 
-    /// Asks at the other end of these links.
-    fn ask_about(&mut self, due: &BTreeSet<At>) {
+    /// Pings the peers of these links in the background.
+    fn diagnose(&mut self, due: &BTreeSet<At>) {
         let Some((config, me)) = self.config().zip(self.me()) else { return };
         let Some((work, corosync)) = self.links.as_mut().zip(self.observed.corosync.as_ref())
         else {
@@ -145,7 +147,7 @@ impl Agent {
         work.asked = Some(Instant::now());
         let mut asks = asks(&config, None, me);
         asks.retain(|ask| due.contains(&(ask.node, ask.link)));
-        let (tell, answer) = channel();
+        let (sender, answer) = channel();
         work.answer = Some(answer);
         let (host, cards) = (self.host.clone(), self.observed.addresses.clone());
         let members = corosync.members.clone();
@@ -157,16 +159,16 @@ impl Agent {
                 .filter(|(_, found)| found.as_ref().is_ok_and(|measured| !measured.is_silent()));
             let why = answers.map(|(ask, _)| {
                 let passage = ask.passage(&config, &cards);
-                let sentence = passage.blocked(&ask.name, members.contains(&ask.node));
-                ((ask.node, ask.link), sentence)
+                let hint = passage.blocked(&ask.name, members.contains(&ask.node));
+                ((ask.node, ask.link), hint)
             });
-            // Nobody listens any more where corosync went meanwhile.
-            let _ = tell.send(why.collect());
+            // The receiver is gone if corosync stopped meanwhile.
+            let _ = sender.send(why.collect());
         };
         self.host.workers.spawn(job.boxed());
     }
 
-    /// The links that are not as they should be.
+    /// Returns the links that are down or degraded.
     pub(super) fn link_faults(&self) -> Vec<HostLinkFault> {
         let Some(corosync) = &self.observed.corosync else { return Vec::new() };
         let Some(work) = &self.links else { return link_faults(corosync) };
@@ -188,19 +190,19 @@ impl Agent {
         faults
     }
 
-    /// What the links may be like, where the cluster's spec says another thing than the usual.
+    /// Returns the link limits that the cluster's spec overrides.
     pub(super) fn limits(&self) -> BTreeMap<LinkNumber, Limits> {
         let status = self.pve_host.as_ref().and_then(|host| host.status.as_ref());
         let claim = status.and_then(|status| status.cluster.as_ref());
         claim.and_then(|claim| limits_to_core(&claim.limits).ok()).unwrap_or_default()
     }
 
-    /// What lies on the disk, as far as it is understood.
+    /// Returns the configuration on disk, if it can be parsed.
     pub(super) fn config(&self) -> Option<Config> {
         self.observed.disk_conf.as_ref()?.config().cloned()
     }
 
-    /// This host's number.
+    /// Returns this host's node ID.
     pub(super) fn me(&self) -> Option<NodeId> {
         self.observed.corosync.as_ref()?.local
     }
@@ -211,8 +213,9 @@ fn at(fault: &HostLinkFault) -> Option<At> {
     Some((node, LinkNumber::try_from(u32::try_from(fault.link).ok()?).ok()?))
 }
 
-/// That a link was broken says nothing of it once it is connected.
-fn goes_on(told: &HostLinkFault) -> LinkWatch {
+/// Resumes from a published fault. `Broken` is dropped, because it says nothing about a link that
+/// is connected again.
+fn resume_watch(told: &HostLinkFault) -> LinkWatch {
     match told.class.into() {
         LinkClass::Broken => LinkWatch::default(),
         class => LinkWatch::of(class, told.message.clone()),
@@ -224,7 +227,7 @@ pub(super) mod tests {
     use std::sync::Arc;
 
     use pvecm_core::link_quality::Pings;
-    use pvecm_crds::host::{LinkClass as Told, PveHostStatus};
+    use pvecm_crds::host::{LinkClass as ApiLinkClass, PveHostStatus};
     use pvecm_crds::{PveHost, PveHostSpec};
 
     use super::*;
@@ -235,11 +238,12 @@ pub(super) mod tests {
     use crate::observe::Identity;
     use crate::ports::InterfaceAddress;
 
-    pub const TEXT: &str = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: 1\n}\n\
-        quorum {\n  provider: corosync_votequorum\n}\nnodelist {\n\
-        node {\n name: n1\n nodeid: 1\n ring0_addr: 10.0.0.1\n ring1_addr: 10.1.0.1\n }\n\
-        node {\n name: n2\n nodeid: 2\n ring0_addr: 10.0.0.2\n ring1_addr: 10.1.0.2\n }\n\
-        node {\n name: n3\n nodeid: 3\n ring0_addr: 10.0.0.3\n ring1_addr: 10.1.0.3\n }\n}\n";
+    pub const TEXT: &str = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: \
+                            1\n}\nquorum {\n  provider: corosync_votequorum\n}\nnodelist {\nnode \
+                            {\n name: n1\n nodeid: 1\n ring0_addr: 10.0.0.1\n ring1_addr: \
+                            10.1.0.1\n }\nnode {\n name: n2\n nodeid: 2\n ring0_addr: 10.0.0.2\n \
+                            ring1_addr: 10.1.0.2\n }\nnode {\n name: n3\n nodeid: 3\n ring0_addr: \
+                            10.0.0.3\n ring1_addr: 10.1.0.3\n }\n}\n";
 
     pub fn node(id: u32) -> NodeId {
         NodeId::try_from(id).unwrap()
@@ -261,11 +265,11 @@ pub(super) mod tests {
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let own = (Identity::default(), key);
         let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
-        told_before(&mut agent, Vec::new());
+        published_before(&mut agent, Vec::new());
         (fake, agent)
     }
 
-    fn told_before(agent: &mut Agent, link_faults: Vec<HostLinkFault>) {
+    fn published_before(agent: &mut Agent, link_faults: Vec<HostLinkFault>) {
         let mut host = PveHost::new("n1", PveHostSpec::default());
         host.status = Some(PveHostStatus { link_faults, ..PveHostStatus::default() });
         agent.wanted(ApiUpdate::Host(Box::new(host)));
@@ -283,7 +287,7 @@ pub(super) mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_link_that_comes_is_noticed_between_two_looks() {
+    async fn notices_a_link_coming_up_between_polls() {
         let (fake, _) = member(TEXT);
         let (host, at) = (fake.host(), (node(3), link(1)));
         fake.world().links.insert(at, false);
@@ -296,7 +300,7 @@ pub(super) mod tests {
         assert!(is_noticed().await);
     }
 
-    /// A hundred pings more on link 1 to n3, of which so many are lost.
+    /// Adds a hundred pings on link 1 to n3, of which `lost` get no reply.
     fn ping(fake: &FakeHost, lost: u64) {
         let mut world = fake.world();
         let pings = world.pings.entry((node(3), link(1))).or_insert(Pings {
@@ -308,48 +312,54 @@ pub(super) mod tests {
         pings.answered += 100 - lost;
     }
 
-    fn fault(class: Told) -> HostLinkFault {
+    fn fault(class: ApiLinkClass) -> HostLinkFault {
         HostLinkFault { link: 1, node_id: 3, class, message: None }
     }
 
     fn lossy() -> HostLinkFault {
         let message = Some("5 of 100 packets are lost, and 1 % may be".to_owned());
-        HostLinkFault { message, ..fault(Told::Lossy) }
+        HostLinkFault { message, ..fault(ApiLinkClass::Lossy) }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_link_that_loses_packets_is_told_after_two_whiles_and_no_sooner_taken_back() {
+    async fn reports_packet_loss_after_two_samples_and_clears_it_slowly() {
         let (fake, mut agent) = member(TEXT);
         ping(&fake, 0);
         assert_eq!(look(&mut agent, Duration::ZERO).await, []);
         ping(&fake, 5);
-        assert_eq!(look(&mut agent, LOOK).await, []);
+        assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, []);
         ping(&fake, 5);
-        assert_eq!(look(&mut agent, LOOK / 2).await, [], "not yet time to look");
-        assert_eq!(look(&mut agent, LOOK).await, [lossy()]);
+        assert_eq!(
+            look(&mut agent, SAMPLE_INTERVAL / 2).await,
+            [],
+            "the next sample is not due yet"
+        );
+        assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, [lossy()]);
         for _ in 0..4 {
             ping(&fake, 0);
-            assert_eq!(look(&mut agent, LOOK).await, [lossy()]);
+            assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, [lossy()]);
         }
         ping(&fake, 0);
-        assert_eq!(look(&mut agent, LOOK).await, []);
-        assert!(fake.world().asked.is_empty(), "no process at rest");
+        assert_eq!(look(&mut agent, SAMPLE_INTERVAL).await, []);
+        assert!(fake.world().asked.is_empty(), "no process is started while idle");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_new_agent_goes_on_with_what_was_told_and_broken_is_only_what_is_not_connected() {
+    async fn a_restarted_agent_resumes_published_faults_except_broken() {
         let (fake, mut agent) = member(TEXT);
-        let broken = HostLinkFault { link: 0, ..fault(Told::Broken) };
-        let slow =
-            HostLinkFault { message: Some("answers take long".to_owned()), ..fault(Told::Slow) };
-        told_before(&mut agent, vec![slow.clone(), broken]);
+        let broken = HostLinkFault { link: 0, ..fault(ApiLinkClass::Broken) };
+        let slow = HostLinkFault {
+            message: Some("answers take long".to_owned()),
+            ..fault(ApiLinkClass::Slow)
+        };
+        published_before(&mut agent, vec![slow.clone(), broken]);
         assert_eq!(look(&mut agent, Duration::ZERO).await, [slow]);
         fake.world().links.insert((node(3), link(1)), false);
-        assert_eq!(look(&mut agent, Duration::ZERO).await, [fault(Told::Broken)]);
+        assert_eq!(look(&mut agent, Duration::ZERO).await, [fault(ApiLinkClass::Broken)]);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn where_a_node_answers_and_the_link_stays_down_the_rule_is_told_until_it_is_up() {
+    async fn suggests_a_firewall_rule_while_a_link_to_a_reachable_peer_is_down() {
         let (fake, mut agent) = member(TEXT);
         fake.world().others = [node(2), node(3)].into();
         fake.world().links.insert((node(3), link(1)), false);
@@ -358,16 +368,19 @@ pub(super) mod tests {
         assert_eq!(look(&mut agent, Duration::ZERO).await[1].message, None);
         assert!(fake.world().asked.is_empty(), "it may be up in a moment");
         let faults = look(&mut agent, PATIENCE).await;
-        assert_eq!(faults[0].message, None, "nobody answers there");
-        let said = faults[1].message.clone().unwrap();
-        assert!(said.starts_with("n3 answers echo requests at 10.1.0.3, and corosync"), "{said}");
-        assert!(said.contains("UDP port 5406"), "{said}");
-        assert!(!said.contains("does not run"), "n3 is a member: {said}");
+        assert_eq!(faults[0].message, None, "the peer does not reply");
+        let message = faults[1].message.clone().unwrap();
+        assert!(
+            message.starts_with("n3 answers echo requests at 10.1.0.3, and corosync"),
+            "{message}"
+        );
+        assert!(message.contains("UDP port 5406"), "{message}");
+        assert!(!message.contains("does not run"), "n3 is a member: {message}");
         assert_eq!(look(&mut agent, PATIENCE).await, faults);
         assert_eq!(fake.world().asked.len(), 2, "asked once");
         fake.world().others = [node(2)].into();
-        let said = look(&mut agent, AGAIN).await[1].message.clone().unwrap();
-        assert!(said.contains("corosync does not run there, or"), "{said}");
+        let message = look(&mut agent, AGAIN).await[1].message.clone().unwrap();
+        assert!(message.contains("corosync does not run there, or"), "{message}");
         fake.world().links.insert((node(3), link(1)), true);
         assert_eq!(look(&mut agent, Duration::ZERO).await.len(), 1);
     }

@@ -1,4 +1,4 @@
-//! The part of the loop that measures the ways to all members once, each time that `spec.measure` is counted up.
+//! Measures the network paths to all members once, each time that `spec.measure` is incremented.
 
 use std::collections::BTreeMap;
 
@@ -15,14 +15,14 @@ use super::Agent;
 use crate::paths::{PathRequest, asks, measured, own_new};
 use crate::ports::{CorosyncView, Host, InterfaceAddress};
 
-/// What was measured, and what is being measured.
+/// The last measurement and the running one.
 #[derive(Debug, Default)]
 pub(super) struct MeasureWork {
-    told: Option<HostMeasured>,
+    report: Option<HostMeasured>,
     answer: Option<Receiver<HostMeasured>>,
 }
 
-/// What a measurement needs to know.
+/// The input of a measurement.
 struct Task {
     request: i64,
     config: Option<Config>,
@@ -33,20 +33,21 @@ struct Task {
 }
 
 impl Agent {
-    /// Measures what is asked for and not told yet.
+    /// Starts a requested measurement, or collects its result.
     pub(super) fn measure_if_requested(&mut self) {
         let Some(host) = &self.pve_host else { return };
         let request = host.spec.measure;
         let before = host.status.as_ref().and_then(|status| status.measured.as_ref());
         if let Some(answer) = &mut self.measuring.answer {
             match answer.try_recv() {
-                Ok(found) => self.measuring = MeasureWork { told: Some(found), answer: None },
+                Ok(found) => self.measuring = MeasureWork { report: Some(found), answer: None },
                 Err(TryRecvError::Empty) => return,
                 Err(TryRecvError::Closed) => self.measuring.answer = None,
             }
         }
-        let told = self.measuring.told.get_or_insert_with(|| before.cloned().unwrap_or_default());
-        if told.request == request {
+        let report =
+            self.measuring.report.get_or_insert_with(|| before.cloned().unwrap_or_default());
+        if report.request == request {
             return;
         }
         let config = self.config();
@@ -59,19 +60,19 @@ impl Agent {
             corosync: self.observed.corosync.clone(),
             limits: self.limits(),
         };
-        let (tell, answer) = channel();
+        let (sender, answer) = channel();
         self.measuring.answer = Some(answer);
         let host = self.host.clone();
         let job = async move {
-            // Nobody listens any more only while the program ends.
-            let _ = tell.send(task.measure(&host));
+            // The receiver is gone only during shutdown.
+            let _ = sender.send(task.measure(&host));
         };
         self.host.workers.spawn(job.boxed());
     }
 
-    /// What was measured last, as it is told.
+    /// Returns the last measurement for the status.
     pub(super) fn measured(&self) -> Option<HostMeasured> {
-        self.measuring.told.clone().filter(|told| told.request > 0)
+        self.measuring.report.clone().filter(|report| report.request > 0)
     }
 }
 
@@ -84,8 +85,8 @@ impl Task {
         let duplicates = own.iter().zip(claimed).filter_map(|((ask, _), claimed)| {
             let message = match claimed {
                 Ok(None) => return None,
-                Ok(Some(card)) => format!("another machine has it too, whose card is {card}"),
-                Err(why) => format!("another machine may have it too: {why}"),
+                Ok(Some(card)) => format!("also in use by another machine (MAC address {card})"),
+                Err(why) => format!("cannot check for a duplicate address: {why}"),
             };
             let (link, address) = (i32::from(ask.link.get()), ask.own.clone());
             Some(DuplicateAddress { link, address, message: limited(&message) })
@@ -97,13 +98,13 @@ impl Task {
                 .iter()
                 .zip(found)
                 .take(512)
-                .map(|(ask, way)| self.told(ask, way))
+                .map(|(ask, way)| self.report(ask, way))
                 .collect(),
             duplicates: duplicates.take(8).collect(),
         }
     }
 
-    fn told(&self, ask: &PathRequest, found: Result<Measured, String>) -> MeasuredWay {
+    fn report(&self, ask: &PathRequest, found: Result<Measured, String>) -> MeasuredWay {
         let limits = self.limits.get(&ask.link).copied().unwrap_or_default();
         let (link, node_id) = (i32::from(ask.link.get()), i64::from(ask.node.get()));
         let at = MeasuredWay { link, node_id, ..MeasuredWay::default() };
@@ -113,26 +114,26 @@ impl Task {
         };
         let blocked = self.blocked(ask, &measured);
         let class = if blocked.is_some() { LinkClass::Broken } else { measured.class(limits) };
-        let figure = |value: u32| i32::try_from(value).unwrap_or(i32::MAX);
+        let saturate = |value: u32| i32::try_from(value).unwrap_or(i32::MAX);
         let trips = measured.round_trips();
         let message = match blocked {
-            None if measured.is_silent() => Some(format!("nobody answers at {}", ask.address)),
+            None if measured.is_silent() => Some(format!("no reply from {}", ask.address)),
             None => measured.unfit(limits),
             blocked => blocked,
         };
         MeasuredWay {
             class: class.into(),
-            p50_micros: trips.map(|trips| figure(trips.median_us)),
-            p99_micros: trips.map(|trips| figure(trips.p99_us)),
-            worst_micros: trips.map(|trips| figure(trips.worst_us)),
-            loss_per_mille: Some(figure(measured.lost_per_mille())),
-            path_mtu_bytes: measured.large.and_then(|large| large.passes).map(figure),
+            p50_micros: trips.map(|trips| saturate(trips.median_us)),
+            p99_micros: trips.map(|trips| saturate(trips.p99_us)),
+            worst_micros: trips.map(|trips| saturate(trips.worst_us)),
+            loss_per_mille: Some(saturate(measured.lost_per_mille())),
+            path_mtu_bytes: measured.large.and_then(|large| large.passes).map(saturate),
             message: message.as_deref().map(limited),
             ..at
         }
     }
 
-    /// Echo requests come back, and corosync is not connected.
+    /// Returns a firewall hint if pings succeed but corosync's link is down.
     fn blocked(&self, ask: &PathRequest, measured: &Measured) -> Option<String> {
         let (corosync, config) = self.corosync.as_ref().zip(self.config.as_ref())?;
         let is_down = corosync.links.get(&(ask.node, ask.link)) == Some(&false);
@@ -148,7 +149,7 @@ mod tests {
     use std::sync::Arc;
     use std::time::Duration;
 
-    use pvecm_crds::host::{HostCluster, LinkClass as Told, PveHostStatus};
+    use pvecm_crds::host::{HostCluster, LinkClass as ApiLinkClass, PveHostStatus};
     use pvecm_crds::{PveHost, PveHostSpec};
 
     use super::*;
@@ -156,7 +157,7 @@ mod tests {
     use crate::api::ApiUpdate;
     use crate::fake::FakeHost;
 
-    /// Asks, and waits for what is found.
+    /// Requests a measurement and waits for the result.
     fn asked(agent: &mut Agent, measure: i64, status: PveHostStatus) -> Option<HostMeasured> {
         let spec = PveHostSpec { measure, ..PveHostSpec::default() };
         let mut host = PveHost::new("n1", spec);
@@ -176,16 +177,16 @@ mod tests {
     }
 
     #[test]
-    fn each_step_of_the_counter_measures_every_way_once() {
+    fn each_increment_measures_every_path_once() {
         let (fake, mut agent) = member(TEXT);
         assert_eq!(asked(&mut agent, 0, PveHostStatus::default()), None);
-        assert!(fake.world().asked.is_empty(), "nobody asked for it");
+        assert!(fake.world().asked.is_empty(), "no measurement was requested");
         let found = asked(&mut agent, 1, PveHostStatus::default()).unwrap();
         assert_eq!((found.request, found.ways.len()), (1, 4));
         let wanted = MeasuredWay {
             link: 1,
             node_id: 3,
-            class: Told::Good,
+            class: ApiLinkClass::Good,
             p50_micros: Some(100),
             p99_micros: Some(100),
             worst_micros: Some(100),
@@ -201,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn an_agent_that_was_started_anew_has_what_was_told_before() {
+    fn a_restarted_agent_keeps_the_published_measurement() {
         let (fake, mut agent) = member(TEXT);
         let before = HostMeasured { request: 7, ..HostMeasured::default() };
         let status = PveHostStatus { measured: Some(before.clone()), ..PveHostStatus::default() };
@@ -210,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn each_way_is_told_by_its_class_with_the_figures_and_what_is_wrong() {
+    fn reports_class_metrics_and_message_for_each_path() {
         let (fake, mut agent) = member(TEXT);
         let lossy = Measured { sent: 200, round_trips_us: vec![100; 190], large: None };
         fake.world().measured.insert("10.1.0.2".parse().unwrap(), lossy);
@@ -219,13 +220,13 @@ mod tests {
         fake.world().claimed.insert("10.0.0.1".parse().unwrap(), two);
         let found = asked(&mut agent, 1, PveHostStatus::default()).unwrap();
         let way = of(&found, (1, 2));
-        assert_eq!((way.class, way.loss_per_mille), (Told::Lossy, Some(50)));
+        assert_eq!((way.class, way.loss_per_mille), (ApiLinkClass::Lossy, Some(50)));
         assert_eq!(way.message.as_deref(), Some("10 of 200 packets are lost, and 1 % may be"));
         let way = of(&found, (1, 3));
-        assert_eq!((way.class, way.p50_micros), (Told::Broken, None));
-        assert_eq!(way.message.as_deref(), Some("nobody answers at 10.1.0.3"));
-        let said = "another machine has it too, whose card is 02:00:00:00:00:07";
-        assert_eq!(found.duplicates[0].message, said);
+        assert_eq!((way.class, way.p50_micros), (ApiLinkClass::Broken, None));
+        assert_eq!(way.message.as_deref(), Some("no reply from 10.1.0.3"));
+        let message_text = "also in use by another machine (MAC address 02:00:00:00:00:07)";
+        assert_eq!(found.duplicates[0].message, message_text);
 
         let limits = vec![pvecm_crds::change::StageLimits {
             link: 1,
@@ -235,25 +236,28 @@ mod tests {
         let cluster = Some(HostCluster { limits, ..HostCluster::default() });
         let status = PveHostStatus { cluster, ..PveHostStatus::default() };
         let found = asked(&mut agent, 2, status).unwrap();
-        assert_eq!(of(&found, (1, 2)).class, Told::Good, "the link may lose five");
+        assert_eq!(of(&found, (1, 2)).class, ApiLinkClass::Good, "the limit is 5%");
     }
 
     #[test]
-    fn where_echo_requests_pass_and_corosync_does_not_the_rules_are_named() {
+    fn suggests_firewall_rules_when_only_ping_works() {
         let (fake, mut agent) = member(TEXT);
         fake.world().links.insert((node(3), link(1)), false);
         fake.world().others = [node(2), node(3)].into();
         let found = asked(&mut agent, 1, PveHostStatus::default()).unwrap();
         let way = of(&found, (1, 3));
-        assert_eq!((way.class, way.p50_micros), (Told::Broken, Some(100)));
-        let said = way.message.as_deref().unwrap();
-        let rules = "`IN ACCEPT -p udp -dport 5405:5412 -source 10.1.0.0/24` and `OUT ACCEPT -p udp -dport \
-                     5405:5412 -dest 10.1.0.0/24`";
-        assert!(said.contains("10.1.0.1 and 10.1.0.3") && said.contains(rules), "{said}");
+        assert_eq!((way.class, way.p50_micros), (ApiLinkClass::Broken, Some(100)));
+        let message_text = way.message.as_deref().unwrap();
+        let rules = "`IN ACCEPT -p udp -dport 5405:5412 -source 10.1.0.0/24` and `OUT ACCEPT -p \
+                     udp -dport 5405:5412 -dest 10.1.0.0/24`";
+        assert!(
+            message_text.contains("10.1.0.1 and 10.1.0.3") && message_text.contains(rules),
+            "{message_text}"
+        );
     }
 
     #[test]
-    fn a_host_without_a_cluster_has_no_ways() {
+    fn a_standalone_host_has_no_paths() {
         let fake = FakeHost::fresh();
         let ledger_file =
             crate::ledger::LedgerFile::open(Arc::new(crate::fake::MemoryStore::default())).unwrap();

@@ -1,7 +1,8 @@
-//! The figures of this host for the textfile collector of `node_exporter`, where somebody wants them: the
-//! agent opens no port.
+//! Writes this host's metrics for the textfile collector of `node_exporter`, if enabled. The agent
+//! opens no port.
 //!
-//! The collector reads Prometheus' first text format, and the library that the operator has writes the one after it.
+//! The text is formatted by hand: the collector reads the Prometheus text format, and the
+//! operator's library writes its successor.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -15,19 +16,19 @@ use tokio::time::Instant;
 use super::Agent;
 use crate::ports::MetricsSink;
 
-/// How often figures are written that always move. What moves only when something happens is written then.
+/// How often counters and latencies are written. State changes are written immediately.
 const EVERY: Duration = Duration::from_secs(30);
 
 type At = (NodeId, LinkNumber);
 
-/// Where figures go, and what was put there last.
+/// The metrics sink and the state that was last written to it.
 pub(super) struct MetricsExporter {
-    board: Arc<dyn MetricsSink>,
+    sink: Arc<dyn MetricsSink>,
     last: Option<(Facts, Instant)>,
     is_refused: bool,
 }
 
-/// What moves only when something happens.
+/// The metrics that change only on events.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Facts {
     quorate: bool,
@@ -38,13 +39,13 @@ struct Facts {
 }
 
 impl Agent {
-    /// Has the figures put where others read them.
+    /// Enables the export of metrics to this sink.
     #[must_use]
-    pub fn showing(self, board: Arc<dyn MetricsSink>) -> Self {
-        Self { figures: Some(MetricsExporter { board, last: None, is_refused: false }), ..self }
+    pub fn showing(self, sink: Arc<dyn MetricsSink>) -> Self {
+        Self { figures: Some(MetricsExporter { sink, last: None, is_refused: false }), ..self }
     }
 
-    /// What is shown is true, or half a minute old where it always moves.
+    /// Writes the metrics if the state changed or the interval has passed.
     pub(super) fn export_metrics(&mut self) {
         let Some(work) = &self.figures else { return };
         let facts = self.facts();
@@ -55,10 +56,10 @@ impl Agent {
         let text = self.figures(&facts);
         let Some(work) = &mut self.figures else { return };
         work.last = Some((facts, Instant::now()));
-        let shown = work.board.show(&text);
+        let shown = work.sink.show(&text);
         let was_refused = std::mem::replace(&mut work.is_refused, shown.is_err());
         if let (Err(error), false) = (shown, was_refused) {
-            tracing::warn!(%error, "the figures cannot be written");
+            tracing::warn!(%error, "cannot write the metrics file");
         }
     }
 
@@ -75,14 +76,14 @@ impl Agent {
     fn figures(&self, facts: &Facts) -> String {
         let mut sheet = MetricsText { host: &self.observed.hostname, text: String::new() };
         let own = |value: u64| [(String::new(), value)];
-        let quorate = "1: this host is in the quorate part of its cluster";
+        let quorate = "1 if this host is in the quorate partition";
         sheet.put(("quorate", "gauge", quorate), own(facts.quorate.into()));
-        let writable = "1: /etc/pve takes writes on this host";
+        let writable = "1 if /etc/pve is writable on this host";
         sheet.put(("writable", "gauge", writable), own(facts.writable.into()));
         let version = "config_version that corosync runs on this host";
         let runs = facts.version.into_iter().map(|version| (String::new(), version.0));
         sheet.put(("config_version", "gauge", version), runs);
-        let stage = "1: how far this host got with its last stage";
+        let stage = "1 for the result of this host's last stage";
         let results = RESULTS.map(|result| {
             (format!(r#",result="{result:?}""#), u8::from(facts.stage == Some(result)))
         });
@@ -98,11 +99,11 @@ impl Agent {
             let peer = node.map_or_else(|| id.to_string(), |node| node.name.to_string());
             format!(r#",peer="{peer}",link="{link}""#)
         };
-        let connected = "1: the link to this node is connected";
+        let connected = "1 if the link to this peer is connected";
         let links = facts.links.iter().map(|(link, is_up)| (at(link), u8::from(*is_up)));
         sheet.put(("link_connected", "gauge", connected), links);
         let mut pings = self.host.corosync.pings();
-        // knet has a link of the node to itself as well, on which it sends none.
+        // knet also has a loopback link, on which it sends no pings.
         pings.retain(|_, pings| pings.sent > 0);
         let trip = "Moving average of the round trips of corosync's own pings";
         let trips = pings.iter().map(|(link, pings)| (at(link), seconds(pings.average_us)));
@@ -115,7 +116,7 @@ impl Agent {
     }
 }
 
-/// What a stage can have come to.
+/// All stage results.
 const RESULTS: [StageResult; 6] = [
     StageResult::Prepared,
     StageResult::Acting,
@@ -136,7 +137,8 @@ struct MetricsText<'a> {
 }
 
 impl MetricsText<'_> {
-    /// Adds a metric with its series: their further labels, each with a comma before it, and their values.
+    /// Adds a metric with its series: their further labels, each with a comma before it, and their
+    /// values.
     fn put(
         &mut self,
         (name, kind, help): (&str, &str, &str),
@@ -162,7 +164,7 @@ mod tests {
     use crate::agent::links::tests::{TEXT, link, member, node};
     use crate::fake::FakeHost;
 
-    /// Every text that was shown.
+    /// Records every export.
     #[derive(Default)]
     struct Shown(Mutex<Vec<String>>);
 
@@ -178,27 +180,27 @@ mod tests {
         let pings = Pings { sent: 200, answered: 199, average_us: 1_234, samples: 100 };
         fake.world().pings.insert((node(3), link(1)), pings);
         fake.world().pings.insert((node(1), link(1)), Pings::default());
-        let board = Arc::new(Shown::default());
-        let mut agent = agent.showing(board.clone());
+        let sink = Arc::new(Shown::default());
+        let mut agent = agent.showing(sink.clone());
         agent.look().unwrap();
-        (fake, agent, board)
+        (fake, agent, sink)
     }
 
     #[tokio::test]
     async fn the_agent_keeps_its_metrics() {
-        let (_fake, mut agent, board) = shown();
+        let (_fake, mut agent, sink) = shown();
         agent.export_metrics();
-        let text = board.0.lock().unwrap().remove(0);
+        let text = sink.0.lock().unwrap().remove(0);
         pvecm_compat::assert_kept("agent-metrics", pvecm_compat::names::metrics(&text));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_happens_is_shown_at_once_and_what_always_moves_every_half_minute() {
-        let (fake, mut agent, board) = shown();
+    async fn exports_events_at_once_and_counters_every_30_seconds() {
+        let (fake, mut agent, sink) = shown();
         let mut shown = || {
             agent.look().unwrap();
             agent.export_metrics();
-            board.0.lock().unwrap().len()
+            sink.0.lock().unwrap().len()
         };
         assert_eq!(shown(), 1);
         fake.world().pings.clear();
@@ -210,11 +212,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_way_to_each_peer_has_its_figures_and_every_metric_is_documented() {
+    async fn exports_per_peer_metrics_and_documents_every_metric() {
         const PAGE: &str = include_str!("../../../docs/metrics.md");
-        let (_fake, mut agent, board) = shown();
+        let (_fake, mut agent, sink) = shown();
         agent.export_metrics();
-        let text = board.0.lock().unwrap().remove(0);
+        let text = sink.0.lock().unwrap().remove(0);
         for line in [
             r#"pvecm_agent_quorate{host="n1"} 1"#,
             r#"pvecm_agent_config_version{host="n1"} 1"#,

@@ -1,4 +1,4 @@
-//! The part of the loop that makes up for a reload that was missed.
+//! Repeats a reload that corosync missed.
 
 use std::time::Duration;
 
@@ -7,17 +7,18 @@ use tokio::time::Instant;
 
 use super::{Agent, Work};
 
-/// A daemon whose version stays behind its file for so long missed the reload (facts/pmxcfs.md 2).
+/// A corosync whose version lags its file for this long has missed the reload (facts/pmxcfs.md 2).
 const STALE: Duration = Duration::from_secs(3);
 
 impl Agent {
-    /// A member whose disk is right and whose runtime is old missed a reload, and nobody else will make
-    /// up for it (facts/pmxcfs.md 2).
+    /// Reloads corosync if the file on disk is current but the running version is old. Nothing else
+    /// repeats a missed reload (facts/pmxcfs.md 2).
     pub(super) fn reload_if_stale(&mut self) {
-        // The daemons would read their keys as well, and while an exchange is undone they may be mixed.
+        // A reload also rereads the authkeys, which may differ between nodes while a key exchange
+        // is rolled back.
         let exchange = self.ledger_file.ledger().pending.as_ref().is_some_and(|pending| {
-            let undoes = |record: &Record| matches!(record.phase, Phase::RollingBack { .. });
-            pending.stage.exchanges_authkey() && pending.record.as_ref().is_some_and(undoes)
+            let rolls_back = |record: &Record| matches!(record.phase, Phase::RollingBack { .. });
+            pending.stage.exchanges_authkey() && pending.record.as_ref().is_some_and(rolls_back)
         });
         let paused = self.is_paused_for(Work::RestoreQuorum) || exchange;
         if paused || !self.observed.missed_a_reload() {
@@ -29,12 +30,12 @@ impl Agent {
         if since.elapsed() < STALE {
             return;
         }
-        // A text that corosync refuses is refused each time, by every member.
+        // Back off, because every member rejects an invalid configuration each time.
         if !self.reloads.is_due() {
             return;
         }
         if let Err(error) = self.host.corosync.reload() {
-            tracing::warn!(%error, "cannot have corosync read its file again");
+            tracing::warn!(%error, "cannot reload corosync");
         }
     }
 }
@@ -53,9 +54,9 @@ mod tests {
     use crate::observe::Identity;
     use crate::ports::DiskFile;
 
-    /// Somebody wrote another address of a link by hand, say, which no daemon takes.
+    /// For example, an administrator changed a link's address, which corosync rejects on reload.
     #[tokio::test(start_paused = true)]
-    async fn a_text_that_corosync_refuses_is_tried_more_and_more_seldom() {
+    async fn backs_off_when_corosync_rejects_the_reload() {
         let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
         let newer = b"totem {\n  config_version: 2\n}\n".to_vec();
         fake.world().refuses_reload = true;

@@ -1,6 +1,5 @@
-//! The part of the loop that brings a host back whose corosync ended because the others run a higher version of
-//! corosync.conf. Such a host was switched on during a change, and the gate asked the others a moment too early
-//! (ADR 0009).
+//! Restarts a corosync that exited because the other nodes run a higher `config_version`. This
+//! happens when a host boots during a change and the boot check runs a moment too early (ADR 0009).
 
 use futures::FutureExt;
 use pvecm_core::boot_check::Idle;
@@ -9,10 +8,11 @@ use super::{Agent, Work};
 use crate::ports::{DiskFile, Host, Unit};
 
 impl Agent {
-    /// Has the gate ask again, and corosync start with what it found.
+    /// Repeats the boot check and starts corosync with the file that it fetches.
     pub(super) fn catch_up(&mut self) {
         let paused = self.is_paused_for(Work::RestoreQuorum);
-        // A stage brings its own texts. Where the others are past these, its outcome can be heard only with their file.
+        // A pending stage has its own configurations. If the cluster is past them, this host needs
+        // the cluster's file to learn the outcome.
         let pending = self.ledger_file.ledger().pending.as_ref();
         let at_hand = pending.and_then(|p| p.stage.back.as_ref()).map_or(0, |back| back.version.0);
         let is_behind =
@@ -21,20 +21,21 @@ impl Agent {
             self.behind.forget();
             return;
         }
-        let what = "corosync, which the others have outrun";
+        let what = "corosync, which exited with an outdated configuration";
         self.behind.again(&self.host, what, |host| async move { follow(&host).await }.boxed());
     }
 }
 
-/// With the file that it has corosync would end again, and each time the others would see it come and go.
+/// Starts corosync only with a new file. With the old one it would exit again and disturb the
+/// membership.
 async fn follow(host: &Host) -> Result<(), String> {
     let conf = || host.disk.read(DiskFile::Conf).ok().flatten();
     let before = conf();
     let asked = run_boot_check(host).await;
-    // What it found counts, also where it took too long over it.
+    // A fetched file counts even if the check timed out.
     if conf() == before {
         asked?;
-        return Err("nobody who was asked has a newer corosync.conf for this host".to_owned());
+        return Err("the boot check found no newer corosync.conf for this host".to_owned());
     }
     host.services.start(Unit::Corosync).await
 }
@@ -61,7 +62,7 @@ mod tests {
 
     const NEWER: &str = "totem {\n  config_version: 9\n}\n";
 
-    /// Whether corosync of a host runs in the end that ended so, and how often the gate asked.
+    /// Returns whether corosync runs in the end, and how often the boot check ran.
     fn ends(idle: Option<Idle>, paused: Option<bool>, found: Option<&str>) -> (bool, u32) {
         let (fake, mut agent): (FakeHost, Agent) = member(TEXT);
         agent.pve_host = None;
@@ -87,17 +88,17 @@ mod tests {
     }
 
     #[test]
-    fn who_is_outrun_starts_with_what_the_gate_finds_and_with_nothing_else() {
+    fn restarts_an_outdated_corosync_only_with_a_fetched_file() {
         let outrun = || Some(Idle::Outrun { theirs: 9, mine: 1 });
         assert_eq!(ends(outrun(), Some(false), Some(NEWER)), (true, 1));
-        assert_eq!(ends(outrun(), None, Some(NEWER)), (true, 1), "the API server is not heard");
+        assert_eq!(ends(outrun(), None, Some(NEWER)), (true, 1), "the API server is unreachable");
         assert_eq!(ends(outrun(), Some(false), None), (false, 1));
         assert_eq!(ends(outrun(), Some(true), Some(NEWER)), (false, 0));
-        assert_eq!(ends(None, Some(false), Some(NEWER)), (false, 0), "a person has stopped it");
+        assert_eq!(ends(None, Some(false), Some(NEWER)), (false, 0), "stopped by an administrator");
     }
 
     #[test]
-    fn a_stage_that_the_others_are_past_does_not_keep_a_host_from_following_them() {
+    fn a_superseded_stage_does_not_prevent_catching_up() {
         for (theirs, asked) in [(3, 0), (9, 1)] {
             let (fake, mut agent) = member(TEXT);
             let text = |version| json!({"version": version, "digest": Digest::of(b""), "text": ""});

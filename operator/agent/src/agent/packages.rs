@@ -1,11 +1,11 @@
-//! Which versions are installed. An upgrade starts corosync anew and not the agent, and hosts with different ones wait for
-//! each other.
+//! Keeps the reported package versions current. An upgrade restarts corosync but not the agent, and
+//! changes wait while the hosts' versions differ.
 
 use super::Agent;
 use crate::observe::Installed;
 
 impl Agent {
-    /// Reads the versions again where dpkg has noted something since.
+    /// Rereads the versions if dpkg's database has changed.
     pub(super) fn refresh_packages(&mut self) {
         let machine = &*self.host.machine;
         if machine.packages_changed() != self.identity.installed.changed {
@@ -25,18 +25,18 @@ mod tests {
     use crate::observe::{Identity, status};
 
     #[test]
-    fn an_upgrade_is_told_by_an_agent_that_goes_on() {
+    fn reports_an_upgrade_without_an_agent_restart() {
         let fake = FakeHost::fresh();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let own = (Identity::default(), key);
         let mut agent = Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file);
-        let mut told = || {
+        let mut reported = || {
             agent.refresh_packages();
             status(&agent.observed, &agent.identity, None).corosync_version
         };
-        assert_eq!(told().as_deref(), Some("3"));
+        assert_eq!(reported().as_deref(), Some("3"));
         fake.world().upgrades += 1;
-        assert_eq!(told().as_deref(), Some("4"));
+        assert_eq!(reported().as_deref(), Some("4"));
     }
 }

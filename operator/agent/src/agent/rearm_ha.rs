@@ -1,5 +1,4 @@
-//! The part of the loop that sees to it that high availability is armed again. The rule itself is in
-//! [`crate::rearm_ha`].
+//! Re-arms HA after a change. The rule is in [`crate::rearm_ha`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,12 +12,11 @@ use super::{Agent, Work};
 use crate::observe::number;
 use crate::rearm_ha::{RearmAction, RearmContext, duty};
 
-/// The CRM takes a command up within 10 s, and its tool needs a few more (pve.md 7).
+/// The CRM picks up a command within 10 s, and `ha-manager` needs a few more (pve.md 7).
 const ASK_TO_ARM: Duration = Duration::from_secs(30);
 
 impl Agent {
-    /// High availability that was disarmed for a change is armed again, also when nobody drives the change
-    /// any more.
+    /// Re-arms HA that was disarmed for a change, even if the operator is gone.
     pub(super) fn rearm_ha_if_due(&mut self) -> anyhow::Result<()> {
         let Some(mut note) = self.ledger_file.ledger().disarmed.clone() else { return Ok(()) };
         // A removed host takes part in disarming, and the remaining members arm again.
@@ -67,8 +65,8 @@ impl Agent {
         }
     }
 
-    /// Whether the operator has written an outcome for this cluster's change of this number. Another
-    /// cluster in the namespace counts its own changes.
+    /// Whether the operator has written an outcome for this cluster's change of this number.
+    /// Another cluster in the namespace counts its own changes.
     pub(super) fn has_ended(&self, change: ChangeNumber) -> bool {
         let status = self.pve_host.as_ref().and_then(|host| host.status.as_ref());
         let Some(cluster) = status.and_then(|status| status.cluster.as_ref()) else { return false };
@@ -78,7 +76,7 @@ impl Agent {
         self.changes.values().find(same).is_some_and(|object| object.outcome().is_some())
     }
 
-    /// Asks now and then, beside the loop: the tool takes seconds.
+    /// Runs the command in the background and at intervals, because it takes seconds.
     fn ask_to_arm(&mut self) {
         if self.asked_to_arm.is_some_and(|asked| asked.elapsed() < ASK_TO_ARM) {
             return;
@@ -88,8 +86,8 @@ impl Agent {
         let workers = host.workers.clone();
         let asking = async move {
             match host.ha.arm().await {
-                Ok(()) => tracing::info!("high availability is armed again after a change"),
-                Err(error) => tracing::warn!(error, "high availability cannot be armed again"),
+                Ok(()) => tracing::info!("re-armed HA after a change"),
+                Err(error) => tracing::warn!(error, "cannot re-arm HA"),
             }
         };
         workers.spawn(asking.boxed());
@@ -108,7 +106,8 @@ mod tests {
 
     const DISARMED: &str = r#"{"disarm":{"mode":"freeze","state":"disarmed"}}"#;
 
-    /// The only member of a cluster that was disarmed for change 3 by the stage that just ended so.
+    /// The only member of a cluster with HA disarmed for change 3, whose stage just ended with
+    /// `result`.
     fn disarmed(result: StageResult) -> (FakeHost, Agent) {
         let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
         fake.world().ha.manager_status = Some(DISARMED.to_owned());
@@ -128,46 +127,46 @@ mod tests {
         (fake, agent.arming_after(Duration::from_secs(60)))
     }
 
-    fn pass(agent: &mut Agent) {
+    fn step_once(agent: &mut Agent) {
         agent.observed = Observation::take(&agent.host);
         agent.step().unwrap();
     }
 
-    /// Waits for the thread that asks.
+    /// Waits for the thread that runs `arm-ha`.
     fn asked(fake: &FakeHost) -> bool {
         fake.comes(|world| world.ha_commands == ["arm-ha"])
     }
 
     #[test]
-    fn high_availability_is_armed_by_the_host_alone_when_no_stage_comes_any_more() {
+    fn rearms_after_the_grace_period_without_the_operator() {
         let (fake, mut agent) = disarmed(StageResult::Confirmed);
-        pass(&mut agent);
+        step_once(&mut agent);
         fake.world().millis = 59_000;
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!(agent.asked_to_arm, None);
         fake.world().millis = 61_000;
-        pass(&mut agent);
+        step_once(&mut agent);
         assert!(asked(&fake));
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!(agent.ledger_file.ledger().disarmed, None);
     }
 
     #[test]
-    fn after_a_failed_stage_it_is_armed_at_once_and_asked_for_once() {
+    fn rearms_once_and_immediately_after_a_failed_stage() {
         let (fake, mut agent) = disarmed(StageResult::RolledBack);
         fake.world().crm_is_away = true;
         for _ in 0..4 {
-            pass(&mut agent);
+            step_once(&mut agent);
         }
         assert!(asked(&fake));
         for _ in 0..4 {
-            pass(&mut agent);
+            step_once(&mut agent);
         }
         assert_eq!(fake.world().ha_commands.len(), 1);
         assert!(agent.ledger_file.ledger().disarmed.is_some(), "not armed yet");
     }
 
-    /// The change 3 of a cluster, ended or not.
+    /// Adds change 3 of a cluster, with this outcome.
     fn known(agent: &mut Agent, uid: &str, outcome: Option<&str>) {
         let object = serde_json::from_value(serde_json::json!({
             "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": {"name": "n1"},
@@ -184,17 +183,16 @@ mod tests {
     }
 
     #[test]
-    fn a_change_that_the_operator_ended_leaves_it_disarmed_no_longer_and_another_clusters_does_not()
-    {
+    fn rearms_when_the_change_of_its_own_cluster_ends() {
         let (fake, mut agent) = disarmed(StageResult::Confirmed);
         known(&mut agent, "other", Some("Succeeded"));
         known(&mut agent, "own", None);
         for _ in 0..3 {
-            pass(&mut agent);
+            step_once(&mut agent);
         }
         assert_eq!(agent.asked_to_arm, None);
         known(&mut agent, "own", Some("Superseded"));
-        pass(&mut agent);
+        step_once(&mut agent);
         assert!(asked(&fake));
     }
 
@@ -203,11 +201,11 @@ mod tests {
         let (fake, mut agent) = disarmed(StageResult::Failed);
         fake.world().corosync_runs = false;
         for _ in 0..3 {
-            pass(&mut agent);
+            step_once(&mut agent);
         }
         assert_eq!(agent.asked_to_arm, None);
         fake.world().corosync_runs = true;
-        pass(&mut agent);
+        step_once(&mut agent);
         assert!(asked(&fake));
     }
 
@@ -217,7 +215,7 @@ mod tests {
         fake.world().corosync_runs = false;
         fake.world().pmxcfs_conf = None;
         fake.world().disk.clear();
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!(agent.ledger_file.ledger().disarmed, None);
     }
 
@@ -229,15 +227,15 @@ mod tests {
         fake.world().ha.manager_status = Some(r#"{"node_status":{"n3":"gone"}}"#.to_owned());
         crate::stage::ha::keep_lrm_status(&fake.host(), &removed.name);
         agent.ledger_file.change(|ledger| ledger.tombstones.extend([removed])).unwrap();
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!(fake.world().kept_lrm_statuses.len(), 1);
         fake.world().ha.manager_status = Some(r#"{"node_status":{}}"#.to_owned());
-        pass(&mut agent);
+        step_once(&mut agent);
         assert!(fake.world().kept_lrm_statuses.is_empty());
     }
 
     #[test]
-    fn the_note_outlives_the_agent() {
+    fn the_disarm_record_survives_a_restart() {
         let store = Arc::new(MemoryStore::default());
         let mut ledger_file = LedgerFile::open(store.clone()).unwrap();
         let now = BootTime { boot_id: "boot".to_owned(), millis: 5 };

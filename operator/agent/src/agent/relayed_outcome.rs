@@ -1,5 +1,5 @@
-//! The part of the loop that tells a running stage what the operator wrote about the other hosts in it.
-//! `pvecm_core::protocol` decides what follows from that.
+//! Passes the other hosts' results, as the operator relays them, to the running stage.
+//! `pvecm_core::protocol` decides what follows.
 
 use pvecm_core::change::StageResult;
 use pvecm_core::ids::HostName;
@@ -13,35 +13,37 @@ use crate::ledger::Pending;
 use crate::observe::number;
 use crate::stage::select::newest;
 
-/// How a stage ends on a host that was taken off the list while the others ended it.
+/// The result message of a stage on a host that was removed from the nodelist while the others
+/// finished it.
 pub const LET_GO: &str = "the cluster lists this host no more";
 
 impl Agent {
-    /// Tells the run what the change says of its stage.
+    /// Passes the relayed outcome, if there is one, to the running stage.
     pub(super) fn pass_on(&mut self) -> anyhow::Result<()> {
         let Some(pending) = self.ledger_file.ledger().pending.as_ref() else { return Ok(()) };
         let attempt = pending.attempt;
-        match self.let_go(pending).or_else(|| self.said_of(pending)) {
+        match self.removal_event(pending).or_else(|| self.relayed_event(pending)) {
             Some(event) => self.event(attempt, event),
             None => Ok(()),
         }
     }
 
-    /// That a member has undone a stage, or that the change has ended and this host is to have failed in it, in the
-    /// words of whoever said so. Only of this very plan: after the API server was restored from a backup, or the cluster
-    /// made anew, another one may have its number.
-    fn said_of(&self, pending: &Pending) -> Option<Event> {
+    /// Returns an event if a member has rolled the stage back, or if the change has ended with this
+    /// host marked as failed. The plan's digest must match, because a restored API server or a
+    /// recreated cluster may reuse the change's number.
+    fn relayed_event(&self, pending: &Pending) -> Option<Event> {
         let number = number(pending.attempt.change.0);
-        let said = self.changes.values().filter(|change| change.spec.number == number);
-        let mut said =
-            said.filter_map(|change| Some((change, event(change, pending, &self.name)?)));
-        said.find(|(change, _)| self.ledger_file.ledger().digest == Some(change.spec.plan.digest()))
+        let matching = self.changes.values().filter(|change| change.spec.number == number);
+        let mut matching =
+            matching.filter_map(|change| Some((change, event(change, pending, &self.name)?)));
+        matching
+            .find(|(change, _)| self.ledger_file.ledger().digest == Some(change.spec.plan.digest()))
             .map(|(_, event)| event)
     }
 
-    /// Has the pending stage given up if a newer change has this host leave the cluster or go on alone. The others have
-    /// then taken it off their list, and nobody will tell it any more how they ended the earlier stage.
-    fn let_go(&self, pending: &Pending) -> Option<Event> {
+    /// Abandons the pending stage if a newer change removes or separates this host. The others have
+    /// then dropped it from the nodelist and will never report the earlier stage's outcome to it.
+    fn removal_event(&self, pending: &Pending) -> Option<Event> {
         let change = newest(self.pve_host.as_deref()?, &self.changes)?;
         let released = change.status.as_ref()?.released_stage;
         let stage = change.spec.plan.stages.get(usize::try_from(released).ok()?.checked_sub(1)?)?;
@@ -63,11 +65,11 @@ fn event(change: &PveChange, pending: &Pending, me: &HostName) -> Option<Event> 
     if let Some(own) = own.filter(|own| is_over && own.result == Failed) {
         return Some(Event::GivenUp(own.message.clone()));
     }
-    let undone = status.hosts.iter().filter(is_this).find(|host| {
+    let rolled_back = status.hosts.iter().filter(is_this).find(|host| {
         let is_member = stage.group.values().any(|member| member.as_str() == host.host);
         is_member && StageResult::from(host.result).is_against()
     });
-    undone.map(|member| Event::Told(member.message.clone()))
+    rolled_back.map(|member| Event::Told(member.message.clone()))
 }
 
 #[cfg(test)]
@@ -88,9 +90,9 @@ mod tests {
     use crate::ports::Votes;
 
     const TEXT: &str = "totem {\n  config_version: 8\n}\n";
-    const UNDONE: &str = "n3 left the membership";
+    const CAUSE: &str = "n3 left the membership";
 
-    /// Change 7 as the API server has it, with what its stage 3 came to on the members.
+    /// Change 7, with the members' results for its stage 3.
     fn change(results: &Value) -> PveChange {
         serde_json::from_value(json!({
             "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": "prod-7"},
@@ -102,10 +104,10 @@ mod tests {
     }
 
     fn of_n2(stage: i32, result: &str) -> Value {
-        json!([{"host": "n2", "stage": stage, "result": result, "message": UNDONE}])
+        json!([{"host": "n2", "stage": stage, "result": result, "message": CAUSE}])
     }
 
-    /// What the ledger of n3 has: it held in the stage that starts it, and time is long over.
+    /// The pending stage that starts n3. Its checks passed on n3, and its deadline is long past.
     fn pending(fake: &FakeHost) -> Pending {
         let stage = json!({
             "summary": "", "risk": "Live", "course": "Start", "group": {"1": "n1", "2": "n2"},
@@ -119,8 +121,8 @@ mod tests {
         tests::pending(fake, (attempt, serde_json::from_value(stage).unwrap()), record)
     }
 
-    /// What n3 is at when it has lost the others and the API server tells this.
-    fn goes_on(told: PveChange) -> Phase {
+    /// Returns n3's phase after it has lost the others and received this change.
+    fn phase_after(relayed: PveChange) -> Phase {
         let fake = FakeHost::member(TEXT);
         let (expected, total, needed) = (3, 1, 2);
         fake.world().votes = Some(Votes { expected, total, needed });
@@ -140,36 +142,37 @@ mod tests {
         agent.recover().unwrap();
         fake.world().millis += 11_000;
         agent.timer().unwrap();
-        agent.wanted(ApiUpdate::Changes(BTreeMap::from([("prod-7".to_owned(), Arc::new(told))])));
+        agent
+            .wanted(ApiUpdate::Changes(BTreeMap::from([("prod-7".to_owned(), Arc::new(relayed))])));
         agent.step().unwrap();
         let pending = agent.ledger_file.ledger().pending.clone();
         pending.and_then(|pending| pending.record).unwrap().phase
     }
 
     #[test]
-    fn a_joiner_that_the_members_no_longer_list_learns_from_the_change_that_they_undid_it() {
+    fn an_isolated_joiner_learns_of_the_rollback_from_the_change() {
         for result in ["RolledBack", "Refused", "Failed"] {
-            let sentence = UNDONE.to_owned();
-            assert_eq!(goes_on(change(&of_n2(3, result))), Phase::RollingBack { sentence });
+            let sentence = CAUSE.to_owned();
+            assert_eq!(phase_after(change(&of_n2(3, result))), Phase::RollingBack { sentence });
         }
     }
 
-    /// Whoever had quorum would decide with the others, who may live.
+    /// A host with quorum would instead decide together with the others, which may be alive.
     #[test]
-    fn a_host_that_the_operator_has_given_up_waits_for_the_dead_no_more() {
-        let told = |outcome: Value| {
-            let mut told =
-                change(&json!([{"host": "n1", "stage": 3, "result": "Failed", "message": UNDONE}]));
-            told.status.as_mut().unwrap().outcome = serde_json::from_value(outcome).unwrap();
-            event(&told, &pending(&FakeHost::member(TEXT)), &"n1".parse().unwrap())
+    fn a_host_marked_as_failed_stops_waiting_for_dead_nodes() {
+        let relayed = |outcome: Value| {
+            let mut relayed =
+                change(&json!([{"host": "n1", "stage": 3, "result": "Failed", "message": CAUSE}]));
+            relayed.status.as_mut().unwrap().outcome = serde_json::from_value(outcome).unwrap();
+            event(&relayed, &pending(&FakeHost::member(TEXT)), &"n1".parse().unwrap())
         };
-        assert_eq!(told(json!("Failed")), Some(Event::GivenUp(UNDONE.to_owned())));
-        assert_eq!(told(Value::Null), Some(Event::Told(UNDONE.to_owned())), "its own word");
+        assert_eq!(relayed(json!("Failed")), Some(Event::GivenUp(CAUSE.to_owned())));
+        assert_eq!(relayed(Value::Null), Some(Event::Told(CAUSE.to_owned())), "its own word");
     }
 
-    /// It died in a stage, was taken off the list and is switched on again: nobody answers it any more.
+    /// The host died during a stage, was removed, and has booted again. No member answers it.
     #[test]
-    fn a_host_that_is_to_leave_waits_for_no_word_on_a_stage_of_before() {
+    fn a_leaving_host_does_not_wait_for_an_earlier_stage() {
         let event = |number: i64, action: &str| {
             let mut next = change(&json!([]));
             next.spec.number = number;
@@ -189,26 +192,26 @@ mod tests {
             host.status = Some(serde_json::from_value(claim).unwrap());
             agent.wanted(ApiUpdate::Host(Box::new(host)));
             agent.wanted(ApiUpdate::Changes([("prod-8".to_owned(), Arc::new(next))].into()));
-            agent.let_go(&pending(&fake))
+            agent.removal_event(&pending(&fake))
         };
         assert!(matches!(event(8, "leaveCluster"), Some(Event::GivenUp(_))));
         assert_eq!(event(7, "leaveCluster"), None, "the very change");
         assert_eq!(event(8, "reload"), None);
     }
 
-    /// It would leave a cluster that has kept it.
+    /// Otherwise it would leave a cluster that has kept it.
     #[test]
-    fn a_joiner_stays_where_the_change_tells_of_another_stage_of_nobody_or_of_another_plan() {
+    fn a_joiner_ignores_results_of_other_stages_plans_and_non_members() {
         let mut own = of_n2(3, "RolledBack");
         own[0]["host"] = json!("n3");
-        for told in [of_n2(2, "RolledBack"), of_n2(3, "Acting"), of_n2(3, "Confirmed"), own] {
-            assert_eq!(goes_on(change(&told)), Phase::Holds, "{told}");
+        for relayed in [of_n2(2, "RolledBack"), of_n2(3, "Acting"), of_n2(3, "Confirmed"), own] {
+            assert_eq!(phase_after(change(&relayed)), Phase::Holds, "{relayed}");
         }
         let mut rewritten = change(&of_n2(3, "RolledBack"));
         rewritten.spec.plan.generation = 2;
-        assert_eq!(goes_on(rewritten), Phase::Holds);
+        assert_eq!(phase_after(rewritten), Phase::Holds);
         let mut older = change(&of_n2(3, "RolledBack"));
         older.spec.number = 6;
-        assert_eq!(goes_on(older), Phase::Holds);
+        assert_eq!(phase_after(older), Phase::Holds);
     }
 }

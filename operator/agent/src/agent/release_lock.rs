@@ -1,14 +1,15 @@
-//! The part of the loop that gives back Proxmox VE's lock on corosync.conf where a stage could not.
+//! Releases Proxmox VE's lock on corosync.conf if a stage could not.
 //!
-//! A writer that is killed, or loses quorum by what it writes, leaves the lock behind. Every other host, and `pvecm`, would
-//! wait two minutes for it (facts/pmxcfs.md 3): longer than a stage may take.
+//! A writer that is killed, or loses quorum through its own write, leaves the lock behind. Other
+//! hosts and `pvecm` would wait two minutes for it (facts/pmxcfs.md 3), which is longer than a
+//! stage may take.
 
 use futures::FutureExt;
 
 use super::{Agent, Work};
 
 impl Agent {
-    /// Only between stages: within one the lock still guards a write that may be under way.
+    /// Call only between stages. During a stage the lock may still protect a write.
     pub(super) fn release_leaked_lock(&mut self) {
         if !(self.observed.writable && self.host.cluster_files.owes_lock()) {
             return self.unlocking.forget();
@@ -24,9 +25,10 @@ impl Agent {
 mod tests {
     use crate::agent::links::tests::{TEXT, member};
 
-    /// Undoing a recovery takes quorum from its writer, and every further try would be undone for want of the lock.
+    /// Rolling back a recovery costs the writer its quorum. Every retry would then fail on the
+    /// leaked lock.
     #[tokio::test]
-    async fn a_lock_that_was_left_behind_is_given_back_as_soon_as_there_is_quorum() {
+    async fn releases_a_leaked_lock_once_quorate() {
         let (fake, mut agent) = member(TEXT);
         fake.world().owes_lock = true;
         agent.look().unwrap();

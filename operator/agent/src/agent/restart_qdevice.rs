@@ -1,8 +1,8 @@
-//! The part of the loop that keeps corosync-qdevice running where it is enabled. Where it is not enabled, a person or a
-//! stage wants it off, and it stays off.
+//! Keeps corosync-qdevice running if its unit is enabled. A unit that an administrator or a stage
+//! has disabled stays off.
 //!
-//! systemd restarts a corosync-qdevice that crashed, but not one that stopped together with corosync: its unit requires
-//! corosync, and nothing starts it again afterwards (measured).
+//! systemd restarts a corosync-qdevice that crashed, but not one that stopped together with
+//! corosync: its unit requires corosync, and nothing starts it again afterwards (measured).
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -16,49 +16,48 @@ use super::{Agent, Work};
 use crate::ports::{DeviceState, Host, StoredCertificate, Unit};
 use crate::stage::qdevice::MODEL;
 
-/// So long none has to have made itself known: systemd needs a tenth of a second after a crash.
+/// How long the daemon may stay unregistered. systemd restarts it a tenth of a second after a
+/// crash.
 const ABSENT: Duration = Duration::from_secs(3);
-/// So long one that made itself known has to be silent. It is so for 8 s after its start when the witness does not
-/// answer, and that is no reason to start it anew (measured).
-const SILENT: Duration = Duration::from_secs(15);
+/// How long a registered daemon may send no heartbeat. It sends none for 8 s after its start if the
+/// witness is unreachable, and that must not cause a restart (measured).
+const NO_HEARTBEAT: Duration = Duration::from_secs(15);
 
 /// The default of `quorum.device.net.port`.
 const QNETD_PORT: u16 = 5403;
 
-/// What is remembered of the daemon.
+/// The state of corosync-qdevice's supervision.
 #[derive(Debug, Default)]
 pub(super) struct DeviceWatch {
-    /// Since when it is not heard.
+    /// Since when it has not been alive.
     missing: Option<Instant>,
     tries: RetryBackoff,
 }
 
 impl DeviceWatch {
-    /// A stage was at it: what was before does not count.
+    /// Resets the state, for example after a stage.
     pub(super) fn forget(&mut self) {
         *self = Self::default();
     }
 }
 
 impl Agent {
-    /// Starts the daemon anew where corosync expects it and does not hear it.
+    /// Restarts the daemon if corosync expects it and it is not alive.
     pub(super) fn supervise_qdevice(&mut self) {
         let paused = self.is_paused_for(Work::RestoreQuorum);
         // A recovery has stopped it, and corosync counts none of its votes.
         let rests = paused || self.ledger_file.ledger().lowered.is_some();
-        let device = self.wanted_device().filter(|device| !rests && !device.alive);
+        let device = self.enabled_qdevice().filter(|device| !rests && !device.alive);
         let Some(device) = device else { return self.device.forget() };
-        let patience = if device.registered { SILENT } else { ABSENT };
+        let patience = if device.registered { NO_HEARTBEAT } else { ABSENT };
         let since = *self.device.missing.get_or_insert_with(Instant::now);
         if since.elapsed() >= patience {
-            self.device
-                .tries
-                .again(&self.host, "corosync-qdevice", |host| begin_anew(host).boxed());
+            self.device.tries.again(&self.host, "corosync-qdevice", |host| restart(host).boxed());
         }
     }
 
-    /// The device as corosync has it, where one is wanted.
-    fn wanted_device(&self) -> Option<DeviceState> {
+    /// Returns the QDevice's state, if one is configured and enabled.
+    fn enabled_qdevice(&self) -> Option<DeviceState> {
         let corosync = self.observed.corosync.as_ref().filter(|_| self.observed.device_enabled)?;
         corosync.values.contains_key(MODEL).then_some(corosync.device)
     }
@@ -71,7 +70,7 @@ impl Agent {
         Some(SocketAddr::new(host, port.map_or(Some(QNETD_PORT), |port| port.parse().ok())?))
     }
 
-    /// This host's part of the device, where it has one.
+    /// Builds `status.device`, if this host has a QDevice.
     pub(super) fn device_status(&self) -> Option<HostDevice> {
         let (seen, corosync) = (&self.observed, self.observed.corosync.as_ref());
         let certificate = |kept: &StoredCertificate| HostCertificate {
@@ -82,7 +81,8 @@ impl Agent {
         let in_use = seen.certificates.in_use.as_ref().filter(|kept| kept.is_issued());
         let laid = seen.certificates.laid.as_ref();
         let open = laid.filter(|laid| !laid.is_issued());
-        // corosync-qdevice takes up to two heartbeats of 8 s to notice that the witness has lost power.
+        // corosync-qdevice takes up to two heartbeats of 8 s to notice that the witness has lost
+        // power.
         let is_unreachable = |address| self.host.machine.is_qnetd_unreachable(address);
         let unreachable = self.qnetd_address().is_some_and(is_unreachable);
         let status = HostDevice {
@@ -99,8 +99,8 @@ impl Agent {
     }
 }
 
-/// One that hangs is not started by a start.
-async fn begin_anew(host: Host) -> Result<(), String> {
+/// Stops the daemon first, because starting a hung unit does nothing.
+async fn restart(host: Host) -> Result<(), String> {
     let stopped = host.services.stop(Unit::Qdevice).await;
     let started = host.services.start(Unit::Qdevice).await;
     stopped.and(started)
@@ -147,8 +147,8 @@ mod tests {
         agent.supervise_qdevice();
     }
 
-    /// A try is over: it goes on in a thread.
-    async fn looks_until(fake: &FakeHost, agent: &mut Agent, later: Duration) -> u32 {
+    /// Polls after `later`, waits for any restart to finish, and returns the number of starts.
+    async fn starts_after(fake: &FakeHost, agent: &mut Agent, later: Duration) -> u32 {
         let before = fake.world().device.starts;
         look(agent, later).await;
         if agent.device.tries.goes_on() {
@@ -162,30 +162,30 @@ mod tests {
 
     const SECOND: Duration = Duration::from_secs(1);
 
-    /// corosync took it along when it was restarted, and systemd leaves it at that.
+    /// The daemon stops when corosync restarts, and systemd does not start it again.
     #[tokio::test(start_paused = true)]
-    async fn a_daemon_that_went_with_corosync_is_started_again_after_seconds() {
+    async fn restarts_a_daemon_that_stopped_with_corosync() {
         let (fake, mut agent) = member();
         fake.world().device.stop(Unit::Qdevice);
-        assert_eq!(looks_until(&fake, &mut agent, SECOND).await, 0);
-        assert_eq!(looks_until(&fake, &mut agent, 2 * SECOND).await, 0);
-        assert_eq!(looks_until(&fake, &mut agent, SECOND).await, 1);
+        assert_eq!(starts_after(&fake, &mut agent, SECOND).await, 0);
+        assert_eq!(starts_after(&fake, &mut agent, 2 * SECOND).await, 0);
+        assert_eq!(starts_after(&fake, &mut agent, SECOND).await, 1);
         assert!(fake.world().device.runs);
     }
 
-    /// For 8 s after its start it waits for a witness that does not answer. Started anew each time it would never be
-    /// heard.
+    /// The daemon waits 8 s for an unreachable witness. Earlier restarts would keep it from ever
+    /// becoming alive.
     #[tokio::test(start_paused = true)]
-    async fn one_that_made_itself_known_has_fifteen_seconds() {
+    async fn waits_fifteen_seconds_for_a_registered_daemon() {
         let (fake, mut agent) = member();
         fake.world().device.runs = false;
-        assert_eq!(looks_until(&fake, &mut agent, SECOND).await, 0);
-        assert_eq!(looks_until(&fake, &mut agent, 14 * SECOND).await, 0);
-        assert_eq!(looks_until(&fake, &mut agent, SECOND).await, 1);
+        assert_eq!(starts_after(&fake, &mut agent, SECOND).await, 0);
+        assert_eq!(starts_after(&fake, &mut agent, 14 * SECOND).await, 0);
+        assert_eq!(starts_after(&fake, &mut agent, SECOND).await, 1);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_does_not_help_is_tried_again_after_longer_and_longer_pauses() {
+    async fn backs_off_when_restarts_do_not_help() {
         let (fake, mut agent) = member();
         fake.world().device.ends = true;
         fake.world().device.runs = false;
@@ -193,7 +193,7 @@ mod tests {
         let mut seconds = 0;
         while pauses.len() < 6 {
             seconds += 1;
-            let starts = usize::try_from(looks_until(&fake, &mut agent, SECOND).await).unwrap();
+            let starts = usize::try_from(starts_after(&fake, &mut agent, SECOND).await).unwrap();
             if starts > pauses.len() {
                 pauses.push(seconds);
                 seconds = 0;
@@ -204,21 +204,21 @@ mod tests {
 
     /// A recovery stopped it: corosync counts none of its votes until the change is over.
     #[tokio::test(start_paused = true)]
-    async fn one_that_rests_for_a_recovery_is_left_alone_until_the_votes_are_back() {
+    async fn leaves_the_daemon_stopped_during_a_recovery() {
         let (fake, mut agent) = member();
         fake.world().device.stop(Unit::Qdevice);
         let note =
             Lowered { change: ChangeNumber(1), since: agent.host.clock.now(), overdue: false };
         agent.ledger_file.change(|ledger| ledger.lowered = Some(note)).unwrap();
-        assert_eq!(looks_until(&fake, &mut agent, 20 * SECOND).await, 0);
+        assert_eq!(starts_after(&fake, &mut agent, 20 * SECOND).await, 0);
         agent.ledger_file.change(|ledger| ledger.lowered = None).unwrap();
         look(&mut agent, SECOND).await;
-        assert_eq!(looks_until(&fake, &mut agent, 3 * SECOND).await, 1);
+        assert_eq!(starts_after(&fake, &mut agent, 3 * SECOND).await, 1);
     }
 
-    /// Whoever wants it off disables it, and is not fought.
+    /// An administrator turns the daemon off by disabling its unit.
     #[tokio::test(start_paused = true)]
-    async fn one_that_nobody_wants_stays_off() {
+    async fn leaves_the_daemon_stopped_if_disabled_unconfigured_or_paused() {
         for off in [
             |fake: &FakeHost, _: &mut Agent| fake.world().device.enabled.clear(),
             |fake: &FakeHost, _: &mut Agent| fake.world().cmap.clear(),
@@ -230,12 +230,12 @@ mod tests {
             fake.world().device.stop(Unit::Qdevice);
             off(&fake, &mut agent);
             look(&mut agent, SECOND).await;
-            assert_eq!(looks_until(&fake, &mut agent, 60 * SECOND).await, 0);
+            assert_eq!(starts_after(&fake, &mut agent, 60 * SECOND).await, 0);
         }
     }
 
     #[test]
-    fn a_host_tells_of_its_part_and_one_without_tells_nothing() {
+    fn reports_the_qdevice_only_if_there_is_one() {
         let (fake, mut agent) = member();
         let laid = StoredCertificate {
             issued: None,
@@ -245,7 +245,7 @@ mod tests {
         fake.world().device.lying.laid = Some(laid);
         agent.observed = Observation::take(&agent.host);
         let authority = certificate(1).authority.to_string();
-        let told = HostDevice {
+        let expected = HostDevice {
             enabled: true,
             alive: true,
             casts: true,
@@ -255,7 +255,7 @@ mod tests {
             laid: Some(HostCertificate { authority, generation: 2 }),
             request: Some("request".to_owned()),
         };
-        assert_eq!(agent.device_status(), Some(told));
+        assert_eq!(agent.device_status(), Some(expected));
         fake.world().device = Device::default();
         agent.observed = Observation::take(&agent.host);
         assert_eq!(agent.device_status(), None);
@@ -272,7 +272,8 @@ mod tests {
         assert!(status.casts && status.unreachable);
     }
 
-    /// The change of the host's cluster in which it takes a certificate, once that is there.
+    /// A change in which the host installs a certificate, with that certificate if it has been
+    /// issued.
     fn changes(certificate: Option<&str>) -> BTreeMap<String, Arc<PveChange>> {
         let stage = serde_json::from_value(serde_json::json!({
             "summary": "", "risk": "Live", "course": "Local", "group": {},
@@ -298,7 +299,7 @@ mod tests {
         [("prod-1".to_owned(), Arc::new(change))].into()
     }
 
-    /// The host obeys the changes of its cluster.
+    /// Makes the cluster claim the host.
     fn claim(agent: &mut Agent) {
         let cluster = HostCluster {
             name: "prod".to_owned(),
@@ -309,9 +310,10 @@ mod tests {
         agent.pve_host.as_mut().unwrap().status = Some(status);
     }
 
-    /// The witness signs in its own time: a stage that began without would be refused.
+    /// The witness signs asynchronously, and a stage that started without the certificate would be
+    /// refused.
     #[test]
-    fn a_certificate_is_waited_for_and_comes_with_the_change() {
+    fn waits_for_the_certificate_before_starting_the_stage() {
         let (fake, mut agent) = member();
         let laid = StoredCertificate { issued: None, ..certificate(2) };
         fake.world().device.lying.laid = Some(laid);
@@ -328,9 +330,9 @@ mod tests {
         assert!(fake.comes(is_issued));
     }
 
-    /// The operator passes on what is asked for, and this host asks for nothing any more.
+    /// The operator relays certificates only for open requests, and this host has none.
     #[test]
-    fn one_that_an_earlier_change_left_is_taken_already() {
+    fn uses_a_certificate_left_by_an_earlier_change() {
         let (fake, mut agent) = member();
         fake.world().device.lying.laid = Some(certificate(2));
         claim(&mut agent);
@@ -340,9 +342,9 @@ mod tests {
         assert!(agent.busy());
     }
 
-    /// Nothing tells of it: it is looked at.
+    /// corosync sends no event for this, so the timer polls.
     #[test]
-    fn a_device_that_comes_or_goes_is_noticed() {
+    fn notices_qdevice_state_changes() {
         let (fake, mut agent) = member();
         agent.look().unwrap();
         agent.observed.corosync.as_mut().unwrap().links.clear();

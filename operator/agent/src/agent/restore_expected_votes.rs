@@ -1,8 +1,9 @@
-//! The part of the loop that restores the expected votes after a change that lowered them and went no further.
+//! Restores the expected votes after a change that lowered them and then stopped.
 //!
-//! The stage that lowers them is confirmed as soon as there is quorum, and only the next stage takes the dead nodes
-//! off the nodelist. As long as they are on it, two of them that are switched on together are quorate as well. A
-//! reload makes corosync count by the nodelist again (facts/corosync.md 9.2), and so does the stage that follows.
+//! The stage that lowers them is confirmed as soon as there is quorum, and only the next stage
+//! removes the dead nodes from the nodelist. Until then, two of them that boot together could also
+//! become quorate. A reload makes corosync count by the nodelist again (facts/corosync.md 9.2), and
+//! so does the next stage.
 
 use std::time::Duration;
 
@@ -16,13 +17,13 @@ use crate::observe::Observation;
 use crate::ports::{DiskFile, Host};
 use crate::stage::recover::{expect_nodelist_votes, has_two_node};
 
-/// So long the next stage is waited for: the operator needs a second or two.
+/// How long to wait for the next stage. The operator normally needs a second or two.
 const GRACE_MS: u64 = 60_000;
-/// How often a reload is asked for that does not show.
+/// The retry interval for a reload that has no effect.
 const ASK_AGAIN: Duration = Duration::from_secs(5);
 
 impl Agent {
-    /// Votes that are expected no more for a change are expected again, also when nobody drives it any more.
+    /// Restores votes that were lowered for a change, even if the operator is gone.
     pub(super) fn restore_expected_votes(&mut self) -> anyhow::Result<()> {
         let Some(note) = self.ledger_file.ledger().lowered.clone() else { return Ok(()) };
         match is_lowered(&self.observed) {
@@ -57,11 +58,16 @@ impl Agent {
             return self.recount.again(&self.host, "corosync", count);
         }
         let asked = self.host.corosync.reload();
-        tracing::warn!(change = change.0, ?asked, "the expected votes are put back by a reload");
+        tracing::warn!(
+            change = change.0,
+            ?asked,
+            "reloading corosync to restore the expected votes"
+        );
     }
 
-    /// Replaces a corosync.conf that corosync refuses with the one in /etc/pve. Only a successful reload restores the
-    /// expected votes, and until then the dead nodes could form a second quorate partition.
+    /// Replaces a corosync.conf that corosync refuses with the one in /etc/pve. Only a successful
+    /// reload restores the expected votes, and until then the dead nodes could form a second
+    /// quorate partition.
     fn replace_refused_file(&self) {
         let Some(cluster) = &self.observed.pmxcfs_conf else { return };
         let disk = self.observed.disk_conf.as_ref();
@@ -77,8 +83,8 @@ impl Agent {
     }
 }
 
-/// Whether corosync expects fewer votes than its list has, or one of two with `two_node` has quorum alone that was given to
-/// it. `None`: it does not say.
+/// Whether corosync expects fewer votes than its nodelist has, or a `two_node` member was given
+/// quorum on its own. `None` if unknown.
 fn is_lowered(seen: &Observation) -> Option<bool> {
     let corosync = seen.corosync.as_ref()?;
     let ids = corosync.values.keys().filter_map(|key| key.strip_suffix(".nodeid"));
@@ -109,7 +115,8 @@ mod tests {
 
     const LIST: &str = "totem {\n  config_version: 7\n}\n";
 
-    /// The survivor of three, that has quorum since the stage which lowered the expected votes ended so.
+    /// The quorate survivor of three nodes, after the stage that lowered the votes ended with
+    /// `result`.
     fn lowered(result: StageResult) -> (FakeHost, Agent) {
         let fake = FakeHost::member(LIST);
         fake.world().votes = Some(Votes { expected: 1, total: 1, needed: 1 });
@@ -129,44 +136,45 @@ mod tests {
         (fake.clone(), Agent::new(fake.host(), "n1".parse().unwrap(), own, ledger_file))
     }
 
-    fn pass(agent: &mut Agent) {
+    fn step_once(agent: &mut Agent) {
         agent.observed = Observation::take(&agent.host);
         agent.step().unwrap();
     }
 
-    /// The dead are on the list: two of them that are switched on together would be quorate as well.
+    /// The dead nodes are still in the nodelist, so two of them could also become quorate.
     #[test]
-    fn after_a_stage_that_was_not_begun_or_undone_the_votes_are_expected_again_at_once() {
+    fn restores_the_votes_immediately_after_an_unconfirmed_stage() {
         for result in [StageResult::Refused, StageResult::RolledBack, StageResult::Failed] {
             let (fake, mut agent) = lowered(result);
-            pass(&mut agent);
+            step_once(&mut agent);
             assert_eq!(fake.world().reloads, 1);
             assert_eq!(fake.world().votes.unwrap().expected, 3);
-            pass(&mut agent);
+            step_once(&mut agent);
             assert_eq!(agent.ledger_file.ledger().lowered, None);
         }
     }
 
     #[test]
-    fn the_next_stage_is_waited_for_a_minute_and_not_over_a_reboot() {
+    fn waits_a_minute_for_the_next_stage_but_not_across_a_reboot() {
         let (fake, mut agent) = lowered(StageResult::Confirmed);
         fake.world().millis = 59_000;
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!(fake.world().reloads, 0);
         fake.world().millis = 60_000;
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!(fake.world().reloads, 1);
         let (fake, mut agent) = lowered(StageResult::Confirmed);
         let since = BootTime { boot_id: "before".to_owned(), millis: 0 };
         let note = Lowered { change: ChangeNumber(3), since, overdue: false };
         agent.ledger_file.change(|ledger| ledger.lowered = Some(note)).unwrap();
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!(fake.world().reloads, 1);
     }
 
-    /// corosync gives quorum to one of two for good, whatever it expects after the next reload.
+    /// With `two_node`, a node keeps quorum once it has it, whatever a reload does to the expected
+    /// votes.
     #[test]
-    fn with_two_node_corosync_starts_anew_to_wait_for_the_other_node_again() {
+    fn restarts_corosync_to_restore_two_node_quorum() {
         for expected in [1, 2] {
             let (fake, mut agent) = lowered(StageResult::Failed);
             let two = (0..2).map(|n| (format!("nodelist.node.{n}.nodeid"), n.to_string()));
@@ -174,29 +182,29 @@ mod tests {
             fake.world().cmap = two.chain([two_node]).collect();
             fake.world().listed_votes = 2;
             fake.world().votes = Some(Votes { expected, total: 1, needed: 1 });
-            pass(&mut agent);
+            step_once(&mut agent);
             assert!(fake.comes(|world| world.started == Some(2)));
             assert_eq!(fake.world().reloads, 0);
             assert_eq!(fake.world().votes.unwrap().needed, 2);
-            pass(&mut agent);
+            step_once(&mut agent);
             assert_eq!(agent.ledger_file.ledger().lowered, None);
         }
     }
 
     #[test]
-    fn with_the_dead_off_the_list_nothing_is_put_back() {
+    fn restores_nothing_once_the_dead_nodes_are_removed() {
         let (fake, mut agent) = lowered(StageResult::Confirmed);
         fake.world().cmap.retain(|key, _| key.contains("node.0"));
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!((fake.world().reloads, agent.ledger_file.ledger().lowered.clone()), (0, None));
     }
 
-    /// What a person typed is that person's.
+    /// The agent does not revert an administrator's `pvecm expected`.
     #[test]
-    fn votes_that_somebody_else_lowered_stay_as_they_are() {
+    fn keeps_votes_that_were_lowered_manually() {
         let (fake, mut agent) = lowered(StageResult::Failed);
         agent.ledger_file.change(|ledger| ledger.lowered = None).unwrap();
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!(fake.world().reloads, 0);
     }
 
@@ -204,7 +212,7 @@ mod tests {
     fn a_damaged_file_on_the_disk_is_replaced_before_the_reload() {
         let (fake, mut agent) = lowered(StageResult::Failed);
         fake.world().disk.insert(DiskFile::Conf, LIST.as_bytes()[..12].to_vec());
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!(fake.world().disk[&DiskFile::Conf], LIST.as_bytes());
         assert_eq!(fake.world().running.as_deref(), Some(LIST));
         assert_eq!(fake.world().votes.unwrap().expected, 3);
@@ -216,10 +224,10 @@ mod tests {
         let (fake, mut agent) = lowered(StageResult::Failed);
         fake.world().disk.insert(DiskFile::Conf, TEXT.into());
         fake.world().refuses_reload = true;
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!(fake.world().disk[&DiskFile::Conf], TEXT.as_bytes());
         tokio::time::advance(ASK_AGAIN).await;
-        pass(&mut agent);
+        step_once(&mut agent);
         assert_eq!(fake.world().disk[&DiskFile::Conf], LIST.as_bytes());
         assert_eq!(fake.world().reloads, 2);
     }

@@ -1,4 +1,4 @@
-//! This host's part of a change's trace: what it did in each stage, told when the stage has ended here.
+//! This host's OpenTelemetry spans for each stage, emitted when the stage ends here.
 
 use std::time::SystemTime;
 
@@ -14,7 +14,7 @@ use crate::observe::number;
 /// A part of a stage, and when it began on this host.
 pub type Step = (&'static str, Timestamp);
 
-/// The part that begins with a phase, if one does.
+/// Returns the name of the step that starts with this phase, if any.
 #[must_use]
 pub const fn step(phase: &Phase) -> Option<&'static str> {
     match phase {
@@ -32,8 +32,8 @@ pub const fn step(phase: &Phase) -> Option<&'static str> {
 }
 
 impl Agent {
-    /// Tells of a stage that has ended, if anybody wants traces. Without an API server nobody knows which object the
-    /// change is, and nothing is told.
+    /// Emits the spans of a finished stage, if tracing is enabled. Emits nothing while the change's
+    /// UID is unknown.
     pub(super) fn trace(
         &self,
         attempt: Attempt,
@@ -62,7 +62,7 @@ impl Agent {
         }
     }
 
-    /// What a stage was that this host did alone.
+    /// Returns the steps of a local stage.
     pub(super) fn alone(&self) -> Vec<Step> {
         let (now, time) = (self.host.clock.now(), self.host.clock.time());
         let begun = self.ledger_file.ledger().pending.as_ref().map(|pending| &pending.recorded_at);

@@ -1,5 +1,6 @@
-//! Gives the cluster this node's SSH keys and gets its certificate, once it is a member. corosync needs neither, so the
-//! node stays a member if this fails. The agent retries, and reports the error in a condition meanwhile.
+//! Gives the cluster this node's SSH keys and gets its certificate, once it is a member. corosync
+//! needs neither, so the node stays a member if this fails. The agent retries, and reports the
+//! error in a condition meanwhile.
 
 use std::time::Duration;
 
@@ -14,8 +15,8 @@ use super::{Agent, Work};
 use crate::observe::ConditionUpdate;
 use crate::ports::{Arrival, SshTrust};
 
-/// The cluster is not Ready meanwhile, so the first retry comes soon. Each attempt may create a certificate, so the
-/// pause doubles.
+/// The cluster is not Ready meanwhile, so the first retry comes soon. Each attempt may create a
+/// certificate, so the pause doubles.
 const FIRST_PAUSE: Duration = Duration::from_secs(10);
 const LONGEST_PAUSE: Duration = Duration::from_hours(4);
 
@@ -44,7 +45,7 @@ impl Agent {
             self.sharing = SshKeySetup::NotStarted;
             return Ok(());
         };
-        // Without quorum nothing is written, and a host on its own has nobody to tell.
+        // /etc/pve is read-only without quorum, and a standalone host has no peers.
         let member = self.observed.pmxcfs_conf.is_some()
             && self.observed.writable
             && self.observed.quorate();
@@ -64,7 +65,8 @@ impl Agent {
         Ok(())
     }
 
-    /// Runs in a job, because certificates take seconds. Without an arrival, only the daemons are reloaded.
+    /// Runs in a job, because certificates take seconds. Without an arrival, only the daemons are
+    /// reloaded.
     fn start_sharing(&mut self, arrival: Option<Arrival>, pause: Duration) {
         let (sender, result) = oneshot::channel();
         self.sharing = SshKeySetup::Running { result, pause };
@@ -115,17 +117,18 @@ pub(crate) fn sharing_failure(error: &str) -> String {
 async fn share(trust: &dyn SshTrust, arrival: Option<Arrival>) -> Result<(), String> {
     if let Some(arrival) = arrival {
         trust.share(arrival).await.inspect_err(|error| {
-            tracing::warn!(error, "the cluster does not get the keys of this node");
+            tracing::warn!(error, "cannot share this node's SSH keys with the cluster");
         })?;
     }
     reload_daemons(trust);
     Ok(())
 }
 
-/// systemctl does not wait for the reload. It fails if a unit is masked or missing, which no retry would change.
+/// systemctl does not wait for the reload. It fails if a unit is masked or missing, which no retry
+/// would change.
 fn reload_daemons(trust: &dyn SshTrust) {
     let reload_error = trust.reload_daemons().err();
-    tracing::info!(reload_error, "the cluster has the keys of this node");
+    tracing::info!(reload_error, "shared this node's SSH keys with the cluster");
 }
 
 #[cfg(test)]
@@ -148,7 +151,7 @@ mod tests {
     }
 
     /// Runs the loop's step until no attempt is running. Returns what the ledger has then.
-    fn look(agent: &mut Agent) -> Option<Arrival> {
+    fn settle(agent: &mut Agent) -> Option<Arrival> {
         agent.observed = Observation::take(&agent.host);
         let deadline = std::time::Instant::now() + Duration::from_secs(10);
         agent.share_keys().unwrap();
@@ -161,20 +164,20 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_new_member_hands_its_keys_over_and_goes_on_until_they_are_seen() {
+    async fn retries_sharing_keys_with_backoff() {
         let fake = FakeHost::member(TEXT);
         fake.world().keeps_keys_back = true;
         let mut agent = joined(&fake);
         assert_eq!(agent.unshared().unwrap().2, reason::KEYS_NOT_SHARED);
         for (seconds, attempts) in [(0, 1), (9, 1), (1, 2), (19, 2), (1, 3)] {
             tokio::time::advance(Duration::from_secs(seconds)).await;
-            assert_eq!(look(&mut agent), Some(Arrival::Joined));
+            assert_eq!(settle(&mut agent), Some(Arrival::Joined));
             assert_eq!(fake.world().shared, vec![Arrival::Joined; attempts]);
         }
         assert_eq!(fake.world().daemon_reloads, 0);
 
         let fake = FakeHost::member(TEXT);
-        assert_eq!(look(&mut joined(&fake)), None);
+        assert_eq!(settle(&mut joined(&fake)), None);
         assert_eq!(fake.world().daemon_reloads, 1);
     }
 
@@ -183,24 +186,24 @@ mod tests {
         let fake = FakeHost::member(TEXT);
         fake.world().keeps_keys_back = true;
         let mut agent = joined(&fake);
-        look(&mut agent);
+        settle(&mut agent);
         let (_, is_true, reason, message) = agent.unshared().unwrap();
         assert_eq!((is_true, reason), (false, reason::KEY_SHARING_FAILED));
         assert!(message.contains("CA expires in less than 2 weeks"), "{message}");
         fake.world().keeps_keys_back = false;
-        assert_eq!(look(&mut agent), None);
+        assert_eq!(settle(&mut agent), None);
         assert_eq!((agent.unshared(), &agent.ledger_file.ledger().sharing_error), (None, &None));
         assert_eq!(fake.world().daemon_reloads, 1);
         assert_eq!(fake.world().shared.len(), 1, "the administrator's certificate stays");
     }
 
     #[test]
-    fn without_quorum_and_outside_of_a_cluster_nothing_is_handed_over() {
+    fn shares_no_keys_without_quorum_or_a_cluster() {
         let fake = FakeHost::member(TEXT);
         fake.world().corosync_runs = false;
         for fake in [fake, FakeHost::fresh()] {
             let mut agent = joined(&fake);
-            assert_eq!(look(&mut agent), Some(Arrival::Joined));
+            assert_eq!(settle(&mut agent), Some(Arrival::Joined));
             assert!(matches!(agent.sharing, SshKeySetup::NotStarted));
         }
     }

@@ -1,4 +1,4 @@
-//! How a stage begins, or is taken up again: first into the ledger, then to work.
+//! Starts or resumes a stage. The stage is recorded in the ledger before any work begins.
 
 use futures::FutureExt;
 use pvecm_core::change::{Course, Stage};
@@ -17,13 +17,13 @@ use crate::stage::select::Released;
 use crate::stage::verify::verify;
 
 impl Agent {
-    /// Goes on with what was under way when the agent or the machine ended.
+    /// Resumes the stage that was in progress when the agent or the machine stopped.
     pub(super) fn recover(&mut self) -> anyhow::Result<()> {
         self.answer_late_peers();
         let pending = self.ledger_file.ledger().pending.clone();
         let _log = pending.as_ref().map(|pending| self.log_of(pending.attempt).entered());
         match pending {
-            // It comes with the change, and until then nothing was done.
+            // The secret or certificate arrives with the change, and nothing was done without it.
             Some(pending) if receives(&pending.stage, &self.name) => {
                 self.ledger_file.change(|ledger| ledger.pending = None)?;
             }
@@ -48,7 +48,7 @@ impl Agent {
         }
         let attempt = Attempt { change, stage: stage_number, attempt: 1 };
         let _log = self.log_of(attempt).entered();
-        tracing::info!(stage.summary, "a stage begins");
+        tracing::info!(stage.summary, "stage started");
         self.host.disk.keep_older_apart(attempt)?;
         let text = self.observed.pmxcfs_conf.as_ref();
         let text = text.and_then(|bytes| String::from_utf8(bytes.to_vec()).ok());
@@ -120,7 +120,8 @@ impl Agent {
         let verified = verify(&pending.stage, &self.name, &self.observed);
         let carried_out = async move {
             let timeout_ms = u64::from(pending.stage.confirm_timeout_secs) * 1000;
-            // Counted from the first try: a crash gives no new time, and after a reboot none is left.
+            // The timeout counts from the first attempt. A crash does not extend it, and a reboot
+            // ends it.
             let same_boot = pending.recorded_at.boot_id == host.clock.now().boot_id;
             let begun = if same_boot { pending.recorded_at.millis + timeout_ms } else { 0 };
             let task = Task {
@@ -142,7 +143,7 @@ impl Agent {
     }
 }
 
-/// Whether a stage waits for what comes with the change.
+/// Whether the stage needs a secret or certificate from the change's status.
 fn receives(stage: &Stage, host: &HostName) -> bool {
     stage.receives_secret(host) || stage.receives_certificate(host)
 }

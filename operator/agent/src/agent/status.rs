@@ -1,4 +1,4 @@
-//! What the agent says of its host and of the stage that it works on: the status of its `PveHost`.
+//! Builds and publishes the status of this host's PveHost.
 
 use std::sync::Arc;
 
@@ -23,13 +23,13 @@ use crate::observe::{ConditionUpdate, drift_status, facts, number, status};
 use crate::stage::run::progress;
 
 impl Agent {
-    /// Hands out the status when it differs from the one before.
+    /// Publishes the status if it has changed.
     pub(super) fn publish(
         &mut self,
         out: &watch::Sender<Option<PveHostStatus>>,
         expiry: Option<jiff::Timestamp>,
     ) {
-        // Before the own object is known the transition times of its conditions are not either.
+        // The conditions' transition times are unknown until the PveHost has been received.
         let Some(host) = &self.pve_host else { return };
         if !self.pace.is_due(self.group_runs(), self.urgent()) {
             return;
@@ -60,8 +60,8 @@ impl Agent {
             generation: i32::try_from(self.ledger_file.ledger().key_generation).unwrap_or(i32::MAX),
         });
         status.ledger = Some(self.remembered());
-        let buried = self.ledger_file.ledger().tombstones.iter();
-        status.tombstones = buried.take(256).map(Into::into).collect();
+        let tombstones = self.ledger_file.ledger().tombstones.iter();
+        status.tombstones = tombstones.take(256).map(Into::into).collect();
         status.sealed = self.sealed();
         status.token_expiry = expiry.map(Time);
         let moved = out.send_if_modified(|current| {
@@ -72,7 +72,7 @@ impl Agent {
         if moved {
             self.unheld = Some(Instant::now());
         }
-        self.tell_again(out);
+        self.republish_if_lost(out);
     }
 
     fn urgent(&self) -> Urgent {
@@ -85,15 +85,15 @@ impl Agent {
         }
     }
 
-    /// An API server that was restored from a backup, or whose object was deleted and made anew, has
-    /// forgotten what was told, and nothing that happens on this host may ever change it.
-    fn tell_again(&mut self, out: &watch::Sender<Option<PveHostStatus>>) {
+    /// Publishes the status again if the API server has lost it, after a restore from a backup or a
+    /// recreated object. Otherwise it could stay stale until something changes on this host.
+    fn republish_if_lost(&mut self, out: &watch::Sender<Option<PveHostStatus>>) {
         if self.unheld.is_none_or(|since| since.elapsed() < HELD) {
             return;
         }
-        let held = self.pve_host.as_ref().and_then(|host| host.status.as_ref());
-        let (told, held) = (own_part(out.borrow().as_ref()), own_part(held));
-        let same = told == held || sorted(told) == sorted(held);
+        let stored = self.pve_host.as_ref().and_then(|host| host.status.as_ref());
+        let (published, stored) = (own_part(out.borrow().as_ref()), own_part(stored));
+        let same = published == stored || sorted(published) == sorted(stored);
         self.unheld = (!same).then(Instant::now);
         if !same {
             out.send_modify(|_| ());
@@ -108,7 +108,7 @@ impl Agent {
         LedgerStatus { highest_change: number(ledger.highest.0), asked_by }
     }
 
-    /// What each line of the log has of a stage.
+    /// Returns the span that adds the stage's fields to each log line.
     pub(super) fn log_of(&self, attempt: Attempt) -> Span {
         let host = self.pve_host.as_ref();
         let claim = host.and_then(|host| host.status.as_ref()?.cluster.as_ref());
@@ -143,8 +143,8 @@ impl Agent {
         Some(entry(last.change.0, last.digest, last.stage, (last.result, last.message)))
     }
 
-    /// Whether a change has not ended, as far as this host has heard of it. Each cluster numbers its own changes, so
-    /// only the cluster that the ledger names counts.
+    /// Whether a change is still open, as far as this host knows. Each cluster numbers its own
+    /// changes, so only the cluster in the ledger counts.
     pub(super) fn is_open(&self, change: ChangeNumber) -> bool {
         let asked_by = self.ledger_file.ledger().asked_by.as_ref();
         let open = |c: &Arc<PveChange>| {
@@ -155,7 +155,7 @@ impl Agent {
         self.changes.values().any(open)
     }
 
-    /// What was sealed in the newest change, until that change has ended.
+    /// Returns the secrets that were encrypted in the newest change, while that change is open.
     fn sealed(&self) -> Vec<SealedSecret> {
         let ledger = self.ledger_file.ledger();
         let change = number(ledger.highest.0);
@@ -171,7 +171,7 @@ impl Agent {
     }
 }
 
-/// What the agent says, without what the operator adds.
+/// Returns the status without the fields that the operator writes.
 fn own_part(status: Option<&PveHostStatus>) -> Option<PveHostStatus> {
     let mut own = status.cloned()?;
     own.cluster = None;
@@ -233,21 +233,21 @@ mod tests {
         Agent::new(FakeHost::fresh().host(), "n1".parse().unwrap(), own, ledger_file)
     }
 
-    /// What the watch shows while the server holds this status.
-    fn holds(agent: &mut Agent, status: Option<PveHostStatus>) {
+    /// Delivers a PveHost with this status, as the watch would.
+    fn deliver(agent: &mut Agent, status: Option<PveHostStatus>) {
         let mut host = PveHost::new("n1", pvecm_crds::PveHostSpec::default());
         host.status = status;
         agent.wanted(crate::api::ApiUpdate::Host(Box::new(host)));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_the_api_server_has_lost_is_told_again_and_what_it_holds_is_not() {
+    async fn republishes_only_a_status_that_the_api_server_has_lost() {
         let mut agent = agent();
-        let (out, mut told) = watch::channel(None);
-        holds(&mut agent, None);
+        let (out, mut published) = watch::channel(None);
+        deliver(&mut agent, None);
         agent.publish(&out, None);
-        let status = told.borrow_and_update().clone().unwrap();
-        // The operator's parts, and an order of its own, are no difference.
+        let status = published.borrow_and_update().clone().unwrap();
+        // The operator's fields and a different order do not count as a difference.
         let mut shown = status.clone();
         shown.conditions.reverse();
         shown.clusters.push(pvecm_crds::host::ServedCluster::default());
@@ -255,20 +255,20 @@ mod tests {
             type_: kind::CONNECTED.to_owned(),
             ..shown.conditions[0].clone()
         });
-        holds(&mut agent, Some(shown));
+        deliver(&mut agent, Some(shown));
         tokio::time::advance(HELD).await;
         agent.publish(&out, None);
-        assert!(!told.has_changed().unwrap());
+        assert!(!published.has_changed().unwrap());
 
         let older = PveHostStatus { hostname: Some("before".to_owned()), ..status };
         for lost in [None, Some(older)] {
-            holds(&mut agent, lost);
+            deliver(&mut agent, lost);
             agent.publish(&out, None);
-            assert!(!told.has_changed().unwrap(), "the watch may be late");
+            assert!(!published.has_changed().unwrap(), "the watch may be late");
             tokio::time::advance(HELD).await;
             agent.publish(&out, None);
-            assert!(told.has_changed().unwrap());
-            told.mark_unchanged();
+            assert!(published.has_changed().unwrap());
+            published.mark_unchanged();
         }
     }
 }

@@ -1,21 +1,22 @@
-//! How often the status is written while a stage of the group runs.
+//! Rate-limits status writes while a group stage runs.
 //!
-//! A stage passes through half a dozen states within a second or two, on every host at once: /etc/pve, the disk, the daemon,
-//! link after link. The hosts judge these among themselves, and the operator acts on none of them. Writing each would keep the
-//! API server busy just when the next stage waits for it.
+//! A stage passes through half a dozen states within a second or two on every host: /etc/pve, the
+//! disk, corosync, each link. The operator acts on none of them, and writing them all would load
+//! the API server just when the next stage waits for it.
 
 use std::time::Duration;
 
 use pvecm_core::protocol::Attempt;
 use tokio::time::Instant;
 
-/// So long the status lags at most. Most stages are over sooner.
+/// The longest delay of a status. Most stages finish sooner.
 const LAG: Duration = Duration::from_secs(3);
 
-/// What does not wait.
+/// The facts whose changes are published immediately.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Urgent {
-    /// The stage in which this host acts: from then on the operator ends no change without its word.
+    /// The stage in which this host is acting. From then on the operator needs its result to end
+    /// the change.
     pub acts_in: Option<Attempt>,
     /// Whether this host has quorum.
     pub quorate: bool,
@@ -23,21 +24,21 @@ pub(super) struct Urgent {
     pub ring: Option<String>,
 }
 
-/// What was told last, and since when the rest waits.
+/// The urgent facts that were last published, and since when other updates have been delayed.
 #[derive(Debug, Default)]
 pub(super) struct StatusThrottle {
-    told: Option<Urgent>,
+    published: Option<Urgent>,
     waits_since: Option<Instant>,
 }
 
 impl StatusThrottle {
-    /// Whether the status is to be told now; it counts as told then.
+    /// Whether to publish the status now. If so, records it as published.
     pub fn is_due(&mut self, in_stage: bool, now: Urgent) -> bool {
-        let may_wait = in_stage && self.told.as_ref() == Some(&now);
+        let may_wait = in_stage && self.published.as_ref() == Some(&now);
         if may_wait && self.waits_since.get_or_insert_with(Instant::now).elapsed() < LAG {
             return false;
         }
-        *self = Self { told: Some(now), waits_since: None };
+        *self = Self { published: Some(now), waits_since: None };
         true
     }
 }
@@ -53,9 +54,9 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_stage_that_takes_long_is_told_now_and_then_and_its_end_at_once() {
+    async fn publishes_a_long_stage_periodically_and_its_end_immediately() {
         let mut pace = StatusThrottle::default();
-        assert!(pace.is_due(true, member()), "an agent that has told nothing sends no heartbeat");
+        assert!(pace.is_due(true, member()), "no heartbeat is sent before the first status");
         assert!(!pace.is_due(true, member()));
         tokio::time::advance(LAG).await;
         assert!(pace.is_due(true, member()));
@@ -64,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn acting_and_what_is_lost_do_not_wait() {
+    fn publishes_urgent_changes_immediately() {
         let acts_in = Some(Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 });
         for news in [
             Urgent { acts_in, ..member() },

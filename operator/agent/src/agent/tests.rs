@@ -1,4 +1,4 @@
-//! The loop, called by hand.
+//! Tests that call the loop's steps directly.
 
 mod isolation;
 
@@ -11,7 +11,7 @@ use pvecm_core::ids::{ChangeNumber, Digest};
 use pvecm_core::protocol::{Phase, Record};
 
 #[test]
-fn a_message_counts_only_when_it_comes_from_the_host_that_it_names() {
+fn ignores_a_message_with_a_forged_sender() {
     let node = |id: u32| NodeId::try_from(id).unwrap();
     let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
     let key = SealingKey::open(&MemoryStore::default()).unwrap();
@@ -26,7 +26,7 @@ fn a_message_counts_only_when_it_comes_from_the_host_that_it_names() {
     assert_eq!(agent.early, vec![(node(2), message)]);
 }
 
-/// What a ledger has of a stage that got so far.
+/// A pending stage with this record.
 pub(super) fn pending(
     fake: &FakeHost,
     (attempt, stage): (Attempt, Stage),
@@ -47,22 +47,21 @@ pub(super) fn pending(
     }
 }
 
-/// Everybody but one host that was away may have a new agent by the time it comes back, and have gone through other
-/// stages.
+/// By the time an offline host returns, the other agents may have restarted and run further stages.
 #[test]
-fn an_agent_that_was_started_after_the_outcome_tells_it_to_a_host_that_asks() {
-    told_late(|_ledger| ());
-    told_late(|ledger| {
+fn a_restarted_agent_answers_a_late_peer() {
+    assert_answers_late_peer(|_ledger| ());
+    assert_answers_late_peer(|ledger| {
         let before = ledger.ended.clone();
         ledger.archive_ended(&"n1".parse().unwrap(), false);
         assert!(ledger.ended.is_none());
         let mut all_know = Ledger { ended: before, ..Ledger::default() };
         all_know.archive_ended(&"n1".parse().unwrap(), true);
-        assert!(all_know.answers.is_empty(), "nobody is left to ask");
+        assert!(all_know.answers.is_empty(), "all members know the outcome");
     });
 }
 
-fn told_late(meanwhile: impl FnOnce(&mut Ledger)) {
+fn assert_answers_late_peer(meanwhile: impl FnOnce(&mut Ledger)) {
     let node = |id: u32| NodeId::try_from(id).unwrap();
     let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
     let (phase, remaining_ms) = (Phase::RolledBack { sentence: "late".to_owned() }, Some(0));
@@ -93,14 +92,15 @@ fn told_late(meanwhile: impl FnOnce(&mut Ledger)) {
     let asks = Message::bare(attempt, from, Phase::Going);
     let bytes = serde_json::to_vec(&asks).unwrap();
     agent.corosync(CorosyncEvent::Message { from, bytes }).unwrap();
-    let said: Vec<Message> =
+    let sent_messages: Vec<Message> =
         fake.world().sent.iter().map(|bytes| serde_json::from_slice(bytes).unwrap()).collect();
-    let answers =
-        |said: &Message| matches!(said.phase, Phase::RolledBack { .. }) && said.from == node(1);
-    assert!(said.last().is_some_and(answers), "{said:?}");
+    let answers = |sent_messages: &Message| {
+        matches!(sent_messages.phase, Phase::RolledBack { .. }) && sent_messages.from == node(1)
+    };
+    assert!(sent_messages.last().is_some_and(answers), "{sent_messages:?}");
 }
 
-/// An agent that has seen all there is.
+/// An agent whose observation is up to date.
 fn settled(fake: &FakeHost) -> Agent {
     let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
     let key = SealingKey::open(&MemoryStore::default()).unwrap();
@@ -113,7 +113,7 @@ fn settled(fake: &FakeHost) -> Agent {
 }
 
 #[test]
-fn an_address_that_comes_to_a_network_card_is_noticed_by_the_timer() {
+fn the_timer_notices_a_new_interface_address() {
     let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
     let mut agent = settled(&fake);
     let (interface, cidr) = ("net0".to_owned(), "10.50.0.202/24".to_owned());
@@ -122,15 +122,15 @@ fn an_address_that_comes_to_a_network_card_is_noticed_by_the_timer() {
 }
 
 #[test]
-fn an_ssh_server_that_ends_is_noticed_by_the_timer_and_told() {
+fn notices_and_reports_a_stopped_sshd() {
     let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
     let mut agent = settled(&fake);
-    let told =
+    let reported =
         || crate::observe::status(&Observation::take(&fake.host()), &Identity::default(), None);
-    assert!(!told().lacks_ssh);
+    assert!(!reported().lacks_ssh);
     fake.world().lacks_ssh = true;
     assert!(agent.timer().unwrap());
-    assert!(told().lacks_ssh);
+    assert!(reported().lacks_ssh);
 }
 
 #[test]
@@ -150,28 +150,29 @@ fn a_refused_root_login_is_noticed_by_the_timer_and_reaches_the_planner() {
     assert_eq!(view.unwrap().fitness.root_login_refusal, refusal);
 }
 
-/// What two machines take for different ones is told, and what leads nowhere is not: nobody needs it.
+/// A name that two hosts resolve differently is reported. A name that does not resolve is harmless.
 #[test]
-fn a_name_that_comes_to_lead_elsewhere_is_noticed_by_the_timer_and_told() {
+fn notices_and_reports_a_mismatched_node_name() {
     let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
     let nodes = [("n1", "10.0.0.1"), ("n2", "10.0.0.2"), ("n3", "10.0.0.3")];
     let nodes = nodes.map(|(name, own)| (name.to_owned(), own.parse().unwrap()));
     fake.world().node_addresses = nodes.into();
     let mut agent = settled(&fake);
     let resolved = [("n1", &["10.0.0.9"][..]), ("n2", &["10.0.0.9"]), ("n3", &[])];
-    let resolved = resolved.map(|(name, told)| {
-        (name.to_owned(), told.iter().map(|address| address.parse().unwrap()).collect())
+    let resolved = resolved.map(|(name, reported)| {
+        (name.to_owned(), reported.iter().map(|address| address.parse().unwrap()).collect())
     });
     fake.world().resolved = resolved.into();
     assert!(agent.timer().unwrap());
-    let told = crate::observe::status(&Observation::take(&fake.host()), &Identity::default(), None);
-    let stray: Vec<_> = told.stray_names.iter().map(|stray| stray.name.as_str()).collect();
+    let reported =
+        crate::observe::status(&Observation::take(&fake.host()), &Identity::default(), None);
+    let stray: Vec<_> = reported.stray_names.iter().map(|stray| stray.name.as_str()).collect();
     assert_eq!(stray, ["n2"]);
-    assert_eq!(told.name_addresses, Some(vec!["10.0.0.9".to_owned()]));
+    assert_eq!(reported.name_addresses, Some(vec!["10.0.0.9".to_owned()]));
 }
 
 #[test]
-fn who_missed_a_reload_makes_up_for_it_unless_others_without_quorum_would_read_their_files_too() {
+fn repeats_a_missed_reload_unless_it_affects_other_inquorate_members() {
     let old = "totem {\n  config_version: 1\n}\n";
     let fake = FakeHost::member("totem {\n  config_version: 2\n}\n");
     fake.world().running = Some(old.to_owned());
@@ -191,12 +192,13 @@ fn who_missed_a_reload_makes_up_for_it_unless_others_without_quorum_would_read_t
     assert!(seen.missed_a_reload(), "quorum may be lost by the old file alone");
     let edited = "totem {\n  config_version: 3\n}\n";
     fake.world().disk.insert(DiskFile::Conf, edited.into());
-    assert!(!Observation::take(&fake.host()).missed_a_reload(), "the disk has another text");
+    assert!(!Observation::take(&fake.host()).missed_a_reload(), "the disk has a different file");
 }
 
-/// The agent was purged and installed again: the numbers of changes began anew, and a database of before has this name.
+/// After a purge and reinstallation, change numbers restart, so an old backup may have this
+/// attempt's name.
 #[test]
-fn a_stage_that_begins_finds_nothing_under_its_own_name() {
+fn starting_a_stage_renames_an_old_backup_with_the_same_name() {
     let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
     let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
     fake.world().database_copy = Some((attempt, None));
@@ -258,7 +260,8 @@ fn sees_its_join(now_secs: u64, join_deadline: Option<&str>) -> Agent {
     agent
 }
 
-/// The host was disconnected while the members rolled the stage back, and a restored API server shows it as running.
+/// The host was disconnected while the members rolled the stage back, and a restored API server
+/// shows it as running.
 #[test]
 fn a_joining_host_does_not_begin_its_stage_after_the_deadline() {
     let deadline = Some("1970-01-01T00:01:00Z");

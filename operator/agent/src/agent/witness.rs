@@ -1,7 +1,8 @@
-//! The part of the loop of a witness: `QNetd` runs, and what the nodes of its clusters ask for is signed.
+//! The work of a witness: keeps QNetd running and signs the certificate requests of its clusters'
+//! nodes.
 //!
-//! A witness takes part in no change. What it signed stays in the ledger until nobody asks for it any more, so that
-//! one request is signed once.
+//! A witness takes part in no change. A certificate stays in the ledger while it is requested, so
+//! that each request is signed once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -19,20 +20,20 @@ use crate::certificate::fingerprint;
 use crate::observe::ConditionUpdate;
 use crate::ports::{Host, QnetdClients, Unit};
 
-/// When something that could not be signed or refused is tried again.
+/// The retry interval for a failed signature or revocation.
 const SIGN_AGAIN: Duration = Duration::from_secs(60);
-/// How often it is looked who is connected.
+/// How often QNetd's clients are listed.
 const VOTERS_AGAIN: Duration = Duration::from_secs(5);
 
-/// What is remembered of the work of a witness.
+/// The in-memory state of a witness.
 #[derive(Debug, Default)]
 pub(super) struct WitnessWork {
     tries: RetryBackoff,
-    /// What could not be signed for a cluster, or refused to it, when, and why.
-    undone: BTreeMap<(ClusterName, Digest), (Instant, String)>,
-    /// Who was connected when it was looked at last, and when that was.
+    /// The time and error of each failed signature or revocation.
+    failures: BTreeMap<(ClusterName, Digest), (Instant, String)>,
+    /// QNetd's clients at the last poll.
     voters: QnetdClients,
-    looked: Option<Instant>,
+    polled_at: Option<Instant>,
 }
 
 impl Agent {
@@ -40,12 +41,12 @@ impl Agent {
         self.pve_host.as_ref().is_some_and(|host| host.spec.role == Role::Witness)
     }
 
-    /// Brings about what is missing of a witness.
+    /// Starts QNetd if needed, and handles certificate requests.
     pub(super) fn supervise_qnetd(&mut self) -> anyhow::Result<()> {
         if !self.is_witness() {
             return Ok(());
         }
-        self.see_voters();
+        self.poll_clients();
         if self.is_paused_for(Work::Other) {
             return Ok(());
         }
@@ -57,66 +58,68 @@ impl Agent {
         self.sign_requests()
     }
 
-    /// Nothing tells of it. A `QNetd` that does not answer may be back in a moment, and its nodes with it.
-    fn see_voters(&mut self) {
-        if self.witness.looked.is_some_and(|at| at.elapsed() < VOTERS_AGAIN) {
+    /// Polls the clients, because there is no event. Keeps the last list if QNetd does not answer,
+    /// as it may be back in a moment.
+    fn poll_clients(&mut self) {
+        if self.witness.polled_at.is_some_and(|at| at.elapsed() < VOTERS_AGAIN) {
             return;
         }
-        self.witness.looked = Some(Instant::now());
+        self.witness.polled_at = Some(Instant::now());
         if let Some(voters) = self.host.issuer.voters() {
             self.witness.voters = voters;
         }
     }
 
-    /// A name is of the cluster that the operator says has it, and nobody else gets a certificate for it.
+    /// Signs and revokes certificates. Only the cluster that the operator registered under a name
+    /// gets certificates for it.
     fn sign_requests(&mut self) -> anyhow::Result<()> {
-        let asked = self.said(|served| &served.requests);
-        let gone = self.said(|served| &served.refused);
+        let asked = self.entries(|served| &served.requests);
+        let gone = self.entries(|served| &served.refused);
         let is_open = |digest: &Digest| asked.iter().any(|(_, at, _)| at == digest);
         let is_due =
             |digest: &Digest| is_open(digest) || gone.iter().any(|(_, at, _)| at == digest);
-        self.witness.undone.retain(|(_, digest), _| is_due(digest));
+        self.witness.failures.retain(|(_, digest), _| is_due(digest));
         if self.ledger_file.ledger().issued.keys().any(|digest| !is_open(digest)) {
             self.ledger_file.change(|ledger| ledger.issued.retain(|digest, _| is_open(digest)))?;
         }
         for (cluster, digest, request) in asked {
             let known = self.ledger_file.ledger().issued.contains_key(&digest);
-            if !known && self.is_its_turn(&cluster, digest) {
+            if !known && self.may_try(&cluster, digest) {
                 self.sign(cluster, digest, &request)?;
             }
         }
         for (cluster, digest, certificate) in gone {
             let known = self.ledger_file.ledger().refused.contains(&digest);
-            if !known && self.is_its_turn(&cluster, digest) {
+            if !known && self.may_try(&cluster, digest) {
                 self.refuse(cluster, digest, &certificate)?;
             }
         }
         Ok(())
     }
 
-    fn is_its_turn(&self, cluster: &ClusterName, digest: Digest) -> bool {
-        let tried = self.witness.undone.get(&(cluster.clone(), digest));
+    fn may_try(&self, cluster: &ClusterName, digest: Digest) -> bool {
+        let tried = self.witness.failures.get(&(cluster.clone(), digest));
         tried.is_none_or(|(at, _)| at.elapsed() >= SIGN_AGAIN)
     }
 
     fn sign(&mut self, cluster: ClusterName, digest: Digest, request: &str) -> anyhow::Result<()> {
         let signed = self.host.issuer.sign(&cluster, request);
-        tracing::info!(%cluster, refused = signed.as_ref().err(), "a certificate was asked for");
+        tracing::info!(%cluster, refused = signed.as_ref().err(), "handled a certificate request");
         match signed {
             Ok(certificate) => {
-                self.witness.undone.remove(&(cluster, digest));
+                self.witness.failures.remove(&(cluster, digest));
                 self.ledger_file.change(|ledger| _ = ledger.issued.insert(digest, certificate))?;
             }
             Err(why) => {
-                let why = format!("a request of {cluster} is not signed: {why}");
-                self.witness.undone.insert((cluster, digest), (Instant::now(), why));
+                let why = format!("cannot sign a certificate request of {cluster}: {why}");
+                self.witness.failures.insert((cluster, digest), (Instant::now(), why));
             }
         }
         Ok(())
     }
 
-    /// A machine that was taken off the list as dead, and is switched on with its old file, would have quorum with this
-    /// vote: one of two needs no more.
+    /// Revokes the certificate of a node that was removed as dead. If one of two nodes booted with
+    /// its old file, the witness's vote would give it quorum.
     fn refuse(
         &mut self,
         cluster: ClusterName,
@@ -124,22 +127,22 @@ impl Agent {
         certificate: &str,
     ) -> anyhow::Result<()> {
         let refused = self.host.issuer.refuse(&cluster, certificate);
-        tracing::info!(%cluster, failed = refused.as_ref().err(), "a dead node is let in no more");
+        tracing::info!(%cluster, failed = refused.as_ref().err(), "revoking a dead node's certificate");
         match refused {
             Ok(()) => {
-                self.witness.undone.remove(&(cluster, digest));
+                self.witness.failures.remove(&(cluster, digest));
                 self.ledger_file.change(|ledger| _ = ledger.refused.insert(digest))?;
             }
             Err(why) => {
                 let why = format!("a dead node of {cluster} may still vote: {why}");
-                self.witness.undone.insert((cluster, digest), (Instant::now(), why));
+                self.witness.failures.insert((cluster, digest), (Instant::now(), why));
             }
         }
         Ok(())
     }
 
-    /// What its clusters say, each once.
-    fn said(
+    /// Returns the distinct entries that `of` selects from each registered cluster.
+    fn entries(
         &self,
         of: impl Fn(&ServedCluster) -> &Vec<String>,
     ) -> BTreeSet<(ClusterName, Digest, String)> {
@@ -156,7 +159,7 @@ impl Agent {
         self.host.issuer.serves() && self.host.issuer.authority().is_some()
     }
 
-    /// What a witness says of itself.
+    /// Builds `status.witness`.
     pub(super) fn witness_status(&self) -> Option<HostWitness> {
         if !self.is_witness() {
             return None;
@@ -177,12 +180,12 @@ impl Agent {
         })
     }
 
-    /// It has no cluster of its own: that corosync does not run there is as it should be.
+    /// Builds the conditions of a witness. It is not a member, so corosync need not run.
     pub(super) fn witness_facts(&self) -> Vec<ConditionUpdate> {
-        let undone = self.witness.undone.values().map(|(_, why)| why.clone()).next();
-        let silent = "corosync-qnetd does not run here: see that its package is installed; the log of \
-            pvecm-agent says what it tried";
-        let why = if self.serves() { undone } else { Some(silent.to_owned()) };
+        let failures = self.witness.failures.values().map(|(_, why)| why.clone()).next();
+        let not_running = "corosync-qnetd is not running; check that its package is installed, \
+                           and see `journalctl -u pvecm-agent`";
+        let why = if self.serves() { failures } else { Some(not_running.to_owned()) };
         let reason = if why.is_none() { reason::AS_WANTED } else { reason::NOT_READY };
         vec![(kind::READY, why.is_none(), reason, why.unwrap_or_default())]
     }
@@ -226,7 +229,7 @@ mod tests {
         agent
     }
 
-    /// A witness whose `QNetd` runs, and what its clusters ask for.
+    /// A witness with a running QNetd and these certificate requests.
     fn serving(requests: &[&str]) -> (FakeHost, Agent) {
         let fake = FakeHost::default();
         fake.world().device.authority = Some("authority".to_owned());
@@ -259,7 +262,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_witness_has_qnetd_made_enabled_and_running_and_then_leaves_it_alone() {
+    async fn initialises_enables_and_starts_qnetd_once() {
         let fake = FakeHost::default();
         let mut agent = witness(&fake);
         assert!(!is_ready(&agent).0);
@@ -274,16 +277,17 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_is_asked_for_is_signed_once_and_forgotten_when_nobody_asks_any_more() {
+    async fn signs_a_request_once_and_forgets_it_when_withdrawn() {
         let (fake, mut agent) = serving(&["a", "b"]);
         for _ in 0..2 {
             agent.supervise_qnetd().unwrap();
             assert_eq!(fake.world().device.signed, 2);
         }
-        let told = agent.witness_status().unwrap();
-        let issued = told.certificates.iter().find(|c| c.request == Digest::of(b"a").to_string());
+        let reported = agent.witness_status().unwrap();
+        let issued =
+            reported.certificates.iter().find(|c| c.request == Digest::of(b"a").to_string());
         assert_eq!(issued.unwrap().certificate, "a signed for prod");
-        assert!(told.serves && told.certificates.len() == 2);
+        assert!(reported.serves && reported.certificates.len() == 2);
         ask(&mut agent, &["b"]);
         agent.supervise_qnetd().unwrap();
         assert_eq!(agent.ledger_file.ledger().issued.len(), 1);
@@ -291,48 +295,49 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_cannot_be_signed_is_told_and_tried_again_after_a_minute() {
+    async fn reports_a_signing_failure_and_retries_after_a_minute() {
         let (fake, mut agent) = serving(&["a"]);
         fake.world().device.signs_only_for = Some("other".to_owned());
         agent.supervise_qnetd().unwrap();
         agent.supervise_qnetd().unwrap();
         assert_eq!(fake.world().device.signed, 1);
         let (ready, why) = is_ready(&agent);
-        assert!(!ready && why.contains("a request of prod is not signed"), "{why}");
+        assert!(!ready && why.contains("cannot sign a certificate request of prod"), "{why}");
         fake.world().device.signs_only_for = None;
         tokio::time::advance(SIGN_AGAIN).await;
         agent.supervise_qnetd().unwrap();
         assert!(is_ready(&agent).0 && agent.ledger_file.ledger().issued.len() == 1);
     }
 
-    /// Requests are no secrets: a member of `other` can show one of `prod` as its own.
+    /// Requests are public, so a member of `other` can present one of `prod` as its own.
     #[tokio::test(start_paused = true)]
-    async fn what_is_refused_to_one_cluster_is_signed_for_another() {
+    async fn a_request_refused_for_one_cluster_is_still_signed_for_another() {
         let (fake, mut agent) = serving(&[]);
         ask_for(&mut agent, &[("other", &["a"]), ("prod", &["a"])]);
         fake.world().device.signs_only_for = Some("prod".to_owned());
         agent.supervise_qnetd().unwrap();
         let issued: Vec<_> = agent.ledger_file.ledger().issued.values().collect();
         assert_eq!(issued, ["a signed for prod"]);
-        assert!(is_ready(&agent).1.contains("a request of other is not signed"));
+        assert!(is_ready(&agent).1.contains("cannot sign a certificate request of other"));
     }
 
-    /// With its old file and this vote a dead node of two is a quorate cluster, beside the one that went on without it.
+    /// With its old file and the witness's vote, a removed node of two would form a second quorate
+    /// cluster.
     #[tokio::test(start_paused = true)]
-    async fn a_node_that_was_taken_off_as_dead_is_let_in_no_more_and_stays_so() {
+    async fn revokes_the_certificate_of_a_dead_node_permanently() {
         let (fake, mut agent) = serving(&[]);
-        let tell = |agent: &mut Agent, refused: &[&str]| {
+        let revoke = |agent: &mut Agent, refused: &[&str]| {
             let status = agent.pve_host.as_mut().unwrap().status.as_mut().unwrap();
             status.clusters[0].refused = refused.iter().map(ToString::to_string).collect();
         };
-        tell(&mut agent, &["old"]);
+        revoke(&mut agent, &["old"]);
         fake.world().device.signs_only_for = Some("other".to_owned());
         agent.supervise_qnetd().unwrap();
         assert!(is_ready(&agent).1.contains("a dead node of prod may still vote"));
         fake.world().device.signs_only_for = None;
         tokio::time::advance(SIGN_AGAIN).await;
         for refused in [&["old"][..], &[], &["old"]] {
-            tell(&mut agent, refused);
+            revoke(&mut agent, refused);
             agent.supervise_qnetd().unwrap();
             assert_eq!(fake.world().device.refused, ["old"]);
         }
@@ -340,9 +345,9 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_is_connected_is_told_and_looked_at_again_and_kept_while_qnetd_is_silent() {
+    async fn polls_clients_and_keeps_the_list_while_qnetd_does_not_answer() {
         let (fake, mut agent) = serving(&[]);
-        let told = |agent: &Agent| {
+        let reported = |agent: &Agent| {
             let nodes = agent.witness_status().unwrap().voters;
             nodes.into_iter().map(|c| (c.cluster_name, c.addresses)).collect::<Vec<_>>()
         };
@@ -352,16 +357,16 @@ mod tests {
         let prod = |address: &str| vec![("prod".to_owned(), vec![address.to_owned()])];
         fake.world().device.voters = Some(from("10.0.0.1"));
         agent.supervise_qnetd().unwrap();
-        assert_eq!(told(&agent), prod("10.0.0.1"));
-        for (voters, told_then) in [(Some(from("10.0.0.2")), "10.0.0.2"), (None, "10.0.0.2")] {
+        assert_eq!(reported(&agent), prod("10.0.0.1"));
+        for (voters, expected) in [(Some(from("10.0.0.2")), "10.0.0.2"), (None, "10.0.0.2")] {
             fake.world().device.voters = voters;
             tokio::time::advance(VOTERS_AGAIN).await;
             agent.supervise_qnetd().unwrap();
-            assert_eq!(told(&agent), prod(told_then));
+            assert_eq!(reported(&agent), prod(expected));
         }
     }
 
-    /// A member that signed could let anybody in.
+    /// A member that signed requests could admit any machine.
     #[tokio::test(start_paused = true)]
     async fn a_member_and_a_paused_witness_sign_nothing_and_start_nothing() {
         for change in [

@@ -1,4 +1,4 @@
-//! What the API server still knows of changes that have ended, for a host that was off meanwhile.
+//! Reads the configuration that finished changes applied, for a host that was off at the time.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,8 +12,8 @@ use pvecm_crds::{PveChange, PveHost};
 
 use super::{client, in_time, read_bootstrap};
 
-/// The newest text of the cluster that claims this host. Of every cluster in the namespace where none does:
-/// it lets go of a host that was removed, and whose file it is the one who asks can tell.
+/// Returns the latest configuration of the cluster that claims this host. A removed host has no
+/// claim, so it gets that of every cluster in the namespace, and the caller picks the matching one.
 pub async fn left_by_changes(bootstrap_path: &Path) -> anyhow::Result<Vec<Said>> {
     let bootstrap = read_bootstrap(bootstrap_path)?;
     let client = client(&bootstrap, bootstrap_path)?;
@@ -25,7 +25,7 @@ pub async fn left_by_changes(bootstrap_path: &Path) -> anyhow::Result<Vec<Said>>
     Ok(left_for(&host.or_partial(), all.iter().collect()))
 }
 
-/// Of these changes.
+/// Like [`left_by_changes`], for changes that were already fetched.
 #[must_use]
 pub fn left_for(host: &PveHost, mut all: Vec<&PveChange>) -> Vec<Said> {
     let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());

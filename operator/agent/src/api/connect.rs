@@ -1,7 +1,8 @@
-//! From the bootstrap file to a client.
+//! Builds the Kubernetes client from the bootstrap file.
 //!
-//! The client is put together from kube's own parts, and not from a kubeconfig: that way brings login helpers that are run,
-//! a query language, regular expressions and a second YAML parser onto every host, a fifth of the program.
+//! The client is assembled from kube's parts instead of a kubeconfig. Kubeconfig support would add
+//! exec plugins, a query language, regular expressions and a second YAML parser, a fifth of the
+//! binary.
 
 use std::path::Path;
 use std::time::Duration;
@@ -27,21 +28,22 @@ use super::bootstrap_token::usable_token;
 use crate::STATE_FOLDER;
 use crate::adapters::replace_file;
 
-/// Where every renewal puts the newest token and certificates.
+/// The state files with the current token and CA.
 pub(super) const TOKEN: &str = "token";
 pub(super) const AUTHORITY: &str = "ca.crt";
 
-/// Longer than an idle watch. A server that is gone without a word would be waited for as long as TCP does.
-const SILENT: Duration = Duration::from_secs(40);
+/// Longer than an idle watch. Without it, a server that vanished is only noticed when TCP times
+/// out.
+const IO_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// Reads the bootstrap file.
 pub fn read_bootstrap(path: &Path) -> anyhow::Result<Bootstrap> {
     let text =
         fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
-    serde_yaml::from_str(&text).with_context(|| format!("{} is not understood", path.display()))
+    serde_yaml::from_str(&text).with_context(|| format!("cannot parse {}", path.display()))
 }
 
-/// A client that reads its token from the state folder.
+/// Returns a client that reads its token from the state directory.
 pub fn client(bootstrap: &Bootstrap, bootstrap_path: &Path) -> anyhow::Result<Client> {
     let state = Path::new(STATE_FOLDER);
     let (authority, token) = (state.join(AUTHORITY), state.join(TOKEN));
@@ -54,22 +56,22 @@ pub fn client(bootstrap: &Bootstrap, bootstrap_path: &Path) -> anyhow::Result<Cl
     assemble(bootstrap, &authority, move || fs::read_to_string(&token))
 }
 
-/// Whether a bootstrap file is younger than the token that is kept: a new enrolment.
+/// Whether the bootstrap file is newer than the stored token, which means a new enrolment.
 fn is_newer(bootstrap_path: &Path) -> bool {
     let written = |path: &Path| fs::metadata(path).and_then(|meta| meta.modified()).ok();
     written(&Path::new(STATE_FOLDER).join(TOKEN)) < written(bootstrap_path)
 }
 
-/// The bootstrap as the agent goes by it now: with the token and the certificates that it renewed last.
+/// Returns the bootstrap settings with the most recently renewed token and CA.
 #[must_use]
 pub fn renewed(bootstrap: &Bootstrap, bootstrap_path: &Path) -> Bootstrap {
     let mut now = bootstrap.clone();
-    let kept = |name: &str| fs::read_to_string(Path::new(STATE_FOLDER).join(name)).ok();
+    let stored = |name: &str| fs::read_to_string(Path::new(STATE_FOLDER).join(name)).ok();
     if is_newer(bootstrap_path) {
         now.token = usable_token(Path::new(STATE_FOLDER), bootstrap);
     } else {
-        now.token = kept(TOKEN).unwrap_or(now.token);
-        now.certificate_authority = kept(AUTHORITY).unwrap_or(now.certificate_authority);
+        now.token = stored(TOKEN).unwrap_or(now.token);
+        now.certificate_authority = stored(AUTHORITY).unwrap_or(now.certificate_authority);
     }
     now
 }
@@ -85,14 +87,15 @@ pub(super) fn client_trusting(bootstrap: &Bootstrap, authority: &str) -> anyhow:
     assemble(bootstrap, authority, || fs::read_to_string(Path::new(STATE_FOLDER).join(TOKEN)))
 }
 
-/// Where the API server is. No token travels in the clear.
+/// Returns the API server's URL. It must use https, so that the token is never sent unencrypted.
 pub(super) fn server(bootstrap: &Bootstrap) -> anyhow::Result<Uri> {
     let server = bootstrap.server.parse::<Uri>().ok();
     let server = server.filter(|server| server.scheme_str() == Some("https"));
-    server.with_context(|| format!("`server` is {}, no https address", bootstrap.server))
+    server.with_context(|| format!("`server` is {}, which is not an https URL", bootstrap.server))
 }
 
-/// Asks for the token before each request, and tries nothing twice: every caller has its own backoff.
+/// Builds a client that reads the token before each request. It does not retry, because every
+/// caller has its own backoff.
 fn assemble(
     bootstrap: &Bootstrap,
     authority: &str,
@@ -101,8 +104,8 @@ fn assemble(
     let base = BaseUriLayer::new(server(bootstrap)?);
     let mut connector = TimeoutConnector::new(tls(authority, bootstrap.tls_server_name.clone())?);
     connector.set_connect_timeout(Some(super::CALL_TIMEOUT));
-    connector.set_read_timeout(Some(SILENT));
-    connector.set_write_timeout(Some(SILENT));
+    connector.set_read_timeout(Some(IO_TIMEOUT));
+    connector.set_write_timeout(Some(IO_TIMEOUT));
     connector.set_reset_reader_on_write(true);
     let sign = move |mut request: Request<Body>| {
         let token = token().context("cannot read the token")?;
@@ -121,16 +124,16 @@ fn bearer(token: &str) -> anyhow::Result<HeaderValue> {
     Ok(header)
 }
 
-/// Trusts these certificates, and none of the host's own.
+/// Trusts only `authority`, not the system's certificates.
 fn tls(authority: &str, name: Option<String>) -> anyhow::Result<HttpsConnector<HttpConnector>> {
-    const DAMAGED: &str = "a certificate of the API server's authority is damaged";
+    const DAMAGED: &str = "the API server's CA certificate is damaged";
     let name = name.map(ServerName::try_from).transpose();
-    let name = name.context("`tlsServerName` is no name of a host")?;
+    let name = name.context("`tlsServerName` is not a valid host name")?;
     let mut roots = RootCertStore::empty();
     for certificate in CertificateDer::pem_slice_iter(authority.as_bytes()) {
         roots.add(certificate.context(DAMAGED)?).context(DAMAGED)?;
     }
-    ensure!(!roots.is_empty(), "there is no certificate by which the API server is known");
+    ensure!(!roots.is_empty(), "no CA certificate is configured for the API server");
     let config = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
     let mut connector = HttpsConnectorBuilder::new().with_tls_config(config).https_only();
     if let Some(name) = name {
@@ -144,21 +147,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn without_a_sound_certificate_nobody_is_trusted() {
+    fn rejects_a_missing_or_damaged_ca() {
         let refused = |authority| tls(authority, None).unwrap_err().to_string();
-        assert!(refused("").starts_with("there is no certificate"));
+        assert!(refused("").starts_with("no CA certificate"));
         let damaged = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
         assert!(refused(damaged).ends_with("is damaged"));
     }
 
     #[test]
-    fn a_name_that_no_certificate_can_have_is_refused() {
+    fn rejects_an_invalid_tls_server_name() {
         let refused = tls("", Some("two words".to_owned())).unwrap_err();
-        assert_eq!(refused.to_string(), "`tlsServerName` is no name of a host");
+        assert_eq!(refused.to_string(), "`tlsServerName` is not a valid host name");
     }
 
     #[test]
-    fn a_token_is_sent_without_the_end_of_its_line_and_shown_to_nobody() {
+    fn trims_the_token_and_never_prints_it() {
         let header = bearer("secret\n").unwrap();
         assert_eq!(header, "Bearer secret");
         assert!(!format!("{header:?}").contains("secret"));

@@ -1,5 +1,5 @@
-//! How far one gets with a bootstrap file: to the API server, past its certificate, to the own PveHost. Asks and
-//! changes nothing.
+//! Diagnoses the connection to the API server: DNS, TCP, TLS, token and RBAC permissions. Changes
+//! nothing.
 
 use std::time::Duration;
 
@@ -19,106 +19,107 @@ use super::bootstrap_token::claims;
 use super::connect::{client_of, server};
 use super::in_time;
 
-const TAKES_CONNECTION: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Why a host does not come to its own object: what, where, why, and what to do.
+/// Why a host cannot read its PveHost. Each message includes the next step.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectivityError {
-    /// The bootstrap file makes no client.
-    #[error(
-        "no connection can be made from the bootstrap file: {0}; enrol the host again with another file"
-    )]
+    /// No client can be built from the bootstrap file.
+    #[error("the bootstrap file is unusable: {0}; enrol the host again with a new file")]
     File(String),
-    /// Its name leads nowhere.
+    /// The API server's name does not resolve.
     #[error(
-        "the API server's name {name} is not resolved on this host: {why}; mend the host's DNS or /etc/hosts, or enrol \
-         it with `--server` and an address"
+        "cannot resolve the API server's name {name}: {why}; fix DNS or /etc/hosts on this host, \
+         or enrol it with `--server` and an IP address"
     )]
     Name {
         /// The name.
         name: String,
-        /// What the resolver said.
+        /// The resolver's error.
         why: String,
     },
-    /// Nobody takes a connection.
+    /// The TCP connection failed.
     #[error(
-        "the API server at {at} takes no connection: {why}; is it up, and does a firewall or a route keep this host from \
-         it?"
+        "cannot connect to the API server at {at}: {why}; check that it is up, and check \
+         firewalls and routes"
     )]
     Silent {
         /// Host and port.
         at: String,
-        /// What the kernel said.
+        /// The connection error.
         why: String,
     },
-    /// Another certificate than one that these vouch for.
+    /// The server's certificate failed verification.
     #[error(
-        "the certificate of {server} is not accepted: {why}; if its CA was changed, paste on this host what `kubectl pvecm \
-         host enrol --renew {host}` prints; if it has another name, enrol with `--tls-server-name`; \
-         if another CA signed it, enrol with `--certificate-authority`"
+        "the certificate of {server} is not accepted: {why}; if its CA was changed, paste the \
+         output of `kubectl pvecm host enrol --renew {host}` on this host; if it has another \
+         name, enrol with `--tls-server-name`; if another CA signed it, enrol with \
+         `--certificate-authority`"
     )]
     Untrusted {
         /// The API server.
         server: String,
         /// The PveHost.
         host: String,
-        /// What the TLS library said.
+        /// The TLS error.
         why: String,
     },
-    /// The token is not good.
+    /// The token was rejected.
     #[error(
-        "the API server does not accept this host's token{}: paste on this host what `kubectl pvecm host enrol --renew \
-         {host}` prints", ended(.end.as_ref())
+        "the API server does not accept this host's token{}: paste the output of \
+         `kubectl pvecm host enrol --renew {host}` on this host",
+        token_detail(.end.as_ref())
     )]
     Token {
         /// The PveHost.
         host: String,
-        /// When the token ended, if it has.
+        /// When the token expired, if it has.
         end: Option<Timestamp>,
     },
-    /// The account has too few rights.
+    /// The ServiceAccount lacks RBAC permissions.
     #[error(
-        "the host's account may not read PveHost {host}: {why}; `kubectl pvecm host enrol` makes its Role anew"
+        "the host's ServiceAccount may not read PveHost {host}: {why}; run `kubectl pvecm host \
+         enrol` to recreate its Role"
     )]
     Forbidden {
         /// Namespace and name.
         host: String,
-        /// What the API server said.
+        /// The API server's message.
         why: String,
     },
-    /// There is no such object.
-    #[error("there is no PveHost {0}: enrol this host again")]
+    /// The PveHost does not exist.
+    #[error("PveHost {0} does not exist; enrol this host again")]
     NoHost(String),
-    /// Something else.
-    #[error("the API server at {at} does not answer as one: {why}")]
+    /// Any other error.
+    #[error("unexpected response from the API server at {at}: {why}")]
     Strange {
         /// Its address.
         at: String,
-        /// What came.
+        /// The error.
         why: String,
     },
 }
 
-fn ended(end: Option<&Timestamp>) -> String {
+fn token_detail(end: Option<&Timestamp>) -> String {
     end.map_or_else(
         || {
-            ", which was ended with the account, was already used to enrol, or is another cluster's"
+            ", which was revoked, was already used to enrol, or belongs to another cluster"
                 .to_owned()
         },
-        |end| format!(", which ended at {end}"),
+        |end| format!(", which expired at {end}"),
     )
 }
 
-/// What is there, where one gets to it.
+/// The result of a successful connection.
 #[derive(Debug, Clone)]
 pub struct ConnectivityInfo {
-    /// The own object.
+    /// This host's PveHost.
     pub host: PveHost,
-    /// What the account may not do and needs, in words.
+    /// Required permissions that the ServiceAccount lacks, such as `patch leases`.
     pub lacks: Vec<String>,
 }
 
-/// Goes as far as one gets with exactly this token and these certificates.
+/// Tests the connection with exactly the token and CA in `bootstrap`.
 pub async fn reach(bootstrap: &Bootstrap) -> Result<ConnectivityInfo, ConnectivityError> {
     let file = |error: anyhow::Error| ConnectivityError::File(format!("{error:#}"));
     let server = server(bootstrap).map_err(file)?;
@@ -132,17 +133,17 @@ pub async fn reach(bootstrap: &Bootstrap) -> Result<ConnectivityInfo, Connectivi
 }
 
 async fn connect(host: Option<&str>, port: Option<u16>) -> Result<(), ConnectivityError> {
-    // An IPv6 address stands in brackets in an address of the web.
+    // URLs put IPv6 addresses in brackets.
     let name = host.unwrap_or_default().trim_matches(['[', ']']).to_owned();
     let port = port.unwrap_or(443);
-    let silent = |why: String| ConnectivityError::Silent { at: format!("{name}:{port}"), why };
+    let unreachable = |why: String| ConnectivityError::Silent { at: format!("{name}:{port}"), why };
     let unresolved = |why: String| ConnectivityError::Name { name: name.clone(), why };
-    let resolved = timeout(TAKES_CONNECTION, tokio::net::lookup_host((name.as_str(), port))).await;
+    let resolved = timeout(CONNECT_TIMEOUT, tokio::net::lookup_host((name.as_str(), port))).await;
     let resolved = resolved.map_err(|late| unresolved(late.to_string()))?;
     let addresses: Vec<_> = resolved.map_err(|error| unresolved(error.to_string()))?.collect();
-    match timeout(TAKES_CONNECTION, TcpStream::connect(addresses.as_slice())).await {
-        Ok(connected) => connected.map(drop).map_err(|error| silent(error.to_string())),
-        Err(_) => Err(silent(format!("no answer within {} s", TAKES_CONNECTION.as_secs()))),
+    match timeout(CONNECT_TIMEOUT, TcpStream::connect(addresses.as_slice())).await {
+        Ok(connected) => connected.map(drop).map_err(|error| unreachable(error.to_string())),
+        Err(_) => Err(unreachable(format!("no answer within {} s", CONNECT_TIMEOUT.as_secs()))),
     }
 }
 
@@ -150,14 +151,14 @@ fn unreached(bootstrap: &Bootstrap, error: &anyhow::Error) -> ConnectivityError 
     let Bootstrap { namespace, host, server, .. } = bootstrap;
     let (own, why) = (format!("{namespace}/{host}"), format!("{error:#}"));
     match error.downcast_ref() {
-        Some(kube::Error::Api(said)) if said.code == 401 => {
+        Some(kube::Error::Api(status)) if status.code == 401 => {
             let end = token_end(&bootstrap.token).filter(|end| *end < Timestamp::now());
             ConnectivityError::Token { host: host.to_string(), end }
         }
-        Some(kube::Error::Api(said)) if said.code == 403 => {
-            ConnectivityError::Forbidden { host: own, why: said.message.clone() }
+        Some(kube::Error::Api(status)) if status.code == 403 => {
+            ConnectivityError::Forbidden { host: own, why: status.message.clone() }
         }
-        Some(kube::Error::Api(said)) if said.code == 404 => ConnectivityError::NoHost(own),
+        Some(kube::Error::Api(status)) if status.code == 404 => ConnectivityError::NoHost(own),
         _ if why.contains("certificate") => {
             ConnectivityError::Untrusted { server: server.clone(), host: host.to_string(), why }
         }
@@ -165,13 +166,13 @@ fn unreached(bootstrap: &Bootstrap, error: &anyhow::Error) -> ConnectivityError 
     }
 }
 
-/// When a token of a `ServiceAccount` ends, by its own word.
+/// Returns the expiry time from the `exp` claim of a ServiceAccount token.
 #[must_use]
 pub fn token_end(token: &str) -> Option<Timestamp> {
     Timestamp::from_second(claims(token)?["exp"].as_i64()?).ok()
 }
 
-/// What an agent does: verb, group, resource, subresource.
+/// The permissions that an agent needs: verb, group, resource, subresource.
 const NEEDS: [(&str, &str, &str, &str); 5] = [
     ("patch", "pvecm.io", "pvehosts", "status"),
     ("list", "pvecm.io", "pvechanges", ""),
@@ -180,7 +181,7 @@ const NEEDS: [(&str, &str, &str, &str); 5] = [
     ("get", "", "configmaps", ""),
 ];
 
-/// What of it the account may not do. An API server that does not say counts as one that allows.
+/// Returns the missing permissions. A failed access review counts as allowed.
 async fn lacks(client: &Client, bootstrap: &Bootstrap) -> Vec<String> {
     let api: Api<SelfSubjectAccessReview> = Api::all(client.clone());
     let mut lacks = Vec::new();
@@ -235,50 +236,53 @@ mod tests {
         unreached(&bootstrap("https://api:6443", token), &error).to_string()
     }
 
-    /// A token that ended in 1970.
+    /// A token that expired in 1970.
     fn expired() -> String {
         format!("e30.{}.c2ln", BASE64_URL_SAFE_NO_PAD.encode(r#"{"exp": 60}"#))
     }
 
     #[test]
-    fn the_end_of_a_token_stands_in_it() {
+    fn reads_the_expiry_from_a_token() {
         assert_eq!(token_end(&expired()), Timestamp::from_second(60).ok());
         assert_eq!(token_end("no token"), None);
     }
 
     #[test]
-    fn each_refusal_of_the_api_server_says_what_to_do() {
+    fn each_api_error_names_the_next_step() {
         let token = refused(401, &expired());
-        assert!(token.contains("which ended at 1970-01-01T00:01:00Z: paste"), "{token}");
+        assert!(token.contains("which expired at 1970-01-01T00:01:00Z: paste"), "{token}");
         assert!(token.contains("enrol --renew n1`"), "{token}");
         let other = refused(401, "token");
-        assert!(other.contains("was ended with the account"), "{other}");
-        assert!(refused(403, "").contains("may not read PveHost pve/n1: no; `kubectl pvecm"));
-        assert!(refused(404, "").contains("no PveHost pve/n1: enrol this host again"));
-        assert!(refused(500, "").contains("does not answer as one"));
+        assert!(other.contains("which was revoked"), "{other}");
+        assert!(refused(403, "").contains("may not read PveHost pve/n1: no; run `kubectl pvecm"));
+        assert!(refused(404, "").contains("PveHost pve/n1 does not exist; enrol this host again"));
+        assert!(refused(500, "").contains("unexpected response"));
     }
 
     #[test]
-    fn another_certificate_is_told_from_an_api_server_that_is_broken() {
+    fn distinguishes_certificate_errors_from_other_errors() {
         let of = |why: &'static str| {
             let error = anyhow::anyhow!(why);
             unreached(&bootstrap("https://api:6443", ""), &error).to_string()
         };
         let untrusted = of("invalid peer certificate: UnknownIssuer");
         assert!(untrusted.contains("UnknownIssuer; if its CA was changed, paste"), "{untrusted}");
-        assert!(of("connection closed").contains("does not answer as one"));
+        assert!(of("connection closed").contains("unexpected response"));
     }
 
     #[tokio::test]
-    async fn an_address_that_leads_nowhere_is_told_from_one_where_nobody_listens() {
+    async fn distinguishes_dns_errors_from_refused_connections() {
         let plain = reach(&bootstrap("http://127.0.0.1:1", "")).await.unwrap_err().to_string();
-        assert!(plain.contains("no https address"), "{plain}");
+        assert!(plain.contains("not an https URL"), "{plain}");
         let unknown = connect(Some("no such name"), None).await.unwrap_err().to_string();
-        assert!(unknown.contains("no such name is not resolved on this host"), "{unknown}");
-        let nobody = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = nobody.local_addr().unwrap().port();
-        drop(nobody);
-        let silent = connect(Some("127.0.0.1"), Some(port)).await.unwrap_err().to_string();
-        assert!(silent.contains(&format!("127.0.0.1:{port} takes no connection")), "{silent}");
+        assert!(unknown.contains("cannot resolve the API server's name no such name"), "{unknown}");
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        drop(listener);
+        let unreachable = connect(Some("127.0.0.1"), Some(port)).await.unwrap_err().to_string();
+        assert!(
+            unreachable.contains(&format!("connect to the API server at 127.0.0.1:{port}")),
+            "{unreachable}"
+        );
     }
 }

@@ -1,5 +1,5 @@
-//! The API server: what is wanted comes in, what is so goes out. Everything here may fail for hours;
-//! the host is kept safe without it.
+//! Communication with the API server: watches, status, heartbeat and token renewal. All of it may
+//! fail for hours without endangering the host.
 
 mod bootstrap_token;
 mod change_history;
@@ -27,12 +27,12 @@ use connect::client;
 pub use connect::{read_bootstrap, renewed};
 pub use connectivity_check::{ConnectivityError, ConnectivityInfo, reach, token_end};
 
-/// The most that one call may take.
+/// The timeout of one API call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The name under which the agent owns fields.
 const FIELD_MANAGER: &str = "pvecm-agent";
 
-/// What the API server holds for this host.
+/// An update from the API server.
 #[derive(Debug, Clone)]
 pub enum ApiUpdate {
     /// The host's own object.
@@ -41,19 +41,19 @@ pub enum ApiUpdate {
     Changes(BTreeMap<String, Arc<PveChange>>),
 }
 
-/// Where the host's side of the agent is reached.
+/// The channels between the API tasks and the agent's loop.
 #[derive(Debug, Clone)]
 pub struct AgentChannels {
-    /// What the API server holds goes here.
+    /// Updates from the API server.
     pub wanted: mpsc::UnboundedSender<ApiUpdate>,
-    /// What is to be published.
+    /// The status to publish.
     pub status: latest::Receiver<Option<PveHostStatus>>,
-    /// When the token ends goes here.
+    /// The token's expiry time.
     pub token_expiry: Arc<latest::Sender<Option<jiff::Timestamp>>>,
 }
 
-/// Talks to the API server for ever; begins anew whenever that has other certificates, or an older state. Returns only
-/// with the reason why there is no client.
+/// Runs the API tasks, and restarts them when the CA changes or the API server was restored from a
+/// backup. Returns only if no client can be built.
 pub async fn serve(
     bootstrap: Arc<Bootstrap>,
     path: PathBuf,
@@ -65,17 +65,17 @@ pub async fn serve(
         let mut tasks = JoinSet::new();
         tasks.spawn(watch::watch_host(own(), outlets.wanted.clone()));
         tasks.spawn(watch::watch_changes(own(), outlets.wanted.clone()));
-        let (held_in, held) = latest::channel(false);
-        tasks.spawn(publish::publish(own(), outlets.status.clone(), held_in));
+        let (published_in, published) = latest::channel(false);
+        tasks.spawn(publish::publish(own(), outlets.status.clone(), published_in));
         tokio::select! {
-            () = publish::heartbeat(own(), held) => {}
+            () = publish::heartbeat(own(), published) => {}
             () = token::renew_periodically(&client, &bootstrap, &outlets.token_expiry) => {}
         }
         tasks.shutdown().await;
     }
 }
 
-/// A client, and whose.
+/// A client and the bootstrap settings of its host.
 type HostClient = (kube::Client, Arc<Bootstrap>);
 
 /// Waits longer after every failure, up to half a minute.
@@ -94,7 +94,7 @@ impl Backoff {
     }
 }
 
-/// A call that ends in time, one way or the other.
+/// Runs an API call with a timeout.
 async fn in_time<T>(
     call: impl Future<Output = Result<T, kube::Error>>,
 ) -> Result<T, anyhow::Error> {

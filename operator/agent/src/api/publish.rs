@@ -17,21 +17,21 @@ use tokio::sync::watch;
 
 use super::{Backoff, FIELD_MANAGER, HostClient, in_time, older_crd};
 
-/// Sends what is told, each time that it is, and always the newest. `held` says whether the API server has
-/// what was told last.
+/// Publishes the latest status whenever it changes. `published` is true while the API server has
+/// the latest one.
 pub(super) async fn publish(
     (client, bootstrap): HostClient,
     mut status: watch::Receiver<Option<PveHostStatus>>,
-    held: watch::Sender<bool>,
+    published: watch::Sender<bool>,
 ) {
     let api: Api<PveHost> = Api::namespaced(client, &bootstrap.namespace);
     let mut backoff = Backoff::default();
     loop {
-        let told = status.borrow_and_update().clone();
-        if let Some(told) = told {
-            let taken = apply(&api, bootstrap.host.as_str(), &told).await;
-            held.send_replace(taken);
-            if !taken {
+        let latest = status.borrow_and_update().clone();
+        if let Some(latest) = latest {
+            let accepted = apply(&api, bootstrap.host.as_str(), &latest).await;
+            published.send_replace(accepted);
+            if !accepted {
                 backoff.wait().await;
                 continue;
             }
@@ -43,7 +43,7 @@ pub(super) async fn publish(
     }
 }
 
-/// Whether the API server took the status.
+/// Returns whether the API server accepted the status.
 async fn apply(api: &Api<PveHost>, host: &str, status: &PveHostStatus) -> bool {
     let done = match patch_status(api, host, status).await {
         Err(error) if older_crd::rejects_unknown_field(&error) => {
@@ -75,10 +75,13 @@ async fn patch_status(
     in_time(api.clone().into_client().request::<IgnoredAny>(request)).await.map(drop)
 }
 
-/// Renews the host's Lease as often as the bootstrap file says, as long as the API server holds what the host
-/// told last: who is heard is believed, and a status from before a power cut says that the host is quorate.
-/// Returns when the API server was restored from a backup: watches hear nothing then.
-pub(super) async fn heartbeat((client, bootstrap): HostClient, mut held: watch::Receiver<bool>) {
+/// Renews the host's Lease, but only while the latest status is published. The operator trusts the
+/// status of a connected host, and a status from before a power cut would claim quorum. Returns
+/// when the API server was restored from a backup, because watches then receive nothing.
+pub(super) async fn heartbeat(
+    (client, bootstrap): HostClient,
+    mut published: watch::Receiver<bool>,
+) {
     let api: Api<Decoded<Lease>> = Api::namespaced(client, &bootstrap.namespace);
     let seconds = bootstrap.heartbeat_seconds.max(1);
     let mut ticks = tokio::time::interval(Duration::from_secs(u64::from(seconds)));
@@ -86,19 +89,19 @@ pub(super) async fn heartbeat((client, bootstrap): HostClient, mut held: watch::
     let mut revision = Revision::default();
     loop {
         ticks.tick().await;
-        if held.wait_for(|held| *held).await.is_err() {
-            // The agent ends.
+        if published.wait_for(|published| *published).await.is_err() {
+            // The agent is shutting down.
             return std::future::pending().await;
         }
         let renewed = renew(&api, bootstrap.host.as_str(), seconds).await;
         if revision.went_back(renewed.as_ref()) {
-            return tell_of_restore();
+            return log_restore();
         }
     }
 }
 
-fn tell_of_restore() {
-    tracing::warn!("the API server was restored from a backup; what it holds is read anew");
+fn log_restore() {
+    tracing::warn!("the API server was restored from a backup; restarting the watches");
 }
 
 async fn renew(api: &Api<Decoded<Lease>>, host: &str, seconds: u32) -> Option<Lease> {
@@ -133,10 +136,10 @@ mod tests {
 
     use super::*;
 
-    /// An API server that takes statuses only while it is told to, and notes every request.
+    /// A mock API server that records requests and accepts a status only while `accepts` is set.
     #[derive(Clone, Default)]
     struct Server {
-        takes: Arc<AtomicBool>,
+        accepts: Arc<AtomicBool>,
         leases: Arc<AtomicUsize>,
         version: Arc<AtomicUsize>,
         asked: Arc<Mutex<Vec<String>>>,
@@ -159,7 +162,7 @@ mod tests {
             let version = self.version.fetch_add(1, Ordering::Relaxed).to_string();
             let metadata = json!({"name": "n1", "resourceVersion": version});
             let object = json!({"metadata": metadata, "spec": {}});
-            let (code, body) = if is_lease || self.takes.load(Ordering::Relaxed) {
+            let (code, body) = if is_lease || self.accepts.load(Ordering::Relaxed) {
                 (200, object)
             } else {
                 (500, json!({"kind": "Status", "status": "Failure", "code": 500}))
@@ -180,39 +183,42 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_host_is_not_heard_before_its_word_is_held_and_while_a_newer_one_is_not() {
+    async fn sends_no_heartbeat_until_the_latest_status_is_published() {
         let server = Server::default();
         let own = || (server.client(), bootstrap());
-        let (tell, told) = watch::channel(Some(PveHostStatus::default()));
-        let (held_in, held) = watch::channel(false);
-        tokio::spawn(publish(own(), told, held_in));
-        tokio::spawn(heartbeat(own(), held));
+        let (sender, latest) = watch::channel(Some(PveHostStatus::default()));
+        let (published_in, published) = watch::channel(false);
+        tokio::spawn(publish(own(), latest, published_in));
+        tokio::spawn(heartbeat(own(), published));
         let soon = Duration::from_secs(60);
         tokio::time::sleep(soon).await;
         assert!(!server.asked.lock().unwrap().is_empty(), "the status was not even sent");
         assert_eq!(server.beats(), 0);
 
-        server.takes.store(true, Ordering::Relaxed);
+        server.accepts.store(true, Ordering::Relaxed);
         tokio::time::sleep(soon).await;
-        let heard = server.beats();
-        assert!(heard >= 10, "{heard}");
+        let beats_before = server.beats();
+        assert!(beats_before >= 10, "{beats_before}");
 
-        server.takes.store(false, Ordering::Relaxed);
-        tell.send_replace(Some(PveHostStatus::default()));
+        server.accepts.store(false, Ordering::Relaxed);
+        sender.send_replace(Some(PveHostStatus::default()));
         tokio::time::sleep(soon).await;
-        assert!(server.beats() <= heard + 1, "heard with another word than the last");
+        assert!(server.beats() <= beats_before + 1, "heartbeat sent with an outdated status");
     }
 
     #[tokio::test(start_paused = true)]
     async fn the_heartbeat_notices_that_the_api_server_was_restored_from_a_backup() {
         let server = Server::default();
         server.version.store(900, Ordering::Relaxed);
-        let (_held_in, held) = watch::channel(true);
-        let mut beating = tokio::spawn(heartbeat((server.client(), bootstrap()), held));
+        let (_published_in, published) = watch::channel(true);
+        let mut beating = tokio::spawn(heartbeat((server.client(), bootstrap()), published));
         let soon = Duration::from_secs(60);
-        assert!(tokio::time::timeout(soon, &mut beating).await.is_err(), "it only went on");
+        assert!(
+            tokio::time::timeout(soon, &mut beating).await.is_err(),
+            "the heartbeat stopped without a restore"
+        );
         server.version.store(300, Ordering::Relaxed);
-        assert!(tokio::time::timeout(soon, beating).await.is_ok(), "it was not noticed");
+        assert!(tokio::time::timeout(soon, beating).await.is_ok(), "the restore was not noticed");
     }
 
     #[tokio::test]

@@ -1,5 +1,5 @@
-//! The agent's own token, renewed at start and after a tenth of its life, and the certificates that
-//! the API server is checked against, looked at every hour.
+//! Renews the agent's token at start and after a tenth of its lifetime, and checks hourly for a new
+//! API server CA.
 
 use std::path::Path;
 use std::time::Duration;
@@ -19,12 +19,12 @@ use super::{Backoff, bootstrap_token, in_time};
 use crate::STATE_FOLDER;
 use crate::adapters::replace_file;
 
-/// While an API server gets other certificates, the old and the new ones are published together: for hours perhaps,
-/// and a tenth of a token's life may be nine days.
-const LOOK_AT_CERTIFICATES: Duration = Duration::from_secs(3600);
+/// During a CA rotation, both CAs may be published for only a few hours, while a tenth of a token's
+/// lifetime can be nine days.
+const CA_CHECK_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// Keeps the token fresh and says when it ends. Returns when other certificates came, which only a
-/// new client uses.
+/// Renews the token and publishes its expiry. Returns when the CA has changed, because that needs a
+/// new client.
 pub(super) async fn renew_periodically(
     client: &kube::Client,
     bootstrap: &Bootstrap,
@@ -37,8 +37,8 @@ pub(super) async fn renew_periodically(
             Ok(Renewed::Token(end)) => {
                 backoff.reset();
                 expiry.send_replace(Some(end));
-                let life = end.as_second().saturating_sub(Timestamp::now().as_second());
-                let tenth = u64::try_from(life / 10).unwrap_or(0).max(30);
+                let lifetime = end.as_second().saturating_sub(Timestamp::now().as_second());
+                let tenth = u64::try_from(lifetime / 10).unwrap_or(0).max(30);
                 if other_certificates(client, bootstrap, Duration::from_secs(tenth)).await {
                     return;
                 }
@@ -51,7 +51,7 @@ pub(super) async fn renew_periodically(
     }
 }
 
-/// Waits for so long, or until there are other certificates.
+/// Waits for `at_most`, or until the CA changes. Returns whether it changed.
 async fn other_certificates(
     client: &kube::Client,
     bootstrap: &Bootstrap,
@@ -59,7 +59,7 @@ async fn other_certificates(
 ) -> bool {
     let end = Instant::now() + at_most;
     loop {
-        sleep(LOOK_AT_CERTIFICATES.min(end.saturating_duration_since(Instant::now()))).await;
+        sleep(CA_CHECK_INTERVAL.min(end.saturating_duration_since(Instant::now()))).await;
         if Instant::now() >= end {
             return false;
         }
@@ -67,7 +67,7 @@ async fn other_certificates(
             Ok(are_others) if are_others => return true,
             Ok(_) => {}
             Err(error) => {
-                tracing::warn!(error = format!("{error:#}"), "cannot look at the certificates");
+                tracing::warn!(error = format!("{error:#}"), "cannot check for a new CA");
             }
         }
     }
@@ -91,7 +91,7 @@ async fn renew(client: &kube::Client, bootstrap: &Bootstrap) -> anyhow::Result<R
     let granted = in_time(api.create_token_request(&account, &params, &request)).await?;
     let status = granted.status.context("the API server granted no token")?;
     let path = Path::new(STATE_FOLDER).join(TOKEN);
-    replace_file(&path, status.token.as_bytes(), 0o600).context("cannot keep the new token")?;
+    replace_file(&path, status.token.as_bytes(), 0o600).context("cannot store the new token")?;
     bootstrap_token::revoke(client, bootstrap, Path::new(STATE_FOLDER)).await?;
     Ok(Renewed::Token(status.expiration_timestamp.0))
 }
@@ -114,8 +114,8 @@ async fn read_published(client: kube::Client, bootstrap: &Bootstrap) -> anyhow::
     Ok(map.data.and_then(|mut data| data.remove("ca.crt")).unwrap_or_default())
 }
 
-/// Stores a new CA if `trial`, a request that trusts only that CA, succeeds. A proxy in front of the
-/// API server may have a certificate from another CA, and the agent would lock itself out.
+/// Stores a new CA if `trial`, a request that trusts only that CA, succeeds. A proxy in front of
+/// the API server may have a certificate from another CA, and the agent would lock itself out.
 async fn keep_authority<T>(
     path: &Path,
     published: &str,
@@ -141,8 +141,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_a_new_ca_that_works_replaces_the_current_one() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("ca.crt");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("ca.crt");
         let first = "-----BEGIN CERTIFICATE-----\nfirst\n";
         let second = "-----BEGIN CERTIFICATE-----\nsecond\n";
         std::fs::write(&path, first).unwrap();

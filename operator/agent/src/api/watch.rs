@@ -1,4 +1,4 @@
-//! What is wanted of this host: its own object and the changes of its namespace.
+//! Watches this host's PveHost and the changes in its namespace.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,12 +15,13 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::{ApiUpdate, HostClient, with_jitter};
 
-/// A silent connection is noticed after so many seconds; the library's own limit is five minutes.
+/// A dead connection is noticed after this many seconds. kube's default is five minutes.
 const WATCH_SECONDS: u32 = 30;
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 
-/// kube's own backoff, cut at five seconds. An API server that comes back answers the first watches
-/// with "expired", and a host that listens again half a minute after the others misses the prepare of a stage.
+/// kube's backoff, capped at five seconds. A restarted API server answers the first watches with
+/// "expired", and a host that reconnects half a minute late would miss the prepare phase of a
+/// stage.
 #[derive(Default)]
 struct CappedBackoff(DefaultBackoff);
 
@@ -40,7 +41,7 @@ impl Backoff for CappedBackoff {
 
 pub(super) async fn watch_host(
     (client, bootstrap): HostClient,
-    wanted: UnboundedSender<ApiUpdate>,
+    updates: UnboundedSender<ApiUpdate>,
 ) {
     let api: Api<Decoded<PveHost>> = Api::namespaced(client, &bootstrap.namespace);
     let only_own = format!("metadata.name={}", bootstrap.host);
@@ -50,10 +51,10 @@ pub(super) async fn watch_host(
     while let Some(event) = events.next().await {
         match event {
             Ok(Event::Apply(host) | Event::InitApply(host)) => {
-                let _ = wanted.send(ApiUpdate::Host(Box::new(logged(host))));
+                let _ = updates.send(ApiUpdate::Host(Box::new(logged(host))));
             }
             Ok(Event::Init | Event::InitDone | Event::Delete(_)) => {}
-            Err(error) => tracing::warn!(%error, "cannot watch the own PveHost"),
+            Err(error) => tracing::warn!(%error, "cannot watch this host's PveHost"),
         }
     }
 }
@@ -74,7 +75,7 @@ fn logged<K: Decode>(object: Decoded<K>) -> K {
     object
 }
 
-/// The changes as the API server has them, and those of a list that is not whole yet.
+/// The known changes, and those of a list that is still being received.
 #[derive(Default)]
 struct Watched {
     known: Changes,
@@ -82,8 +83,8 @@ struct Watched {
 }
 
 impl Watched {
-    /// Takes in what has happened, and returns the changes when all of them are known. While the first list is on its way
-    /// they are not: an agent that takes none for all removes what it has prepared for one.
+    /// Applies an event and returns all changes, or `None` while a list is incomplete. Given an
+    /// incomplete list, the agent would delete what it has prepared for a missing change.
     fn take(&mut self, event: Event<Decoded<PveChange>>) -> Option<Changes> {
         match event {
             Event::Init => {
@@ -106,7 +107,7 @@ impl Watched {
 
 pub(super) async fn watch_changes(
     (client, bootstrap): HostClient,
-    wanted: UnboundedSender<ApiUpdate>,
+    updates: UnboundedSender<ApiUpdate>,
 ) {
     let api: Api<Decoded<PveChange>> = Api::namespaced(client, &bootstrap.namespace);
     let config = watcher::Config::default().timeout(WATCH_SECONDS);
@@ -115,7 +116,7 @@ pub(super) async fn watch_changes(
     let mut watched = Watched::default();
     while let Some(event) = events.next().await {
         match event.map(|event| watched.take(event)) {
-            Ok(Some(changes)) => _ = wanted.send(ApiUpdate::Changes(changes)),
+            Ok(Some(changes)) => _ = updates.send(ApiUpdate::Changes(changes)),
             Ok(None) => {}
             Err(error) => tracing::warn!(%error, "cannot watch the changes"),
         }
@@ -150,14 +151,14 @@ mod tests {
     }
 
     #[test]
-    fn before_the_first_list_is_whole_nobody_hears_that_there_are_no_changes() {
+    fn reports_no_changes_until_the_list_is_complete() {
         let mut watched = Watched::default();
         let names = |changes: Changes| changes.into_keys().collect::<Vec<_>>();
         let prod = || change("prod-5", &json!({"reload": {}}));
         assert!(watched.take(Event::Init).is_none());
         assert!(watched.take(Event::InitApply(prod())).is_none());
         assert_eq!(watched.take(Event::InitDone).map(names).unwrap(), ["prod-5"]);
-        assert!(watched.take(Event::Init).is_none(), "listed anew");
+        assert!(watched.take(Event::Init).is_none(), "relisting");
         assert_eq!(watched.take(Event::Delete(prod())).map(names).unwrap(), [""; 0]);
     }
 }

@@ -1,8 +1,8 @@
-//! What happens at boot before corosync starts: the API server and the other nodes are asked whether the
-//! cluster has gone on without this host. What that means is judged by `pvecm_core::gate`.
+//! The boot check. Before corosync starts, it asks the API server and the other nodes whether the
+//! cluster changed while this host was off. `pvecm_core` evaluates the answers.
 //!
-//! A unit of its own ordered before corosync, and nothing depends on it: when it fails, crashes or is
-//! killed, corosync starts with the file that it has.
+//! It runs as a separate unit that is ordered before corosync, and nothing depends on it. If it
+//! fails or is killed, corosync starts with its current file.
 
 #[cfg(test)]
 mod late_network;
@@ -37,12 +37,12 @@ const ASK: Duration = Duration::from_millis(9_500);
 const CARRIER: Duration = Duration::from_secs(30);
 const CARRIER_POLL: Duration = Duration::from_millis(100);
 
-/// Asks, judges and acts. Called by hand it does the same.
+/// Runs the boot check.
 pub async fn run(bootstrap: &Path) -> anyhow::Result<()> {
     let stored = stored_addresses();
     let ask = |peers| answers(Remote { bootstrap }, with_management_addresses(peers, &stored));
     let outcome = pass(&Host::real()?, &StartBlock::here(), ask).await?;
-    tracing::info!(outcome, "the gate has ended");
+    tracing::info!(outcome, "boot check finished");
     Ok(())
 }
 
@@ -60,13 +60,14 @@ impl Sources for Remote<'_> {
     async fn api_server(&self) -> Option<Vec<Said>> {
         let left = api::left_by_changes(self.bootstrap).await;
         let log = |error: &anyhow::Error| {
-            tracing::info!(error = format!("{error:#}"), "the API server says nothing");
+            tracing::info!(error = format!("{error:#}"), "cannot query the API server");
         };
         left.inspect_err(log).ok()
     }
 }
 
-/// The management addresses that the agent has stored. The check also works without a readable ledger.
+/// The management addresses that the agent has stored. The check also works without a readable
+/// ledger.
 fn stored_addresses() -> BTreeMap<String, IpAddr> {
     let file = FileStore(Path::new(STATE_FOLDER).join("ledger.json"));
     LedgerFile::open(Arc::new(file))
@@ -84,39 +85,40 @@ fn with_management_addresses(mut peers: Vec<Peer>, stored: &BTreeMap<String, IpA
     peers
 }
 
-/// Has those asked whom its file names, and says in one sentence what came of it.
+/// Queries the nodes in this host's corosync.conf, acts on their answers, and returns a one-line
+/// summary.
 pub async fn pass<S: Stream<Item = Said>>(
     host: &Host,
-    hold: &impl BlockRecord,
+    block: &impl BlockRecord,
     ask: impl FnOnce(Vec<Peer>) -> S,
 ) -> anyhow::Result<String> {
     let running = host.corosync.view();
     if running.as_ref().is_some_and(|corosync| corosync.quorate) {
-        return Ok("corosync runs already: nothing is touched".to_owned());
+        return Ok("corosync is already running; nothing to do".to_owned());
     }
     let Some(disk) = host.disk.read(DiskFile::Conf).context("cannot read corosync.conf")? else {
-        hold.lift()?;
+        block.lift()?;
         return Ok("there is no corosync.conf".to_owned());
     };
     let copy = host.cluster_files.read_conf().ok().flatten();
     let copies = [Some(disk.as_slice()), copy.as_deref()].into_iter().flatten();
     let Some(own) = Own::read(copies, &host.machine.hostname()) else {
-        hold.lift()?;
-        return Ok("corosync.conf is not understood, or does not list this host".to_owned());
+        block.lift()?;
+        return Ok("corosync.conf cannot be parsed, or does not list this host".to_owned());
     };
     let said = gather(host, &own, ask(own.peers())).await;
     if running.is_none() {
-        return act(host, hold, &disk, own.decide(&said, hold.reason(&disk).as_ref()));
+        return act(host, block, &disk, own.decide(&said, block.reason(&disk).as_ref()));
     }
     match newer_file_while_running(host, &own, &disk, said) {
-        Some(newer) => act(host, hold, &disk, Verdict::Refresh(newer)),
-        None => Ok("corosync runs already, and there is no newer file to install".to_owned()),
+        Some(newer) => act(host, block, &disk, Verdict::Refresh(newer)),
+        None => Ok("corosync is already running, and there is no newer file to install".to_owned()),
     }
 }
 
-/// The newer file for a host whose corosync runs without quorum. Peers without quorum are ignored, because they may
-/// have rolled back a stage that the cluster has kept. If the host regained quorum or its file changed during the
-/// check, the answers may be older than that file.
+/// The newer file for a host whose corosync runs without quorum. Peers without quorum are ignored,
+/// because they may have rolled back a stage that the cluster has kept. If the host regained quorum
+/// or its file changed during the check, the answers may be older than that file.
 fn newer_file_while_running(
     host: &Host,
     own: &Own,
@@ -130,15 +132,15 @@ fn newer_file_while_running(
     (!is_quorate && is_unchanged).then_some(newer)
 }
 
-/// What is told within the time: nothing more once a quorate member has spoken.
-async fn gather(host: &Host, own: &Own, words: impl Stream<Item = Said>) -> Vec<Said> {
-    let mut words = pin!(words);
+/// Collects answers until the deadline, or until a quorate member has answered.
+async fn gather(host: &Host, own: &Own, received: impl Stream<Item = Said>) -> Vec<Said> {
+    let mut received = pin!(received);
     let mut said = Vec::new();
     let listen = async {
-        while let Some(word) = words.next().await {
-            tracing::info!(by = word.by, weight = ?word.weight, "somebody tells of the cluster's file");
-            let is_settled = own.is_settled_by(&word);
-            said.push(word);
+        while let Some(answer) = received.next().await {
+            tracing::info!(by = answer.by, weight = ?answer.weight, "received a corosync.conf");
+            let is_settled = own.is_settled_by(&answer);
+            said.push(answer);
             if is_settled {
                 break;
             }
@@ -163,34 +165,37 @@ async fn deadline(host: &Host, own: &Own) {
     };
     let has_carrier = tokio::time::timeout(CARRIER, carrier).await.is_ok();
     tokio::time::sleep(ASK).await;
-    tracing::info!(has_carrier, "the time for answers is over");
+    tracing::info!(has_carrier, "stopped waiting for answers");
 }
 
 fn act(
     host: &Host,
-    hold: &impl BlockRecord,
+    block: &impl BlockRecord,
     disk: &[u8],
     verdict: Verdict,
 ) -> anyhow::Result<String> {
     match verdict {
         Verdict::Start => {
-            hold.lift()?;
-            Ok("nothing speaks against the file on this disk".to_owned())
+            block.lift()?;
+            Ok("no newer configuration found; keeping the local corosync.conf".to_owned())
         }
         Verdict::Hold(found) => {
-            hold.set(disk, &found).context("cannot hold corosync")?;
+            block.set(disk, &found).context("cannot block corosync from starting")?;
             Ok(format!("corosync is held: {}", found.because))
         }
         Verdict::Refresh(said) => {
-            hold.lift()?;
+            block.lift()?;
             let Said { by, text, weight: _ } = said;
-            // Whatever corosync does not take would keep it down; with the old file it tells why it ends.
+            // An invalid file would keep corosync down. With the old file it at least logs why it
+            // exits.
             if let Err(why) = host.corosync.check(&text) {
-                return Ok(format!("the newer file of {by} does not fit this host: {why}"));
+                return Ok(format!(
+                    "the newer corosync.conf from {by} is not valid on this host: {why}"
+                ));
             }
-            hold.keep(disk).context("cannot keep the file that is replaced")?;
+            block.keep(disk).context("cannot back up the old corosync.conf")?;
             host.disk.replace(DiskFile::Conf, text.as_bytes())?;
-            Ok(format!("corosync.conf is refreshed with what {by} has"))
+            Ok(format!("corosync.conf is refreshed from {by}"))
         }
     }
 }
@@ -207,10 +212,10 @@ mod tests {
     const OLD: &[u8] = b"totem {\n  config_version: 5\n}\n";
 
     fn on_disk() -> (FakeHost, tempfile::TempDir, StartBlock) {
-        let (fake, folder) = (FakeHost::fresh(), tempfile::tempdir().unwrap());
+        let (fake, directory) = (FakeHost::fresh(), tempfile::tempdir().unwrap());
         fake.world().disk.insert(DiskFile::Conf, OLD.to_vec());
-        let hold = StartBlock::at(folder.path());
-        (fake, folder, hold)
+        let block = StartBlock::at(directory.path());
+        (fake, directory, block)
     }
 
     fn refresh() -> Verdict {
@@ -223,57 +228,58 @@ mod tests {
     }
 
     #[test]
-    fn a_refreshed_file_lifts_the_hold_and_the_old_one_is_kept() {
-        let (fake, folder, hold) = on_disk();
-        act(&fake.host(), &hold, OLD, Verdict::Hold(held())).unwrap();
-        act(&fake.host(), &hold, OLD, refresh()).unwrap();
+    fn a_refresh_lifts_the_block_and_backs_up_the_old_file() {
+        let (fake, directory, block) = on_disk();
+        act(&fake.host(), &block, OLD, Verdict::Hold(held())).unwrap();
+        act(&fake.host(), &block, OLD, refresh()).unwrap();
         let disk = fake.world().disk[&DiskFile::Conf].clone();
         assert!(disk.ends_with(b"config_version: 9\n}\n"));
-        assert_eq!(hold.reason(&disk), None);
-        assert_eq!(std::fs::read(folder.path().join("replaced/corosync.conf.5")).unwrap(), OLD);
+        assert_eq!(block.reason(&disk), None);
+        assert_eq!(std::fs::read(directory.path().join("replaced/corosync.conf.5")).unwrap(), OLD);
     }
 
-    /// The outage: the host would stay down with a file that its corosync refuses.
+    /// Otherwise the host would stay down with a file that its corosync rejects.
     #[test]
-    fn a_file_that_corosync_refuses_is_not_taken_and_holds_nobody() {
-        let (fake, _folder, hold) = on_disk();
+    fn an_invalid_file_is_not_installed_and_does_not_block_corosync() {
+        let (fake, _directory, block) = on_disk();
         fake.world().refuses_conf = true;
-        act(&fake.host(), &hold, OLD, refresh()).unwrap();
+        act(&fake.host(), &block, OLD, refresh()).unwrap();
         assert_eq!(fake.world().disk[&DiskFile::Conf], OLD);
-        assert_eq!(hold.reason(OLD), None);
+        assert_eq!(block.reason(OLD), None);
     }
 
     #[test]
-    fn a_hold_is_about_one_file_and_goes_when_nothing_speaks_for_it() {
-        let (fake, _folder, hold) = on_disk();
-        act(&fake.host(), &hold, OLD, Verdict::Hold(held())).unwrap();
-        assert_eq!(hold.reason(OLD), Some(held()));
-        assert_eq!(hold.reason(b"what somebody wrote to join again"), None);
-        act(&fake.host(), &hold, OLD, Verdict::Start).unwrap();
-        assert_eq!(hold.reason(OLD), None);
-        act(&fake.host(), &hold, OLD, Verdict::Start).unwrap();
+    fn a_block_applies_to_one_file_and_is_lifted_by_a_start_verdict() {
+        let (fake, _directory, block) = on_disk();
+        act(&fake.host(), &block, OLD, Verdict::Hold(held())).unwrap();
+        assert_eq!(block.reason(OLD), Some(held()));
+        assert_eq!(block.reason(b"a file written by a later join"), None);
+        act(&fake.host(), &block, OLD, Verdict::Start).unwrap();
+        assert_eq!(block.reason(OLD), None);
+        act(&fake.host(), &block, OLD, Verdict::Start).unwrap();
     }
 
     fn pair(version: u64) -> String {
         let node =
             |n: u32| format!("node {{\n name: n{n}\n nodeid: {n}\n ring0_addr: 10.0.0.{n}\n }}\n");
         format!(
-            "totem {{\n version: 2\n cluster_name: prod\n config_version: {version}\n}}\n\
-             quorum {{\n provider: corosync_votequorum\n}}\nnodelist {{\n{}{}}}\n",
+            "totem {{\n version: 2\n cluster_name: prod\n config_version: {version}\n}}\nquorum \
+             {{\n provider: corosync_votequorum\n}}\nnodelist {{\n{}{}}}\n",
             node(1),
             node(2)
         )
     }
 
-    /// The file on the disk of a host that runs version 5 without quorum, after a peer has reported version 9.
+    /// The file on the disk of a host that runs version 5 without quorum, after a peer has reported
+    /// version 9.
     async fn file_after_check(weight: Weight, meanwhile: fn(&FakeHost)) -> Vec<u8> {
-        let (fake, folder) = (FakeHost::member(&pair(5)), tempfile::tempdir().unwrap());
+        let (fake, directory) = (FakeHost::member(&pair(5)), tempfile::tempdir().unwrap());
         fake.world().votes = Some(Votes { expected: 2, total: 1, needed: 2 });
         let ask = |_peers| {
             meanwhile(&fake);
             futures::stream::iter([Said { by: "n2".to_owned(), text: pair(9), weight }])
         };
-        pass(&fake.host(), &StartBlock::at(folder.path()), ask).await.unwrap();
+        pass(&fake.host(), &StartBlock::at(directory.path()), ask).await.unwrap();
         fake.world().disk[&DiskFile::Conf].clone()
     }
 

@@ -1,5 +1,6 @@
-//! The other nodes, asked over the trust that Proxmox VE's nodes have in each other (facts/pve.md 1.3): root's
-//! key, and the host keys of /etc/pve/nodes. No key of our own, and nothing runs there but two tools.
+//! Queries the other nodes over SSH, using the trust that Proxmox VE sets up between nodes
+//! (facts/pve.md 1.3): root's key and the host keys in /etc/pve/nodes. Only `stat` and `tail` run
+//! on the peer.
 
 use std::io;
 use std::path::Path;
@@ -11,10 +12,11 @@ use tokio::process::Command;
 
 use super::NoAnswer;
 
-/// The bit with which pmxcfs shows quorum (facts/pve.md 3.4), of the link itself, and the files, each below its name. A host
-/// that is held or has never started may have the first alone.
-pub const QUESTION: &str = "stat --format=%f /etc/pve/local && \
-    tail --verbose --lines=+1 /etc/pve/corosync.conf /etc/corosync/corosync.conf; true";
+/// The remote command. It prints the mode of /etc/pve/local, which shows quorum (facts/pve.md 3.4),
+/// and both copies of corosync.conf under their names. A host whose corosync is blocked or has
+/// never started may have only the first.
+pub const QUESTION: &str = "stat --format=%f /etc/pve/local && tail --verbose --lines=+1 \
+                            /etc/pve/corosync.conf /etc/corosync/corosync.conf; true";
 /// What `tail` puts above the first file, and between the two.
 const FIRST: &str = "==> /etc/pve/corosync.conf <==\n";
 const SECOND: &str = "\n==> /etc/corosync/corosync.conf <==\n";
@@ -40,7 +42,7 @@ pub async fn ask(name: &str, address: &str) -> Result<Said, NoAnswer> {
         return Err(failure(&String::from_utf8_lossy(&output.stderr)));
     }
     let said = answer(name, &output.stdout);
-    said.ok_or_else(|| NoAnswer::Refused("the answer is not understood".to_owned()))
+    said.ok_or_else(|| NoAnswer::Refused("cannot parse the answer".to_owned()))
 }
 
 /// Like `Command::output`, but kills a command that prints too much. A peer's shell can print
@@ -63,7 +65,8 @@ async fn read_limited(pipe: Option<impl AsyncRead + Unpin>) -> io::Result<Vec<u8
     Ok(bytes)
 }
 
-/// ssh exits with 255 for every failure, so only its message tells a refused login from a network error.
+/// ssh exits with 255 for every failure, so only its message tells a refused login from a network
+/// error.
 fn failure(stderr: &str) -> NoAnswer {
     const REFUSALS: [&str; 3] =
         ["Permission denied (", "Too many authentication failures", "Host key verification failed"];
@@ -79,7 +82,8 @@ fn answer(name: &str, output: &[u8]) -> Option<Said> {
     let (mode, files) = std::str::from_utf8(output).ok()?.split_once('\n')?;
     let mode = u32::from_str_radix(mode.trim(), 16).ok()?;
     let weight = if mode & WRITABLE == 0 { Weight::Alone } else { Weight::Quorate };
-    // A key that may only ask has the question of the agent that made it, and an older one asked for one file alone.
+    // A key with a forced command runs the query of the agent that installed it. Older agents asked
+    // for only one file.
     let files = files.strip_prefix(FIRST).unwrap_or(files);
     let (cluster, disk) = match files.split_once(SECOND) {
         Some((cluster, disk)) => (cluster, Some(disk.to_owned())),
@@ -131,7 +135,7 @@ mod tests {
         assert_eq!(answer("n1", b"a1ed\ntotem {\n}\n").unwrap().text, "totem {\n}\n");
     }
 
-    /// As a shell of a peer answers, with files of this test in the place of its own.
+    /// Runs the remote command in a local shell, on temporary files.
     #[test]
     fn each_file_of_a_peer_is_read_as_it_is() {
         let folder = tempfile::tempdir().unwrap();

@@ -1,6 +1,6 @@
-//! The hold that keeps corosync from starting. It is a copy of the corosync.conf that must not be used:
-//! the drop-in of corosync.service compares the two files. Whoever writes another corosync.conf (a
-//! join, `pvecm add`, a person) lifts the hold by that, without having to know of it.
+//! Blocks corosync from starting. The block is a copy of the corosync.conf that must not be used,
+//! and a drop-in of corosync.service compares the two files. Writing a different corosync.conf (a
+//! join, `pvecm add`, a manual edit) therefore lifts the block.
 
 use std::fs;
 use std::io;
@@ -12,44 +12,44 @@ use pvecm_core::conf::Document;
 use crate::STATE_FOLDER;
 use crate::adapters::replace_file;
 
-/// What the gate remembers on its host.
+/// The persistent state of the boot check.
 pub trait BlockRecord: Send + Sync {
-    /// Why this file is held, if it is.
+    /// Returns why corosync must not start with this file, if it is blocked.
     fn reason(&self, disk: &[u8]) -> Option<Held>;
-    /// Holds corosync as long as it has this file.
+    /// Blocks corosync from starting with this file.
     fn set(&self, disk: &[u8], held: &Held) -> io::Result<()>;
-    /// Holds it no longer.
+    /// Removes the block.
     fn lift(&self) -> io::Result<()>;
-    /// Keeps a file that is about to be replaced.
+    /// Backs up a file that is about to be replaced.
     fn keep(&self, disk: &[u8]) -> io::Result<()>;
 }
 
-/// Where the hold and what the gate replaced lie.
+/// The directories of the block and of replaced files.
 #[derive(Debug, Clone)]
 pub struct StartBlock {
-    folder: PathBuf,
+    directory: PathBuf,
     state: PathBuf,
 }
 
 impl StartBlock {
-    /// On this machine, where the drop-in looks.
+    /// Uses the agent's state directory, which the drop-in reads.
     #[must_use]
     pub fn here() -> Self {
         Self::at(Path::new(STATE_FOLDER))
     }
 
-    /// In a state folder.
+    /// Uses the given state directory.
     #[must_use]
     pub fn at(state: &Path) -> Self {
-        Self { folder: state.join("held"), state: state.to_owned() }
+        Self { directory: state.join("held"), state: state.to_owned() }
     }
 
     fn file(&self) -> PathBuf {
-        self.folder.join("corosync.conf")
+        self.directory.join("corosync.conf")
     }
 
     fn because(&self) -> PathBuf {
-        self.folder.join("because.json")
+        self.directory.join("because.json")
     }
 }
 
@@ -60,9 +60,9 @@ impl BlockRecord for StartBlock {
         serde_json::from_slice(&because).ok()
     }
 
-    /// The copy, which is what holds, comes last.
+    /// Writes the copy last, because it activates the block.
     fn set(&self, disk: &[u8], held: &Held) -> io::Result<()> {
-        fs::create_dir_all(&self.folder)?;
+        fs::create_dir_all(&self.directory)?;
         replace_file(&self.because(), &serde_json::to_vec(held)?, 0o600)?;
         replace_file(&self.file(), disk, 0o600)
     }
@@ -76,8 +76,8 @@ impl BlockRecord for StartBlock {
 
     fn keep(&self, disk: &[u8]) -> io::Result<()> {
         let version = Document::parse(disk).version().unwrap_or_default();
-        let folder = self.state.join("replaced");
-        fs::create_dir_all(&folder)?;
-        replace_file(&folder.join(format!("corosync.conf.{version}")), disk, 0o600)
+        let directory = self.state.join("replaced");
+        fs::create_dir_all(&directory)?;
+        replace_file(&directory.join(format!("corosync.conf.{version}")), disk, 0o600)
     }
 }

@@ -1,4 +1,4 @@
-//! From facts to lines. Pure.
+//! Turns the gathered facts into the lines that `doctor` prints. No I/O.
 
 use std::fmt::Write as _;
 
@@ -15,11 +15,12 @@ use crate::agent::sharing_failure;
 use crate::conf_file::ConfFile;
 use crate::ports::InterfaceAddress;
 
-/// A token is renewed after a tenth of its life: with so little left, renewals fail.
+/// A token is renewed after a tenth of its lifetime, so this little time left means that renewals
+/// fail.
 /// Managed Kubernetes services grant as little as 24 hours.
 const ENDS_SOON: SignedDuration = SignedDuration::from_hours(12);
 
-/// All of them, the way that a packet takes first.
+/// Runs all checks, starting with the connection to the API server.
 pub fn all(facts: &Facts) -> Vec<Line> {
     let mut lines = vec![bootstrap(facts)];
     lines.extend(api_server(facts));
@@ -52,8 +53,8 @@ fn bootstrap(facts: &Facts) -> Line {
         BootstrapFile::Missing => Line::wrong(
             what,
             format!(
-                "this host is not enrolled: there is no {BOOTSTRAP_PATH}; type `kubectl pvecm host enrol --one-line {}` \
-                 where kubectl works, and paste here what it prints",
+                "this host is not enrolled ({BOOTSTRAP_PATH} is missing); run `kubectl pvecm host \
+                 enrol --one-line {}` on your workstation and paste its output here",
                 facts.seen.hostname.to_lowercase()
             ),
         ),
@@ -61,8 +62,9 @@ fn bootstrap(facts: &Facts) -> Line {
         BootstrapFile::Read { mode, .. } if mode & 0o077 != 0 => Line::wrong(
             what,
             format!(
-                "others than root may read the token in {BOOTSTRAP_PATH} (mode {mode:o}): `chmod 600 {BOOTSTRAP_PATH}`, \
-                 and if somebody has, `kubectl pvecm host enrol --renew`"
+                "the token in {BOOTSTRAP_PATH} is not restricted to root (mode {mode:o}); run \
+                 `chmod 600 {BOOTSTRAP_PATH}`, and `kubectl pvecm host enrol --renew` if it may \
+                 have leaked"
             ),
         ),
         BootstrapFile::Read { bootstrap, .. } => {
@@ -83,39 +85,41 @@ fn api_server(facts: &Facts) -> Vec<Line> {
     let mut lines = vec![Line::fine("api server", bootstrap.server.clone())];
     if !reached.lacks.is_empty() {
         lines.push(Line::wrong(
-            "rights",
+            "RBAC",
             format!(
-                "the host's account may not {}: `kubectl pvecm host enrol {}` makes its Role anew",
+                "the host's ServiceAccount may not {}; run `kubectl pvecm host enrol {}` to \
+                 recreate its Role",
                 reached.lacks.join(", "),
                 bootstrap.host
             ),
         ));
     }
     let status = reached.host.status.as_ref();
-    lines.extend(definitions(status.and_then(|status| status.agent_version.as_deref())));
+    lines.extend(crds(status.and_then(|status| status.agent_version.as_deref())));
     let claim = status.and_then(|status| status.cluster.as_ref());
     lines.push(match claim {
-        Some(cluster) => Line::fine("cluster", format!("obeys PveCluster {}", cluster.name)),
-        None => Line::note("cluster", "no PveCluster names this host: no change begins here"),
+        Some(cluster) => Line::fine("cluster", format!("managed by PveCluster {}", cluster.name)),
+        None => Line::note("cluster", "no PveCluster names this host, so no change starts here"),
     });
     if reached.host.spec.paused {
         lines.push(Line::note(
             "paused",
-            "`spec.paused` of its PveHost is true: no change begins here",
+            "`spec.paused` is set on the PveHost, so no change starts here",
         ));
     }
     lines
 }
 
-/// An API server takes no status that has a field which its definitions do not know. The host is not heard then.
-fn definitions(told_by: Option<&str>) -> Option<Line> {
+/// The API server rejects a status with a field that its CRD lacks. The host then counts as
+/// disconnected.
+fn crds(reported_version: Option<&str>) -> Option<Line> {
     let own = env!("CARGO_PKG_VERSION");
-    let other = told_by.filter(|version| *version != own)?;
+    let other = reported_version.filter(|version| *version != own)?;
     Some(Line::wrong(
-        "definitions",
+        "CRDs",
         format!(
-            "the API server knows of agent {other} here, and this is {own}: unless it was installed a moment ago, the \
-             definitions there are older than it; upgrade them and the operator"
+            "the PveHost reports agent {other}, but {own} is installed; unless it was just \
+             upgraded, the CRDs are too old: upgrade the CRDs and the operator"
         ),
     ))
 }
@@ -123,32 +127,36 @@ fn definitions(told_by: Option<&str>) -> Option<Line> {
 fn token(facts: &Facts) -> Option<Line> {
     let end = facts.token_end?;
     let left = end.duration_since(facts.now);
-    let renew = "paste here what `kubectl pvecm host enrol --renew` prints";
+    let renew = "run `kubectl pvecm host enrol --renew` and paste its output here";
     Some(if left <= SignedDuration::ZERO {
-        Line::wrong("token", format!("it ended at {end}: {renew}"))
+        Line::wrong("token", format!("expired at {end}; {renew}"))
     } else if left < ENDS_SOON {
         Line::note(
             "token",
-            format!("it ends at {end} and was not renewed: see the api server; else {renew}"),
+            format!(
+                "expires at {end} and was not renewed; fix the connection to the API server, or \
+                 {renew}"
+            ),
         )
     } else {
-        Line::fine("token", format!("good until {end}, renewed long before"))
+        Line::fine("token", format!("valid until {end}, renewed automatically"))
     })
 }
 
 fn clock(facts: &Facts) -> Line {
     match facts.clock_held {
-        Some(true) => Line::fine("clock", "held by a time server"),
+        Some(true) => Line::fine("clock", "synchronized by NTP"),
         Some(false) => Line::note(
             "clock",
-            "no time server holds it: certificates and tokens depend on it; see `timedatectl`, install chrony",
+            "not synchronized, which can invalidate certificates and tokens; check `timedatectl` \
+             and install chrony",
         ),
-        None => Line::note("clock", "systemd does not say whether a time server holds it"),
+        None => Line::note("clock", "systemd does not report whether it is synchronized"),
     }
 }
 
 fn name(facts: &Facts) -> Line {
-    let (what, name) = ("own name", &facts.seen.hostname);
+    let (what, name) = ("hostname", &facts.seen.hostname);
     let own: Vec<_> = facts.seen.addresses.iter().filter_map(InterfaceAddress::ip).collect();
     // A witness is no Proxmox VE node, and may be behind NAT.
     let foreign = foreign_address(&facts.name_addresses, &own).filter(|_| !is_witness(facts));
@@ -156,8 +164,8 @@ fn name(facts: &Facts) -> Line {
         return Line::wrong(
             what,
             format!(
-                "{name} resolves to {address}, but no interface has that address: correct /etc/hosts, then run \
-                 `systemctl restart pve-cluster`"
+                "{name} resolves to {address}, but no interface has that address: correct \
+                 /etc/hosts, then run `systemctl restart pve-cluster`"
             ),
         );
     }
@@ -166,22 +174,22 @@ fn name(facts: &Facts) -> Line {
         return Line::fine(what, format!("{name} is {address}"));
     }
     let seen = if facts.name_addresses.is_empty() {
-        "to nothing"
+        "to no address"
     } else {
-        "to this machine's loopback only"
+        "only to a loopback address"
     };
     Line::wrong(
         what,
         format!(
-            "{name} resolves {seen}: Proxmox VE needs a line with its address and {name} in /etc/hosts"
+            "{name} resolves {seen}; add a line with this host's address and {name} to /etc/hosts"
         ),
     )
 }
 
 fn ssh(facts: &Facts) -> Option<Line> {
-    let sentence = "nothing takes connections on port 22, by which the nodes of a cluster reach each other: \
-                    `systemctl enable --now ssh`";
-    facts.seen.lacks_ssh.then(|| Line::wrong("ssh", sentence))
+    let message = "nothing listens on port 22, which cluster nodes need to reach each other; run \
+                   `systemctl enable --now ssh`";
+    facts.seen.lacks_ssh.then(|| Line::wrong("ssh", message))
 }
 
 fn root_login(facts: &Facts) -> Option<Line> {
@@ -192,9 +200,7 @@ fn keys(facts: &Facts) -> Option<Line> {
     let ledger = facts.held.ledger.as_ref().ok().filter(|ledger| ledger.unshared.is_some())?;
     Some(match &ledger.sharing_error {
         Some(error) => Line::wrong("keys", sharing_failure(error)),
-        None => {
-            Line::note("keys", "the agent has yet to set up the node's certificate and SSH keys")
-        }
+        None => Line::note("keys", "the node's certificate and SSH keys are not set up yet"),
     })
 }
 
@@ -203,11 +209,11 @@ fn packages(facts: &Facts) -> Line {
     match (version("corosync"), version("pve-cluster")) {
         (None, _) => Line::wrong(
             "packages",
-            "corosync is not installed: `apt install corosync`, or install Proxmox VE",
+            "corosync is not installed; run `apt install corosync`, or install Proxmox VE",
         ),
         (Some(corosync), None) => Line::note(
             "packages",
-            format!("corosync {corosync}, and no package pve-cluster: a host of plain corosync"),
+            format!("corosync {corosync} without pve-cluster (a plain corosync host)"),
         ),
         (Some(corosync), Some(cluster)) => {
             Line::fine("packages", format!("corosync {corosync}, pve-cluster {cluster}"))
@@ -219,16 +225,15 @@ fn cluster_files(facts: &Facts) -> Line {
     let what = "/etc/pve";
     let has_pmxcfs = facts.packages.contains_key("pve-cluster");
     match (facts.seen.mounted, facts.seen.writable) {
-        (true, true) => Line::fine(what, "mounted, takes writes"),
+        (true, true) => Line::fine(what, "mounted, writable"),
         (true, false) => Line::wrong(
             what,
-            "it takes no writes: this host is not in the quorate part; see `pvecm status` and the lines below",
+            "read-only because this host has no quorum; see `pvecm status` and the lines below",
         ),
-        (false, _) if has_pmxcfs => Line::wrong(
-            what,
-            "it is not mounted: `systemctl status pve-cluster` tells why pmxcfs does not run",
-        ),
-        (false, _) => Line::note(what, "it is not mounted, and there is no pmxcfs to do so"),
+        (false, _) if has_pmxcfs => {
+            Line::wrong(what, "not mounted; check `systemctl status pve-cluster`")
+        }
+        (false, _) => Line::note(what, "not mounted, because pmxcfs is not installed"),
     }
 }
 
@@ -236,52 +241,51 @@ fn corosync(facts: &Facts) -> Line {
     let what = "corosync";
     let Some(running) = &facts.seen.corosync else {
         return match (facts.idle(), &facts.seen.disk_conf) {
-            (Some(why), _) => {
-                Line::wrong(what, format!("{why}; the guide for members says what to do"))
-            }
+            (Some(why), _) => Line::wrong(what, format!("{why}; see the members guide")),
             (None, Some(_)) => Line::wrong(
                 what,
-                "it does not run, and has a corosync.conf: `systemctl status corosync` tells why",
+                "not running although corosync.conf exists; check `systemctl status corosync`",
             ),
-            (None, None) => Line::note(what, "it does not run: this host is in no cluster"),
+            (None, None) => Line::note(what, "not running; this host is not in a cluster"),
         };
     };
     let members = running.members.len();
     if running.quorate {
-        Line::fine(what, format!("quorate, {members} in the membership"))
+        Line::fine(what, format!("quorate, members: {members}"))
     } else {
         Line::wrong(
             what,
             format!(
-                "no quorum with {members} in the membership: see to the other nodes and to the network between them; \
-                 nothing is changed until then"
+                "no quorum, members: {members}; changes wait until the other nodes and the \
+                 network are back"
             ),
         )
     }
 }
 
-/// The file in its two places, and the one that the daemon runs.
+/// Compares corosync.conf on disk, in /etc/pve and in the running corosync.
 fn versions(facts: &Facts) -> Option<Line> {
     let seen = &facts.seen;
     let disk = seen.disk_conf.as_ref()?;
-    let said =
+    let display =
         |version: Option<u64>| version.map_or("none".to_owned(), |version| version.to_string());
     let of = |file: &ConfFile| file.version().map(|version| version.0);
     let runs = seen.running_version().map(|version| version.0);
-    let mut text = format!("version {} on the disk", said(of(disk)));
+    let mut text = format!("version {} on disk", display(of(disk)));
     if let Some(file) = &seen.pmxcfs_conf {
-        let _ = write!(text, ", {} in /etc/pve", said(of(file)));
+        let _ = write!(text, ", {} in /etc/pve", display(of(file)));
     }
     if seen.corosync.is_some() {
-        let _ = write!(text, ", {} running", said(runs));
+        let _ = write!(text, ", {} running", display(runs));
     }
     let same_file = seen.pmxcfs_conf.as_ref().is_none_or(|file| file == disk);
     let same_daemon = seen.corosync.is_none() || runs == of(disk);
     Some(if same_file && same_daemon {
         Line::fine("conf", text)
     } else {
-        let cure = "during a change that is so for seconds; else `corosync-cfgtool -R` on a quorate node has it read anew";
-        Line::wrong("conf", format!("{text}: {cure}"))
+        let advice = "normal for a few seconds during a change; otherwise run `corosync-cfgtool \
+                      -R` on a quorate node to reload";
+        Line::wrong("conf", format!("{text}: {advice}"))
     })
 }
 
@@ -290,37 +294,37 @@ fn witness(facts: &Facts) -> Line {
     if !facts.packages.contains_key("corosync-qnetd") {
         Line::wrong(
             what,
-            "this host is a witness without corosync-qnetd: `apt install corosync-qnetd`",
+            "this host is a witness without corosync-qnetd; run `apt install corosync-qnetd`",
         )
     } else if facts.serves {
-        Line::fine(what, "serves")
+        Line::fine(what, "running")
     } else {
-        Line::note(what, "it does not run: the agent starts it once a cluster wants its vote")
+        Line::note(what, "not running; the agent starts it when a cluster needs its vote")
     }
 }
 
 fn programs(facts: &Facts) -> Vec<Line> {
     let missing = PROGRAMS.iter().filter(|(program, _)| facts.missing.contains(program));
     let line = |(program, package): &(&str, &str)| {
-        let sentence = format!("{program} is not found: `apt install {package}`");
+        let message = format!("{program} is missing; run `apt install {package}`");
         match *program {
-            // Only a cluster with a QDevice needs the one, and only a gate that asks the other nodes the other.
+            // corosync-qdevice is only needed with a QDevice, and ssh only for the boot check.
             "corosync-qdevice" => {
-                Line::note("programs", format!("{sentence} before a QDevice is wanted"))
+                Line::note("programs", format!("{message} before you add a QDevice"))
             }
             "ssh" => Line::note(
                 "programs",
-                format!("{sentence}, or the gate asks no other node at boot"),
+                format!("{message}, or the boot check cannot query other nodes"),
             ),
             _ => Line::wrong(
                 "programs",
-                format!("{sentence}; without it no address is tried before it carries"),
+                format!("{message}, or new addresses cannot be tested before use"),
             ),
         }
     };
     let lines: Vec<_> = missing.map(line).collect();
     if lines.is_empty() {
-        vec![Line::fine("programs", "all that the agent calls are there")]
+        vec![Line::fine("programs", "all required programs are installed")]
     } else {
         lines
     }
@@ -328,23 +332,23 @@ fn programs(facts: &Facts) -> Vec<Line> {
 
 fn units(facts: &Facts) -> Vec<Line> {
     let Some((agent, gate)) = facts.units else {
-        return vec![Line::note("units", "systemd does not run here")];
+        return vec![Line::note("units", "systemd is not running")];
     };
     let agent = if agent {
-        Line::fine("agent", "pvecm-agent.service runs")
+        Line::fine("agent", "pvecm-agent.service is running")
     } else {
         Line::wrong(
             "agent",
-            "pvecm-agent.service does not run: `systemctl status pvecm-agent` tells why",
+            "pvecm-agent.service is not running; check `systemctl status pvecm-agent`",
         )
     };
     let gate = if gate {
-        Line::fine("gate", "it looks before corosync starts at boot")
+        Line::fine("boot check", "enabled, runs before corosync starts")
     } else {
         Line::wrong(
-            "gate",
-            "it is not enabled, so a host that was off may start with an old corosync.conf: \
-             `systemctl enable pvecm-agent-gate`",
+            "boot check",
+            "not enabled, so this host may boot with an outdated corosync.conf; run `systemctl \
+             enable pvecm-agent-gate`",
         )
     };
     vec![agent, gate]
@@ -355,7 +359,10 @@ fn state(facts: &Facts) -> Vec<Line> {
     if let Err(why) = &facts.held.writable {
         lines.push(Line::wrong(
             "state",
-            format!("{STATE_FOLDER} takes no files ({why}): without it no stage is begun; is the disk full or read-only?"),
+            format!(
+                "{STATE_FOLDER} is not writable ({why}), so no stage can start; check whether the \
+                 disk is full or read-only"
+            ),
         ));
     }
     let ledger = match &facts.held.ledger {
@@ -364,8 +371,8 @@ fn state(facts: &Facts) -> Vec<Line> {
             lines.push(Line::wrong(
                 "ledger",
                 format!(
-                    "{why}; {STATE_FOLDER}/ledger.json is what keeps old changes from being done again: restore it from \
-                     a backup of this host"
+                    "{why}; restore {STATE_FOLDER}/ledger.json from a backup of this host, \
+                     because it prevents old changes from running again"
                 ),
             ));
             return lines;
@@ -376,26 +383,23 @@ fn state(facts: &Facts) -> Vec<Line> {
             let at = pending.attempt;
             Line::note(
                 "ledger",
-                format!("stage {} of change {} is under way", at.stage, at.change.0),
+                format!("stage {} of change {} is in progress", at.stage, at.change.0),
             )
         }
         (None, Some(last)) if last.result == StageResult::Failed => Line::wrong(
             "ledger",
-            format!(
-                "stage {} of change {} ended badly: {}",
-                last.stage, last.change.0, last.message
-            ),
+            format!("stage {} of change {} failed: {}", last.stage, last.change.0, last.message),
         ),
         (None, Some(last)) => {
-            Line::fine("ledger", format!("change {} was the last, nothing is open", last.change.0))
+            Line::fine("ledger", format!("last change: {}, none in progress", last.change.0))
         }
-        (None, None) => Line::fine("ledger", "no change was ever done here"),
+        (None, None) => Line::fine("ledger", "no change has run on this host"),
     });
     let is_own = |id: &Option<String>| id.is_some() && *id == facts.machine_id;
     if ledger.tombstones.iter().any(|gone| is_own(&gone.machine_id)) {
         lines.push(Line::wrong(
             "removed",
-            "this machine was removed from its cluster: it may come back only as a new node",
+            "this machine was removed from its cluster and can only rejoin as a new node",
         ));
     }
     lines

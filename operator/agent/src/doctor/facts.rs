@@ -1,4 +1,4 @@
-//! What `doctor` looks at.
+//! Gathers the facts that `doctor` checks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -22,7 +22,7 @@ use crate::observe::Observation;
 use crate::ports::Host;
 use crate::{STATE_FOLDER, adapters::FileStore};
 
-/// Long enough for any answer from this machine itself.
+/// Timeout for local queries.
 const SOON: Duration = Duration::from_secs(5);
 
 /// Programs that the agent starts, and the package that has each.
@@ -34,46 +34,46 @@ pub const PROGRAMS: [(&str, &str); 5] = [
     ("corosync-qdevice", "corosync-qdevice"),
 ];
 
-/// Packages that say what a host is.
+/// Packages that determine the host's role.
 pub const PACKAGES: [&str; 4] = ["corosync", "pve-cluster", "corosync-qdevice", "corosync-qnetd"];
 
-/// The bootstrap file as it lies there.
+/// The state of the bootstrap file.
 #[derive(Debug)]
 pub enum BootstrapFile {
-    /// There is none.
+    /// The file does not exist.
     Missing,
-    /// It cannot be read, or is none.
+    /// The file is unreadable or invalid.
     Bad(String),
-    /// It is one.
+    /// The file is valid.
     Read {
-        /// What it says.
+        /// Its content.
         bootstrap: Box<Bootstrap>,
-        /// Who may read it.
+        /// Its permission bits.
         mode: u32,
     },
 }
 
-/// What the agent remembers, and whether it can.
+/// The agent's persistent state.
 #[derive(Debug)]
 pub struct StoredState {
-    /// The ledger; an error is why it is not readable.
+    /// The ledger, or why it is unreadable.
     pub ledger: Result<Ledger, String>,
-    /// The state folder takes files; an error is why not.
+    /// Whether the state directory is writable.
     pub writable: Result<(), String>,
 }
 
-/// Everything that is looked at.
+/// The input of all checks.
 #[derive(Debug)]
 pub struct Facts {
     /// The time of this host.
     pub now: Timestamp,
     /// The bootstrap file.
     pub bootstrap: BootstrapFile,
-    /// How far one gets with it; `None`: there is none to try.
+    /// The result of connecting to the API server; `None` without a valid bootstrap file.
     pub reach: Option<Result<ConnectivityInfo, ConnectivityError>>,
-    /// When the token ends that the agent uses now.
+    /// When the agent's current token expires.
     pub token_end: Option<Timestamp>,
-    /// The kernel's clock is held by a time server; `None`: nobody says.
+    /// Whether the clock is synchronized by NTP; `None` if unknown.
     pub clock_held: Option<bool>,
     /// What the host's own name resolves to.
     pub name_addresses: BTreeSet<IpAddr>,
@@ -83,11 +83,12 @@ pub struct Facts {
     pub missing: BTreeSet<&'static str>,
     /// corosync, its files and /etc/pve.
     pub seen: Observation,
-    /// The agent's unit runs, and the gate's starts with the machine; `None`: systemd does not run.
+    /// Whether the agent's unit is active and the boot check's unit is enabled; `None` without
+    /// systemd.
     pub units: Option<(bool, bool)>,
     /// corosync-qnetd runs.
     pub serves: bool,
-    /// What the agent remembers.
+    /// The agent's persistent state.
     pub held: StoredState,
     /// The fingerprint of the public sealing key, once the agent has created it.
     pub sealing_key: Option<Fingerprint>,
@@ -96,9 +97,9 @@ pub struct Facts {
 }
 
 impl Facts {
-    /// Looks at this host.
+    /// Gathers the facts of this host.
     pub async fn gather(path: &Path) -> anyhow::Result<Self> {
-        let bootstrap = kept(path);
+        let bootstrap = read_bootstrap_file(path);
         let renewed = match &bootstrap {
             BootstrapFile::Read { bootstrap, .. } => Some(api::renewed(bootstrap, path)),
             BootstrapFile::Missing | BootstrapFile::Bad(_) => None,
@@ -133,14 +134,14 @@ impl Facts {
         })
     }
 
-    /// Why corosync does not run, where that was told.
+    /// Why corosync is not running, if known.
     #[must_use]
     pub fn idle(&self) -> Option<String> {
         self.seen.idle.as_ref().map(Idle::sentence)
     }
 }
 
-fn kept(path: &Path) -> BootstrapFile {
+fn read_bootstrap_file(path: &Path) -> BootstrapFile {
     let mode = match fs::metadata(path) {
         Ok(metadata) => metadata.permissions().mode() & 0o777,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
@@ -154,12 +155,13 @@ fn kept(path: &Path) -> BootstrapFile {
     }
 }
 
-/// One look. The membership comes by callback, within milliseconds where corosync runs at all.
+/// Observes the host once. A running corosync delivers its membership by callback within
+/// milliseconds.
 async fn observe(host: &Host) -> Observation {
-    let (events, mut told) = mpsc::unbounded_channel();
+    let (events, mut received) = mpsc::unbounded_channel();
     watch(events);
     if host.corosync.view().is_some() {
-        let _late = tokio::time::timeout(SOON, told.recv()).await;
+        let _late = tokio::time::timeout(SOON, received.recv()).await;
     }
     Observation::take(host)
 }
@@ -168,8 +170,8 @@ async fn observe(host: &Host) -> Observation {
 fn clock_held() -> Option<bool> {
     let mut command = Command::new("timeout");
     command.args(["5", "timedatectl", "show", "--property=NTPSynchronized", "--value"]);
-    let said = command.output().ok().filter(|output| output.status.success())?;
-    match said.stdout.trim_ascii() {
+    let output = command.output().ok().filter(|output| output.status.success())?;
+    match output.stdout.trim_ascii() {
         b"yes" => Some(true),
         b"no" => Some(false),
         _ => None,
@@ -177,9 +179,10 @@ fn clock_held() -> Option<bool> {
 }
 
 fn missing() -> BTreeSet<&'static str> {
-    // Debian's package tools, and a service of systemd, look in these.
-    let folders = ["/usr/sbin", "/usr/bin", "/sbin", "/bin"];
-    let is_there = |program: &str| folders.iter().any(|at| Path::new(at).join(program).exists());
+    // The search path of Debian's package tools and of systemd services.
+    let directories = ["/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+    let is_there =
+        |program: &str| directories.iter().any(|at| Path::new(at).join(program).exists());
     let programs = PROGRAMS.iter().map(|(program, _)| *program);
     programs.filter(|program| !is_there(program)).collect()
 }
@@ -188,14 +191,14 @@ fn units() -> Option<(bool, bool)> {
     if !Path::new("/run/systemd/system").is_dir() {
         return None;
     }
-    let holds = |verb: &str, unit: &str| {
+    let succeeds = |verb: &str, unit: &str| {
         let mut command = Command::new("systemctl");
         command.args(["--quiet", verb, unit]);
         run_within(command, SOON).is_ok()
     };
     Some((
-        holds("is-active", "pvecm-agent.service"),
-        holds("is-enabled", "pvecm-agent-gate.service"),
+        succeeds("is-active", "pvecm-agent.service"),
+        succeeds("is-enabled", "pvecm-agent-gate.service"),
     ))
 }
 

@@ -1,7 +1,7 @@
-//! `pvecm-agent doctor`: what is missing on this host, a line each, in plain words.
+//! `pvecm-agent doctor`: checks this host and prints one line per check.
 //!
-//! Owns how facts become lines; [`facts`] gathers them. Looks and changes nothing, and needs neither the API server nor
-//! enrolment.
+//! [`facts`] gathers the input. The command changes nothing, and works without the API server and
+//! before enrolment.
 
 mod checks;
 mod facts;
@@ -19,15 +19,15 @@ pub use facts::{BootstrapFile, Facts, StoredState};
 /// How a check ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Grade {
-    /// As it should be.
+    /// The check passed.
     Fine,
-    /// To be known; nothing has to be done at once.
+    /// Worth knowing, but no immediate action is needed.
     Note,
-    /// Somebody has to do something.
+    /// The administrator must act.
     Wrong,
 }
 
-/// What is said of one thing.
+/// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
     grade: Grade,
@@ -60,13 +60,11 @@ impl fmt::Display for Line {
     }
 }
 
-/// Looks at this host and prints what it finds. Exit code 0: nothing is wrong; 1: something is; 2: it cannot look.
+/// Checks this host and prints the results. Exits with 0 if all is well, 1 if a check failed, and 2
+/// if the checks could not run.
 pub async fn run(bootstrap: &Path) -> ExitCode {
     let looked = async {
-        ensure!(
-            nix::unistd::geteuid().is_root(),
-            "most of what counts here only root may read: run it as root"
-        );
+        ensure!(nix::unistd::geteuid().is_root(), "`pvecm-agent doctor` must run as root");
         Facts::gather(bootstrap).await
     };
     match looked.await {

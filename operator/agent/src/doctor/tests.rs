@@ -30,7 +30,7 @@ fn conf(version: u64) -> ConfFile {
     ConfFile::from(format!("totem {{\n  config_version: {version}\n}}\n").into_bytes())
 }
 
-/// A quorate member on which nothing is wrong.
+/// A healthy, quorate member.
 fn healthy() -> Facts {
     let bootstrap = json!({"server": "https://192.0.2.1:6443", "certificateAuthority": "",
         "namespace": "pve", "host": "n1", "token": "", "heartbeatSeconds": 30,
@@ -74,65 +74,67 @@ fn healthy() -> Facts {
     }
 }
 
-/// What is said that is not fine, after a change to the healthy member.
-fn said(change: impl FnOnce(&mut Facts)) -> Vec<(Grade, String)> {
+/// Applies `change` to the healthy member and returns the lines that are not `ok`.
+fn findings(change: impl FnOnce(&mut Facts)) -> Vec<(Grade, String)> {
     let mut facts = healthy();
     change(&mut facts);
     let bad = checks::all(&facts).into_iter().filter(|line| line.grade != Grade::Fine);
     bad.map(|Line { grade, what, sentence }| (grade, format!("{what}: {sentence}"))).collect()
 }
 
-/// The one thing that is said, and how bad it is.
+/// Asserts that exactly one line is not `ok`, with this grade and prefix.
 #[track_caller]
 fn one(grade: Grade, begins: &str, change: impl FnOnce(&mut Facts)) {
-    let said = said(change);
-    assert_eq!(said.len(), 1, "{said:?}");
-    assert_eq!(said[0].0, grade, "{said:?}");
-    assert!(said[0].1.starts_with(begins), "{said:?}");
+    let findings = findings(change);
+    assert_eq!(findings.len(), 1, "{findings:?}");
+    assert_eq!(findings[0].0, grade, "{findings:?}");
+    assert!(findings[0].1.starts_with(begins), "{findings:?}");
 }
 
 use Grade::{Note, Wrong};
 
 #[test]
-fn of_a_healthy_member_nothing_is_said_but_that_it_is() {
-    assert_eq!(said(|_| ()), []);
+fn a_healthy_member_has_only_ok_lines() {
+    assert_eq!(findings(|_| ()), []);
     let lines: Vec<_> = checks::all(&healthy()).iter().map(ToString::to_string).collect();
     assert_eq!(lines[0], "ok    bootstrap  PveHost pve/n1");
     assert!(
-        lines.contains(
-            &"ok    conf       version 7 on the disk, 7 in /etc/pve, 7 running".to_owned()
-        )
+        lines.contains(&"ok    conf       version 7 on disk, 7 in /etc/pve, 7 running".to_owned())
     );
 }
 
 #[test]
-fn a_host_without_enrolment_is_told_what_to_type_and_the_rest_is_looked_at_all_the_same() {
+fn reports_a_missing_invalid_or_exposed_bootstrap_file() {
     one(Wrong, "bootstrap: this host is not enrolled", |facts| {
         facts.bootstrap = BootstrapFile::Missing;
         (facts.reach, facts.token_end) = (None, None);
     });
-    let typed = said(|facts| facts.bootstrap = BootstrapFile::Missing);
+    let typed = findings(|facts| facts.bootstrap = BootstrapFile::Missing);
     assert!(typed[0].1.contains("`kubectl pvecm host enrol --one-line n1`"), "{typed:?}");
     one(Wrong, "bootstrap: it is not understood; enrol this host again", |facts| {
         facts.bootstrap = BootstrapFile::Bad("it is not understood".to_owned());
     });
-    one(Wrong, "bootstrap: others than root may read the token", |facts| {
-        if let BootstrapFile::Read { mode, .. } = &mut facts.bootstrap {
-            *mode = 0o644;
-        }
-    });
+    one(
+        Wrong,
+        "bootstrap: the token in /etc/pvecm-agent/bootstrap.yaml is not restricted",
+        |facts| {
+            if let BootstrapFile::Read { mode, .. } = &mut facts.bootstrap {
+                *mode = 0o644;
+            }
+        },
+    );
 }
 
 #[test]
-fn what_keeps_a_host_from_the_api_server_is_passed_on() {
-    one(Wrong, "api server: there is no PveHost pve/n1", |facts| {
+fn reports_api_server_problems() {
+    one(Wrong, "api server: PveHost pve/n1 does not exist", |facts| {
         facts.reach = Some(Err(ConnectivityError::NoHost("pve/n1".to_owned())));
     });
-    one(Wrong, "rights: the host's account may not patch leases", |facts| {
+    one(Wrong, "RBAC: the host's ServiceAccount may not patch leases", |facts| {
         let lacks = vec!["patch leases".to_owned()];
         facts.reach = Some(Ok(ConnectivityInfo { host: host(&json!({})), lacks }));
     });
-    one(Wrong, "definitions: the API server knows of agent 0.0.1 here", |facts| {
+    one(Wrong, "CRDs: the PveHost reports agent 0.0.1,", |facts| {
         let status = json!({"cluster": {"name": "prod", "uid": "u-1"}, "agentVersion": "0.0.1"});
         let old = host(&json!({"status": status}));
         facts.reach = Some(Ok(ConnectivityInfo { host: old, lacks: Vec::new() }));
@@ -148,11 +150,11 @@ fn what_keeps_a_host_from_the_api_server_is_passed_on() {
 }
 
 #[test]
-fn a_token_that_has_ended_is_wrong_and_one_that_ends_soon_is_noted() {
-    one(Wrong, "token: it ended at 1969-12-31T23:59:59Z", |facts| {
+fn reports_an_expired_or_expiring_token() {
+    one(Wrong, "token: expired at 1969-12-31T23:59:59Z", |facts| {
         facts.token_end = Timestamp::from_second(-1).ok();
     });
-    one(Note, "token: it ends at 1970-01-01T01:00:00Z and was not renewed", |facts| {
+    one(Note, "token: expires at 1970-01-01T01:00:00Z and was not renewed", |facts| {
         facts.token_end = Timestamp::from_second(3600).ok();
     });
 }
@@ -161,25 +163,25 @@ fn a_token_that_has_ended_is_wrong_and_one_that_ends_soon_is_noted() {
 fn a_token_that_the_api_server_limits_to_a_day_is_fine() {
     let token_end = Timestamp::from_second(22 * 3600).ok();
     let lines = checks::all(&Facts { token_end, ..healthy() });
-    assert!(format!("{lines:?}").contains("good until 1970-01-01T22:00:00Z"), "{lines:?}");
+    assert!(format!("{lines:?}").contains("valid until 1970-01-01T22:00:00Z"), "{lines:?}");
 }
 
 #[test]
-fn the_clock_and_the_own_name_are_looked_at() {
-    one(Note, "clock: no time server holds it", |facts| facts.clock_held = Some(false));
-    one(Note, "clock: systemd does not say", |facts| facts.clock_held = None);
-    one(Wrong, "own name: n1 resolves to nothing", |facts| facts.name_addresses.clear());
-    one(Wrong, "own name: n1 resolves to this machine's loopback only", |facts| {
+fn checks_the_clock_the_hostname_and_ssh() {
+    one(Note, "clock: not synchronized", |facts| facts.clock_held = Some(false));
+    one(Note, "clock: systemd does not report", |facts| facts.clock_held = None);
+    one(Wrong, "hostname: n1 resolves to no address", |facts| facts.name_addresses.clear());
+    one(Wrong, "hostname: n1 resolves only to a loopback address", |facts| {
         facts.name_addresses = BTreeSet::from(["127.0.1.1".parse().unwrap()]);
     });
-    one(Wrong, "ssh: nothing takes connections on port 22", |facts| {
+    one(Wrong, "ssh: nothing listens on port 22", |facts| {
         facts.seen.lacks_ssh = true;
     });
 }
 
 #[test]
 fn a_foreign_name_address_a_refused_root_login_and_missing_keys_are_reported() {
-    one(Wrong, "own name: n1 resolves to 192.0.2.7, but no interface", |facts| {
+    one(Wrong, "hostname: n1 resolves to 192.0.2.7, but no interface", |facts| {
         facts.name_addresses = BTreeSet::from(["192.0.2.7".parse().unwrap()]);
     });
     one(Wrong, "ssh: sshd refuses root's key because of `PermitRootLogin no`", |facts| {
@@ -190,72 +192,74 @@ fn a_foreign_name_address_a_refused_root_login_and_missing_keys_are_reported() {
         let (unshared, sharing_error) = (Some(Arrival::Joined), error.map(str::to_owned));
         Ok(Ledger { unshared, sharing_error, ..Ledger::default() })
     };
-    one(Note, "keys: the agent has yet to", |facts| facts.held.ledger = joined(None));
+    one(Note, "keys: the node's certificate and SSH keys are not", |facts| {
+        facts.held.ledger = joined(None)
+    });
     let failed = "keys: failed to set up the node's certificate and SSH keys (CA expires)";
     one(Wrong, failed, |facts| facts.held.ledger = joined(Some("CA expires")));
 }
 
 #[test]
-fn what_is_not_installed_is_named_with_its_package() {
+fn names_the_package_of_a_missing_program() {
     one(Wrong, "packages: corosync is not installed", |facts| {
         facts.packages.remove("corosync");
     });
-    one(Wrong, "programs: arping is not found: `apt install iputils-arping`", |facts| {
+    one(Wrong, "programs: arping is missing; run `apt install iputils-arping`", |facts| {
         facts.missing.insert("arping");
     });
-    one(Note, "programs: corosync-qdevice is not found", |facts| {
+    one(Note, "programs: corosync-qdevice is missing", |facts| {
         facts.missing.insert("corosync-qdevice");
     });
-    one(Note, "programs: ssh is not found", |facts| {
+    one(Note, "programs: ssh is missing", |facts| {
         facts.missing.insert("ssh");
     });
 }
 
 #[test]
-fn a_host_of_plain_corosync_has_no_pmxcfs_and_that_is_noted() {
-    let said = said(|facts| {
+fn a_plain_corosync_host_gets_only_notes() {
+    let findings = findings(|facts| {
         facts.packages.remove("pve-cluster");
         (facts.seen.mounted, facts.seen.writable) = (false, false);
         facts.seen.pmxcfs_conf = None;
     });
-    assert!(said.iter().all(|(grade, _)| *grade == Note), "{said:?}");
-    assert!(said[0].1.contains("a host of plain corosync"), "{said:?}");
+    assert!(findings.iter().all(|(grade, _)| *grade == Note), "{findings:?}");
+    assert!(findings[0].1.contains("a plain corosync host"), "{findings:?}");
 }
 
 #[test]
-fn etc_pve_that_is_away_or_takes_no_writes_is_wrong() {
-    one(Wrong, "/etc/pve: it is not mounted: `systemctl status pve-cluster`", |facts| {
+fn reports_an_unmounted_or_read_only_etc_pve() {
+    one(Wrong, "/etc/pve: not mounted; check `systemctl status pve-cluster`", |facts| {
         (facts.seen.mounted, facts.seen.writable) = (false, false);
         facts.seen.pmxcfs_conf = None;
     });
-    one(Wrong, "/etc/pve: it takes no writes", |facts| facts.seen.writable = false);
+    one(Wrong, "/etc/pve: read-only", |facts| facts.seen.writable = false);
 }
 
 #[test]
-fn corosync_that_does_not_run_has_a_reason_where_one_is_known() {
+fn reports_why_corosync_is_not_running() {
     let stopped = |facts: &mut Facts| facts.seen.corosync = None;
-    one(Wrong, "corosync: it does not run, and has a corosync.conf", stopped);
+    one(Wrong, "corosync: not running although corosync.conf exists", stopped);
     one(Wrong, "corosync: corosync is held: version 9 does not list n1", |facts| {
         stopped(facts);
         let because = "version 9 does not list n1".to_owned();
         facts.seen.idle = Some(Idle::Held(HeldFile { version: ConfigVersion(9), because }));
     });
-    one(Note, "corosync: it does not run: this host is in no cluster", |facts| {
+    one(Note, "corosync: not running; this host is not in a cluster", |facts| {
         stopped(facts);
         (facts.seen.disk_conf, facts.seen.pmxcfs_conf) = (None, None);
     });
-    one(Wrong, "corosync: no quorum with 0 in the membership", |facts| {
+    one(Wrong, "corosync: no quorum, members: 0", |facts| {
         facts.seen.corosync.as_mut().unwrap().quorate = false;
     });
 }
 
 #[test]
-fn versions_that_differ_are_all_told() {
-    one(Wrong, "conf: version 8 on the disk, 8 in /etc/pve, 7 running: ", |facts| {
+fn lists_all_versions_when_they_differ() {
+    one(Wrong, "conf: version 8 on disk, 8 in /etc/pve, 7 running: ", |facts| {
         facts.seen.disk_conf = Some(conf(8));
         facts.seen.pmxcfs_conf = Some(conf(8));
     });
-    one(Wrong, "conf: version 7 on the disk, 8 in /etc/pve, 7 running: ", |facts| {
+    one(Wrong, "conf: version 7 on disk, 8 in /etc/pve, 7 running: ", |facts| {
         facts.seen.pmxcfs_conf = Some(conf(8));
     });
 }
@@ -268,11 +272,11 @@ fn a_witness_needs_qnetd_and_no_cluster_of_its_own() {
         facts.seen = Observation { hostname: "w1".to_owned(), ..Observation::default() };
     };
     one(Wrong, "qnetd: this host is a witness without corosync-qnetd", witness);
-    one(Note, "qnetd: it does not run", |facts| {
+    one(Note, "qnetd: not running", |facts| {
         witness(facts);
         facts.packages.insert("corosync-qnetd", "3.0.3".to_owned());
     });
-    let fine = said(|facts| {
+    let fine = findings(|facts| {
         witness(facts);
         facts.packages.insert("corosync-qnetd", "3.0.3".to_owned());
         facts.serves = true;
@@ -281,29 +285,29 @@ fn a_witness_needs_qnetd_and_no_cluster_of_its_own() {
 }
 
 #[test]
-fn units_that_are_off_are_named() {
-    one(Wrong, "agent: pvecm-agent.service does not run", |facts| {
+fn reports_stopped_or_disabled_units() {
+    one(Wrong, "agent: pvecm-agent.service is not running", |facts| {
         facts.units = Some((false, true));
     });
-    one(Wrong, "gate: it is not enabled", |facts| facts.units = Some((true, false)));
-    one(Note, "units: systemd does not run here", |facts| facts.units = None);
+    one(Wrong, "boot check: not enabled", |facts| facts.units = Some((true, false)));
+    one(Note, "units: systemd is not running", |facts| facts.units = None);
 }
 
 #[test]
-fn what_the_ledger_says_is_told() {
-    one(Wrong, "state: /var/lib/pvecm-agent takes no files (full)", |facts| {
+fn reports_the_state_of_the_ledger() {
+    one(Wrong, "state: /var/lib/pvecm-agent is not writable (full)", |facts| {
         facts.held.writable = Err("full".to_owned());
     });
     one(Wrong, "ledger: it is damaged; ", |facts| {
         facts.held.ledger = Err("it is damaged".to_owned());
     });
-    one(Wrong, "ledger: stage 2 of change 7 ended badly: a person was faster", |facts| {
+    one(Wrong, "ledger: stage 2 of change 7 failed: edited manually", |facts| {
         let last = Last {
             change: ChangeNumber(7),
             digest: Digest::of(b""),
             stage: 2,
             result: StageResult::Failed,
-            message: "a person was faster".to_owned(),
+            message: "edited manually".to_owned(),
         };
         facts.held.ledger = Ok(Ledger { last: Some(last), ..Ledger::default() });
     });

@@ -1,4 +1,4 @@
-//! corosync of the host in memory: what votequorum counts, and what a reload makes of it.
+//! The fake host's corosync, including votequorum and reloads.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ impl World {
         self.votes.is_none_or(|votes| votes.total >= votes.needed)
     }
 
-    /// With `two_node`, quorum that was given once stays, whatever is expected.
+    /// With `two_node`, quorum persists whatever the expected votes are.
     fn expect(&mut self, expected: u32) {
         let keeps = self.is_pair() && self.is_quorate();
         if let Some(votes) = &mut self.votes {
@@ -23,7 +23,8 @@ impl World {
         }
     }
 
-    /// A daemon that starts counts by its list, and with `two_node` waits for the other node.
+    /// A starting corosync counts the votes in its nodelist, and with `two_node` waits for the
+    /// other node.
     pub(super) fn recount_votes(&mut self) {
         let listed = self.listed_votes;
         if let Some(votes) = self.votes.as_mut().filter(|_| listed > 0) {
@@ -46,7 +47,7 @@ impl Corosync for FakeHost {
         let text = world.running.clone().filter(|_| world.corosync_runs)?;
         let version = Document::parse(text.as_bytes()).version()?.to_string();
         let key = |key: &str, value: &str| (key.to_owned(), value.to_owned());
-        // Of a text two sections are enough for what stages look at.
+        // Stages read only these two sections.
         let read = |key: &str| ["totem.", "logging."].iter().any(|tree| key.starts_with(tree));
         let all = flat(&Document::parse(text.as_bytes())).into_iter();
         let all = all.filter(|(key, _)| read(key) && !key.contains('['));
@@ -100,7 +101,7 @@ impl Corosync for FakeHost {
         if world.votes.is_none_or(|now| votes < now.total) {
             return Err(CorosyncError::Refused("CsErrInvalidParam".to_owned()));
         }
-        // With no vote to give it would end, and be started again and again.
+        // Without votes, corosync-qdevice would exit and restart in a loop.
         assert!(!world.device.runs, "corosync-qdevice runs");
         world.expect(votes);
         Ok(())

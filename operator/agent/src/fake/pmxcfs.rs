@@ -1,4 +1,4 @@
-//! /etc/pve of the host in memory, with the files of the HA manager.
+//! The fake host's /etc/pve, including the HA manager's files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,4 +1,4 @@
-//! The QDevice of the host in memory: its daemon, its certificates, and `QNetd`.
+//! The fake host's QDevice: its daemon, its certificates and QNetd.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -14,13 +14,13 @@ use crate::ports::{
     StoredCertificate, Unit,
 };
 
-/// What there is of it.
+/// The state of the QDevice.
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts of one host")]
 pub struct Device {
     pub enabled: BTreeSet<Unit>,
     pub runs: bool,
-    /// It ends at its start, having made itself known.
+    /// The daemon registers and then exits.
     pub ends: bool,
     /// It does not reach the witness.
     pub is_alone: bool,
@@ -34,11 +34,11 @@ pub struct Device {
     pub put_away: u32,
     /// corosync-qdevice is not installed.
     pub is_missing: bool,
-    /// Where nobody takes a connection.
+    /// An address that refuses connections.
     pub refuses: Option<IpAddr>,
     /// `QNetd`: its own certificate, whether it runs, and how often it was asked to sign.
     pub authority: Option<String>,
-    /// With which certificates it lets nobody in any more.
+    /// The revoked certificates.
     pub refused: Vec<String>,
     pub serves: bool,
     pub signed: u32,
@@ -137,7 +137,7 @@ impl Certificates for FakeHost {
     }
     fn exchange(&self, attempt: Attempt) -> Result<(), String> {
         let device = &mut self.world().device;
-        assert!(!device.runs, "the daemon has the folder open");
+        assert!(!device.runs, "corosync-qdevice is still running");
         if let Some(laid) = device.lying.laid.take_if(|laid| laid.is_issued()) {
             device.before = device.lying.in_use.replace(laid);
             device.exchanged = Some(attempt);
@@ -146,7 +146,7 @@ impl Certificates for FakeHost {
     }
     fn exchange_back(&self, attempt: Attempt) -> Result<(), String> {
         let device = &mut self.world().device;
-        assert!(!device.runs, "the daemon has the folder open");
+        assert!(!device.runs, "corosync-qdevice is still running");
         if device.exchanged == Some(attempt) {
             device.lying.laid = std::mem::replace(&mut device.lying.in_use, device.before.take());
             device.exchanged = None;
@@ -155,7 +155,7 @@ impl Certificates for FakeHost {
     }
     fn put_away(&self, _: Attempt) -> Result<(), String> {
         let device = &mut self.world().device;
-        assert!(!device.runs, "the daemon has the folder open");
+        assert!(!device.runs, "corosync-qdevice is still running");
         device.lying = InstalledCertificates::default();
         device.put_away += 1;
         Ok(())

@@ -1,4 +1,4 @@
-//! One host as the agent sees it: all its ports together.
+//! All ports of one host.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ pub struct Host {
     pub cluster_files: Arc<dyn ClusterFiles>,
     /// High availability.
     pub ha: Arc<dyn HighAvailability>,
-    /// The own disk.
+    /// The local disk.
     pub disk: Arc<dyn Disk>,
     /// systemd.
     pub services: Arc<dyn Services>,
@@ -28,7 +28,7 @@ pub struct Host {
     pub issuer: Arc<dyn QnetdServer>,
     /// The machine.
     pub machine: Arc<dyn SystemInfo>,
-    /// The way to the other hosts.
+    /// The network paths to the other hosts.
     pub network: Arc<dyn Network>,
     /// The clock.
     pub clock: Arc<dyn Clock>,

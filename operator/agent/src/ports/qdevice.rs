@@ -1,4 +1,4 @@
-//! The QDevice: what corosync says of it, the certificates of a node, and the `QNetd` of a witness.
+//! The QDevice ports: its state in corosync, a node's certificates, and a witness's QNetd.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -7,29 +7,29 @@ use futures::future::BoxFuture;
 use pvecm_core::ids::{ClusterName, Digest};
 use pvecm_core::protocol::Attempt;
 
-/// The device as votequorum shows it to this host.
+/// The QDevice as votequorum reports it on this host.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DeviceState {
-    /// A daemon has made itself known. One that was killed, or failed right after, still has.
+    /// A daemon has registered. This stays true if it was killed or failed right afterwards.
     pub registered: bool,
-    /// It has been heard within the last seconds.
+    /// It has sent a heartbeat within the last few seconds.
     pub alive: bool,
     /// Its votes are counted.
     pub casts: bool,
-    /// How many those are.
+    /// The number of its votes.
     pub votes: u32,
 }
 
-/// A certificate of this node, as far as it is anybody's to know.
+/// The public parts of one of this node's certificates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredCertificate {
     /// The fingerprint of the witness that issues it.
     pub authority: Digest,
-    /// Which of those that a change had this node ask for; 0: none.
+    /// The generation that a change requested; 0 if none did.
     pub generation: u32,
     /// The certificate itself, in PEM, once it was issued.
     pub issued: Option<String>,
-    /// The request for it, in PEM, where it lies beside.
+    /// The certificate request in PEM, if it is stored.
     pub request: Option<String>,
 }
 
@@ -51,74 +51,77 @@ pub struct InstalledCertificates {
 }
 
 impl InstalledCertificates {
-    /// Whether the one that is laid was issued and has come: an earlier change may have got no further.
+    /// Whether the staged certificate has been issued and installed, possibly by an earlier change.
     #[must_use]
     pub fn is_taken(&self) -> bool {
         self.laid.as_ref().is_some_and(StoredCertificate::is_issued)
     }
 
-    /// Whether the daemon can start: with what is laid, or with what is in use.
+    /// Whether the daemon has a certificate to start with, staged or in use.
     #[must_use]
     pub fn has_one(&self) -> bool {
         [&self.laid, &self.in_use].into_iter().flatten().any(StoredCertificate::is_issued)
     }
 }
 
-/// What a node asks for.
+/// The parameters of a certificate request.
 #[derive(Debug, Clone, Copy)]
 pub struct RequestFor<'a> {
-    /// What the certificate is to be of.
+    /// The cluster that the certificate is for.
     pub cluster: &'a ClusterName,
     /// The certificate of the witness, in PEM.
     pub authority: &'a str,
-    /// Which one it is of this node.
+    /// The certificate's generation on this node.
     pub generation: u32,
 }
 
-/// The key and the certificate with which this node's corosync-qdevice is let in by a witness. No key leaves its
-/// folder.
+/// The key and certificate with which this node's corosync-qdevice authenticates to a witness. No
+/// key leaves its directory.
 pub trait Certificates: Send + Sync {
-    /// What lies there. No process is started where nothing has changed.
+    /// Returns the installed certificates. Starts no process if nothing has changed.
     fn lying(&self) -> InstalledCertificates;
-    /// Makes a key and a request, and lays them beside those in use. The same wish finds the same request again.
+    /// Stages a new key and certificate request. The same parameters return the same request.
     fn request<'a>(
         &'a self,
         wanted: RequestFor<'a>,
         attempt: Attempt,
     ) -> BoxFuture<'a, Result<(), String>>;
-    /// Lays a key and a certificate beside those in use that were made elsewhere for the whole cluster (PKCS#12), when
-    /// they are for that cluster and from that witness.
+    /// Stages an externally created key and certificate (PKCS#12), if they are for this cluster and
+    /// from this witness.
     fn import<'a>(
         &'a self,
         wanted: RequestFor<'a>,
         bundle: &'a [u8],
         attempt: Attempt,
     ) -> BoxFuture<'a, Result<(), String>>;
-    /// Puts the certificate (PEM) to the key that is laid, when it is for that key and from the witness that was asked.
+    /// Adds the certificate (PEM) to the staged key, if it matches that key and is from the
+    /// requested witness.
     fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), String>>;
-    /// Puts what is laid and issued in the place of what is in use, which is kept beside. The daemon must not run.
+    /// Activates the staged certificate and keeps the previous one. The daemon must be stopped.
     fn exchange(&self, attempt: Attempt) -> Result<(), String>;
-    /// Undoes what this attempt exchanged. The daemon must not run.
+    /// Rolls back this attempt's exchange. The daemon must be stopped.
     fn exchange_back(&self, attempt: Attempt) -> Result<(), String>;
-    /// Moves everything into the backup folder. The daemon must not run.
+    /// Moves all keys and certificates to the backup directory. The daemon must be stopped.
     fn put_away(&self, attempt: Attempt) -> Result<(), String>;
 }
 
-/// Where the nodes come from that are connected to a `QNetd`, by the names of their clusters.
+/// The addresses of the nodes that are connected to a QNetd, by cluster name.
 pub type QnetdClients = BTreeMap<String, BTreeSet<IpAddr>>;
 
 /// The `QNetd` of a witness, and the certificates that it issues.
 pub trait QnetdServer: Send + Sync {
-    /// Its own certificate, in PEM; `None`: it has none yet. No process is started where nothing has changed.
+    /// Its own certificate, in PEM; `None`: it has none yet. No process is started where nothing
+    /// has changed.
     fn authority(&self) -> Option<String>;
     /// Whether `QNetd` runs. No process is started.
     fn serves(&self) -> bool;
-    /// Who is connected; `None`: `QNetd` does not say. No process is started.
+    /// Returns the connected nodes; `None` if QNetd does not answer. No process is started.
     fn voters(&self) -> Option<QnetdClients>;
-    /// Makes its own certificate, where it has none.
+    /// Creates the CA if there is none.
     fn initialise(&self) -> BoxFuture<'_, Result<(), String>>;
-    /// Signs a request (PEM) of this cluster that asks for its name alone. It takes some hundredths of a second.
+    /// Signs a request (PEM) of this cluster that asks for its name alone. It takes some hundredths
+    /// of a second.
     fn sign(&self, cluster: &ClusterName, request: &str) -> Result<String, String>;
-    /// Has `QNetd` let nobody in any more with this certificate (PEM) of this cluster. Who is connected stays so.
+    /// Revokes this cluster's certificate (PEM). Existing connections stay open.
     fn refuse(&self, cluster: &ClusterName, certificate: &str) -> Result<(), String>;
 }
