@@ -79,7 +79,7 @@ const SETTLE: Duration = Duration::from_millis(15);
 /// rounds.
 const ROUND: Duration = Duration::from_millis(4);
 /// The API server must have the published status this long after the last update from either side.
-const HELD: Duration = Duration::from_secs(15);
+const VERIFY_AFTER: Duration = Duration::from_secs(15);
 /// How many messages are buffered for attempts that this host has not started yet.
 const KEPT_MESSAGES: usize = 256;
 
@@ -135,7 +135,7 @@ pub struct Agent {
     /// An update arrived that may have released a stage.
     news: bool,
     /// Since when the API server's copy of the status has not been verified.
-    unheld: Option<Instant>,
+    unverified_since: Option<Instant>,
     pace: StatusThrottle,
     drift: DriftDebouncer,
     arm_after: Duration,
@@ -200,7 +200,7 @@ impl Agent {
             reloads: RetryBackoff::default(),
             idle: ExitReasonWatch::default(),
             news: true,
-            unheld: None,
+            unverified_since: None,
             pace: StatusThrottle::default(),
             drift: DriftDebouncer::default(),
             arm_after: GRACE,
@@ -346,7 +346,7 @@ impl Agent {
             || host.machine.resolved(&seen.others.keys().cloned().collect()) != seen.resolved
             || host.machine.lacks_ssh() != seen.lacks_ssh
             || host.machine.root_login_refusal() != seen.root_login_refusal
-            || host.certificates.lying() != seen.certificates
+            || host.certificates.installed() != seen.certificates
             || host.services.is_enabled(Unit::Qdevice) != seen.device_enabled
             || host.corosync.device() != seen.corosync.as_ref().map(|corosync| corosync.device)
             || links.as_ref() != seen.corosync.as_ref().map(|corosync| &corosync.links)
@@ -410,7 +410,7 @@ impl Agent {
                 self.news |= self.pve_host.as_deref().map(foreign_fields)
                     != Some(foreign_fields(&host))
                     || pvecm_crds::decode::check(&*host).is_err();
-                self.unheld = Some(Instant::now());
+                self.unverified_since = Some(Instant::now());
                 let known = host.status.as_ref().map(|status| status.conditions.as_slice());
                 self.conditions.seed(known.unwrap_or_default());
                 self.pve_host = Some(host);

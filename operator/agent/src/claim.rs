@@ -1,14 +1,15 @@
 //! Facts from this host's PveHost that a stage needs and its plan does not contain.
 //!
-//! They are not in the plan because an older agent computes a different digest for a plan with a field that it
-//! does not know.
+//! They are not in the plan because an older agent computes a different digest for a plan with a
+//! field that it does not know.
 
 use pvecm_core::root_keys::RootKey;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::{AbsenceKind, NodeRootKey, PveHostStatus};
 use serde::{Deserialize, Serialize};
 
-/// Stored with the pending stage, so that the stage can finish after a restart without the API server.
+/// Stored with the pending stage, so that the stage can finish after a restart without the API
+/// server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ClaimFacts {
@@ -23,7 +24,8 @@ impl ClaimFacts {
     #[must_use]
     pub fn of(host: &PveHost) -> Self {
         let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
-        // An older operator does not set `removedAsDead`, so the administrator's declaration also counts.
+        // An older operator does not set `removedAsDead`, so the administrator's declaration also
+        // counts.
         let is_declared = host.spec.absence.as_ref().is_some_and(|a| a.kind == AbsenceKind::Dead);
         let removed_as_dead = is_declared || claim.is_some_and(|claim| claim.removed_as_dead);
         // An older operator sets no `rootKeys`. This host's own key is known in any case.

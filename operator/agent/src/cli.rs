@@ -186,7 +186,7 @@ async fn serve(run: Run) -> anyhow::Result<()> {
 fn remove_temporary_files(of_metrics: Option<&Path>) {
     for folder in ["/etc/corosync", STATE_FOLDER].map(Path::new).into_iter().chain(of_metrics) {
         if let Err(error) = remove_unfinished(folder) {
-            tracing::warn!(%error, folder = %folder.display(), "cannot remove leftover temporary files");
+            tracing::warn!(%error, folder = %folder.display(), "cannot remove temporary files");
         }
     }
 }

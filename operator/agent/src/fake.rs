@@ -61,7 +61,7 @@ pub struct World {
     /// corosync.conf is in /etc/pve again when pmxcfs was started.
     pub conf_comes_back: bool,
     /// The nodes whose directories and keys were archived.
-    pub put_away: Option<BTreeSet<NodeName>>,
+    pub archive: Option<BTreeSet<NodeName>>,
     pub set_aside: BTreeMap<DiskFile, Vec<u8>>,
     /// The other members.
     pub others: BTreeSet<NodeId>,
@@ -130,7 +130,7 @@ pub struct World {
     /// The operations on root's keys of a leaving host.
     pub root_keys: Vec<&'static str>,
     pub keeps_keys_back: bool,
-    pub cards: Vec<InterfaceAddress>,
+    pub nics: Vec<InterfaceAddress>,
     /// The address that each node has for its own name, and what names resolve to here.
     pub node_addresses: BTreeMap<String, IpAddr>,
     pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
@@ -365,7 +365,7 @@ impl Services for FakeHost {
 
 impl SystemInfo for FakeHost {
     fn addresses(&self) -> Vec<InterfaceAddress> {
-        self.world().cards.clone()
+        self.world().nics.clone()
     }
     fn hostname(&self) -> String {
         "n1".to_owned()
@@ -403,7 +403,7 @@ impl SystemInfo for FakeHost {
 impl Network for FakeHost {
     fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey {
         let mut world = self.world();
-        world.asked.extend(ways.iter().map(|way| (way.card.to_owned(), way.address)));
+        world.asked.extend(ways.iter().map(|way| (way.nic.to_owned(), way.address)));
         let measured = |way: &NetworkPath<'_>| {
             let answers = if world.silent.contains(&way.address) { 0 } else { 100 };
             let round_trips_us = vec![100; answers];

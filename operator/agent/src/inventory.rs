@@ -1,7 +1,7 @@
 //! Reads a node's guests, the entries that name it and its storages from /etc/pve.
 //!
-//! The report to the operator and every check of a stage use this one function, so a check late in a
-//! removal cannot find something that the operator did not see before the first stage.
+//! The report to the operator and every check of a stage use this one function, so a check late in
+//! a removal cannot find something that the operator did not see before the first stage.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -20,7 +20,8 @@ pub struct Inventory {
     pub guests: BTreeSet<u32>,
     /// Entries that name it. An unreadable file counts as an entry, because it may name the node.
     pub references: BTreeSet<Reference>,
-    /// SDN settings, resource mappings and cron jobs that name it. An unreadable file counts as one.
+    /// SDN settings, resource mappings and cron jobs that name it. An unreadable file counts as
+    /// one.
     pub node_settings: BTreeSet<NodeSetting>,
     /// Storages that both this node and another node use. An unreadable storage.cfg counts as one.
     pub shared_storages: BTreeSet<String>,
@@ -68,8 +69,8 @@ impl Inventory {
         Self { guests, references, node_settings, shared_storages, storage_servers }
     }
 
-    /// Checks that nothing prevents the node's removal. A node that `separates` keeps its guests and its own
-    /// storages.
+    /// Checks that nothing prevents the node's removal. A node that `separates` keeps its guests
+    /// and its own storages.
     pub fn allows_removal(&self, node: &str, separates: bool) -> Result<(), String> {
         if let Some(guest) = self.guests.first().filter(|_| !separates) {
             return Err(format!("guest {guest} is configured on {node}; migrate or remove it"));
@@ -83,7 +84,8 @@ impl Inventory {
         }
     }
 
-    /// Checks that no setting prevents the node's removal. Only the leaving node checks this, before it stops.
+    /// Checks that no setting prevents the node's removal. Only the leaving node checks this,
+    /// before it stops.
     /// The members do not: an older agent on that node would have stopped it already.
     pub fn check_settings(&self, node: &str, separates: bool) -> Result<(), String> {
         match self.node_settings.iter().find(|setting| setting.blocks_removal(separates)) {
@@ -93,7 +95,8 @@ impl Inventory {
     }
 }
 
-/// A standalone host owns every guest in its database, also those in the directory of an earlier host name.
+/// A standalone host owns every guest in its database, also those in the directory of an earlier
+/// host name.
 /// `pvecm add` refuses to join for any of them.
 fn guests(host: &Host, node: &str) -> io::Result<BTreeSet<u32>> {
     let files = &host.cluster_files;

@@ -470,7 +470,8 @@ mod tests {
         let mut ledger_file = ledger_at(5);
         let mut seals = |recipient: &str, result| {
             let stage = serde_json::from_value(serde_json::json!({
-                "summary": "", "risk": "Live", "course": "Local", "group": {}, "confirmTimeoutSecs": 30,
+                "summary": "", "risk": "Live", "course": "Local", "group": {},
+                "confirmTimeoutSecs": 30,
                 "config": {"version": 1, "digest": Digest::of(b""), "text": ""},
                 "actions": {"n1": [{"sealAuthkey": {"to": "n4", "recipient": recipient}}]},
             }));

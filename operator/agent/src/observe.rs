@@ -23,7 +23,7 @@ use pvecm_crds::host::{
 
 use crate::conf_file::ConfFile;
 use crate::inventory::Inventory;
-use crate::offline_nodes::{missing, told};
+use crate::offline_nodes::{missing, to_api};
 use crate::ports::{
     CorosyncView, DiskFile, Host, InstalledCertificates, InterfaceAddress, SystemInfo, Unit,
     runs_on,
@@ -107,7 +107,7 @@ impl Observation {
             lacks_ssh: host.machine.lacks_ssh(),
             root_login_refusal: host.machine.root_login_refusal(),
             idle: None,
-            certificates: host.certificates.lying(),
+            certificates: host.certificates.installed(),
             device_enabled: host.services.is_enabled(Unit::Qdevice),
             started: BTreeMap::new(),
         }
@@ -259,7 +259,7 @@ pub fn status(seen: &Observation, identity: &Identity, known: Option<&str>) -> P
         references: references.iter().take(64).cloned().map(Into::into).collect(),
         node_settings: node_settings.iter().take(64).map(Into::into).collect(),
         root_key_digest: seen.root_key.as_ref().map(ToString::to_string),
-        missing: told(&seen.missing),
+        missing: to_api(&seen.missing),
         shared_storages: shared_storages.iter().take(64).map(|name| limited(name)).collect(),
         storage_servers: storage_servers.iter().take(64).map(storage_server).collect(),
         ha: Some(HostHa {
@@ -317,8 +317,8 @@ pub fn number(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }
 
-fn address(card: &InterfaceAddress) -> HostAddress {
-    HostAddress { interface: card.interface.clone(), cidr: card.cidr.clone() }
+fn address(nic: &InterfaceAddress) -> HostAddress {
+    HostAddress { interface: nic.interface.clone(), cidr: nic.cidr.clone() }
 }
 
 fn file_view(file: &ConfFile, known: Option<&str>) -> FileView {

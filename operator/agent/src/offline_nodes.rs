@@ -32,15 +32,15 @@ pub fn missing(
 }
 
 /// Converts the inventories to their API form.
-pub fn told(missing: &BTreeMap<String, Inventory>) -> Vec<MissingNode> {
-    let told = |(name, left): (&String, &Inventory)| MissingNode {
+pub fn to_api(missing: &BTreeMap<String, Inventory>) -> Vec<MissingNode> {
+    let convert = |(name, left): (&String, &Inventory)| MissingNode {
         name: name.clone(),
         guests: guest_ids(&left.guests),
         shared_storages: left.shared_storages.iter().take(64).map(|name| limited(name)).collect(),
         node_settings: left.node_settings.iter().take(64).map(Into::into).collect(),
         references: left.references.iter().take(64).cloned().map(Into::into).collect(),
     };
-    missing.iter().take(64).map(told).collect()
+    missing.iter().take(64).map(convert).collect()
 }
 
 #[cfg(test)]
@@ -64,15 +64,16 @@ mod tests {
         fake.world().other_guests.insert(100, "n2".to_owned());
         let job = "vzdump: nightly\n\tnode n2\n".to_owned();
         fake.world().naming.insert(ReferenceKind::BackupJob, Some(job));
-        let told = || status(&Observation::take(&fake.host()), &Identity::default(), None).missing;
-        let found = told();
+        let reported =
+            || status(&Observation::take(&fake.host()), &Identity::default(), None).missing;
+        let found = reported();
         assert_eq!(found.len(), 1);
         assert_eq!((found[0].name.as_str(), &found[0].guests), ("n2", &vec![100]));
         assert_eq!(found[0].references[0].name, "nightly");
         fake.world().guests_unreadable = true;
-        assert!(told().is_empty(), "unknown guests are not reported as none");
+        assert!(reported().is_empty(), "unknown guests are not reported as none");
         fake.world().guests_unreadable = false;
         fake.world().votes = votes(1);
-        assert!(told().is_empty(), "its files may be old");
+        assert!(reported().is_empty(), "its files may be old");
     }
 }

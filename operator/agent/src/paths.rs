@@ -27,35 +27,33 @@ pub struct PathRequest {
 
 impl PathRequest {
     /// Resolves the addresses and finds the local interface.
-    pub fn way<'a>(&self, cards: &'a [InterfaceAddress]) -> Result<NetworkPath<'a>, String> {
+    pub fn way<'a>(&self, nics: &'a [InterfaceAddress]) -> Result<NetworkPath<'a>, String> {
         let Self { link, own, name, address, .. } = self;
-        let Some((from, card)) = resolved(own).zip(self.card(cards)) else {
+        let Some((from, nic)) = resolved(own).zip(self.nic(nics)) else {
             return Err(format!(
                 "{own}, the address of this host on link {link}, is not on any network interface"
             ));
         };
         let Some(peer) = resolved(address) else {
-            return Err(format!(
-                "cannot resolve {address}, the address of {name} on link {link}"
-            ));
+            return Err(format!("cannot resolve {address}, the address of {name} on link {link}"));
         };
-        Ok(NetworkPath { card: &card.interface, from, address: peer })
+        Ok(NetworkPath { nic: &nic.interface, from, address: peer })
     }
 
-    fn card<'a>(&self, cards: &'a [InterfaceAddress]) -> Option<&'a InterfaceAddress> {
+    fn nic<'a>(&self, nics: &'a [InterfaceAddress]) -> Option<&'a InterfaceAddress> {
         let own = resolved(&self.own)?;
-        cards.iter().find(|card| network(card).is_some_and(|network| network.addr() == own))
+        nics.iter().find(|nic| network(nic).is_some_and(|network| network.addr() == own))
     }
 
     /// Returns the traffic that a firewall must allow.
     #[must_use]
-    pub fn passage(&self, config: &Config, cards: &[InterfaceAddress]) -> Passage {
+    pub fn passage(&self, config: &Config, nics: &[InterfaceAddress]) -> Passage {
         let Self { link, own, address, .. } = self;
         Passage {
             port: config.port(*link),
             own: own.clone(),
             other: address.clone(),
-            network: self.card(cards).and_then(network),
+            network: self.nic(nics).and_then(network),
         }
     }
 }
@@ -90,16 +88,16 @@ pub fn asks(new: &Config, old: Option<&Config>, me: NodeId) -> Vec<PathRequest> 
 #[must_use]
 pub fn own_new<'a>(
     asks: &'a [PathRequest],
-    cards: &'a [InterfaceAddress],
+    nics: &'a [InterfaceAddress],
     had: Option<&Node>,
 ) -> Vec<(&'a PathRequest, NetworkPath<'a>)> {
     let mut seen = BTreeSet::new();
     let mut new = Vec::new();
     for ask in asks {
         let is_known = had.is_some_and(|had| had.addresses.values().any(|own| *own == ask.own));
-        let found = resolved(&ask.own).zip(ask.card(cards));
-        if let Some((address, card)) = found.filter(|(own, _)| !is_known && seen.insert(*own)) {
-            new.push((ask, NetworkPath { card: &card.interface, from: address, address }));
+        let found = resolved(&ask.own).zip(ask.nic(nics));
+        if let Some((address, nic)) = found.filter(|(own, _)| !is_known && seen.insert(*own)) {
+            new.push((ask, NetworkPath { nic: &nic.interface, from: address, address }));
         }
     }
     new
@@ -110,17 +108,17 @@ pub fn own_new<'a>(
 pub fn measured(
     host: &Host,
     asks: &[PathRequest],
-    cards: &[InterfaceAddress],
+    nics: &[InterfaceAddress],
 ) -> Vec<Result<Measured, String>> {
-    let ways: Vec<_> = asks.iter().map(|ask| ask.way(cards)).collect();
+    let ways: Vec<_> = asks.iter().map(|ask| ask.way(nics)).collect();
     let known: Vec<NetworkPath<'_>> = ways.iter().flatten().copied().collect();
     let mut found = host.network.survey(&known, &[]).ways.into_iter();
     let unmeasured = || Err("the path was not measured".to_owned());
     ways.into_iter().map(|way| way.and_then(|_| found.next().unwrap_or_else(unmeasured))).collect()
 }
 
-fn network(card: &InterfaceAddress) -> Option<IpNet> {
-    card.cidr.parse().ok()
+fn network(nic: &InterfaceAddress) -> Option<IpNet> {
+    nic.cidr.parse().ok()
 }
 
 /// corosync resolves a name in the same way (pve.md 2.4).

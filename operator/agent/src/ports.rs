@@ -355,7 +355,7 @@ pub trait SystemInfo: Send + Sync {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NetworkPath<'a> {
     /// The network interface with the local address.
-    pub card: &'a str,
+    pub nic: &'a str,
     /// The local address.
     pub from: IpAddr,
     /// The target address.

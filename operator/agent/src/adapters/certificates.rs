@@ -210,7 +210,7 @@ impl NodeCertificates {
 }
 
 impl Certificates for NodeCertificates {
-    fn lying(&self) -> InstalledCertificates {
+    fn installed(&self) -> InstalledCertificates {
         InstalledCertificates { in_use: self.stored(IN_USE), laid: self.stored(STAGED) }
     }
 
@@ -243,7 +243,7 @@ impl Certificates for NodeCertificates {
         self.swap_back(attempt)
     }
 
-    fn put_away(&self, attempt: Attempt) -> Result<(), String> {
+    fn archive(&self, attempt: Attempt) -> Result<(), String> {
         [STAGED, PREVIOUS, IN_USE].into_iter().try_for_each(|name| self.set_aside(name, attempt))
     }
 }

@@ -79,8 +79,8 @@ fn measure(path: &NetworkPath<'_>) -> Result<Measured, String> {
 }
 
 fn large(path: &NetworkPath<'_>) -> Result<Large, String> {
-    let interface = interfaces()?.into_iter().find(|interface| interface.name == path.card);
-    let interface = interface.ok_or_else(|| format!("the MTU of {} is unknown", path.card))?;
+    let interface = interfaces()?.into_iter().find(|interface| interface.name == path.nic);
+    let interface = interface.ok_or_else(|| format!("the MTU of {} is unknown", path.nic))?;
     // The loopback MTU exceeds the maximum size of an IP packet.
     let mtu = interface.mtu.min(u32::from(u16::MAX));
     let passes = |bytes: u32| {
@@ -133,11 +133,11 @@ fn claimed_by_another(own: &NetworkPath<'_>) -> Result<Option<String>, String> {
         return Ok(None);
     }
     let mut arping = Command::new("arping");
-    arping.args(["-D", "-I", own.card, "-c", "1", "-w", "1"]).arg(own.address.to_string());
+    arping.args(["-D", "-I", own.nic, "-c", "1", "-w", "1"]).arg(own.address.to_string());
     let output = run(arping)?;
     // Status 1 means that there was a reply.
     if !matches!(output.status.code(), Some(0 | 1)) {
-        return Err(format!("arping on {} failed: {}", own.card, first_error_line(&output)));
+        return Err(format!("arping on {} failed: {}", own.nic, first_error_line(&output)));
     }
     let interfaces = interfaces()?;
     let printed = String::from_utf8_lossy(&output.stdout);
@@ -240,7 +240,7 @@ mod tests {
     #[test]
     fn loopback_is_reached_without_loss() {
         let local = "127.0.0.1".parse().unwrap();
-        let path = NetworkPath { card: "lo", from: local, address: local };
+        let path = NetworkPath { nic: "lo", from: local, address: local };
         let measured = measure(&path).unwrap();
         assert_eq!((measured.sent, measured.round_trips_us.len()), (REQUESTS, REQUESTS as usize));
         let whole = measured.large.unwrap();
@@ -249,11 +249,11 @@ mod tests {
         let nowhere = measure(&NetworkPath { from: elsewhere, ..path }).unwrap_err();
         assert!(nowhere.starts_with("ping from 192.0.2.1 failed: "), "{nowhere}");
         assert_eq!(claimed_by_another(&path), Ok(None), "it has no ARP");
-        let failed = claimed_by_another(&NetworkPath { card: "missing0", ..path }).unwrap_err();
+        let failed = claimed_by_another(&NetworkPath { nic: "missing0", ..path }).unwrap_err();
         assert!(failed.starts_with("arping on missing0 failed: "), "{failed}");
-        let unknown = large(&NetworkPath { card: "missing0", ..path }).unwrap_err();
+        let unknown = large(&NetworkPath { nic: "missing0", ..path }).unwrap_err();
         assert_eq!(unknown, "the MTU of missing0 is unknown");
         // In a routed mesh, the peer may be behind another interface with the same address.
-        assert!(!ping(&NetworkPath { card: "missing0", ..path }, &["-c", "1"]).unwrap().is_empty());
+        assert!(!ping(&NetworkPath { nic: "missing0", ..path }, &["-c", "1"]).unwrap().is_empty());
     }
 }

@@ -17,7 +17,7 @@ const LONGEST: Duration = Duration::from_secs(60);
 #[derive(Debug, Default)]
 pub(super) struct RetryBackoff {
     last: Option<(Instant, Duration)>,
-    goes_on: Arc<AtomicBool>,
+    is_running: Arc<AtomicBool>,
 }
 
 impl RetryBackoff {
@@ -28,8 +28,8 @@ impl RetryBackoff {
 
     /// Whether an attempt is running.
     #[cfg(test)]
-    pub(super) fn goes_on(&self) -> bool {
-        self.goes_on.load(Ordering::Acquire)
+    pub(super) fn is_running(&self) -> bool {
+        self.is_running.load(Ordering::Acquire)
     }
 
     /// Whether the next attempt is due. If so, records it as made.
@@ -50,15 +50,15 @@ impl RetryBackoff {
         what: &'static str,
         job: impl FnOnce(Host) -> BoxFuture<'static, Result<(), String>>,
     ) {
-        if self.goes_on.load(Ordering::Acquire) || !self.is_due() {
+        if self.is_running.load(Ordering::Acquire) || !self.is_due() {
             return;
         }
-        self.goes_on.store(true, Ordering::Release);
-        let (job, goes_on) = (job(host.clone()), self.goes_on.clone());
+        self.is_running.store(true, Ordering::Release);
+        let (job, is_running) = (job(host.clone()), self.is_running.clone());
         let tried = async move {
             let done = job.await;
             tracing::warn!(what, ?done, "attempted to restart a daemon");
-            goes_on.store(false, Ordering::Release);
+            is_running.store(false, Ordering::Release);
         };
         host.workers.spawn(tried.boxed());
     }

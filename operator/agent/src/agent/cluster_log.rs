@@ -1,4 +1,5 @@
-//! Writes one line to Proxmox VE's cluster log when a change ends, so that administrators see it in the web interface.
+//! Writes one line to Proxmox VE's cluster log when a change ends, so that administrators see it in
+//! the web interface.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,8 +13,8 @@ use crate::observe::number;
 use crate::ports::LogEntry;
 
 impl Agent {
-    /// Logs the changes that have an outcome in `changes` and had none in the list before. The first list after the
-    /// agent's start is history, so no line is written twice.
+    /// Logs the changes that have an outcome in `changes` and had none in the list before. The
+    /// first list after the agent's start is history, so no line is written twice.
     pub(super) fn log_finished(&self, changes: &BTreeMap<String, Arc<PveChange>>) {
         let Some(host) = self.pve_host.as_deref() else { return };
         let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
@@ -47,8 +48,8 @@ impl Agent {
     }
 }
 
-/// The host that writes the line. It follows from the plan alone, so all agents agree. The last group of a plan
-/// consists of nodes that stay members.
+/// The host that writes the line. It follows from the plan alone, so all agents agree. The last
+/// group of a plan consists of nodes that stay members.
 fn writer(plan: &Plan) -> Option<&str> {
     let mut groups = plan.stages.iter().rev().map(|stage| &stage.group);
     let member = groups.find_map(|group| group.iter().min_by_key(|member| member.node_id));

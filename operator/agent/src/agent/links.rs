@@ -73,8 +73,8 @@ impl Agent {
         }
         if self.links.is_none() {
             let Some(host) = &self.pve_host else { return };
-            let told = host.status.iter().flat_map(|status| &status.link_faults);
-            let watches = told.filter_map(|fault| Some((at(fault)?, resume_watch(fault))));
+            let faults = host.status.iter().flat_map(|status| &status.link_faults);
+            let watches = faults.filter_map(|fault| Some((at(fault)?, resume_watch(fault))));
             self.links = Some(LinkWork { watches: watches.collect(), ..LinkWork::default() });
         }
         self.watch_links();
@@ -149,16 +149,16 @@ impl Agent {
         asks.retain(|ask| due.contains(&(ask.node, ask.link)));
         let (sender, answer) = channel();
         work.answer = Some(answer);
-        let (host, cards) = (self.host.clone(), self.observed.addresses.clone());
+        let (host, nics) = (self.host.clone(), self.observed.addresses.clone());
         let members = corosync.members.clone();
         let job = async move {
-            let found = measured(&host, &asks, &cards);
+            let found = measured(&host, &asks, &nics);
             let answers = asks
                 .iter()
                 .zip(found)
                 .filter(|(_, found)| found.as_ref().is_ok_and(|measured| !measured.is_silent()));
             let why = answers.map(|(ask, _)| {
-                let passage = ask.passage(&config, &cards);
+                let passage = ask.passage(&config, &nics);
                 let hint = passage.blocked(&ask.name, members.contains(&ask.node));
                 ((ask.node, ask.link), hint)
             });
@@ -215,10 +215,10 @@ fn at(fault: &HostLinkFault) -> Option<At> {
 
 /// Resumes from a published fault. `Broken` is dropped, because it says nothing about a link that
 /// is connected again.
-fn resume_watch(told: &HostLinkFault) -> LinkWatch {
-    match told.class.into() {
+fn resume_watch(fault: &HostLinkFault) -> LinkWatch {
+    match fault.class.into() {
         LinkClass::Broken => LinkWatch::default(),
-        class => LinkWatch::of(class, told.message.clone()),
+        class => LinkWatch::of(class, fault.message.clone()),
     }
 }
 
@@ -258,7 +258,7 @@ pub(super) mod tests {
         let fake = FakeHost::member(text);
         for number in [0, 1] {
             let (interface, cidr) = (format!("net{number}"), format!("10.{number}.0.1/24"));
-            fake.world().cards.push(InterfaceAddress { interface, cidr });
+            fake.world().nics.push(InterfaceAddress { interface, cidr });
             fake.world().links.extend([2, 3].map(|id| ((node(id), link(number)), true)));
         }
         let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();

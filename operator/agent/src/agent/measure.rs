@@ -27,7 +27,7 @@ struct Task {
     request: i64,
     config: Option<Config>,
     asks: Vec<PathRequest>,
-    cards: Vec<InterfaceAddress>,
+    nics: Vec<InterfaceAddress>,
     corosync: Option<CorosyncView>,
     limits: BTreeMap<LinkNumber, Limits>,
 }
@@ -56,7 +56,7 @@ impl Agent {
             request,
             config,
             asks: all.unwrap_or_default(),
-            cards: self.observed.addresses.clone(),
+            nics: self.observed.addresses.clone(),
             corosync: self.observed.corosync.clone(),
             limits: self.limits(),
         };
@@ -78,14 +78,14 @@ impl Agent {
 
 impl Task {
     fn measure(self, host: &Host) -> HostMeasured {
-        let found = measured(host, &self.asks, &self.cards);
-        let own = own_new(&self.asks, &self.cards, None);
+        let found = measured(host, &self.asks, &self.nics);
+        let own = own_new(&self.asks, &self.nics, None);
         let ways: Vec<_> = own.iter().map(|(_, way)| *way).collect();
         let claimed = host.network.survey(&[], &ways).claimed;
         let duplicates = own.iter().zip(claimed).filter_map(|((ask, _), claimed)| {
             let message = match claimed {
                 Ok(None) => return None,
-                Ok(Some(card)) => format!("also in use by another machine (MAC address {card})"),
+                Ok(Some(mac)) => format!("also in use by another machine (MAC address {mac})"),
                 Err(why) => format!("cannot check for a duplicate address: {why}"),
             };
             let (link, address) = (i32::from(ask.link.get()), ask.own.clone());
@@ -138,7 +138,7 @@ impl Task {
         let (corosync, config) = self.corosync.as_ref().zip(self.config.as_ref())?;
         let is_down = corosync.links.get(&(ask.node, ask.link)) == Some(&false);
         let is_blocked = is_down && corosync.has_links() && !measured.is_silent();
-        let passage = || ask.passage(config, &self.cards);
+        let passage = || ask.passage(config, &self.nics);
         let is_member = corosync.members.contains(&ask.node);
         is_blocked.then(|| passage().blocked(&ask.name, is_member))
     }

@@ -1,11 +1,12 @@
-//! Stores the other nodes' management addresses for the boot check. pmxcfs learns them through corosync, so /etc/pve
-//! does not have them at boot.
+//! Stores the other nodes' management addresses for the boot check. pmxcfs learns them through
+//! corosync, so /etc/pve does not have them at boot.
 
 use super::Agent;
 use crate::conf_file::ConfFile;
 
 impl Agent {
-    /// A node that is off has no address in /etc/pve, and keeps its stored one while it is in the nodelist.
+    /// A node that is off has no address in /etc/pve, and keeps its stored one while it is in the
+    /// nodelist.
     pub(super) fn store_node_addresses(&mut self) -> anyhow::Result<()> {
         let (current, stored) = (&self.observed.others, &self.ledger_file.ledger().node_addresses);
         if current.iter().all(|(name, address)| stored.get(name) == Some(address)) {

@@ -80,7 +80,7 @@ mod tests {
         }
         agent.look().unwrap();
         agent.catch_up();
-        while agent.behind.goes_on() {
+        while agent.behind.is_running() {
             std::thread::sleep(Duration::from_millis(1));
         }
         let world = fake.world();
@@ -105,15 +105,17 @@ mod tests {
             let pending = serde_json::from_value(json!({
                 "attempt": {"change": 1, "stage": 1, "attempt": 1}, "hadAuthkey": true,
                 "recordedAt": agent.host.clock.now(),
-                "stage": {"summary": "", "risk": "Live", "course": "Write", "group": {"1": "n1"}, "joining": {},
-                    "config": text(2), "back": text(3), "actions": {}, "probes": [], "confirmTimeoutSecs": 30},
+                "stage": {"summary": "", "risk": "Live", "course": "Write",
+                    "group": {"1": "n1"}, "joining": {},
+                    "config": text(2), "back": text(3), "actions": {}, "probes": [],
+                    "confirmTimeoutSecs": 30},
             }));
             agent.ledger_file.change(|ledger| ledger.pending = pending.unwrap()).unwrap();
             fake.world().corosync_runs = false;
             fake.world().idle = Some(Idle::Outrun { theirs, mine: 2 });
             agent.look().unwrap();
             agent.step().unwrap();
-            assert!(fake.comes(|_| !agent.behind.goes_on()));
+            assert!(fake.comes(|_| !agent.behind.is_running()));
             assert_eq!(fake.world().gate_asked, asked, "they run version {theirs}");
         }
     }

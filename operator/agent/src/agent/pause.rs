@@ -1,10 +1,12 @@
 //! The rule for `spec.paused` of the PveHost.
 //!
-//! The agent starts no work on a paused host. It still reports, and it finishes or rolls back a stage that has begun.
+//! The agent starts no work on a paused host. It still reports, and it finishes or rolls back a
+//! stage that has begun.
 //! The ledger keeps the last value that the agent saw, so a pause lasts across restarts.
 //!
-//! There is one exception. The API server may run in a guest of this cluster, and that guest cannot start without
-//! quorum. If the agent still has not seen its PveHost some time after its start, it may bring corosync back.
+//! There is one exception. The API server may run in a guest of this cluster, and that guest cannot
+//! start without quorum. If the agent still has not seen its PveHost some time after its start, it
+//! may bring corosync back.
 
 use std::time::Duration;
 
@@ -124,7 +126,7 @@ mod tests {
         fake.world().gate_finds = Some(b"totem {\n  config_version: 9\n}\n".to_vec());
         let mut agent = start(&fake, &store);
         step(&mut agent);
-        assert!(fake.comes(|_| !agent.behind.goes_on()));
+        assert!(fake.comes(|_| !agent.behind.is_running()));
         assert_eq!(fake.world().gate_asked, 0);
         tokio::time::advance(API_WAIT).await;
         step(&mut agent);

@@ -1,8 +1,10 @@
-//! Brings back a host whose corosync runs with an outdated corosync.conf and cannot reach the other nodes.
+//! Brings back a host whose corosync runs with an outdated corosync.conf and cannot reach the other
+//! nodes.
 //!
-//! This happens when a link moved while the host was off, and the boot check was killed or reached no node. corosync
-//! then never meets the other nodes, so it does not exit because of its version, and pmxcfs gets no newer file. A
-//! reload is not enough, because corosync refuses a new address on an existing link (facts/corosync.md 5.2).
+//! This happens when a link moved while the host was off, and the boot check was killed or reached
+//! no node. corosync then never meets the other nodes, so it does not exit because of its version,
+//! and pmxcfs gets no newer file. A reload is not enough, because corosync refuses a new address on
+//! an existing link (facts/corosync.md 5.2).
 
 use std::time::Duration;
 
@@ -21,8 +23,9 @@ use crate::observe::Observation;
 use crate::ports::{DiskFile, Host, Unit};
 use crate::stage::daemon_lock::stop_corosync;
 
-/// How long corosync may lack quorum before the boot check runs again. A starting corosync needs about two seconds to
-/// join. After ten seconds, a host that rebooted during a stage rolls that stage back, so the check must come earlier.
+/// How long corosync may lack quorum before the boot check runs again. A starting corosync needs
+/// about two seconds to join. After ten seconds, a host that rebooted during a stage rolls that
+/// stage back, so the check must come earlier.
 const GRACE: Duration = Duration::from_secs(3);
 
 /// The attempts to rejoin since corosync lost quorum.
@@ -33,7 +36,8 @@ pub(super) struct Rejoin {
 }
 
 impl Agent {
-    /// Repeats the boot check while corosync lacks quorum, and restarts corosync if the cluster has a newer file.
+    /// Repeats the boot check while corosync lacks quorum, and restarts corosync if the cluster has
+    /// a newer file.
     pub(super) fn rejoin_if_outdated(&mut self) {
         let paused = self.is_paused_for(Work::RestoreQuorum);
         let pending = self.ledger_file.ledger().pending.as_ref();
@@ -58,7 +62,8 @@ impl Agent {
         });
     }
 
-    /// Whether a pending stage stops and starts corosync on this host, or has not reached its deadline yet.
+    /// Whether a pending stage stops and starts corosync on this host, or has not reached its
+    /// deadline yet.
     fn controls_corosync(&self, pending: &Pending) -> bool {
         let stage = &pending.stage;
         let restarts = matches!(stage.course, Course::Local | Course::Outage)
@@ -72,9 +77,10 @@ fn lacks_quorum(seen: &Observation) -> bool {
     seen.corosync.is_some() && !seen.quorate()
 }
 
-/// Restarts corosync only with a file that the boot check has just fetched, or that a finished change has `applied`.
-/// Any other file may be an edit that an administrator has not completed. Versions up to `stage_version` belong to the
-/// pending stage, which loads them by itself.
+/// Restarts corosync only with a file that the boot check has just fetched, or that a finished
+/// change has `applied`.
+/// Any other file may be an edit that an administrator has not completed. Versions up to
+/// `stage_version` belong to the pending stage, which loads them by itself.
 async fn rejoin(
     host: &Host,
     stage_version: Option<ConfigVersion>,
@@ -145,13 +151,14 @@ mod tests {
         agent.ledger_file.change(|ledger| ledger.pending = Some(pending)).unwrap();
     }
 
-    /// Runs the loop until the grace period is over. Returns how often the boot check ran, and corosync's file.
+    /// Runs the loop until the grace period is over. Returns how often the boot check ran, and
+    /// corosync's file.
     async fn after_grace(fake: &FakeHost, agent: &mut Agent) -> (u32, String) {
         for wait in [Duration::ZERO, GRACE] {
             tokio::time::advance(wait).await;
             agent.look().unwrap();
             agent.step().unwrap();
-            assert!(fake.comes(|_| !agent.rejoin.tries.goes_on()));
+            assert!(fake.comes(|_| !agent.rejoin.tries.is_running()));
         }
         let world = fake.world();
         assert!(world.corosync_runs);

@@ -167,7 +167,7 @@ mod tests {
             event(&relayed, &pending(&FakeHost::member(TEXT)), &"n1".parse().unwrap())
         };
         assert_eq!(relayed(json!("Failed")), Some(Event::GivenUp(CAUSE.to_owned())));
-        assert_eq!(relayed(Value::Null), Some(Event::Told(CAUSE.to_owned())), "its own word");
+        assert_eq!(relayed(Value::Null), Some(Event::Told(CAUSE.to_owned())), "its own result");
     }
 
     /// The host died during a stage, was removed, and has booted again. No member answers it.

@@ -151,9 +151,9 @@ mod tests {
     async fn starts_after(fake: &FakeHost, agent: &mut Agent, later: Duration) -> u32 {
         let before = fake.world().device.starts;
         look(agent, later).await;
-        if agent.device.tries.goes_on() {
+        if agent.device.tries.is_running() {
             assert!(fake.comes(|world| world.device.starts > before));
-            while agent.device.tries.goes_on() {
+            while agent.device.tries.is_running() {
                 std::thread::yield_now();
             }
         }
@@ -242,7 +242,7 @@ mod tests {
             request: Some("request".to_owned()),
             ..certificate(2)
         };
-        fake.world().device.lying.laid = Some(laid);
+        fake.world().device.installed.laid = Some(laid);
         agent.observed = Observation::take(&agent.host);
         let authority = certificate(1).authority.to_string();
         let expected = HostDevice {
@@ -316,7 +316,7 @@ mod tests {
     fn waits_for_the_certificate_before_starting_the_stage() {
         let (fake, mut agent) = member();
         let laid = StoredCertificate { issued: None, ..certificate(2) };
-        fake.world().device.lying.laid = Some(laid);
+        fake.world().device.installed.laid = Some(laid);
         claim(&mut agent);
         agent.look().unwrap();
         agent.wanted(ApiUpdate::Changes(changes(None)));
@@ -325,7 +325,7 @@ mod tests {
         agent.wanted(ApiUpdate::Changes(changes(Some("certificate"))));
         agent.step().unwrap();
         let is_issued = |world: &crate::fake::World| {
-            world.device.lying.laid.as_ref().is_some_and(StoredCertificate::is_issued)
+            world.device.installed.laid.as_ref().is_some_and(StoredCertificate::is_issued)
         };
         assert!(fake.comes(is_issued));
     }
@@ -334,7 +334,7 @@ mod tests {
     #[test]
     fn uses_a_certificate_left_by_an_earlier_change() {
         let (fake, mut agent) = member();
-        fake.world().device.lying.laid = Some(certificate(2));
+        fake.world().device.installed.laid = Some(certificate(2));
         claim(&mut agent);
         agent.look().unwrap();
         agent.wanted(ApiUpdate::Changes(changes(None)));

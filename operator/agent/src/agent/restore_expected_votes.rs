@@ -75,10 +75,12 @@ impl Agent {
             return;
         }
         let written = self.host.disk.replace(DiskFile::Conf, cluster);
+        let old = self.observed.disk_conf.as_deref().unwrap_or_default();
         tracing::warn!(
             ?written,
-            replaced = %String::from_utf8_lossy(self.observed.disk_conf.as_deref().unwrap_or_default()),
-            "replacing /etc/corosync/corosync.conf with the file in /etc/pve to restore the expected votes"
+            replaced = %String::from_utf8_lossy(old),
+            "replacing /etc/corosync/corosync.conf with the file in /etc/pve to restore the \
+             expected votes"
         );
     }
 }

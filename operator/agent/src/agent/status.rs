@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use tracing::Span;
 
 use super::status_throttle::Urgent;
-use super::{Agent, HELD};
+use super::{Agent, VERIFY_AFTER};
 use crate::ledger::AskedBy;
 use crate::observe::{ConditionUpdate, drift_status, facts, number, status};
 use crate::stage::run::progress;
@@ -70,7 +70,7 @@ impl Agent {
             differs
         });
         if moved {
-            self.unheld = Some(Instant::now());
+            self.unverified_since = Some(Instant::now());
         }
         self.republish_if_lost(out);
     }
@@ -88,13 +88,13 @@ impl Agent {
     /// Publishes the status again if the API server has lost it, after a restore from a backup or a
     /// recreated object. Otherwise it could stay stale until something changes on this host.
     fn republish_if_lost(&mut self, out: &watch::Sender<Option<PveHostStatus>>) {
-        if self.unheld.is_none_or(|since| since.elapsed() < HELD) {
+        if self.unverified_since.is_none_or(|since| since.elapsed() < VERIFY_AFTER) {
             return;
         }
         let stored = self.pve_host.as_ref().and_then(|host| host.status.as_ref());
         let (published, stored) = (own_part(out.borrow().as_ref()), own_part(stored));
         let same = published == stored || sorted(published) == sorted(stored);
-        self.unheld = (!same).then(Instant::now);
+        self.unverified_since = (!same).then(Instant::now);
         if !same {
             out.send_modify(|_| ());
         }
@@ -256,7 +256,7 @@ mod tests {
             ..shown.conditions[0].clone()
         });
         deliver(&mut agent, Some(shown));
-        tokio::time::advance(HELD).await;
+        tokio::time::advance(VERIFY_AFTER).await;
         agent.publish(&out, None);
         assert!(!published.has_changed().unwrap());
 
@@ -265,7 +265,7 @@ mod tests {
             deliver(&mut agent, lost);
             agent.publish(&out, None);
             assert!(!published.has_changed().unwrap(), "the watch may be late");
-            tokio::time::advance(HELD).await;
+            tokio::time::advance(VERIFY_AFTER).await;
             agent.publish(&out, None);
             assert!(published.has_changed().unwrap());
             published.mark_unchanged();

@@ -117,7 +117,7 @@ fn the_timer_notices_a_new_interface_address() {
     let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
     let mut agent = settled(&fake);
     let (interface, cidr) = ("net0".to_owned(), "10.50.0.202/24".to_owned());
-    fake.world().cards.push(InterfaceAddress { interface, cidr });
+    fake.world().nics.push(InterfaceAddress { interface, cidr });
     assert!(agent.timer().unwrap());
 }
 
@@ -212,13 +212,14 @@ fn starting_a_stage_renames_an_old_backup_with_the_same_name() {
         "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": "prod-1"},
         "spec": {"clusterRef": {"name": "prod", "uid": "1"}, "number": 1,
             "plan": {"generation": 1, "summary": "", "risk": "Live", "stages": [{
-                "summary": "", "risk": "Live", "course": "Local", "confirmTimeoutSeconds": 5, "config": config,
+                "summary": "", "risk": "Live", "course": "Local", "confirmTimeoutSeconds": 5,
+                "config": config,
                 "actions": [{"host": "n1", "actions": [{"reload": {}}]}]}]}},
         "status": {"releasedStage": 1},
     });
     let host = serde_json::json!({
-        "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": {"name": "n1"}, "spec": {},
-        "status": {"cluster": {"name": "prod", "uid": "1"}},
+        "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": {"name": "n1"},
+        "spec": {}, "status": {"cluster": {"name": "prod", "uid": "1"}},
     });
     agent.wanted(ApiUpdate::Host(serde_json::from_value(host).unwrap()));
     let changes = [("prod-1".to_owned(), Arc::new(serde_json::from_value(change).unwrap()))];

@@ -127,7 +127,7 @@ impl Agent {
         certificate: &str,
     ) -> anyhow::Result<()> {
         let refused = self.host.issuer.refuse(&cluster, certificate);
-        tracing::info!(%cluster, failed = refused.as_ref().err(), "revoking a dead node's certificate");
+        tracing::info!(%cluster, failed = refused.as_ref().err(), "revoking a certificate");
         match refused {
             Ok(()) => {
                 self.witness.failures.remove(&(cluster, digest));

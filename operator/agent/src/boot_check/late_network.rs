@@ -14,8 +14,8 @@ fn conf(version: u32, nodes: &[u32]) -> String {
     let node =
         |n: &u32| format!("node {{\n name: n{n}\n nodeid: {n}\n ring0_addr: 10.0.0.{n}\n}}\n");
     format!(
-        "totem {{\n version: 2\n cluster_name: prod\n config_version: {version}\n}}\n\
-         quorum {{\n provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
+        "totem {{\n version: 2\n cluster_name: prod\n config_version: {version}\n}}\nquorum {{\n \
+         provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
         nodes.iter().map(node).collect::<String>()
     )
 }
@@ -64,8 +64,8 @@ impl Sources for Surroundings {
     }
 }
 
-/// Boots n1, whose interface has carrier after so many seconds. Returns whether corosync is held, and the whole
-/// seconds that the check took.
+/// Boots n1, whose interface has carrier after so many seconds. Returns whether corosync is held,
+/// and the whole seconds that the check took.
 async fn boot(surroundings: Surroundings, carrier_after: u64) -> (bool, u64) {
     let (fake, directory) = (FakeHost::fresh(), tempfile::tempdir().unwrap());
     let disk = conf(5, &[1, 2, 3]).into_bytes();

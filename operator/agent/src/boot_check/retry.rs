@@ -1,5 +1,5 @@
-//! Asks the other nodes and the API server until they answer. At boot the network often starts to work only after
-//! the boot check has begun: LACP, spanning tree and routing daemons take seconds.
+//! Asks the other nodes and the API server until they answer. At boot the network often starts to
+//! work only after the boot check has begun: LACP, spanning tree and routing daemons take seconds.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,7 +18,8 @@ use super::ASK;
 const AT_ONCE: usize = 16;
 /// The shortest timeout of one attempt.
 const PER_ADDRESS: Duration = Duration::from_secs(3);
-/// The pause between two attempts at one address, and the head start of each address over the node's next one.
+/// The pause between two attempts at one address, and the head start of each address over the
+/// node's next one.
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Why an attempt brought no answer.
@@ -27,7 +28,8 @@ pub enum NoAnswer {
     /// The network may not be ready yet, so the attempt is repeated.
     #[error("unreachable: {0}")]
     Unreachable(String),
-    /// The address was reached. The attempt is not repeated, because sshd and fail2ban block a source of failed logins.
+    /// The address was reached. The attempt is not repeated, because sshd and fail2ban block a
+    /// source of failed logins.
     #[error("refused: {0}")]
     Refused(String),
 }
@@ -44,7 +46,8 @@ pub trait Sources: Clone + Send + Sync {
     fn api_server(&self) -> impl Future<Output = Option<Vec<Said>>> + Send;
 }
 
-/// The answers as they come. The stream does not end while a node is unreachable, so the caller sets the deadline.
+/// The answers as they come. The stream does not end while a node is unreachable, so the caller
+/// sets the deadline.
 pub fn answers(sources: impl Sources, peers: Vec<Peer>) -> impl Stream<Item = Said> {
     let attempts = Attempts { slots: Arc::new(Semaphore::new(AT_ONCE)), timeout: patience(&peers) };
     let peers_done = Arc::new(AtomicBool::new(peers.is_empty()));
@@ -66,8 +69,9 @@ struct Attempts {
     timeout: Duration,
 }
 
-/// The timeout of one attempt: all of the time, divided among attempts that wait for a slot. A busy node takes seconds
-/// to accept a login, and without its answer corosync starts on a host that was removed.
+/// The timeout of one attempt: all of the time, divided among attempts that wait for a slot. A busy
+/// node takes seconds to accept a login, and without its answer corosync starts on a host that was
+/// removed.
 fn patience(peers: &[Peer]) -> Duration {
     let addresses: usize = peers.iter().map(|peer| peer.addresses.len()).sum();
     let turns = u32::try_from(addresses.div_ceil(AT_ONCE)).unwrap_or(u32::MAX);
@@ -125,8 +129,8 @@ fn log_failure(peer: &Peer, address: &str, error: &NoAnswer) {
     tracing::info!(name = peer.name.as_str(), address, %error, "no answer");
 }
 
-/// Gives up after one more attempt once all nodes have been reached: the network works then. The API server may run in
-/// a guest that cannot start before corosync.
+/// Gives up after one more attempt once all nodes have been reached: the network works then. The
+/// API server may run in a guest that cannot start before corosync.
 async fn ask_api_server(sources: impl Sources, peers_done: Arc<AtomicBool>) -> Vec<Said> {
     loop {
         let is_last = peers_done.load(Ordering::Relaxed);

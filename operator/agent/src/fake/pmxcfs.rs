@@ -55,7 +55,7 @@ impl ClusterFiles for FakeHost {
     }
     fn lock(&self, _: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
         if self.world().foreign_lock {
-            let held = io::Error::new(io::ErrorKind::TimedOut, "somebody else holds the lock");
+            let held = io::Error::new(io::ErrorKind::TimedOut, "another process holds the lock");
             return ready(Err(held)).boxed();
         }
         let mut world = self.world();
@@ -134,7 +134,7 @@ impl ClusterFiles for FakeHost {
     fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, _: &[RootKey]) -> io::Result<()> {
         let mut world = self.world();
         assert!(world.local_runs, "without quorum nothing is written");
-        world.put_away.get_or_insert_default().extend(peers.iter().cloned());
+        world.archive.get_or_insert_default().extend(peers.iter().cloned());
         Ok(())
     }
 }

@@ -28,10 +28,10 @@ pub struct Device {
     pub lingers: bool,
     pub registered: bool,
     pub starts: u32,
-    pub lying: InstalledCertificates,
+    pub installed: InstalledCertificates,
     pub before: Option<StoredCertificate>,
     pub exchanged: Option<Attempt>,
-    pub put_away: u32,
+    pub archive: u32,
     /// corosync-qdevice is not installed.
     pub is_missing: bool,
     /// An address that refuses connections.
@@ -49,9 +49,9 @@ pub struct Device {
 impl Device {
     /// A node whose daemon votes.
     pub fn voting() -> Self {
-        let lying = InstalledCertificates { in_use: Some(certificate(1)), laid: None };
+        let installed = InstalledCertificates { in_use: Some(certificate(1)), laid: None };
         let enabled = [Unit::Qdevice].into();
-        Self { enabled, runs: true, registered: true, lying, ..Self::default() }
+        Self { enabled, runs: true, registered: true, installed, ..Self::default() }
     }
 
     pub fn state(&self) -> DeviceState {
@@ -66,7 +66,8 @@ impl Device {
             self.serves = true;
             return Ok(());
         }
-        let has_certificate = self.lying.in_use.as_ref().is_some_and(StoredCertificate::is_issued);
+        let has_certificate =
+            self.installed.in_use.as_ref().is_some_and(StoredCertificate::is_issued);
         self.registered = true;
         self.runs = !self.ends && has_certificate;
         if self.runs { Ok(()) } else { Err("corosync-qdevice: failed".to_owned()) }
@@ -92,8 +93,8 @@ pub fn certificate(generation: u32) -> StoredCertificate {
 }
 
 impl Certificates for FakeHost {
-    fn lying(&self) -> InstalledCertificates {
-        self.world().device.lying.clone()
+    fn installed(&self) -> InstalledCertificates {
+        self.world().device.installed.clone()
     }
     fn request<'a>(
         &'a self,
@@ -106,7 +107,7 @@ impl Certificates for FakeHost {
             issued: None,
             request: Some(format!("request of {}", wanted.cluster)),
         };
-        self.world().device.lying.laid = Some(kept);
+        self.world().device.installed.laid = Some(kept);
         ready(Ok(())).boxed()
     }
     fn import<'a>(
@@ -122,7 +123,7 @@ impl Certificates for FakeHost {
             request: None,
         };
         let imported = if bundle == b"secret" {
-            self.world().device.lying.laid = Some(kept);
+            self.world().device.installed.laid = Some(kept);
             Ok(())
         } else {
             Err("the key is none".to_owned())
@@ -131,15 +132,15 @@ impl Certificates for FakeHost {
     }
     fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), String>> {
         let mut world = self.world();
-        let laid = world.device.lying.laid.as_mut().filter(|_| certificate == "certificate");
+        let laid = world.device.installed.laid.as_mut().filter(|_| certificate == "certificate");
         let taken = laid.map(|laid| laid.issued = Some(certificate.to_owned()));
         ready(taken.ok_or_else(|| "the certificate is for another key".to_owned())).boxed()
     }
     fn exchange(&self, attempt: Attempt) -> Result<(), String> {
         let device = &mut self.world().device;
         assert!(!device.runs, "corosync-qdevice is still running");
-        if let Some(laid) = device.lying.laid.take_if(|laid| laid.is_issued()) {
-            device.before = device.lying.in_use.replace(laid);
+        if let Some(laid) = device.installed.laid.take_if(|laid| laid.is_issued()) {
+            device.before = device.installed.in_use.replace(laid);
             device.exchanged = Some(attempt);
         }
         Ok(())
@@ -148,16 +149,17 @@ impl Certificates for FakeHost {
         let device = &mut self.world().device;
         assert!(!device.runs, "corosync-qdevice is still running");
         if device.exchanged == Some(attempt) {
-            device.lying.laid = std::mem::replace(&mut device.lying.in_use, device.before.take());
+            device.installed.laid =
+                std::mem::replace(&mut device.installed.in_use, device.before.take());
             device.exchanged = None;
         }
         Ok(())
     }
-    fn put_away(&self, _: Attempt) -> Result<(), String> {
+    fn archive(&self, _: Attempt) -> Result<(), String> {
         let device = &mut self.world().device;
         assert!(!device.runs, "corosync-qdevice is still running");
-        device.lying = InstalledCertificates::default();
-        device.put_away += 1;
+        device.installed = InstalledCertificates::default();
+        device.archive += 1;
         Ok(())
     }
 }

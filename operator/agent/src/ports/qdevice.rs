@@ -79,7 +79,7 @@ pub struct RequestFor<'a> {
 /// key leaves its directory.
 pub trait Certificates: Send + Sync {
     /// Returns the installed certificates. Starts no process if nothing has changed.
-    fn lying(&self) -> InstalledCertificates;
+    fn installed(&self) -> InstalledCertificates;
     /// Stages a new key and certificate request. The same parameters return the same request.
     fn request<'a>(
         &'a self,
@@ -102,7 +102,7 @@ pub trait Certificates: Send + Sync {
     /// Rolls back this attempt's exchange. The daemon must be stopped.
     fn exchange_back(&self, attempt: Attempt) -> Result<(), String>;
     /// Moves all keys and certificates to the backup directory. The daemon must be stopped.
-    fn put_away(&self, attempt: Attempt) -> Result<(), String>;
+    fn archive(&self, attempt: Attempt) -> Result<(), String>;
 }
 
 /// The addresses of the nodes that are connected to a QNetd, by cluster name.

@@ -81,7 +81,7 @@ pub async fn run(
             Action::ArmHa {} => ha::arm(host, task.deadline_ms).await?,
             Action::RestartCorosync {} => restart(host, task).await.map_err(ActionError::Failed)?,
             Action::StopCorosync {} => leave::stop(host, task, None).await?,
-            Action::LeaveCluster {} => leave::put_away(host, task).await?,
+            Action::LeaveCluster {} => leave::archive(host, task).await?,
             Action::StopToSeparate { shared_storages } => {
                 leave::stop(host, task, Some(shared_storages)).await?;
             }
@@ -111,7 +111,7 @@ pub async fn run(
             }
             Action::StartDevice {} => qdevice::start(host, task).await?,
             Action::StopDevice {} => qdevice::stop(host, task).await?,
-            Action::PutDeviceAway {} => qdevice::put_away(host, task).await?,
+            Action::PutDeviceAway {} => qdevice::archive(host, task).await?,
             Action::Bury(_) => {
                 return Err(not_started(
                     "recording a node's removal needs a group stage, not a local one",

@@ -54,7 +54,7 @@ pub fn laid(host: &Host) -> Option<Keys> {
 /// Returns the keys of a running rotation, updated with the one that is installed as corosync's
 /// authkey.
 #[must_use]
-pub fn lying(host: &Host, keys: Option<&Keys>) -> Option<Keys> {
+pub fn installed(host: &Host, keys: Option<&Keys>) -> Option<Keys> {
     let keys = *keys?;
     let found = fingerprint(host, DiskFile::Authkey);
     let lies = [(keys.new, Key::New), (keys.old, Key::Old)];
@@ -191,7 +191,7 @@ impl Exchange {
     pub fn try_key(&self, host: &Host, keys: Option<&Keys>, key: Key) -> Result<Key, String> {
         // With quorum there are other members, and a reload would make them read their keys too.
         if has_quorum(host) {
-            let keys = lying(host, keys)
+            let keys = installed(host, keys)
                 .ok_or("the stage has no record of the old and the new authkey")?;
             return keys
                 .lies

@@ -127,7 +127,7 @@ pub(super) fn nodes(text: &str) -> Result<BTreeSet<NodeId>, String> {
 }
 
 /// Archives the cluster's files and starts pmxcfs with a new, standalone database.
-pub async fn put_away(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
+pub async fn archive(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let name = host.machine.hostname();
     let text = &task.pending.stage.config.text;
     let config = Config::read(&Document::parse(text.as_bytes())).map_err(not_started)?;

@@ -70,7 +70,7 @@ fn check_path(
     limits: Limits,
 ) -> Result<(), String> {
     let PathRequest { link, name, address, .. } = request;
-    let peer = format!("{name} ({address} via {})", path.card);
+    let peer = format!("{name} ({address} via {})", path.nic);
     let measured = measured.map_err(|why| format!("link {link}: cannot ping {peer}: {why}"))?;
     if measured.is_silent() {
         return Err(format!(
@@ -141,7 +141,7 @@ mod tests {
             interface: name.to_owned(),
             cidr: format!("{address}/24"),
         };
-        fake.world().cards = [("net0", "10.0.0.1"), ("net1", "10.1.0.1")].map(interface).to_vec();
+        fake.world().nics = [("net0", "10.0.0.1"), ("net1", "10.1.0.1")].map(interface).to_vec();
         fake
     }
 

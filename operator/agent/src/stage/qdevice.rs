@@ -188,7 +188,7 @@ async fn disable_and_stop(host: &Host) -> Result<(), String> {
 }
 
 /// Archives all certificates. The QDevice must already be gone from the running configuration.
-pub async fn put_away(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
+pub async fn archive(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let observed = Observation::take(host);
     check_parent(task, &observed)?;
     if has_qdevice_section(&observed) {
@@ -202,7 +202,7 @@ pub(super) async fn decommission(host: &Host, attempt: Attempt) -> Result<(), St
     if host.services.is_enabled(Unit::Qdevice) {
         disable_and_stop(host).await?;
     }
-    host.certificates.put_away(attempt)
+    host.certificates.archive(attempt)
 }
 
 fn check_parent(task: &Task<'_>, observed: &Observation) -> Result<(), ActionError> {

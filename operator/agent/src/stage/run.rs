@@ -340,7 +340,7 @@ fn setup(pending: &Pending, name: &HostName, host: &Host) -> Option<Setup> {
         has_back: stage.back.is_some() || stage.course == Course::Datacenter,
         confirm_timeout_ms: u64::from(stage.confirm_timeout_secs) * 1000,
         in_force: in_force(pending, &observed),
-        keys: authkey::lying(host, pending.keys.as_ref()),
+        keys: authkey::installed(host, pending.keys.as_ref()),
         runs: running_config(stage, parent, &observed),
         recovered: pending.record_at(&host.clock.now()),
     })

@@ -300,7 +300,7 @@ impl Network for Port {
     fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey {
         self.inspect(|world| {
             let reached = |path: &NetworkPath<'_>| {
-                let number = path.card.strip_prefix("eth");
+                let number = path.nic.strip_prefix("eth");
                 let network = number.and_then(|number| number.parse::<u8>().ok());
                 let address = path.address.to_string();
                 let other =

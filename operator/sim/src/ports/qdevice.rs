@@ -53,7 +53,7 @@ impl Port {
 }
 
 impl Certificates for Port {
-    fn lying(&self) -> InstalledCertificates {
+    fn installed(&self) -> InstalledCertificates {
         self.inspect(|world| world.hosts[self.at].qdevice_files.certificates.clone())
     }
     fn request<'a>(
@@ -95,8 +95,8 @@ impl Certificates for Port {
         });
         Ok(())
     }
-    fn put_away(&self, _: Attempt) -> Result<(), String> {
-        if self.lying() != InstalledCertificates::default() {
+    fn archive(&self, _: Attempt) -> Result<(), String> {
+        if self.installed() != InstalledCertificates::default() {
             self.edit_certificates(|files| files.certificates = InstalledCertificates::default());
         }
         Ok(())

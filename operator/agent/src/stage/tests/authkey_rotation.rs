@@ -194,7 +194,7 @@ fn lock_acquired_after_its_release_is_dropped() {
 fn unknown_key_is_neither_old_nor_new() {
     let (fake, new) = ready();
     let kept = authkey::laid(&fake.host());
-    let lies = || authkey::lying(&fake.host(), kept.as_ref()).unwrap().lies;
+    let lies = || authkey::installed(&fake.host(), kept.as_ref()).unwrap().lies;
     assert_eq!(lies(), Some(pvecm_core::protocol::Key::Old));
     fake.world().disk.insert(DiskFile::Authkey, new);
     assert_eq!(lies(), Some(pvecm_core::protocol::Key::New));

@@ -4,7 +4,7 @@ use pvecm_core::node_settings::SettingKind;
 use pvecm_crds::PveHost;
 use serde_json::json;
 
-use super::leaving::{listing, member, put_away};
+use super::leaving::{archive, listing, member};
 use super::*;
 use crate::observe::{Identity, status};
 
@@ -31,7 +31,7 @@ fn a_removed_node_keeps_a_database_with_guests_whether_or_not_pmxcfs_runs() {
         let fake = member();
         fake.world().guests.insert(100);
         fake.world().pmxcfs_runs = runs;
-        let Err(ActionError::NotStarted(why)) = put_away(&fake) else { panic!("it was replaced") };
+        let Err(ActionError::NotStarted(why)) = archive(&fake) else { panic!("it was replaced") };
         assert!(why.contains("guest 100"), "{why}");
         assert_database_kept(&fake);
         assert!(fake.world().pmxcfs_runs, "the guest needs /etc/pve");
@@ -49,7 +49,7 @@ fn a_database_that_cannot_be_checked_is_kept() {
         for fake in [&leaver, &joiner] {
             fault(&mut fake.world());
         }
-        assert!(matches!(put_away(&leaver), Err(ActionError::NotStarted(_))));
+        assert!(matches!(archive(&leaver), Err(ActionError::NotStarted(_))));
         assert!(run_join(&joiner).is_err());
         assert_database_kept(&leaver);
         assert_database_kept(&joiner);
@@ -60,7 +60,7 @@ fn a_database_that_cannot_be_checked_is_kept() {
 fn the_guests_of_other_members_do_not_keep_a_node_from_leaving() {
     let fake = member();
     fake.world().other_guests.insert(200, "n2".to_owned());
-    assert_eq!(put_away(&fake), Ok(()));
+    assert_eq!(archive(&fake), Ok(()));
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn leaving_resumes_after_the_agent_was_killed_during_the_check() {
     let fake = member();
     fake.world().pmxcfs_runs = false;
     fake.world().local_runs = true;
-    assert_eq!(put_away(&fake), Ok(()));
+    assert_eq!(archive(&fake), Ok(()));
     assert!(fake.world().pmxcfs_runs && !fake.world().local_runs);
 }
 

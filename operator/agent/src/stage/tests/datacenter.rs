@@ -25,7 +25,7 @@ fn changing(parent: &str) -> Stage {
 fn member() -> FakeHost {
     let fake = FakeHost::member(&text(1));
     fake.world().datacenter = OLD.into();
-    fake.world().cards = ["10.50.0.1/24", "10.2.0.1/24"].map(interface_address).into();
+    fake.world().nics = ["10.50.0.1/24", "10.2.0.1/24"].map(interface_address).into();
     fake
 }
 
@@ -123,10 +123,10 @@ fn requires_exactly_one_address_in_the_network() {
     let fake = member();
     let pending = ready(&fake);
     assert_eq!(checked(&fake, &pending), Ok(()));
-    fake.world().cards.push(interface_address("10.2.0.9/24"));
+    fake.world().nics.push(interface_address("10.2.0.9/24"));
     let two = checked(&fake, &pending).unwrap_err();
     assert!(two.contains("10.2.0.1 and 10.2.0.9"), "{two}");
-    fake.world().cards.clear();
+    fake.world().nics.clear();
     assert!(checked(&fake, &pending).unwrap_err().ends_with("but has none"));
 }
 

@@ -46,7 +46,7 @@ pub(super) fn stop(fake: &FakeHost) -> Result<(), ActionError> {
     act(fake, listing(1, &[1, 2]), Action::StopCorosync {})
 }
 
-pub(super) fn put_away(fake: &FakeHost) -> Result<(), ActionError> {
+pub(super) fn archive(fake: &FakeHost) -> Result<(), ActionError> {
     act(fake, listing(2, &[2]), Action::LeaveCluster {})
 }
 
@@ -54,7 +54,7 @@ pub(super) fn put_away(fake: &FakeHost) -> Result<(), ActionError> {
 #[test]
 fn leaving_host_keeps_roots_keys_and_creates_certificates() {
     let fake = member();
-    assert_eq!((stop(&fake), put_away(&fake)), (Ok(()), Ok(())));
+    assert_eq!((stop(&fake), archive(&fake)), (Ok(()), Ok(())));
     assert_eq!(fake.world().root_keys, ["kept", "taken"]);
     assert!(fake.comes(|world| world.shared == [Arrival::Formed]));
     let fake = member();
@@ -131,7 +131,7 @@ fn host_that_cannot_stop_stays_a_member() {
 fn leaving_archives_the_cluster_files_and_starts_standalone() {
     let fake = member();
     stop(&fake).unwrap();
-    assert_eq!(put_away(&fake), Ok(()));
+    assert_eq!(archive(&fake), Ok(()));
     let world = fake.world();
     assert!(world.disk.is_empty(), "corosync's files must be gone");
     assert_eq!(world.set_aside[&DiskFile::Authkey], b"key");
@@ -142,7 +142,7 @@ fn leaving_archives_the_cluster_files_and_starts_standalone() {
 #[test]
 fn restarted_host_is_stopped_before_its_files_are_archived() {
     let fake = member();
-    assert_eq!(put_away(&fake), Ok(()));
+    assert_eq!(archive(&fake), Ok(()));
     assert!(!fake.world().corosync_runs && fake.world().disk.is_empty());
 }
 
@@ -427,7 +427,7 @@ fn a_leaving_crm_master_releases_its_lock_before_corosync_stops() {
     assert_eq!(stop(&fake), Ok(()));
     assert!(!fake.world().ha.manager_lock, "the other nodes have to wait for the lock to expire");
     assert!(!fake.world().ha.lrm_runs());
-    assert_eq!(put_away(&fake), Ok(()));
+    assert_eq!(archive(&fake), Ok(()));
     assert!(
         fake.world().ha.lrm_runs(),
         "the host could not take part in disarming after a new join"

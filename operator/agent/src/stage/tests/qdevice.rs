@@ -55,13 +55,13 @@ fn requests_a_certificate_and_starts_with_it() {
         issued: None,
         request: Some("request of prod".to_owned()),
     };
-    assert_eq!(fake.lying().laid, Some(requested));
-    assert!(!fake.lying().has_one());
+    assert_eq!(fake.installed().laid, Some(requested));
+    assert!(!fake.installed().has_one());
     assert_eq!(act(&fake, Action::TakeCertificate {}), Ok(()));
-    assert!(fake.lying().in_use.is_none(), "the certificate must only be staged");
+    assert!(fake.installed().in_use.is_none(), "the certificate must only be staged");
     assert_eq!(start(&fake), Ok(()));
     let world = fake.world();
-    assert_eq!(world.device.lying.in_use.as_ref().map(|kept| kept.generation), Some(2));
+    assert_eq!(world.device.installed.in_use.as_ref().map(|kept| kept.generation), Some(2));
     assert!(world.device.runs && world.device.enabled.contains(&Unit::Qdevice));
 }
 
@@ -74,7 +74,7 @@ fn unreachable_witness_is_detected_before_a_key_is_created() {
     for expected in ["10.0.0.9:5403", "connection refused", "IN ACCEPT -p tcp -dport 5403"] {
         assert!(why.contains(expected), "{why}");
     }
-    assert_eq!(fake.lying().laid, None);
+    assert_eq!(fake.installed().laid, None);
     fake.world().device = Device { is_missing: true, ..Device::default() };
     assert!(refusal(request(&fake)).contains("corosync-qdevice is not installed"));
 }
@@ -92,7 +92,7 @@ fn actions_are_refused_when_the_configuration_has_changed() {
         fake.world().device = Device::voting();
         fake.world().pmxcfs_conf = Some(text(5).into());
         assert!(refusal(act(&fake, action)).contains("/etc/pve/corosync.conf"));
-        assert!(fake.world().device.runs && fake.lying().in_use.is_some());
+        assert!(fake.world().device.runs && fake.installed().in_use.is_some());
     }
     let fake = member();
     fake.world().pmxcfs_conf = Some(text(5).into());
@@ -116,9 +116,9 @@ fn imports_the_clusters_key_and_starts_with_it() {
     let pending = pending(&fake, stage(Course::Local), Some(parent()));
     assert_eq!(with_task(&fake, &pending, |task| import(task, &fake)), Ok(()));
     let taken = StoredCertificate { authority: Digest::of(b"authority"), ..certificate(2) };
-    assert_eq!(fake.lying().laid, Some(taken.clone()));
+    assert_eq!(fake.installed().laid, Some(taken.clone()));
     assert_eq!(start(&fake), Ok(()));
-    assert_eq!(fake.lying().in_use, Some(taken));
+    assert_eq!(fake.installed().in_use, Some(taken));
 }
 
 /// If a node noticed this only at startup, corosync would expect votes that never come.
@@ -137,7 +137,7 @@ fn import_requires_a_decryptable_key_and_a_reachable_witness() {
     fake.world().device.refuses = Some("10.0.0.9".parse().unwrap());
     let why = refusal(with_task(&fake, &pending, |task| import(task, &fake)));
     assert!(why.contains("cannot reach the witness at 10.0.0.9:5403/tcp"), "{why}");
-    assert_eq!(fake.lying().laid, None);
+    assert_eq!(fake.installed().laid, None);
 }
 
 #[test]
@@ -156,7 +156,7 @@ fn missing_certificate_is_accepted_only_if_one_is_staged() {
         })
     };
     assert!(refusal(take()).contains("no certificate was issued"));
-    fake.world().device.lying.laid = Some(certificate(2));
+    fake.world().device.installed.laid = Some(certificate(2));
     assert_eq!(take(), Ok(()));
 }
 
@@ -165,7 +165,7 @@ fn missing_certificate_is_accepted_only_if_one_is_staged() {
 fn start_requires_the_qdevice_section_and_a_certificate() {
     let fake = member();
     assert!(refusal(start(&fake)).contains("no certificate"));
-    fake.world().device.lying.in_use = Some(certificate(1));
+    fake.world().device.installed.in_use = Some(certificate(1));
     fake.world().cmap.clear();
     assert!(refusal(start(&fake)).contains("without a QDevice"));
     let world = fake.world();
@@ -178,10 +178,10 @@ fn voting_daemon_is_restarted_only_for_a_new_certificate() {
     fake.world().device = Device::voting();
     assert_eq!(start(&fake), Ok(()));
     assert_eq!(fake.world().device.starts, 0);
-    fake.world().device.lying.laid = Some(certificate(2));
+    fake.world().device.installed.laid = Some(certificate(2));
     assert_eq!(start(&fake), Ok(()));
     assert_eq!(fake.world().device.starts, 1, "a new certificate is staged");
-    assert_eq!(fake.lying().in_use, Some(certificate(2)));
+    assert_eq!(fake.installed().in_use, Some(certificate(2)));
 }
 
 /// Only the votes that corosync counts prove success, not an exit status.
@@ -191,15 +191,15 @@ fn start_is_rolled_back_when_no_vote_arrives() {
         [|device: &mut Device| device.ends = true, |device: &mut Device| device.is_alone = true]
     {
         let fake = member();
-        fake.world().device.lying.in_use = Some(certificate(1));
-        fake.world().device.lying.laid = Some(certificate(2));
+        fake.world().device.installed.in_use = Some(certificate(1));
+        fake.world().device.installed.laid = Some(certificate(2));
         fails(&mut fake.world().device);
         let ended = start(&fake);
         assert!(matches!(ended, Err(ActionError::RolledBack(_))), "{ended:?}");
         let world = fake.world();
         assert!(!world.device.runs && world.device.enabled.is_empty());
-        assert_eq!(world.device.lying.in_use, Some(certificate(1)));
-        assert_eq!(world.device.lying.laid, Some(certificate(2)));
+        assert_eq!(world.device.installed.in_use, Some(certificate(1)));
+        assert_eq!(world.device.installed.laid, Some(certificate(2)));
     }
 }
 
@@ -208,12 +208,12 @@ fn start_is_rolled_back_when_no_vote_arrives() {
 fn rollback_restarts_the_daemon_with_its_old_certificate() {
     let fake = member();
     fake.world().device = Device { is_alone: true, ..Device::voting() };
-    fake.world().device.lying.laid = Some(certificate(2));
+    fake.world().device.installed.laid = Some(certificate(2));
     let ended = start(&fake);
     assert!(matches!(ended, Err(ActionError::RolledBack(_))), "{ended:?}");
     let world = fake.world();
     assert!(world.device.runs && world.device.enabled.contains(&Unit::Qdevice));
-    assert_eq!(world.device.lying.in_use, Some(certificate(1)));
+    assert_eq!(world.device.installed.in_use, Some(certificate(1)));
 }
 
 /// The next stage removes the QDevice section, and the guards assume that its votes are gone by
@@ -242,7 +242,7 @@ fn certificates_are_archived_only_after_the_qdevice_is_removed() {
     assert!(refusal(act(&fake, Action::PutDeviceAway {})).contains("still runs with the QDevice"));
     fake.world().cmap.clear();
     assert_eq!(act(&fake, Action::PutDeviceAway {}), Ok(()));
-    assert!(fake.lying().in_use.is_none() && fake.world().device.enabled.is_empty());
+    assert!(fake.installed().in_use.is_none() && fake.world().device.enabled.is_empty());
 }
 
 /// With its certificates, a removed host could still act for the cluster at the witness.
@@ -250,7 +250,7 @@ fn certificates_are_archived_only_after_the_qdevice_is_removed() {
 fn leaving_host_archives_its_certificates() {
     let fake = leaving::member();
     fake.world().device = Device::voting();
-    leaving::put_away(&fake).unwrap();
+    leaving::archive(&fake).unwrap();
     let alone = separating::with_guest();
     alone.world().device = Device::voting();
     separating::separate(&alone).unwrap();
@@ -261,6 +261,6 @@ fn leaving_host_archives_its_certificates() {
     for fake in [fake, alone, joined] {
         let world = fake.world();
         assert!(world.device.enabled.is_empty() && !world.device.runs);
-        assert_eq!(world.device.put_away, 1);
+        assert_eq!(world.device.archive, 1);
     }
 }

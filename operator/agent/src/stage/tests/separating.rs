@@ -53,7 +53,7 @@ fn host_with_guests_becomes_standalone_with_its_database() {
     let world = fake.world();
     assert!(world.disk.is_empty(), "corosync's files must be gone");
     assert_eq!(world.set_aside[&DiskFile::Authkey], b"key");
-    let peers: Vec<_> = world.put_away.iter().flatten().map(ToString::to_string).collect();
+    let peers: Vec<_> = world.archive.iter().flatten().map(ToString::to_string).collect();
     assert_eq!(peers, ["n1", "n2"]);
     assert_eq!(world.database_aside, None, "the database must stay in use");
     let (_, copy) = world.database_copy.clone().unwrap();
