@@ -69,9 +69,9 @@ fn no_seed_violates_an_invariant() {
 #[test]
 fn every_scenario_triggers_its_main_event() {
     let cases = [
-        (Scenario::Dead, "gate corosync is held"),
+        (Scenario::Dead, "gate corosync is blocked"),
         (Scenario::Away, "gate corosync.conf is refreshed"),
-        (Scenario::Recovery, "gate corosync is held"),
+        (Scenario::Recovery, "gate corosync is blocked"),
         (Scenario::Separation, "goes on alone"),
         (Scenario::Dissolution, "goes on alone"),
     ];

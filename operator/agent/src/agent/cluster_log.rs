@@ -84,13 +84,16 @@ mod tests {
     /// A list with one change whose only stage has this group.
     fn changes(group: &[u32], status: &Value) -> ApiUpdate {
         let members = group.iter().map(|id| json!({"nodeId": id, "host": format!("n{id}")}));
-        let stage = json!({"summary": "", "risk": "Live", "course": "Write", "confirmTimeoutSeconds": 5,
-            "group": members.collect::<Vec<_>>(), "actions": [{"host": "n1", "actions": [{"reload": {}}]}],
+        let stage = json!({"summary": "", "risk": "Live", "course": "Write",
+            "confirmTimeoutSeconds": 5,
+            "group": members.collect::<Vec<_>>(),
+            "actions": [{"host": "n1", "actions": [{"reload": {}}]}],
             "config": {"version": 1, "digest": Digest::of(b"").to_string(), "text": ""}});
         let change = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",
             "metadata": {"name": "prod-7"}, "status": status,
             "spec": {"clusterRef": {"name": "prod", "uid": "1"}, "number": 7,
-                "plan": {"generation": 1, "summary": "add link 1", "risk": "Live", "stages": [stage]}}});
+                "plan": {"generation": 1, "summary": "add link 1", "risk": "Live",
+                    "stages": [stage]}}});
         let change = Arc::new(serde_json::from_value(change).unwrap());
         ApiUpdate::Changes([("prod-7".to_owned(), change)].into())
     }
@@ -109,7 +112,8 @@ mod tests {
         let (fake, mut agent) = member(TEXT);
         agent.host.workers = Arc::new(Inline);
         agent.changes_known = false;
-        let host = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": {"name": "n1"},
+        let host = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+            "metadata": {"name": "n1"},
             "spec": {}, "status": {"cluster": {"name": "prod", "uid": "1"}}});
         agent.wanted(ApiUpdate::Host(serde_json::from_value(host).unwrap()));
         for status in states {

@@ -317,7 +317,7 @@ pub(super) mod tests {
     }
 
     fn lossy() -> HostLinkFault {
-        let message = Some("5 of 100 packets are lost, and 1 % may be".to_owned());
+        let message = Some("packet loss is 5% (5 of 100), above the limit of 1%".to_owned());
         HostLinkFault { message, ..fault(ApiLinkClass::Lossy) }
     }
 
@@ -370,17 +370,14 @@ pub(super) mod tests {
         let faults = look(&mut agent, PATIENCE).await;
         assert_eq!(faults[0].message, None, "the peer does not reply");
         let message = faults[1].message.clone().unwrap();
-        assert!(
-            message.starts_with("n3 answers echo requests at 10.1.0.3, and corosync"),
-            "{message}"
-        );
+        assert!(message.starts_with("n3 replies to ping at 10.1.0.3, but corosync"), "{message}");
         assert!(message.contains("UDP port 5406"), "{message}");
-        assert!(!message.contains("does not run"), "n3 is a member: {message}");
+        assert!(!message.contains("not running"), "n3 is a member: {message}");
         assert_eq!(look(&mut agent, PATIENCE).await, faults);
         assert_eq!(fake.world().asked.len(), 2, "asked once");
         fake.world().others = [node(2)].into();
         let message = look(&mut agent, AGAIN).await[1].message.clone().unwrap();
-        assert!(message.contains("corosync does not run there, or"), "{message}");
+        assert!(message.contains("corosync is not running there, or"), "{message}");
         fake.world().links.insert((node(3), link(1)), true);
         assert_eq!(look(&mut agent, Duration::ZERO).await.len(), 1);
     }

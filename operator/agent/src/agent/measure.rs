@@ -221,7 +221,10 @@ mod tests {
         let found = asked(&mut agent, 1, PveHostStatus::default()).unwrap();
         let way = of(&found, (1, 2));
         assert_eq!((way.class, way.loss_per_mille), (ApiLinkClass::Lossy, Some(50)));
-        assert_eq!(way.message.as_deref(), Some("10 of 200 packets are lost, and 1 % may be"));
+        assert_eq!(
+            way.message.as_deref(),
+            Some("packet loss is 5% (10 of 200), above the limit of 1%")
+        );
         let way = of(&found, (1, 3));
         assert_eq!((way.class, way.p50_micros), (ApiLinkClass::Broken, None));
         assert_eq!(way.message.as_deref(), Some("no reply from 10.1.0.3"));

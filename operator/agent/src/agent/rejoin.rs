@@ -140,7 +140,8 @@ mod tests {
     /// Adds a pending stage from version 1 to 2, with version 3 for its rollback.
     fn begin_stage(fake: &FakeHost, agent: &mut Agent, course: &str, remaining_ms: u64) {
         let stage = serde_json::from_value(json!({
-            "summary": "", "risk": "Live", "course": course, "group": {"1": "n1", "2": "n2", "3": "n3"},
+            "summary": "", "risk": "Live", "course": course,
+            "group": {"1": "n1", "2": "n2", "3": "n3"},
             "config": conf(2), "back": conf(3), "confirmTimeoutSecs": 30,
             "joining": {}, "actions": {}, "probes": [],
         }));
@@ -180,7 +181,8 @@ mod tests {
         assert_eq!(after_grace(&fake, &mut agent).await, (1, TEXT.to_owned()));
 
         let stage = json!({
-            "summary": "", "risk": "Live", "course": "Write", "config": conf(9), "confirmTimeoutSeconds": 30,
+            "summary": "", "risk": "Live", "course": "Write", "config": conf(9),
+            "confirmTimeoutSeconds": 30,
         });
         let change = serde_json::from_value(json!({
             "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": "prod-2"},

@@ -181,7 +181,7 @@ fn act(
         }
         Verdict::Hold(found) => {
             block.set(disk, &found).context("cannot block corosync from starting")?;
-            Ok(format!("corosync is held: {}", found.because))
+            Ok(format!("corosync is blocked: {}", found.because))
         }
         Verdict::Refresh(said) => {
             block.lift()?;

@@ -239,7 +239,7 @@ fn reports_an_unmounted_or_read_only_etc_pve() {
 fn reports_why_corosync_is_not_running() {
     let stopped = |facts: &mut Facts| facts.seen.corosync = None;
     one(Wrong, "corosync: not running although corosync.conf exists", stopped);
-    one(Wrong, "corosync: corosync is held: version 9 does not list n1", |facts| {
+    one(Wrong, "corosync: the boot check blocks corosync: version 9 does not list n1", |facts| {
         stopped(facts);
         let because = "version 9 does not list n1".to_owned();
         facts.seen.idle = Some(Idle::Held(HeldFile { version: ConfigVersion(9), because }));
