@@ -16,7 +16,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, namespace: pve, name: prod}
       exp_annotations:
-        summary: 'PveCluster pve/prod has no quorum: /etc/pve takes no writes, and HA may fence nodes.'
+        summary: 'PveCluster pve/prod has no quorum: /etc/pve is read-only, and HA may fence nodes.'
         runbook_url: operator/docs/runbooks/PvecmClusterNotQuorate.md
 
 - name: one of three nodes is missing, and a two-node cluster tolerates no failure
@@ -37,7 +37,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: pve, name: prod}
       exp_annotations:
-        summary: 'PveCluster pve/prod misses a node and loses quorum with the next one.'
+        summary: 'PveCluster pve/prod has a node offline and will lose quorum if another one fails.'
         runbook_url: operator/docs/runbooks/PvecmClusterNoMargin.md
 
 - name: a cluster stays stalled across a change of the leader
@@ -54,7 +54,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: pve, name: prod}
       exp_annotations:
-        summary: 'PveCluster pve/prod needs a person before anything more is changed.'
+        summary: 'PveCluster pve/prod is stalled and needs an administrator. See its Stalled condition.'
         runbook_url: operator/docs/runbooks/PvecmClusterStalled.md
 
 - name: three clusters are not ready, ready and unknown
@@ -72,11 +72,11 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: pve, name: prod}
       exp_annotations:
-        summary: 'PveCluster pve/prod has not been what its spec says for a quarter of an hour.'
+        summary: 'PveCluster pve/prod has not been ready for 15 minutes. See its Ready condition.'
         runbook_url: operator/docs/runbooks/PvecmClusterNotReady.md
     - exp_labels: {severity: warning, namespace: pve, name: lab}
       exp_annotations:
-        summary: 'PveCluster pve/lab has not been what its spec says for a quarter of an hour.'
+        summary: 'PveCluster pve/lab has not been ready for 15 minutes. See its Ready condition.'
         runbook_url: operator/docs/runbooks/PvecmClusterNotReady.md
 
 - name: one new member never gets its certificate, and another one does after two minutes
@@ -110,7 +110,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning}
       exp_annotations:
-        summary: No operator holds the lease. The Proxmox VE clusters run on as they are; nothing is changed or reported.
+        summary: No operator is the leader. The Proxmox VE clusters keep running, but no change is applied and no status is updated.
         runbook_url: operator/docs/runbooks/PvecmOperatorNoLeader.md
 
 - name: there is no operator at all
@@ -122,7 +122,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning}
       exp_annotations:
-        summary: No operator holds the lease. The Proxmox VE clusters run on as they are; nothing is changed or reported.
+        summary: No operator is the leader. The Proxmox VE clusters keep running, but no change is applied and no status is updated.
         runbook_url: operator/docs/runbooks/PvecmOperatorNoLeader.md
 
 - name: a quarter of the reconciles fail
@@ -139,7 +139,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: pvecm-system}
       exp_annotations:
-        summary: 25% of the operator's passes fail.
+        summary: 25% of the operator's reconciles fail.
         runbook_url: operator/docs/runbooks/PvecmOperatorErrors.md
 
 - name: one reconcile in twenty fails

@@ -51,7 +51,7 @@ fn a_change_waits_until_somebody_who_may_approves_it() -> Result<()> {
     let spec = r#"{"spec":{"deletionPolicy":"Dissolve"}}"#;
     let wish =
         as_account(&lab, &operator, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", spec])?;
-    let policy = wish.stderr.contains("the operator writes no spec of a PveCluster");
+    let policy = wish.stderr.contains("may not write the spec of a PveCluster");
     ensure!(!wish.success() && policy, "not refused by the policy: {wish:?}");
     ensure!(file_in_force(&lab)? == before, "something was written");
     ensure!(open_change(&lab)? == change, "another change took its place");

@@ -151,7 +151,7 @@ fn silent(lab: &Lab) -> Result<()> {
 fn is_away(lab: &Lab) -> Result<()> {
     wait_until(LONG, "not Ready because n3 is away", || {
         let (_, reason, said) = condition(lab, "Ready").map_err(|error| format!("{error:#}"))?;
-        if reason == "HostAway" && said.contains("as the spec wants it on n1, n2") {
+        if reason == "HostAway" && said.contains("matches the spec on n1, n2") {
             Ok(())
         } else {
             Err(format!("{reason}: {said}"))

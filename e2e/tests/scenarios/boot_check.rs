@@ -124,7 +124,7 @@ fn a_corosync_that_ended_by_itself_is_told_and_mended_and_a_cold_start_is_let_th
     println!("{state}");
     ensure!(state.contains("ExecMainStatus=0\n"), "{state}");
     let cluster = get(&lab, &["pvecluster", CLUSTER])?;
-    ensure!(cluster["status"].to_string().contains("ended by itself"), "{}", cluster["status"]);
+    ensure!(cluster["status"].to_string().contains("exited because"), "{}", cluster["status"]);
     // As soon as it can, the agent asks what the gate would have asked.
     n3.run(&["systemctl", "unmask", "pvecm-agent-gate"])?;
     wait_votes(&n1, (3, 3))?;

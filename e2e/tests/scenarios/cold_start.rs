@@ -18,19 +18,19 @@ fn after_a_power_cut_nothing_is_changed_before_the_last_host_is_back() -> Result
     let lab = formed("cold")?;
     let (file, known) = (file_in_force(&lab)?, changes(&lab)?.len());
     HOSTS.iter().try_for_each(|name| lab.host(name)?.crash())?;
-    says(&lab, "HostsConnected", "False", "not heard: n1, n2, n3")?;
+    says(&lab, "HostsConnected", "False", "no heartbeat from n1, n2, n3")?;
     let prefers = json!([{"number": 0, "network": "10.50.0.0/24", "priority": 20}]);
     apply(&lab, &with_links(&prefers))?;
 
     let first = now_ms();
     lab.host("n3")?.boot()?;
-    says(&lab, "HostsConnected", "False", "not heard: n1, n2")?;
+    says(&lab, "HostsConnected", "False", "no heartbeat from n1, n2")?;
     says(&lab, "Quorate", "False", "no host with a current report is quorate")?;
     let second = now_ms();
     lab.host("n1")?.boot()?;
     says(&lab, "Quorate", "True", "")?;
-    says(&lab, "HostsConnected", "False", "not heard: n2")?;
-    says(&lab, "Ready", "False", "the agent on n2 is not heard")?;
+    says(&lab, "HostsConnected", "False", "no heartbeat from n2")?;
+    says(&lab, "Ready", "False", "the agent on n2 is not connected")?;
     let quorate = record(&lab, "n3")?.first_quorate_after(first).context("n3 has no quorum")?;
     ensure!(quorate >= second, "n3 was quorate {} ms before another one", second - quorate);
     for host in ["n3", "n1"] {

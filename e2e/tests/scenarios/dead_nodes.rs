@@ -27,7 +27,7 @@ fn a_machine_declared_dead_is_removed_once_nobody_hears_it_and_its_key_is_worth_
     let n3 = lab.host("n3")?;
     n3.sh(&format!("mkdir -p {FOLDER}/n3/qemu-server && echo 'name: web' >{FOLDER}/n3/{GUEST}"))?;
     declare(&lab)?;
-    reason(&lab, "DeadIsSeen", "n3 is declared dead (PDU port 7 off), and its agent is heard")?;
+    reason(&lab, "DeadIsSeen", "n3 is declared dead (PDU port 7 off), but its agent is connected")?;
     // Its corosync still votes, though nobody hears its agent.
     n3.run(&["systemctl", "stop", "pvecm-agent"])?;
     reason(&lab, "DeadIsSeen", "in the membership")?;

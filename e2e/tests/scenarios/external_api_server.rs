@@ -21,7 +21,10 @@ fn a_cluster_forms_through_somebody_elses_api_server_and_leaves_nothing_there() 
     kubectl(&owner, &["create", "namespace", "pve"])?;
     let refused =
         in_network_of(&owner, || guest(&owner))?.err().context("it took a used cluster")?;
-    ensure!(format!("{refused:#}").contains("namespace pve that no lab made"), "{refused:#}");
+    ensure!(
+        format!("{refused:#}").contains("pve exists and was not created by a lab"),
+        "{refused:#}"
+    );
     kubectl(&owner, &["delete", "namespace", "pve"])?;
 
     let guest = in_network_of(&owner, || guest(&owner))??;

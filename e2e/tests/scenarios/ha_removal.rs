@@ -19,9 +19,9 @@ const BEFORE_THE_LOCK_EXPIRES: Duration = Duration::from_secs(20);
 /// The beginnings of the summaries of a removal's stages. The last stage ends the change.
 const DISARM: &str = "Disarm high availability";
 const STOP: &str = "Stop corosync and pmxcfs on n3";
-const TAKE_OFF: &str = "Take n3";
-const CLEAN_UP: &str = "n1 puts away what /etc/pve keeps of n3";
-const ARM: &str = "Arm high availability";
+const TAKE_OFF: &str = "Remove n3";
+const CLEAN_UP: &str = "Archive the files of n3 in /etc/pve on n1";
+const ARM: &str = "Re-arm high availability";
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]

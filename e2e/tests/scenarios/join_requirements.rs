@@ -71,7 +71,7 @@ fn each_finished_change_is_one_line_in_the_cluster_log() -> Result<()> {
         let log = logs.collect::<Result<String>>().map_err(|error| format!("{error:#}"))?;
         let is_complete = log.lines().count() == finished
             && log.lines().all(|line| line.starts_with("notice root@pam change "))
-            && log.contains("succeeded: n3 joins the cluster");
+            && log.contains("succeeded: Join n3 to the cluster");
         if is_complete { Ok(()) } else { Err(log) }
     })
 }

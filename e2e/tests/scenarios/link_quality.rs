@@ -27,7 +27,7 @@ fn a_network_that_loses_packets_cuts_them_or_has_an_address_twice_is_refused_wit
 
     let lossy = "INPUT -i net1 -m statistic --mode nth --every 20 --packet 0 -j DROP";
     n3.sh(&format!("iptables -A {lossy}"))?;
-    refused(&lab, &[" of 200 packets are lost, and 1 % may be"])?;
+    refused(&lab, &[" of 200), above the limit of 1%"])?;
     n3.sh(&format!("iptables -D {lossy}"))?;
 
     n3.switch_takes(1400, Network::Net1)?;
@@ -39,7 +39,7 @@ fn a_network_that_loses_packets_cuts_them_or_has_an_address_twice_is_refused_wit
     let card = stranger.run(&["ip", "-o", "link", "show", "dev", "net1"])?;
     let mut words = card.split_whitespace().skip_while(|word| *word != "link/ether");
     let hardware = words.nth(1).context("no card")?;
-    refused(&lab, &["10.51.0.3", "also that of another machine", hardware])?;
+    refused(&lab, &["10.51.0.3", "also used by another machine", hardware])?;
     stranger.sh("ip addr del 10.51.0.3/24 dev net1")?;
 
     let clock = Instant::now();

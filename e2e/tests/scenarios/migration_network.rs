@@ -154,7 +154,7 @@ fn without_a_writable_etc_pve_or_the_lock_it_waits_and_then_goes_on() -> Result<
     wait_until(SOON, "the writer to give up on the lock", || {
         let told = get(&lab, &["pvehost", "n1"]).map_err(|error| format!("{error:#}"))?;
         let said = told["status"]["applied"]["message"].to_string();
-        if said.contains("cannot take the lock on datacenter.cfg") { Ok(()) } else { Err(said) }
+        if said.contains("cannot lock datacenter.cfg") { Ok(()) } else { Err(said) }
     })?;
     reads(&lab, &with(text))?;
     lock.give_back(&lab)?;

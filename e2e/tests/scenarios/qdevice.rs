@@ -273,7 +273,7 @@ fn a_device_goes_on_voting_until_its_new_address_answers() -> Result<()> {
     spec["spec"]["quorum"]["device"]["address"] = json!(address);
     apply(&lab, &spec)?;
     let said = comes_to(&lab, CLUSTER, ("Reconciling", "RolledBack"))?;
-    ensure!(said.contains(&format!("does not reach the witness at {address}")), "{said}");
+    ensure!(said.contains(&format!("cannot reach the witness at {address}")), "{said}");
     all_vote(&lab, &nodes, 3)?;
 
     w1.heal(Network::Net1)?;

@@ -116,7 +116,7 @@ fn recovers(lab: &Lab, n1: &Host<'_>) -> Result<()> {
     // The risk of that one is an ordinary one, and the rollout lets nothing above `Live` begin by itself.
     wait_until(LONG, "the exchange of the key to be asked for", || {
         let (.., said) = condition(lab, "Reconciling").map_err(|error| format!("{error:#}"))?;
-        let is_it = said.contains("exchange the authkey") && said.contains("approve");
+        let is_it = said.contains("Rotate the authkey") && said.contains("approve");
         if is_it { Ok(()) } else { Err(said) }
     })?;
     ask(lab, &["approve", CLUSTER])?;

@@ -80,7 +80,7 @@ fn what_no_host_has_and_what_is_not_built_is_named_and_refused() -> Result<()> {
 
     let mut transport = with_links(&json!([link0]));
     transport["spec"]["totem"] = json!({"transport": "Udpu"});
-    expect(&lab, &transport, "OldTransport", "state `crypto`")?;
+    expect(&lab, &transport, "OldTransport", "set cipher and hash in `crypto`")?;
 
     let mut device = with_links(&json!([link0]));
     device["spec"]["quorum"] = json!({"device": {"type": "External", "address": "10.9.0.1",

@@ -40,7 +40,7 @@ fn a_member_goes_on_alone_with_its_guests_and_joins_again_under_its_name() -> Re
     println!("asked until let go: {:.1} s", seconds(now_ms() - began));
     let last = changes(&lab)?.pop().context("no change")?;
     let summary = last["spec"]["plan"]["summary"].as_str().unwrap_or_default();
-    ensure!(summary.contains("goes on alone") && summary.contains("shared"), "{summary}");
+    ensure!(summary.contains("make it standalone") && summary.contains("shared"), "{summary}");
     ensure!(last["status"]["outcome"] == "Succeeded", "{}", last["status"]);
     both_sides_write(&lab)?;
     for host in ["n1", "n2"] {

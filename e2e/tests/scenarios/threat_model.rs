@@ -92,7 +92,7 @@ fn max_risk_holds(operator: &Account<'_>) -> Result<()> {
 fn operator_writes_only_its_own_fields(operator: &Account<'_>) -> Result<()> {
     let (cluster, host) = ("pvecluster/prod", "pvehost/n1");
     let lax = json!({"spec": {"rollout": {"maxRisk": "Live"}}});
-    denied(&operator.patch(cluster, &lax)?, "writes no spec")?;
+    denied(&operator.patch(cluster, &lax)?, "may not write the spec")?;
     let owner = json!({"apiVersion": "v1", "kind": "Secret", "name": "gone", "uid": "u-0"});
     let orphaned = json!({"metadata": {"ownerReferences": [owner]}});
     denied(&operator.patch(cluster, &orphaned)?, "only the finalizers")?;
