@@ -186,12 +186,14 @@ impl Absent {
 
 impl Enrol {
     async fn run(self, connection: &Connection) -> anyhow::Result<()> {
-        let config = connection.config()?;
-        let authority = match &self.certificate_authority {
-            Some(file) => Authority::from_pem(&file.bytes()?)
-                .with_context(|| format!("cannot use {file} as --certificate-authority"))?,
-            None => Authority::Kubeconfig(config.root_cert.unwrap_or_default()),
+        let read = |file: &Input| {
+            Authority::from_pem(&file.bytes()?)
+                .with_context(|| format!("cannot use {file} as --certificate-authority"))
         };
+        let given = self.certificate_authority.as_ref().map(read).transpose()?;
+        let config = connection.config()?;
+        let authority =
+            given.unwrap_or_else(|| Authority::Kubeconfig(config.root_cert.unwrap_or_default()));
         let same_server = self.server.is_none();
         let known_as = config.tls_server_name.filter(|_| same_server);
         let server = self.server.unwrap_or_else(|| config.cluster_url.to_string());
