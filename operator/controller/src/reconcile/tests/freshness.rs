@@ -210,7 +210,7 @@ async fn a_cluster_that_cannot_be_observed_does_not_stay_ready() {
                  "plan": {"generation": 1, "summary": "", "risk": "Live", "stages": [stage]}}});
     server.lock().unwrap().put("pvechanges", change);
     let context = operator(&server, false);
-    for _ in 1..TOLD_FROM {
+    for _ in 1..REPORT_AFTER_FAILURES {
         reconciled_by(&server, context.clone()).await;
     }
     let status = reconciled_by(&server, context).await;
