@@ -55,7 +55,8 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         let path = &args.file;
         output::note(format!("note: other objects in {path} are not applied ({skipped})"));
     }
-    apply(&Target::connect(connection, file).await?, args, &mut prompt::ask).await
+    let target = Target::connect(connection, file).await?;
+    Box::pin(apply(&target, args, &mut prompt::ask)).await
 }
 
 async fn apply(target: &Target<'_>, args: &Args, ask: prompt::Ask<'_>) -> anyhow::Result<Verdict> {
@@ -85,7 +86,7 @@ async fn apply(target: &Target<'_>, args: &Args, ask: prompt::Ask<'_>) -> anyhow
         ));
     };
     output::say(format!("PveCluster {}/{} applied", target.namespace, target.name()))?;
-    Rollout { target, args, applied, consent }.follow(ask).await
+    Box::pin(Rollout { target, args, applied, consent }.follow(ask)).await
 }
 
 /// The plan, followed by the edit of the spec. Some edits, such as `maxRisk`, plan no change.

@@ -54,7 +54,7 @@ fn approvals(server: &Shared) -> usize {
 async fn run_on(server: &Shared, args: &Args, ask: prompt::Ask<'_>) -> Verdict {
     let file = file(fake::cluster());
     let target = Target { client: fake::client(server), namespace: "pve".into(), file: &file };
-    apply(&target, args, ask).await.unwrap()
+    Box::pin(apply(&target, args, ask)).await.unwrap()
 }
 
 async fn plan_of(change: Value) -> crate::cluster::plan_output::PlanOutput {
@@ -68,7 +68,7 @@ async fn follow(shown: Value, actual: Value, reply: Option<&str>) -> usize {
     let target = Target { client: fake::client(&server), namespace: "pve".into(), file: &file };
     let consent = Consent::to(&plan_of(shown).await);
     let rollout = Rollout { target: &target, args: &args, applied: file.value.clone(), consent };
-    rollout.follow(&mut |_| Ok(Some(reply.unwrap().to_owned()))).await.unwrap();
+    Box::pin(rollout.follow(&mut |_| Ok(Some(reply.unwrap().to_owned())))).await.unwrap();
     approvals(&server)
 }
 
