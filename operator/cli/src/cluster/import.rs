@@ -313,10 +313,10 @@ mod tests {
             json!({"type": "Insecure", "network": "10.0.1.7/24", "unencryptedTraffic": "Accepted"});
         assert_eq!(spec["migration"], insecure);
         assert_eq!(spec["replication"], json!({"type": "Secure"}));
-        assert!(yaml.contains("travels in the clear"), "{yaml}");
+        assert!(yaml.contains("is sent unencrypted"), "{yaml}");
         let (yaml, spec) = written("migration: unsafe\n");
         assert_eq!((&spec["migration"], &spec["replication"]), (&Value::Null, &Value::Null));
-        assert!(yaml.contains("counts for nothing to Proxmox VE"), "{yaml}");
+        assert!(yaml.contains("Proxmox VE ignores `migration`"), "{yaml}");
     }
 
     #[test]
@@ -325,7 +325,7 @@ mod tests {
         let hosts = views(&text, 1..=3);
         let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
         let yaml = import.as_yaml().unwrap();
-        assert!(yaml.contains("- `spec.totem.tokenMillis` takes no 700000"), "{yaml}");
+        assert!(yaml.contains("- `spec.totem.tokenMillis` does not accept 700000"), "{yaml}");
         assert!(!yaml.contains("tokenMillis:"), "{yaml}");
     }
 
@@ -336,7 +336,7 @@ mod tests {
         let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
         assert_eq!(import.object, None);
         let yaml = import.as_yaml().unwrap();
-        assert!(yaml.contains("`ring1-n1` is given to node n1 already"), "{yaml}");
+        assert!(yaml.contains("`ring1-n1` is already assigned to node n1"), "{yaml}");
         assert!(yaml.lines().all(|line| line.starts_with('#')), "{yaml}");
     }
 
@@ -393,7 +393,7 @@ mod tests {
     async fn hosts_that_are_named_are_the_ones_and_one_that_is_missing_is_told() {
         let two = online(&online_hosts(), &args("grown", &["n1", "n2"])).await.unwrap();
         assert_eq!(two.object, None);
-        assert!(two.report.iter().any(|l| l.starts_with("- node n3 has no PveHost")));
+        assert!(two.report.iter().any(|l| l.contains("reports the host name of node n3")));
         let none = online(&online_hosts(), &args("grown", &["n9"])).await.map(drop).unwrap_err();
         assert_eq!(none.to_string(), "there is no PveHost n9");
     }
@@ -414,7 +414,7 @@ mod tests {
         let about_n1 = |line: &&String| line.starts_with("- ") && line.contains("n1");
         let findings: Vec<_> = import.report.iter().filter(about_n1).collect();
         let [finding] = findings[..] else { panic!("{:#?}", import.report) };
-        assert!(finding.contains("the status of PveHost n1 cannot be read"), "{finding}");
+        assert!(finding.contains("PveHost n1 cannot be read"), "{finding}");
         assert!(finding.contains("run `pvecm-agent doctor` on that host"), "{finding}");
     }
 

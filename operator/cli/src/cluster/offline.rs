@@ -464,7 +464,7 @@ quorum {
         let answer = plan(&spec(|_| ()), (None, None), (&hosts(), None)).unwrap();
         let plan = answer.plan.unwrap();
         assert!(plan.stages[0].diff.starts_with("--- /dev/null\n"), "{}", plan.stages[0].diff);
-        assert_eq!(answer.waiting_for, ["n2 joins", "n3 joins"]);
+        assert_eq!(answer.waiting_for, ["Join n2 to the cluster", "Join n3 to the cluster"]);
     }
 
     #[test]
