@@ -53,9 +53,10 @@ enum Command {
 enum Host {
     /// Create an account for a machine and print the file that its agent starts from.
     ///
-    /// Creates the `PveHost` (unless it exists), a `ServiceAccount`, and a `Role` and `RoleBinding` that allow access
-    /// to this host's own objects only. The printed file holds a token: give it to `pvecm-agent enrol FILE` on the
-    /// host, or paste there what `--one-line` prints. To revoke the access, delete the `PveHost`.
+    /// Creates the `PveHost` (unless it exists), a `ServiceAccount`, and a `Role` and `RoleBinding`
+    /// that allow access to this host's own objects only. The printed file holds a token: give it
+    /// to `pvecm-agent enrol FILE` on the host, or paste there what `--one-line` prints. To revoke
+    /// the access, delete the `PveHost`.
     #[command(visible_alias = "enroll")]
     Enrol(Enrol),
     /// Declare that a host is permanently powered off, so that it is removed from the cluster.
@@ -106,35 +107,36 @@ struct Absent {
     valid_for: Option<SignedDuration>,
 }
 
-/// What `host enrol` is told.
+/// The arguments of `host enrol`.
 #[derive(Debug, ClapArgs)]
 struct Enrol {
     /// The host's name: the machine's host name in lower case.
     name: String,
-    /// A machine that votes through a `QDevice` and never becomes a member.
+    /// Enrol a witness: a host that provides the `QDevice` vote and never becomes a member.
     #[arg(long)]
     witness: bool,
-    /// Print one line to paste on the host as root, in place of the file.
+    /// Print one line to paste on the host as root, instead of the file.
     #[arg(long)]
     one_line: bool,
-    /// Replace the account of an enrolled host and print one line to paste there. Use it when the token has expired or
-    /// leaked, or when the API server has new certificates. All earlier tokens end at once.
+    /// Replace the account of an enrolled host and print one line to paste there. Use it when the
+    /// token has expired or leaked, or when the API server has new certificates. All earlier tokens
+    /// end at once.
     #[arg(long)]
     renew: bool,
     /// Seconds between two heartbeats of the agent.
     #[arg(long, default_value_t = 30, value_name = "SECONDS",
           value_parser = clap::value_parser!(u32).range(1..=600))]
     heartbeat: u32,
-    /// Seconds after the last stage of a change until the hosts arm high availability again by themselves, if it was
-    /// disarmed for the change and the operator has not come back.
+    /// Seconds after the last stage of a change until the hosts re-arm high availability
+    /// themselves, if the change disarmed it and the operator is unreachable.
     #[arg(long, default_value_t = pvecm_crds::bootstrap::arm_after_seconds(), value_name = "SECONDS",
           value_parser = clap::value_parser!(u32).range(5..=3600))]
     arm_after: u32,
-    /// The API server's address as the host reaches it; else the one in the kubeconfig.
+    /// The API server's address as seen from the host. Default: the one in the kubeconfig.
     #[arg(long, value_name = "URL")]
     server: Option<String>,
-    /// The name in the API server's certificate, where its address says another; else, for the
-    /// kubeconfig's own server, what the kubeconfig says.
+    /// The name in the API server's certificate, if it differs from the address. Default
+    /// without --server: the one in the kubeconfig.
     #[arg(long, value_name = "NAME")]
     tls_server_name: Option<String>,
     /// A PEM file with the CA certificates that the host trusts for the API server. Default: those

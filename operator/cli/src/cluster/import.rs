@@ -1,4 +1,4 @@
-//! `kubectl pvecm import`: the `PveCluster` that describes what runs. Applies nothing.
+//! `kubectl pvecm import`: prints a `PveCluster` for an existing cluster. Applies nothing.
 
 use std::collections::BTreeMap;
 
@@ -20,45 +20,45 @@ use crate::exit::Verdict;
 use crate::input::{Input, Validator};
 use crate::output::{self, Format, escape};
 
-/// What `import` is told.
+/// The arguments of `import`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The name of the `PveCluster` to write.
     name: String,
-    /// The members' `PveHosts`; else those whose corosync.conf has the cluster's name, or any where none
-    /// has it.
+    /// The `PveHosts` of the members. Default: the hosts whose corosync.conf has this cluster name,
+    /// or all hosts if none has it.
     #[arg(long, value_name = "HOST,...", value_delimiter = ',')]
     hosts: Vec<HostName>,
-    /// Work offline: the corosync.conf in force.
+    /// Work offline, from the cluster's current corosync.conf.
     #[arg(long, value_name = "FILE", conflicts_with = "hosts")]
     conf: Option<Input>,
-    /// Offline: what is known of the hosts, as `kubectl get pvehosts -o yaml` prints it.
+    /// With --conf: the host reports, as `kubectl get pvehosts -o yaml` prints them.
     #[arg(long, value_name = "FILE", requires = "conf")]
     known: Option<Input>,
-    /// The form of the object. With JSON, what was found goes to standard error.
+    /// The output format. With JSON, the findings go to standard error.
     #[arg(short, long, value_enum, default_value_t)]
     output: Form,
 }
 
-/// The form of the object.
+/// The output format of the object.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub enum Form {
-    /// With what was found in comments above it.
+    /// The object, with the findings as comments above it.
     #[default]
     Yaml,
-    /// The object alone.
+    /// Only the object.
     Json,
 }
 
-/// What is printed.
+/// The result of an import.
 struct Import {
-    /// What was looked at and found, in lines.
+    /// The lines that describe the hosts and the findings.
     report: Vec<String>,
-    /// `None`: refused.
+    /// `None` if the cluster cannot be adopted.
     object: Option<Value>,
 }
 
-/// Looks and prints. Not fine when the cluster cannot be adopted.
+/// Runs `import`. The verdict is `Findings` if the cluster cannot be adopted.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let import = match &args.conf {
         Some(conf) => of_file(&args.name, conf, args.known.as_ref())?,
@@ -73,20 +73,21 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
 
 async fn of_cluster(client: &Client, namespace: &str, args: &Args) -> anyhow::Result<Import> {
     let clusters: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
-    let there = read::get(&clusters, &args.name).await?;
+    let existing = read::get(&clusters, &args.name).await?;
     let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
     let found = read::list(&api, &ListParams::default()).await?;
-    // A text is told once: where a host is of another cluster, it may stand in that one's changes alone.
+    // A host omits its corosync.conf if a change contains it. That change may belong to another
+    // cluster, so read all of them.
     let api: Api<Decoded<PveChange>> = Api::namespaced(client.clone(), namespace);
     let changes = read::list(&api, &ListParams::default()).await?;
     let changes: Vec<_> = changes.iter().collect();
-    let uid = there.as_ref().and_then(PveCluster::uid).unwrap_or_default();
+    let uid = existing.as_ref().and_then(PveCluster::uid).unwrap_or_default();
     let mut all = BTreeMap::new();
     for host in &found {
         match host.name_any().parse::<HostName>() {
             // One at a time, because the counters of different clusters must not be compared.
             Ok(name) => {
-                let one = [(&name, host, read::heard(host))];
+                let one = [(&name, host, read::is_connected(host))];
                 let now = Timestamp::now();
                 all.extend(convert::observed_with_unreadable(one, &changes, (&uid, now)).hosts);
             }
@@ -95,9 +96,9 @@ async fn of_cluster(client: &Client, namespace: &str, args: &Args) -> anyhow::Re
     }
     let hosts = chosen(all, args)?;
     let mut import = Import::of(&args.name, Some(namespace), (&hosts, adopt(&hosts)))?;
-    if there.is_some() {
-        let said = "a PveCluster of this name exists already: applying this changes its spec";
-        import.report.push(said.to_owned());
+    if existing.is_some() {
+        let note = "a PveCluster with this name exists already; applying this replaces its spec";
+        import.report.push(note.to_owned());
     }
     Ok(import)
 }
@@ -125,8 +126,7 @@ fn of_file(name: &str, conf: &Input, known: Option<&Input>) -> anyhow::Result<Im
     };
     let mut import = Import::of(name, None, (&hosts, adopt(&hosts)))?;
     import.report.push(
-        "not known: whether every member runs this corosync.conf, is quorate and has all its links \
-         connected; it is taken for granted"
+        "assumed: every member runs this corosync.conf, is quorate and has all links connected"
             .to_owned(),
     );
     Ok(import)
@@ -138,7 +138,8 @@ impl Import {
         namespace: Option<&str>,
         (hosts, adoption): (&BTreeMap<HostName, HostView>, Adoption),
     ) -> anyhow::Result<Self> {
-        // Kubernetes takes no capitals; corosync's own name goes into `spec.clusterName` where it differs.
+        // Kubernetes names are lower case. If corosync's name differs, it goes into
+        // `spec.clusterName`.
         let name = &name.to_ascii_lowercase();
         let mut findings = adoption.findings.clone();
         let object = match adoption.desired.as_ref().filter(|_| adoption.is_possible()) {
@@ -161,10 +162,10 @@ impl Import {
         };
         let mut report = vec![match &object {
             Some(_) => {
-                format!("PveCluster {name}: applied as it is, it changes nothing on any host.")
+                format!("PveCluster {name}: applying it unedited changes nothing on any host.")
             }
             None => {
-                format!("PveCluster {name} is not written: the cluster cannot be adopted as it is.")
+                format!("PveCluster {name} was not generated: the cluster cannot be adopted yet.")
             }
         }];
         report.extend(hosts.iter().map(|(host, view)| format!("{host}: {}", places(view))));
@@ -206,7 +207,7 @@ fn schema_refusals(object: &Value) -> anyhow::Result<Vec<String>> {
     Ok(violations.iter().map(refusal).collect())
 }
 
-/// The object as a person would write it: without what has a default.
+/// Returns the object without the sections that only contain defaults.
 fn bare(cluster: &PveCluster) -> anyhow::Result<Value> {
     let mut value = serde_json::to_value(cluster)?;
     if let Some(spec) = value.get_mut("spec").and_then(Value::as_object_mut) {
@@ -235,7 +236,7 @@ mod tests {
         ("grown", GROWN),
     ];
 
-    /// Members that report this text, each with its agent heard.
+    /// Members that report this corosync.conf.
     fn hosts(text: &str, numbers: std::ops::RangeInclusive<u32>) -> BTreeMap<HostName, PveHost> {
         let digest = pvecm_core::ids::Digest::of(text.as_bytes()).to_string();
         let members: Vec<u32> = numbers.clone().collect();
@@ -251,7 +252,8 @@ mod tests {
                            "files": {"pmxcfs": file, "disk": file},
                            "running": {"configVersion": 7},
                            "membership": {"ringId": "1.5", "members": members, "localNodeId": n},
-                           "quorum": {"quorate": true, "expectedVotes": 3, "totalVotes": 3, "quorumVotes": 2},
+                           "quorum": {"quorate": true, "expectedVotes": 3, "totalVotes": 3,
+                        "quorumVotes": 2},
                            "pmxcfs": {"mounted": true, "writable": true}},
             });
             (format!("n{n}").parse().unwrap(), serde_json::from_value(object).unwrap())
@@ -261,8 +263,8 @@ mod tests {
 
     fn views(text: &str, numbers: std::ops::RangeInclusive<u32>) -> BTreeMap<HostName, HostView> {
         let hosts = hosts(text, numbers);
-        let heard = hosts.iter().map(|(name, host)| (name, host, true));
-        convert::observed(heard, &[], ("u-1", Timestamp::UNIX_EPOCH)).unwrap().hosts
+        let connected = hosts.iter().map(|(name, host)| (name, host, true));
+        convert::observed(connected, &[], ("u-1", Timestamp::UNIX_EPOCH)).unwrap().hosts
     }
 
     #[test]
@@ -277,10 +279,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_plans_to_nothing_when_it_is_read_again() {
+    fn the_imported_spec_plans_no_change() {
         for (name, text) in ALL.into_iter().filter(|(name, _)| *name != "old") {
             let hosts = views(text, if text.contains("n3") { 1..=3 } else { 1..=2 });
-            // Under another name, so that `clusterName` has to say the real one.
+            // Use another object name, so that `clusterName` must be set.
             let import = Import::of("other", None, (&hosts, adopt(&hosts))).unwrap();
             let written: PveCluster = yaml::read(&import.as_yaml().unwrap()).unwrap();
             assert_eq!(written.spec.cluster_name.as_deref(), Some(name));
@@ -292,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn how_guests_travel_is_written_as_it_is_found_and_a_danger_is_said() {
+    fn imports_migration_settings_and_warns_of_unencrypted_traffic() {
         let written = |text: &str| {
             let mut hosts = views(GROWN, 1..=3);
             for view in hosts.values_mut() {
@@ -316,11 +318,11 @@ mod tests {
         assert!(yaml.contains("is sent unencrypted"), "{yaml}");
         let (yaml, spec) = written("migration: unsafe\n");
         assert_eq!((&spec["migration"], &spec["replication"]), (&Value::Null, &Value::Null));
-        assert!(yaml.contains("Proxmox VE ignores `migration`"), "{yaml}");
+        assert!(yaml.contains("Proxmox VE ignores `migration` in datacenter.cfg"), "{yaml}");
     }
 
     #[test]
-    fn a_number_that_no_spec_takes_is_left_out_and_said() {
+    fn omits_and_reports_a_value_outside_the_range_of_the_spec() {
         let text = GROWN.replace("token: 4000", "token: 700000");
         let hosts = views(&text, 1..=3);
         let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
@@ -330,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_api_refuses_is_a_reason_and_nothing_is_written() {
+    fn an_invalid_spec_is_reported_and_not_printed() {
         let text = GROWN.replace("10.0.1.", "ring1-n").replace("ring1-n2", "ring1-n1");
         let hosts = views(&text, 1..=3);
         let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
@@ -341,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_under_another_name_is_referred_to() {
+    fn sets_host_ref_when_the_host_name_differs() {
         let mut hosts = views(GROWN, 1..=3);
         let view = hosts.remove(&"n2".parse().unwrap()).unwrap();
         hosts.insert("rack4-n2".parse().unwrap(), view);
@@ -376,21 +378,21 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_enrolled_hosts_are_asked_and_nothing_is_written() {
+    async fn reads_the_enrolled_hosts_and_writes_nothing() {
         let import = online(&online_hosts(), &args("grown", &[])).await.unwrap();
         let object = import.object.unwrap();
         assert_eq!(object["metadata"]["namespace"], "pve");
         assert_eq!(object["spec"]["nodes"].as_array().map(Vec::len), Some(3));
-        let there = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
+        let existing = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
                            "metadata": {"name": "grown", "uid": "u-1"}, "spec": object["spec"]});
         let mut objects = online_hosts();
-        objects.push(there);
+        objects.push(existing);
         let again = online(&objects, &args("grown", &[])).await.unwrap();
         assert!(again.report.iter().any(|line| line.contains("exists already")));
     }
 
     #[tokio::test]
-    async fn hosts_that_are_named_are_the_ones_and_one_that_is_missing_is_told() {
+    async fn uses_only_the_named_hosts_and_reports_a_missing_one() {
         let two = online(&online_hosts(), &args("grown", &["n1", "n2"])).await.unwrap();
         assert_eq!(two.object, None);
         assert!(two.report.iter().any(|l| l.contains("reports the host name of node n3")));
@@ -419,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_known_of_hosts_gives_a_file_its_networks() {
+    fn host_reports_provide_the_networks_offline() {
         let hosts = json!({"items": online_hosts()}).to_string();
         let known: tempfile::NamedTempFile = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(known.path(), hosts).unwrap();

@@ -31,7 +31,7 @@ pub mod fake;
 use clap::Subcommand;
 use pvecm_crds::PveCluster;
 
-pub use self::read::{heard, nobody_says};
+pub use self::read::{is_connected, unknown_nodelist};
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
 use crate::{completion, object_name};

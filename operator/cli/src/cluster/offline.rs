@@ -171,8 +171,8 @@ fn refuse_to_form(desired: &DesiredCluster, facts: &Facts) -> Option<PlanOutput>
     let members = members.map(HostName::as_str).collect::<Vec<_>>().join(", ");
     let name = &desired.name;
     let message = format!(
-        "a cluster already exists on {members}, so none can be formed; pass its corosync.conf with \
-         --conf, or plan against the live hosts with `kubectl pvecm plan {name} -f FILE`"
+        "a cluster already exists on {members}, so none can be formed; pass its corosync.conf \
+         with --conf, or plan against the live hosts with `kubectl pvecm plan {name} -f FILE`"
     );
     let reason = Blocker::HostNotEmpty.reason();
     (!members.is_empty()).then(|| PlanOutput::blocked(name.to_string(), reason, message))
@@ -297,10 +297,9 @@ fn not_known(
         notes.push(format!("the addresses, guests and keys of {} (see --hosts)", names(without)));
     }
     notes.push(match current {
-        Some(_) => {
-            "whether all members run this corosync.conf, with quorum and working links (assumed)"
-                .to_owned()
-        }
+        Some(_) => "whether all members run this corosync.conf, with quorum and working links \
+                    (assumed)"
+            .to_owned(),
         None => "whether these hosts already run a cluster (assumed not; see --conf)".to_owned(),
     });
     if current.is_some_and(|current| current.key.generation == 0) && desired.key_generation > 0 {
@@ -401,8 +400,9 @@ quorum {
         });
         let text = b"# ours\r\nmigration:  type=insecure\r\nreplication: secure\n";
         let answer = plan(&wanted, (Some(CONF), Some(text.as_slice())), (&hosts(), None)).unwrap();
-        let wanted_diff = "--- datacenter.cfg\n+++ datacenter.cfg\n@@ -1,2 +1,2 @@\n-migration: insecure\n\
-                           +migration: secure,network=10.0.1.0/24\n replication: secure\n";
+        let wanted_diff = "--- datacenter.cfg\n+++ datacenter.cfg\n@@ -1,2 +1,2 @@\n-migration: \
+                           insecure\n+migration: secure,network=10.0.1.0/24\n replication: \
+                           secure\n";
         assert_eq!(answer.plan.unwrap().stages[0].diff, wanted_diff);
         let blind = plan(&wanted, (Some(CONF), None), (&hosts(), None)).unwrap();
         assert!(blind.not_known.iter().any(|note| note.contains("--datacenter")));
@@ -495,10 +495,10 @@ quorum {
         let plan = answer.plan.unwrap();
         assert_eq!(plan.stages[0].summary, "Stop corosync and pmxcfs on n3");
         assert!(plan.waits.is_some(), "a removal needs approval");
-        let nobody = spec(|cluster| {
+        let replaced = spec(|cluster| {
             cluster["spec"]["nodes"] = json!([{"name": "n9"}]);
         });
-        let answer = super::plan(&nobody, (Some(CONF), None), (&hosts(), None)).unwrap();
+        let answer = super::plan(&replaced, (Some(CONF), None), (&hosts(), None)).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("NobodyStays", true));
         assert!(answer.plan.is_none());
     }

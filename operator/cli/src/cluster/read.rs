@@ -167,7 +167,7 @@ impl ClusterSnapshot {
 
     /// The planner's input. A host is connected if the operator has reported that.
     pub fn observed(&self) -> ObservedCluster {
-        let hosts = self.hosts.iter().map(|(name, host)| (name, host, heard(host)));
+        let hosts = self.hosts.iter().map(|(name, host)| (name, host, is_connected(host)));
         let changes: Vec<_> = self.changes.iter().collect();
         let uid = self.cluster.uid().unwrap_or_default();
         let mut observed =
@@ -177,7 +177,7 @@ impl ClusterSnapshot {
             let holder = |served: &ServedCluster| self.holder(served, clusters);
             let addresses = observed.hosts.values().flat_map(|host| &host.addresses);
             let own = addresses.map(IpNet::addr).collect();
-            let now = (heard(witness), Timestamp::now());
+            let now = (is_connected(witness), Timestamp::now());
             let view = convert::witness_view_or_unreadable(witness, now, (holder, &own));
             observed.witness = Some(view);
         }
@@ -199,13 +199,13 @@ impl ClusterSnapshot {
 }
 
 /// Whether the operator reports the host's agent as connected.
-pub fn heard(host: &PveHost) -> bool {
+pub fn is_connected(host: &PveHost) -> bool {
     let conditions = host.status.iter().flat_map(|status| &status.conditions);
     conditions.into_iter().any(|c| c.type_ == kind::CONNECTED && c.status == "True")
 }
 
 /// The refusal for an unknown nodelist. The operator learns the nodelist from the members.
-pub fn nobody_says(cluster: &str) -> String {
+pub fn unknown_nodelist(cluster: &str) -> String {
     format!(
         "the nodelist of {cluster} is unknown, because no member's agent is connected; check the \
          agents with `kubectl pvecm hosts`"

@@ -1,7 +1,9 @@
-//! `kubectl pvecm recover`: lost quorum, on a person's word for every machine that is given up.
+//! `kubectl pvecm recover`: restores quorum after an administrator confirms that the lost nodes are
+//! powered off.
 //!
-//! Asks, states the absences, waits for the operator's plan, shows it, and approves that one. Everything that it does
-//! can be done with `host dead`, `plan` and `approve`; whether it is safe is decided by the operator and the hosts.
+//! The command asks for confirmation, declares the nodes dead, waits for the operator's plan, shows
+//! it and approves it. `host dead`, `plan` and `approve` can do the same. The operator and the
+//! agents decide whether the recovery is safe.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,28 +27,28 @@ use crate::exit::Verdict;
 use crate::host::absence::{self, POWER_OFF, Statement};
 use crate::{completion, duration, output};
 
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What `recover` is told.
+/// The arguments of `recover`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Args {
     /// The `PveCluster`.
     #[arg(add = completion::clusters())]
     cluster: String,
-    /// The nodes that are left: all of them.
+    /// All surviving nodes.
     #[arg(long, value_name = "NODES", value_delimiter = ',', required = true)]
     survivors: Vec<String>,
-    /// The nodes whose machines are powered off and never come back as what they were: all others. With a QDevice whose
-    /// witness is off as well, that one too.
+    /// All other nodes. They must be powered off and never start again with their old
+    /// configuration. Include the witness of a QDevice if it is powered off too.
     #[arg(long, value_name = "NODES", value_delimiter = ',', required = true)]
     dead: Vec<String>,
-    /// How you know, in words: "room 2 burnt down".
+    /// How you know that they are powered off, such as "fire in room 2".
     #[arg(long, value_name = "TEXT")]
     because: String,
-    /// How long the statements may be acted upon.
+    /// How long the declarations are valid.
     #[arg(long = "for", default_value = "1h", value_name = "DURATION", value_parser = duration::parse)]
     holds: SignedDuration,
-    /// For scripts: name the dead nodes here once more, and the command does not ask.
+    /// For scripts: repeat the dead nodes here to skip all prompts.
     #[arg(long, value_name = "NODES", value_delimiter = ',')]
     yes_they_are_off: Option<Vec<String>>,
     /// How long to wait for the plan.
@@ -71,13 +73,13 @@ async fn recover(
     if let Err(why) = refuse(args, &snapshot, &desired) {
         return Ok(Verdict::refused(&why));
     }
-    output::say(who_wins(args, &snapshot, &quorum(&snapshot)))?;
-    if let Err(why) = are_off(args, ask)? {
+    output::say(split_brain_risk(args, &snapshot, &quorum(&snapshot)))?;
+    if let Err(why) = confirm_powered_off(args, ask)? {
         return Ok(Verdict::refused(&why));
     }
     for name in &args.dead {
         let because = args.because.clone();
-        // A witness may come back as what it was.
+        // A witness may return unchanged, so it is only declared away.
         let (host, kind) = match host_of(&desired, name) {
             Some(host) => (host, AbsenceKind::Dead),
             None => (name.clone(), AbsenceKind::Away),
@@ -91,39 +93,40 @@ async fn recover(
     let Some(change) = offered(&snapshot) else {
         let report = snapshot.cluster.status.as_ref().and_then(|status| status.plan.as_ref());
         let why = report.map_or("the operator has not answered", |plan| plan.sentence.as_str());
-        return Ok(Verdict::refused(&format!("there is no plan of a recovery: {why}")));
+        return Ok(Verdict::refused(&format!("no recovery was planned: {why}")));
     };
     output::show(&render(&plan::of_cluster(&snapshot)?, true))?;
     let is_agreed = args.yes_they_are_off.is_some()
         || ask(&format!("Type {} to approve it", args.cluster))?.as_ref() == Some(&args.cluster);
     if !is_agreed {
         return Ok(Verdict::refused(&format!(
-            "not approved; take the statements back with `kubectl pvecm host back`, or approve it with \
-             `{}`",
+            "not approved; withdraw the declarations with `kubectl pvecm host back`, or approve \
+             the plan with `{}`",
             approve::command(change)
         )));
     }
     approve::approve(client, namespace, &change.name_any()).await
 }
 
-/// What can be seen from here. The rest is the operator's.
+/// Runs the checks that the plugin can make itself. The operator makes the rest.
 fn refuse(args: &Args, snapshot: &ClusterSnapshot, desired: &DesiredCluster) -> Result<(), String> {
     let device = quorum(snapshot).device;
     let witness = snapshot.witness.as_ref().filter(|_| device.is_some()).map(|(host, _)| host);
     refuse_nodes(args, snapshot, (desired, witness))
-        .and_then(|()| lacks_nothing(args, snapshot))
+        .and_then(|()| refuse_if_quorate(args, snapshot))
         .and_then(|()| refuse_witness(args, witness))
 }
 
-/// The vote of a witness, or `two_node`, may have left them quorum.
-fn lacks_nothing(args: &Args, snapshot: &ClusterSnapshot) -> Result<(), String> {
+/// Refuses if the survivors still have quorum, for example through a witness or `two_node`.
+fn refuse_if_quorate(args: &Args, snapshot: &ClusterSnapshot) -> Result<(), String> {
     let status = snapshot.cluster.status.as_ref();
     let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
     if conditions.any(|condition| condition.type_ == kind::QUORATE && condition.status == "True") {
         return Err(format!(
-            "{} has quorum: nothing has to be recovered. A dead node is taken off the list once it is declared dead: \
-             `kubectl pvecm host dead {} --because ...`. If it has quorum by `pvecm expected` alone, type `corosync-cfgtool -R` on a \
-             survivor first, with high availability idle",
+            "{} has quorum, so there is nothing to recover. To remove a dead node, run `kubectl \
+             pvecm host dead {} --because ...`. If it has quorum only because of `pvecm \
+             expected`, first run `corosync-cfgtool -R` on a survivor while high availability is \
+             idle",
             args.cluster,
             args.dead.first().map_or("NODE", String::as_str)
         ));
@@ -131,15 +134,16 @@ fn lacks_nothing(args: &Args, snapshot: &ClusterSnapshot) -> Result<(), String> 
     Ok(())
 }
 
-/// One that is not heard may vote for the others, and whether it is off only a person knows.
+/// A disconnected witness may vote for the other partition, so the administrator must confirm that
+/// it is off.
 fn refuse_witness(args: &Args, witness: Option<&PveHost>) -> Result<(), String> {
     let Some(host) = witness else { return Ok(()) };
     let name = host.name_any();
-    match (args.dead.contains(&name), read::heard(host)) {
-        (true, true) => Err(format!("{name} is not dead, its agent is heard: {POWER_OFF}")),
+    match (args.dead.contains(&name), read::is_connected(host)) {
+        (true, true) => Err(format!("{name} is not dead: its agent is connected; {POWER_OFF}")),
         (false, false) => Err(format!(
-            "{name}, the witness, is not heard and may vote for {}: have it back, or name it in `--dead` as well if it \
-             is powered off",
+            "the witness {name} is disconnected and may vote for {}; reconnect it, or add it to \
+             `--dead` if it is powered off",
             args.dead.join(", ")
         )),
         (true, false) | (false, true) => Ok(()),
@@ -160,18 +164,18 @@ fn refuse_nodes(
     let listed: BTreeSet<_> =
         nodes.filter(|node| node.node_id.is_some()).map(|node| &node.name).collect();
     if listed.is_empty() {
-        return Err(super::nobody_says(&args.cluster));
+        return Err(super::unknown_nodelist(&args.cluster));
     }
     if let Some(name) = survivors.intersection(&dead).next() {
-        return Err(format!("{name} is named as a survivor and as dead"));
+        return Err(format!("{name} is in both `--survivors` and `--dead`"));
     }
     let named: BTreeSet<_> = survivors.union(&dead).copied().collect();
     if let Some(name) = named.symmetric_difference(&listed).next() {
         let is_forgotten = listed.contains(name);
         return Err(if is_forgotten {
-            format!("{name} is a node of {} and in neither list", args.cluster)
+            format!("node {name} of {} must be in `--survivors` or `--dead`", args.cluster)
         } else {
-            format!("{name} is no node of {}", args.cluster)
+            format!("{name} is not a node of {}", args.cluster)
         });
     }
     for name in &named {
@@ -179,11 +183,13 @@ fn refuse_nodes(
         let Some(host) = host else {
             return Err(format!("{name} is not in `spec.nodes`, or has no PveHost"));
         };
-        match (dead.contains(name), read::heard(host)) {
+        match (dead.contains(name), read::is_connected(host)) {
             (true, true) => {
-                return Err(format!("{name} is not dead, its agent is heard: {POWER_OFF}"));
+                return Err(format!("{name} is not dead: its agent is connected; {POWER_OFF}"));
             }
-            (false, false) => return Err(format!("{name} is no survivor: its agent is not heard")),
+            (false, false) => {
+                return Err(format!("{name} cannot be a survivor: its agent is disconnected"));
+            }
             _ => {}
         }
     }
@@ -195,7 +201,7 @@ fn host_of(desired: &DesiredCluster, name: &str) -> Option<String> {
     node.map(|node| node.host.to_string())
 }
 
-/// What the file in force says of quorum, as far as any host has told.
+/// The quorum settings of the current corosync.conf, or the defaults if no host reports one.
 fn quorum(snapshot: &ClusterSnapshot) -> Quorum {
     let observed = snapshot.observed();
     let hosts = observed.current().map(|(_, view)| view).chain(observed.hosts.values());
@@ -204,54 +210,54 @@ fn quorum(snapshot: &ClusterSnapshot) -> Quorum {
     config.map(|config| config.quorum).unwrap_or_default()
 }
 
-/// To whom the dead would be a cluster, this is the moment to look at their plugs.
-fn who_wins(args: &Args, snapshot: &ClusterSnapshot, quorum: &Quorum) -> String {
+/// Describes whether the dead nodes could form a second quorate cluster if they were running.
+fn split_brain_risk(args: &Args, snapshot: &ClusterSnapshot, quorum: &Quorum) -> String {
     let status = snapshot.cluster.status.as_ref();
     let nodes: Vec<_> = status.into_iter().flat_map(|status| &status.nodes).collect();
-    let held = |dead: bool| -> u64 {
+    let votes = |dead: bool| -> u64 {
         let of = nodes.iter().filter(|node| !dead || args.dead.contains(&node.name));
         of.map(|node| u64::try_from(node.votes.unwrap_or(1)).unwrap_or(0)).sum()
     };
-    let of_device = quorum.device.as_ref().map_or(0, |device| device.votes_of(held(false)));
-    let (theirs, all) = (held(true), held(false) + of_device);
+    let of_device = quorum.device.as_ref().map_or(0, |device| device.votes_of(votes(false)));
+    let (theirs, all) = (votes(true), votes(false) + of_device);
     let dead = nodes.iter().map(|node| &node.name).filter(|name| args.dead.contains(name));
     let dead = dead.map(String::as_str).collect::<Vec<_>>().join(", ");
-    let then = "they are a second quorate cluster, and both start the guests of the other.";
+    let then = "they form a second quorate cluster, and both clusters start the same guests.";
     if is_quorate(theirs, all) {
         format!(
             "{dead} hold {theirs} of {all} votes: if they run, or are switched on together, {then}"
         )
     } else if is_quorate(theirs + of_device, all) {
         format!(
-            "{dead} hold {theirs} of {all} votes, and the QDevice has {of_device}: if they run, or are switched on, and \
-             it votes for them, {then}"
+            "{dead} hold {theirs} of {all} votes, and the QDevice has {of_device}: if they run, \
+             or are switched on, and it votes for them, {then}"
         )
     } else if quorum.two_node {
         format!(
-            "{dead} has quorum alone, by `two_node`: if it runs, it is a second cluster, and both start the guests of the \
-             other."
+            "{dead} has quorum alone because of `two_node`: if it runs, it forms a second \
+             cluster, and both clusters start the same guests."
         )
     } else {
         format!("{dead} hold {theirs} of {all} votes: alone they are not quorate.")
     }
 }
 
-/// A machine is off because somebody looked at it, so each is asked for.
-fn are_off(args: &Args, ask: Ask<'_>) -> anyhow::Result<Result<(), String>> {
+/// Asks the administrator to confirm for each dead node that it is powered off.
+fn confirm_powered_off(args: &Args, ask: Ask<'_>) -> anyhow::Result<Result<(), String>> {
     let dead: BTreeSet<_> = args.dead.iter().collect();
     if let Some(off) = &args.yes_they_are_off {
         let fits = off.iter().collect::<BTreeSet<_>>() == dead;
-        let why = "`--yes-they-are-off` has to name the same nodes as `--dead`";
+        let why = "`--yes-they-are-off` must name the same nodes as `--dead`";
         return Ok(if fits { Ok(()) } else { Err(why.to_owned()) });
     }
     for name in dead {
-        match ask(&format!("Is {name} powered off for good? Type {name}"))? {
+        match ask(&format!("Is {name} permanently powered off? Type {name}"))? {
             Some(said) if said == *name => {}
-            Some(_) => return Ok(Err("nothing was done".to_owned())),
+            Some(_) => return Ok(Err("not confirmed; nothing was changed".to_owned())),
             None => {
                 let dead = args.dead.join(",");
                 return Ok(Err(format!(
-                    "nobody can be asked here: say `--yes-they-are-off {dead}`"
+                    "cannot ask for confirmation here; pass `--yes-they-are-off {dead}`"
                 )));
             }
         }
@@ -259,7 +265,7 @@ fn are_off(args: &Args, ask: Ask<'_>) -> anyhow::Result<Result<(), String>> {
     Ok(Ok(()))
 }
 
-/// The cluster with the plan, or as it is when the patience ends.
+/// Waits until a recovery is planned or the timeout expires, and returns the last snapshot.
 async fn proposed(
     client: &Client,
     namespace: &str,
@@ -271,7 +277,7 @@ async fn proposed(
         if offered(&snapshot).is_some() || Instant::now() >= until {
             return Ok(snapshot);
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -322,7 +328,7 @@ mod tests {
         [vec![cluster], hosts.to_vec(), vec![change(7, "Recovery")]].concat()
     }
 
-    /// The verdict, what was asked, and what was written.
+    /// Runs `recover`, and returns the verdict, the prompts and the specs written.
     async fn said(
         objects: &[Value],
         args: &Args,
@@ -340,7 +346,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_of_the_dead_is_asked_for_and_stated_with_an_end_before_the_plan_is_approved() {
+    async fn confirms_and_declares_each_dead_node_before_approving() {
         let (verdict, asked, written) = said(&lost(), &args(&WORDS), &["n2", "n3", "prod"]).await;
         assert_eq!((verdict, asked.len(), written.len()), (Verdict::Fine, 3, 3));
         for stated in &written[..2] {
@@ -351,13 +357,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn another_word_ends_it_and_a_pipe_has_to_name_them() {
+    async fn a_wrong_answer_aborts_and_scripts_must_repeat_the_nodes() {
         for answers in [&["n2", "n2"][..], &["yes"], &[]] {
             let (verdict, _, written) = said(&lost(), &args(&WORDS), answers).await;
             assert_eq!((verdict, written.len()), (Verdict::Findings, 0), "{answers:?}");
         }
         let (verdict, _, written) = said(&lost(), &args(&WORDS), &["n2", "n3", "no"]).await;
-        assert_eq!((verdict, written.len()), (Verdict::Findings, 2), "stated, and not approved");
+        assert_eq!((verdict, written.len()), (Verdict::Findings, 2), "declared, but not approved");
         let named = |names| args(&[&WORDS[..], &["--yes-they-are-off", names]].concat());
         let (verdict, asked, written) = said(&lost(), &named("n3,n2"), &[]).await;
         assert_eq!((verdict, asked.len(), written.len()), (Verdict::Fine, 0, 3));
@@ -365,26 +371,27 @@ mod tests {
         assert_eq!((verdict, written.len()), (Verdict::Findings, 0));
     }
 
-    /// A forgotten node may run somewhere, and one that is heard does.
+    /// An omitted node may still be running, and a connected one certainly is.
     #[tokio::test]
-    async fn every_node_is_named_once_and_heard_as_it_is_said() {
-        let everybody = ["n2", "n3", "prod"];
+    async fn every_node_must_be_listed_once_and_match_its_connection_state() {
+        let answers = ["n2", "n3", "prod"];
         for words in [["n1", "n2"], ["n1,n2", "n2,n3"], ["n1", "n2,n3,n4"], ["n1,n2", "n3"]] {
             let words = args(&["--survivors", words[0], "--dead", words[1]]);
-            let (verdict, _, written) = said(&lost(), &words, &everybody).await;
+            let (verdict, _, written) = said(&lost(), &words, &answers).await;
             assert_eq!((verdict, written.len()), (Verdict::Findings, 0), "{words:?}");
         }
         let mut alive = lost();
         alive[2] = host("n2", true);
-        let (verdict, _, written) = said(&alive, &args(&WORDS), &everybody).await;
+        let (verdict, _, written) = said(&alive, &args(&WORDS), &answers).await;
         assert_eq!((verdict, written.len()), (Verdict::Findings, 0));
     }
 
-    /// n1 is left of two with a device at w1, which is not heard.
-    fn bereft() -> Vec<Value> {
-        let text = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: 7\n}\nquorum {\n  \
-            provider: corosync_votequorum\n  device {\n    model: net\n    votes: 1\n  }\n}\nnodelist {\n  node {\n    \
-            name: n1\n    nodeid: 1\n    ring0_addr: 10.0.0.1\n  }\n}\n";
+    /// n1 is the survivor of two nodes. The witness w1 is disconnected.
+    fn lost_with_witness() -> Vec<Value> {
+        let text = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: 7\n}\nquorum \
+                    {\n  provider: corosync_votequorum\n  device {\n    model: net\n    votes: \
+                    1\n  }\n}\nnodelist {\n  node {\n    name: n1\n    nodeid: 1\n    ring0_addr: \
+                    10.0.0.1\n  }\n}\n";
         let digest = pvecm_core::ids::Digest::of(text.as_bytes()).to_string();
         let mut all = lost();
         all[0]["spec"]["nodes"] = json!([{"name": "n1"}, {"name": "n2"}]);
@@ -400,25 +407,25 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_witness_that_is_not_heard_is_named_among_the_dead_and_one_that_is_is_not() {
+    async fn the_witness_must_be_listed_as_dead_exactly_when_disconnected() {
         let words = |dead| args(&["--survivors", "n1", "--dead", dead]);
-        let (verdict, _, written) = said(&bereft(), &words("n2"), &["n2", "prod"]).await;
+        let (verdict, _, written) = said(&lost_with_witness(), &words("n2"), &["n2", "prod"]).await;
         assert_eq!((verdict, written.len()), (Verdict::Findings, 0));
         let answers = ["n2", "w1", "prod"];
-        let (verdict, asked, written) = said(&bereft(), &words("n2,w1"), &answers).await;
+        let (verdict, asked, written) = said(&lost_with_witness(), &words("n2,w1"), &answers).await;
         assert_eq!((verdict, asked.len()), (Verdict::Fine, 3));
         let kinds: Vec<_> = written[..2].iter().map(|spec| &spec["absence"]["kind"]).collect();
         assert_eq!(kinds, ["Dead", "Away"]);
-        let mut heard = bereft();
-        heard[3]["status"] = host("w1", true)["status"].clone();
-        let (verdict, _, written) = said(&heard, &words("n2,w1"), &answers).await;
+        let mut connected = lost_with_witness();
+        connected[3]["status"] = host("w1", true)["status"].clone();
+        let (verdict, _, written) = said(&connected, &words("n2,w1"), &answers).await;
         assert_eq!((verdict, written.len()), (Verdict::Findings, 0));
-        let (verdict, _, _) = said(&heard, &words("n2"), &["n2", "prod"]).await;
+        let (verdict, _, _) = said(&connected, &words("n2"), &["n2", "prod"]).await;
         assert_eq!(verdict, Verdict::Fine);
     }
 
     #[tokio::test]
-    async fn of_a_cluster_that_has_quorum_nobody_is_called_dead() {
+    async fn refuses_a_cluster_that_has_quorum() {
         let mut quorate = lost();
         quorate[0]["status"]["conditions"] = json!([{"type": "Quorate", "status": "True",
             "reason": "AsWanted", "message": "", "lastTransitionTime": "1970-01-01T00:00:00Z"}]);
@@ -427,28 +434,29 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_the_plan_of_a_recovery_is_approved() {
+    async fn approves_only_a_recovery_plan() {
         let mut other = lost();
         other[4] = change(7, "NodeRestart");
         let (verdict, _, written) = said(&other, &args(&WORDS), &["n2", "n3", "prod"]).await;
-        assert_eq!((verdict, written.len()), (Verdict::Findings, 2), "the statements alone");
+        assert_eq!((verdict, written.len()), (Verdict::Findings, 2), "only the declarations");
     }
 
     #[tokio::test]
-    async fn the_first_line_says_who_would_win() {
+    async fn the_first_line_states_the_split_brain_risk() {
         let server = server(&lost());
         let snapshot = read::snapshot(&client(&server), "pve", "prod").await.unwrap();
-        let said = who_wins(&args(&WORDS), &snapshot, &Quorum::default());
+        let said = split_brain_risk(&args(&WORDS), &snapshot, &Quorum::default());
         assert!(said.starts_with("n2, n3 hold 2 of 3 votes: if they run"), "{said}");
         let one = args(&["--survivors", "n1,n2", "--dead", "n3"]);
-        let said = who_wins(&one, &snapshot, &Quorum::default());
+        let said = split_brain_risk(&one, &snapshot, &Quorum::default());
         assert!(said.ends_with("not quorate."), "{said}");
-        let said = who_wins(&one, &snapshot, &Quorum { two_node: true, ..Quorum::default() });
+        let said =
+            split_brain_risk(&one, &snapshot, &Quorum { two_node: true, ..Quorum::default() });
         assert!(said.starts_with("n3 has quorum alone"), "{said}");
-        let server = super::super::fake::server(&bereft());
+        let server = super::super::fake::server(&lost_with_witness());
         let snapshot = read::snapshot(&client(&server), "pve", "prod").await.unwrap();
         let two = args(&["--survivors", "n1", "--dead", "n2,w1"]);
-        let said = who_wins(&two, &snapshot, &quorum(&snapshot));
+        let said = split_brain_risk(&two, &snapshot, &quorum(&snapshot));
         assert!(said.starts_with("n2 hold 1 of 3 votes, and the QDevice has 1: if"), "{said}");
     }
 }

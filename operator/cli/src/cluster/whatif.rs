@@ -1,7 +1,7 @@
-//! `kubectl pvecm whatif`: who keeps quorum when something fails, on a cluster or on a file.
+//! `kubectl pvecm whatif`: predicts which nodes keep quorum after a failure.
 //!
-//! Owns where the file comes from and how the answer reads. What follows from a failure is `pvecm-core`'s
-//! business.
+//! This module loads corosync.conf from a cluster or a file and formats the result. `pvecm-core`
+//! makes the prediction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,14 +25,14 @@ use crate::input::Input;
 use crate::output::{Format, Text, print};
 use crate::{completion, object_name};
 
-/// What `whatif` is told.
+/// The arguments of `whatif`.
 #[derive(Debug, clap::Args)]
 #[command(group = ArgGroup::new("of").args(["cluster", "conf"]))]
 pub struct Args {
     /// The PveCluster [default: the only one in the namespace].
     #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
     cluster: Option<String>,
-    /// Work offline: a corosync.conf that all its nodes run.
+    /// Work offline, from a corosync.conf that all nodes are assumed to run.
     #[arg(long, value_name = "FILE")]
     conf: Option<Input>,
     /// Nodes that fail at the same time; `witness` stands for the QDevice's host.
@@ -41,38 +41,38 @@ pub struct Args {
     /// Links that fail on all nodes.
     #[arg(long, value_name = "link:N,...", value_delimiter = ',')]
     cut: Vec<String>,
-    /// Split the nodes into parts that do not hear each other, such as `n1/n2,n3`. If `witness` is named in one part,
-    /// the other parts do not reach the QDevice's host.
+    /// Split the network into partitions, such as `n1/n2,n3`. If one partition includes `witness`,
+    /// the others cannot reach the QDevice's host.
     #[arg(long, value_name = "NODE,.../NODE,...")]
     partition: Option<String>,
     /// Check every pair of nodes that could fail together.
     #[arg(long, conflicts_with_all = ["lose", "cut", "partition"])]
     all_pairs: bool,
-    /// Print data instead of text.
+    /// The output format.
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
 }
 
-/// What follows from each failure that was asked about.
+/// The predicted result of each failure.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct WhatIfOutput {
     cluster: String,
-    /// All of it in one sentence.
+    /// A one-line summary.
     verdict: String,
     failures: Vec<FailureResult>,
     /// The faults that the cluster already has. Each failure comes on top of them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     current_faults: Vec<String>,
-    /// A way to fall apart with which two parts are quorate, whether it was asked about or not.
+    /// A split that leaves two partitions quorate, even if the user did not ask about it.
     #[serde(skip_serializing_if = "Option::is_none")]
     split_brain_when: Option<String>,
     /// There are too many splits to check them all for a split brain.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     split_brain_unchecked: bool,
-    /// What the file says and corosync does not do.
+    /// Settings that corosync does not apply as written.
     notes: Vec<String>,
-    /// What was taken for granted.
+    /// The assumptions of the prediction.
     assumed: Vec<String>,
 }
 
@@ -81,7 +81,7 @@ struct WhatIfOutput {
 #[serde(rename_all = "camelCase")]
 struct FailureResult {
     failure: String,
-    /// Whether one part goes on, and one only.
+    /// Whether exactly one partition keeps quorum.
     survived: bool,
     split_brain: bool,
     verdict: String,
@@ -89,17 +89,18 @@ struct FailureResult {
     outcome: Outcome,
 }
 
-/// A cluster to ask about.
+/// The input of a prediction.
 struct Cluster {
     name: String,
     text: String,
-    /// As far as it is known.
+    /// The HA state of each node, where known.
     ha: BTreeMap<String, HaState>,
     faults: Faults,
     assumed: Vec<String>,
 }
 
-/// Foretells and prints. Not fine when something is not survived, or two parts can be quorate at once.
+/// Runs `whatif`. The verdict is `Findings` if a failure is not survived, or if a split brain
+/// cannot be ruled out.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let cluster = match &args.conf {
         None => {
@@ -134,14 +135,12 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
 }
 
 impl Cluster {
-    /// As the hosts report it. Hosts that disagree about the file stop the question.
+    /// Builds the input from the hosts' reports. Fails if they disagree on corosync.conf.
     fn of(name: &str, observed: &ObservedCluster) -> anyhow::Result<Self> {
         let current = observed.current().map(|(_, host)| host);
         let current: Vec<&HostView> = current.filter(|host| host.claim == Claim::Ours).collect();
         let no_file = || {
-            format!(
-                "no host of {name} that is heard reports its corosync.conf: is there a cluster yet?"
-            )
+            format!("no connected host of {name} reports a corosync.conf; is there a cluster yet?")
         };
         ensure!(current.iter().any(|host| !host.is_empty()), no_file());
         let hosts = quorate_partition(&current)?;
@@ -149,8 +148,8 @@ impl Cluster {
         let digests: BTreeSet<_> = files().map(|file| file.digest).collect();
         ensure!(
             digests.len() < 2,
-            "the hosts of {name} do not agree on corosync.conf: wait until they do, see `kubectl pvecm \
-             status {name}`"
+            "the hosts of {name} do not agree on corosync.conf; wait until they do (see `kubectl \
+             pvecm status {name}`)"
         );
         let text = files().find_map(|file| file.text.clone()).with_context(no_file)?;
         let ha = hosts.iter().map(|host| (host.hostname.clone(), host.ha)).collect();
@@ -166,28 +165,28 @@ impl Cluster {
 
 fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<WhatIfOutput> {
     let Cluster { name, text, ha, faults, assumed } = cluster;
-    let electorate = VoteModel::of(&Document::parse(text.as_bytes()))?;
+    let model = VoteModel::of(&Document::parse(text.as_bytes()))?;
     let named = |(at, state): (&String, &HaState)| {
-        let node = electorate.nodes().iter().find(|node| node.name == *at)?;
+        let node = model.nodes().iter().find(|node| node.name == *at)?;
         Some((node.id, *state))
     };
     let ha = ha.iter().filter_map(named).collect();
     let failure = |event: &Event| {
-        let outcome = Outcome::of(&electorate, &faults.added_to(&electorate, event))?;
+        let outcome = Outcome::of(&model, &faults.added_to(&model, event))?;
         anyhow::Ok(FailureResult {
-            failure: event.called(&electorate).to_string(),
+            failure: event.called(&model).to_string(),
             survived: outcome.is_survived(),
             split_brain: outcome.is_split_brain(),
             verdict: outcome.verdict(&ha),
             outcome,
         })
     };
-    let events = events(&electorate, faults, args)?;
+    let events = events(&model, faults, args)?;
     let failures = events.iter().map(failure).collect::<Result<Vec<_>, _>>()?;
-    let split_brain = SplitBrain::of(&electorate);
+    let split_brain = SplitBrain::of(&model);
     let split_brain_when = match &split_brain {
-        SplitBrain::Possible(event) => Some(event.called(&electorate).to_string()),
-        SplitBrain::Impossible | SplitBrain::Unknown => electorate
+        SplitBrain::Possible(event) => Some(event.called(&model).to_string()),
+        SplitBrain::Impossible | SplitBrain::Unknown => model
             .splits_at_start()
             .then(|| "corosync restarted during a network partition".to_owned()),
     };
@@ -195,27 +194,27 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<WhatIfOutput> {
         cluster: name.clone(),
         verdict: verdict(&failures, args.all_pairs),
         failures,
-        current_faults: faults.describe(&electorate),
+        current_faults: faults.describe(&model),
         split_brain_unchecked: split_brain == SplitBrain::Unknown && split_brain_when.is_none(),
         split_brain_when,
-        notes: electorate.notes().to_vec(),
+        notes: model.notes().to_vec(),
         assumed: assumed.clone(),
     })
 }
 
-fn events(electorate: &VoteModel, faults: &Faults, args: &Args) -> anyhow::Result<Vec<Event>> {
+fn events(model: &VoteModel, faults: &Faults, args: &Args) -> anyhow::Result<Vec<Event>> {
     let Args { lose, cut, partition, all_pairs, .. } = args;
-    let is_new = |event: &Event| !faults.overlaps(electorate, event);
+    let is_new = |event: &Event| !faults.overlaps(model, event);
     if *all_pairs {
-        let pairs: Vec<_> = pairs(electorate).into_iter().filter(is_new).collect();
-        ensure!(!pairs.is_empty(), "a pair is lost only where a third node is left");
+        let pairs: Vec<_> = pairs(model).into_iter().filter(is_new).collect();
+        ensure!(!pairs.is_empty(), "`--all-pairs` needs at least three nodes that are online");
         return Ok(pairs);
     }
     if lose.is_empty() && cut.is_empty() && partition.is_none() {
-        return Ok(singles(electorate).into_iter().filter(is_new).collect());
+        return Ok(singles(model).into_iter().filter(is_new).collect());
     }
     let asked = Asked { lose: lose.clone(), cut: cut.clone(), partition: partition.clone() };
-    Ok(vec![Event::read(electorate, &asked)?])
+    Ok(vec![Event::read(model, &asked)?])
 }
 
 fn verdict(failures: &[FailureResult], pairs: bool) -> String {
@@ -257,18 +256,18 @@ fn shown(answer: &WhatIfOutput) -> Text {
     }
     match &failures[..] {
         [only] => out.wide_table(
-            ["PART", "VOTES", "NEEDED", "DEVICE", "QUORUM"],
+            ["PARTITION", "VOTES", "NEEDED", "QDEVICE", "QUORUM"],
             &only.outcome.parts.iter().flat_map(rows).collect::<Vec<_>>(),
         ),
         several => out.wide_table(
-            ["FAILURE", "SURVIVED", "WHAT FOLLOWS"],
+            ["FAILURE", "SURVIVED", "RESULT"],
             &several.iter().map(row).collect::<Vec<_>>(),
         ),
     }
     if let Some(when) = split_brain_when {
         out.long_line(format!(
-            "SPLIT BRAIN is possible: with {when} two parts keep quorum, and each starts the guests of the \
-             other"
+            "SPLIT BRAIN is possible: with {when}, two partitions keep quorum and start the same \
+             guests"
         ));
     }
     if answer.split_brain_unchecked {
@@ -281,8 +280,8 @@ fn shown(answer: &WhatIfOutput) -> Text {
     for note in notes {
         out.long_line(format!("Note: {note}"));
     }
-    for taken in assumed {
-        out.long_line(format!("Taken for granted: {taken}"));
+    for assumption in assumed {
+        out.long_line(format!("Assumed: {assumption}"));
     }
     out
 }
@@ -296,7 +295,7 @@ fn row(failure: &FailureResult) -> [String; 3] {
     [failure.failure.clone(), survived.to_owned(), failure.verdict.clone()]
 }
 
-/// A part; one row for those that see the device alike.
+/// The rows of a partition: one for the members with the QDevice's vote, one for the others.
 fn rows(part: &Part) -> Vec<[String; 5]> {
     let yes = |is: bool| if is { "yes" } else { "no" }.to_owned();
     let alike = |has_device: bool| {
@@ -340,8 +339,9 @@ mod tests {
         };
         let nodes: String = (1..=nodes).map(node).collect();
         let text = format!(
-            "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 1\n  secauth: on\n}}\n\
-             nodelist {{\n{nodes}}}\nquorum {{\n  provider: corosync_votequorum\n{quorum}}}\n"
+            "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 1\n  secauth: \
+             on\n}}\nnodelist {{\n{nodes}}}\nquorum {{\n  provider: \
+             corosync_votequorum\n{quorum}}}\n"
         );
         Cluster {
             name: "prod".to_owned(),
@@ -352,7 +352,7 @@ mod tests {
         }
     }
 
-    fn told(cluster: &Cluster, words: &str) -> String {
+    fn transcript(cluster: &Cluster, words: &str) -> String {
         match answer(cluster, &args(words)) {
             Ok(answer) => format!("$ whatif {words}\n{}\n", shown(&answer)),
             Err(why) => format!("$ whatif {words}\nerror: {why:#}\n\n"),
@@ -362,31 +362,31 @@ mod tests {
     #[test]
     fn an_answer_fits_on_one_screen() {
         let lms = "  device {\n    model: net\n    net {\n      host: w1\n      algorithm: lms\n      \
-                   tie_breaker: 3\n    }\n  }\n";
+             tie_breaker: 3\n    }\n  }\n";
         let ffsplit =
             "  device {\n    model: net\n    votes: 1\n    net {\n      host: w1\n    }\n  }\n";
         let odd = "  auto_tie_breaker: 1\n";
-        let said = [
-            told(&cluster(3, ""), "prod"),
-            told(&cluster(4, ffsplit), "prod"),
-            told(&cluster(4, ffsplit), "prod --all-pairs"),
-            told(&cluster(3, ""), "prod --lose n1"),
-            told(&cluster(3, ""), "prod --lose n1,n3"),
-            told(&cluster(3, odd), "prod --cut link:0,link:1"),
-            told(&cluster(4, lms), "prod --partition n1,n2/n3,n4"),
-            told(&cluster(4, ffsplit), "prod --lose witness --partition n1,n2/n3,n4"),
-            told(&cluster(2, "  two_node: 1\n"), "prod"),
-            told(&cluster(2, "  two_node: 1\n"), "prod --partition n1/n2"),
-            told(&cluster(4, "  two_node: 1\n"), "prod --lose n1"),
-            told(&cluster(5, "  last_man_standing: 1\n"), "prod --lose n1,n2"),
+        let outputs = [
+            transcript(&cluster(3, ""), "prod"),
+            transcript(&cluster(4, ffsplit), "prod"),
+            transcript(&cluster(4, ffsplit), "prod --all-pairs"),
+            transcript(&cluster(3, ""), "prod --lose n1"),
+            transcript(&cluster(3, ""), "prod --lose n1,n3"),
+            transcript(&cluster(3, odd), "prod --cut link:0,link:1"),
+            transcript(&cluster(4, lms), "prod --partition n1,n2/n3,n4"),
+            transcript(&cluster(4, ffsplit), "prod --lose witness --partition n1,n2/n3,n4"),
+            transcript(&cluster(2, "  two_node: 1\n"), "prod"),
+            transcript(&cluster(2, "  two_node: 1\n"), "prod --partition n1/n2"),
+            transcript(&cluster(4, "  two_node: 1\n"), "prod --lose n1"),
+            transcript(&cluster(5, "  last_man_standing: 1\n"), "prod --lose n1,n2"),
         ];
-        insta::assert_snapshot!(said.concat());
+        insta::assert_snapshot!(outputs.concat());
     }
 
     #[test]
-    fn a_question_that_makes_no_sense_is_refused_in_words() {
+    fn invalid_failures_are_rejected_with_a_reason() {
         let three = cluster(3, "");
-        let said = [
+        let outputs = [
             "prod --lose n7",
             "prod --lose witness",
             "prod --lose n1,n2,n3",
@@ -397,8 +397,8 @@ mod tests {
             "prod --partition n1/n2,n3,n1",
             "prod --lose n1 --partition n1/n2,n3",
         ];
-        let said = said.map(|words| told(&three, words)).concat();
-        insta::assert_snapshot!(said + &told(&cluster(2, ""), "prod --all-pairs"));
+        let outputs = outputs.map(|words| transcript(&three, words)).concat();
+        insta::assert_snapshot!(outputs + &transcript(&cluster(2, ""), "prod --all-pairs"));
     }
 
     /// Three hosts that report this cluster, all well.
@@ -411,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_is_asked_about_as_its_hosts_report_it() {
+    fn starts_from_the_state_that_the_hosts_report() {
         let mut observed = observed();
         let of = |observed: &ObservedCluster| Cluster::of("prod", observed).unwrap();
         assert_eq!(of(&observed).assumed, ["all nodes are up and quorate, as they are now"]);
@@ -421,9 +421,9 @@ mod tests {
             host.ha = HaState::Active;
         }
         let cluster = of(&observed);
-        assert!(told(&cluster, "prod").contains("\nCurrent fault: n3 is offline\n"));
+        assert!(transcript(&cluster, "prod").contains("\nCurrent fault: n3 is offline\n"));
         let verdict = answer(&cluster, &args("prod --lose n1,n3")).unwrap().verdict;
-        assert!(verdict.ends_with("and reset by high availability after about 60 s"), "{verdict}");
+        assert!(verdict.ends_with("(HA reset after about 60 s)"), "{verdict}");
     }
 
     /// The verdict on all single failures of a live cluster with one fault.
@@ -476,7 +476,7 @@ mod tests {
         n1.link_faults = others.map(|id| (1_u32.try_into().unwrap(), *id)).collect();
         let cluster = Cluster::of("prod", &observed).unwrap();
         let answer = answer(&cluster, &args("prod --cut link:0")).unwrap();
-        assert!(answer.verdict.contains("n2, n3 keep quorum; n1 stands"), "{}", answer.verdict);
+        assert!(answer.verdict.contains("n2, n3 keep quorum; n1 loses"), "{}", answer.verdict);
         assert_eq!(answer.current_faults, ["link 1 is down between n1 and n2, n1 and n3"]);
     }
 
@@ -500,9 +500,9 @@ mod tests {
         assert_eq!(verdict, "2 of 4 single failures are survived; not survived: n1 lost; n2 lost");
     }
 
-    /// An answer about a file that only some of them run would be about no cluster at all.
+    /// A prediction for a file that only some hosts run would be meaningless.
     #[test]
-    fn hosts_that_disagree_or_say_nothing_stop_the_question() {
+    fn fails_if_the_hosts_disagree_or_report_no_configuration() {
         let mut observed = observed();
         let why = |observed: &ObservedCluster| {
             Cluster::of("prod", observed).map(|cluster| cluster.text).unwrap_err().to_string()
@@ -517,14 +517,14 @@ mod tests {
     }
 
     #[test]
-    fn what_high_availability_does_is_told_of_the_hosts_that_report_it() {
+    fn predicts_fencing_for_hosts_with_active_ha() {
         let mut three = cluster(3, "");
         three.ha.insert("n1".to_owned(), HaState::Active);
         let verdict = |cluster: &Cluster| {
             answer(cluster, &args("prod --partition n1/n2,n3")).unwrap().verdict
         };
-        assert!(verdict(&three).ends_with("and reset by high availability after about 60 s"));
+        assert!(verdict(&three).ends_with("(HA reset after about 60 s)"));
         three.ha.insert("n1".to_owned(), HaState::Idle);
-        assert!(verdict(&three).ends_with("n1 stands still, with /etc/pve read-only"));
+        assert!(verdict(&three).ends_with("n1 loses quorum, with /etc/pve read-only"));
     }
 }

@@ -1,4 +1,4 @@
-//! `conf convert`: a file of an older dialect made fit for another transport.
+//! `conf convert`: converts an older corosync.conf to the knet transport.
 
 use anyhow::Result;
 use clap::{Args as ClapArgs, ValueEnum};
@@ -12,43 +12,43 @@ use super::lint::{is_harm, line};
 use super::output::{self, Format};
 use crate::input::Input;
 
-/// Turn a file for corosync 2, or for udp or udpu, into one for corosync 3 with knet.
+/// Convert a file for corosync 2, udp or udpu to corosync 3 with knet.
 ///
-/// Prints the new text, and on standard error what was changed and what the file cannot carry over.
-/// Raises `config_version` by one when anything was changed. Ends with exit code 1, and prints no text,
-/// when something that knet needs is missing or `conf lint` finds fault with the result.
+/// Prints the new file. The changes, and the settings that cannot be converted, go to standard
+/// error. Increments `config_version` if anything changed. Exits with 1 and prints no file if a
+/// setting that knet needs is missing, or if the result fails `conf lint`.
 #[derive(Debug, ClapArgs)]
 pub struct Convert {
     /// The file, or `-` for standard input.
     file: Input,
-    /// What to convert to.
+    /// The target transport.
     #[arg(long, value_enum)]
     to: Target,
-    /// The form of what is printed.
+    /// The output format.
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
 }
 
-/// What a file can be converted to.
+/// The target of a conversion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Target {
     /// corosync 3 with its default transport.
     Knet,
 }
 
-/// What a conversion came to, for programs.
+/// The machine-readable result of a conversion.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Report {
-    /// What was changed, in file order.
+    /// The changes, in file order.
     steps: Vec<Step>,
-    /// What a person has to know before the file is used.
+    /// Notes to read before the file is used.
     remarks: Vec<String>,
-    /// Why there is no new text, unless findings say so.
+    /// The reason for a refusal that is not a lint finding.
     refused: Option<String>,
-    /// What keeps the new text from being used, with its lines.
+    /// The lint findings that make the result unusable.
     findings: Vec<Finding>,
-    /// The new text.
+    /// The converted file.
     text: Option<String>,
 }
 
@@ -61,18 +61,18 @@ impl Convert {
             Err(error) => (refusal(format!("{error:#}")), None),
         };
         if self.output == Format::Text {
-            self.tell(&report);
+            self.print_notes(&report);
         }
-        let taken = text.is_some();
+        let is_converted = text.is_some();
         if self.output == Format::Text {
             output::print_bytes(&text.unwrap_or_default())?;
         } else {
             output::print(self.output, &report, Vec::new)?;
         }
-        Ok(Verdict::when(taken))
+        Ok(Verdict::when(is_converted))
     }
 
-    fn tell(&self, report: &Report) {
+    fn print_notes(&self, report: &Report) {
         let Report { steps, remarks, refused, findings, text: _ } = report;
         if let Some(refused) = refused {
             output::note(format!("refused: {}: {refused}", self.file));
@@ -85,7 +85,7 @@ impl Convert {
             output::note(format!("note: {remark}"));
         }
         if !findings.is_empty() {
-            output::note("refused; the new text would have:");
+            output::note("refused; the converted file would have these findings:");
         }
         for finding in findings {
             output::note_text(&line("", &self.file, finding));

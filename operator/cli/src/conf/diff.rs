@@ -1,4 +1,4 @@
-//! `conf diff`: what a new file changes, and whom that interrupts.
+//! `conf diff`: lists the changes between two files, and their effect on a running cluster.
 
 use anyhow::Result;
 use clap::Args as ClapArgs;
@@ -8,17 +8,17 @@ use super::Verdict;
 use super::output::{self, Format};
 use crate::input::Input;
 
-/// Say what a new file changes, how each change takes effect, and what a reload makes of them.
+/// Show what a new file changes, how each change takes effect, and what a reload would do.
 ///
-/// Compares what the files mean: nodes by their ids, links by their numbers, everything else key by
-/// key. Ends with exit code 1 when there is a difference, like diff(1), be it in comments alone.
+/// Compares by meaning: nodes by ID, links by number, and everything else by key. Like diff(1), it
+/// exits with 1 if the files differ, even if only in comments.
 #[derive(Debug, ClapArgs)]
 pub struct Diff {
-    /// The file that is in force, or `-` for standard input.
+    /// The current file, or `-` for standard input.
     old: Input,
     /// The file that would replace it, or `-` for standard input.
     new: Input,
-    /// The form of the changes.
+    /// The output format.
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
 }
@@ -51,11 +51,9 @@ fn text(diff: &pvecm_core::conf::Diff) -> String {
 const fn of_reload(reload: Reload) -> &'static str {
     match reload {
         Reload::Nothing => "has nothing to do",
-        Reload::Applied => "all of it takes effect",
-        Reload::InPart => {
-            "what can be changed at run time takes effect, the rest waits for restarts"
-        }
-        Reload::Refused => "every node refuses the file, and nothing of it takes effect",
-        Reload::Aborts => "every running corosync that reads the file ends at once",
+        Reload::Applied => "applies all changes",
+        Reload::InPart => "applies the runtime changes; the others need a restart",
+        Reload::Refused => "every node rejects the file, and no change takes effect",
+        Reload::Aborts => "every running corosync that reads the file exits immediately",
     }
 }

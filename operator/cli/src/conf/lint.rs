@@ -1,4 +1,4 @@
-//! `conf lint`: what each reader of a file would make of it.
+//! `conf lint`: checks how each program would read a file.
 
 use anyhow::{Context as _, Result, bail};
 use clap::Args as ClapArgs;
@@ -10,28 +10,28 @@ use super::Verdict;
 use super::output::{self, Format, Text, Tone};
 use crate::input::Input;
 
-/// Check a corosync.conf: what would each program that reads it refuse, misread or be harmed by?
+/// Check a corosync.conf for content that is rejected, misread or harmful.
 ///
-/// These programs do not agree: corosync 3, corosync 2, Proxmox VE's own parser, and pmxcfs, which looks for nothing
-/// but a version. The exit code is 1 if one of the chosen readers refuses the file, understands it differently than it
-/// is written, or takes it and harms the cluster. With advice alone it is 0. This machine's addresses, names and keys
-/// are not checked: `corosync -t` does that.
+/// Four programs parse the file differently: corosync 3, corosync 2, Proxmox VE, and pmxcfs, which
+/// reads only the version. The exit code is 1 if a selected reader rejects the file, misreads it,
+/// or accepts it and harms the cluster. It is 0 if there is only advice. This machine's addresses,
+/// names and keys are not checked; use `corosync -t` for that.
 #[derive(Debug, ClapArgs)]
 pub struct Lint {
     /// The file, or `-` for standard input.
     #[arg(required_unless_present = "explain")]
     file: Option<Input>,
-    /// corosync3, corosync2, pve or pmxcfs; repeatable. Without it the readers of a Proxmox VE host of
-    /// today: corosync3, pve and pmxcfs.
+    /// corosync3, corosync2, pve or pmxcfs; repeatable. Default: corosync3, pve and pmxcfs, as on a
+    /// current Proxmox VE host.
     #[arg(long, value_name = "READER")]
     reader: Vec<Reader>,
-    /// The file is a datacenter.cfg, which Proxmox VE alone reads.
+    /// Check the file as a datacenter.cfg, which only Proxmox VE reads.
     #[arg(long, conflicts_with = "reader")]
     datacenter: bool,
-    /// Explain a kind of finding instead, such as `comment-in-value`.
+    /// Explain a finding code, such as `comment-in-value`, instead of checking a file.
     #[arg(long, value_name = "CODE", conflicts_with_all = ["file", "reader", "datacenter"])]
     explain: Option<String>,
-    /// The form of the findings.
+    /// The output format.
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
 }
@@ -65,7 +65,7 @@ pub(super) fn is_harm(finding: &Finding) -> bool {
     finding.effect != Effect::Advice
 }
 
-/// One finding in the form that compilers use, so that editors find the line.
+/// Formats a finding like a compiler diagnostic, so that editors can jump to the line.
 pub(super) fn line(before: &str, file: &Input, finding: &Finding) -> Text {
     let Finding { code, reader, effect, line, message } = finding;
     let tone = match effect {
@@ -91,14 +91,14 @@ fn text(file: &Input, findings: &[Finding], readers: &[Reader]) -> Text {
     text
 }
 
-/// What a reader does with the file, in a few words.
+/// Summarises how a reader treats the file.
 fn verdict(findings: &[Finding], reader: Reader) -> &'static str {
     let worst = findings.iter().filter(|finding| finding.reader == reader).map(|one| one.effect);
     match worst.min() {
         Some(Effect::Refuses) => "refuses the file",
-        Some(Effect::Breaks) => "takes the file and harms the cluster",
-        Some(Effect::Misreads) => "takes the file, but not as it is written",
-        Some(Effect::Advice) | None => "takes the file as it is written",
+        Some(Effect::Breaks) => "accepts the file and harms the cluster",
+        Some(Effect::Misreads) => "accepts the file, but misreads it",
+        Some(Effect::Advice) | None => "accepts the file as written",
     }
 }
 
@@ -110,7 +110,7 @@ fn codes() -> impl Iterator<Item = &'static Code> {
 fn explain(name: &str, format: Format) -> Result<Verdict> {
     let Some(code) = codes().find(|code| code.name == name) else {
         let known: Vec<_> = codes().map(|code| code.name).collect();
-        bail!("`{name}` is no code of a finding; these are: {}", known.join(", "));
+        bail!("`{name}` is not a finding code; valid codes: {}", known.join(", "));
     };
     let Code { name, title, explanation, source } = code;
     let page = serde_json::json!({

@@ -1,8 +1,8 @@
-//! `kubectl pvecm conf ...`: corosync.conf as files, without any cluster.
+//! `kubectl pvecm conf ...`: works on corosync.conf files, without a cluster.
 //!
-//! Owns how files come in and results go out. What is found, changed or converted is decided in
-//! `pvecm-core`. Nothing here starts a runtime, opens a socket or knows of Kubernetes: the commands
-//! run in an editor's save hook and on a host without network.
+//! This module handles input and output; the logic is in `pvecm-core`. It starts no async runtime
+//! and opens no socket, so the commands work in an editor's save hook and on a host without a
+//! network.
 
 mod convert;
 mod diff;
@@ -18,9 +18,9 @@ use crate::output;
 
 /// Work on corosync.conf files, without a cluster.
 ///
-/// FILE is a path, or `-` for standard input. The exit code is 0 when all is well, 1 when there is
-/// something to say (findings, differences, a refused edit), 2 when the command line is wrong or a
-/// file cannot be read or written.
+/// FILE is a path, or `-` for standard input. The exit code is 0 on success, 1 for findings,
+/// differences or a refused edit, and 2 for a wrong command line or a file that cannot be read or
+/// written.
 #[derive(Debug, Subcommand)]
 pub enum Conf {
     Lint(lint::Lint),

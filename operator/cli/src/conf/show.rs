@@ -1,4 +1,4 @@
-//! `conf show`: what a file makes of a cluster, defaults included.
+//! `conf show`: prints the effective settings of a file, including defaults.
 
 use std::fmt::Display;
 
@@ -11,15 +11,16 @@ use super::Verdict;
 use super::output::{self, Format};
 use crate::input::Input;
 
-/// Show what a file makes of a cluster: nodes, links, timers and votes, with the defaults that hold.
+/// Show the nodes, links, timers and votes of a file, including defaults.
 ///
-/// A star marks a value that the file does not write. Takes files of every dialect: corosync 3 with knet, udp or udpu, and corosync 2. Lines that corosync
-/// would stop at are named on standard error, passed over, and end with exit code 1.
+/// A star marks a value that the file does not set. Reads files for corosync 3 (knet, udp or udpu)
+/// and corosync 2. Lines that corosync rejects are skipped and reported on standard error, and the
+/// exit code is then 1.
 #[derive(Debug, ClapArgs)]
 pub struct Show {
     /// The file, or `-` for standard input.
     file: Input,
-    /// The form of the overview.
+    /// The output format.
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
 }
@@ -47,7 +48,7 @@ fn text(overview: &Overview) -> String {
     quorum(&mut text, overview);
     rows(&mut text, "Logging", &overview.logging);
     rows(&mut text, "Other", &overview.rest);
-    rows(&mut text, "No numbers, though these keys take one", &overview.unreadable);
+    rows(&mut text, "Invalid numbers", &overview.unreadable);
     text
 }
 
@@ -64,7 +65,7 @@ fn cluster(text: &mut String, overview: &Overview) {
         ("encryption", totem.crypto.to_string()),
         ("token", format!("{} ms", marked(&timers.token_millis))),
         ("token_coefficient", format!("{} ms", marked(&timers.token_coefficient_millis))),
-        ("token in force", format!("{} ms", timers.token_effective_millis)),
+        ("effective token", format!("{} ms", timers.token_effective_millis)),
         ("consensus", format!("{} ms", marked(&timers.consensus_millis))),
     ];
     lines.extend(totem.link_mode.as_ref().map(|mode| ("link_mode", marked(mode))));
@@ -113,7 +114,7 @@ fn quorum(text: &mut String, overview: &Overview) {
     line(text, "  provider", quorum.provider.as_deref().unwrap_or("(none)"));
     line(text, "  votes of nodes", &votes.node_votes.to_string());
     if let Some(device) = &votes.device_votes {
-        line(text, "  votes of device", &marked(device));
+        line(text, "  votes of QDevice", &marked(device));
     }
     line(text, "  expected_votes", &marked(&votes.expected));
     line(text, "  quorum", &votes.needed.to_string());
@@ -136,13 +137,13 @@ fn rows(text: &mut String, title: &str, rows: &[Row]) {
     }
     let cells = |row: &Row| {
         let mark = if row.line.is_none() { "*" } else { "" };
-        let unknown = if row.is_known { "" } else { "  (nobody reads this key)" };
+        let unknown = if row.is_known { "" } else { "  (unknown key)" };
         vec![row.key.clone(), format!("{}{mark}{unknown}", row.value)]
     };
     push_table(text, title, &rows.iter().map(cells).collect::<Vec<_>>());
 }
 
-/// A value; those that the file does not write have a star.
+/// Formats a value, with a star if it is a default.
 fn marked<T: Display>(value: &Valued<T>) -> String {
     format!("{}{}", value.value, if value.is_default { "*" } else { "" })
 }

@@ -10,7 +10,7 @@ use pvecm_crds::host::{AbsenceKind, Role};
 use serde_json::{Value, json};
 
 use super::enrol::FIELD_MANAGER;
-use crate::cluster::heard;
+use crate::cluster::is_connected;
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::field_owner::owner;
@@ -78,7 +78,7 @@ async fn try_once(
         ))));
     }
     let is_dead = statement.is_some_and(|stated| stated.kind == AbsenceKind::Dead);
-    if is_dead && heard(&host) {
+    if is_dead && is_connected(&host) {
         return Ok(Some(Verdict::refused(&format!(
             "{name} is not dead: its agent is connected; {POWER_OFF}"
         ))));

@@ -1,8 +1,7 @@
-//! Enrolment: one account per host that can touch nothing but the host's own objects.
+//! Enrolment: creates one `ServiceAccount` per host, with access to that host's objects only.
 //!
-//! All objects are owned by the `PveHost`, so deleting it takes the account, and with it every token,
-//! away at once. A renewal, and the enrolment of a machine in the place of a dead one, make the account anew, and end
-//! all older tokens so.
+//! The `PveHost` owns all these objects, so deleting it revokes every token. A renewal, or the
+//! replacement of a dead host, recreates the `ServiceAccount` and so revokes all earlier tokens.
 
 use std::fs::{File, OpenOptions, Permissions};
 use std::io::Write as _;
@@ -31,13 +30,13 @@ use serde_json::{Value, json};
 
 use super::authority::Authority;
 
-/// Asked for on enrolment and on every renewal; the API server may grant less.
+/// The requested token lifetime. The API server may grant less.
 const TOKEN_SECONDS: i64 = 90 * 24 * 3600;
 
 /// Flux strips fields whose manager begins with `kubectl`, so the plugin writes under its own name.
 pub const FIELD_MANAGER: &str = "pvecm";
 
-/// What is to be enrolled, and how its agent is to start.
+/// The host to enrol, and the settings of its agent.
 #[derive(Debug)]
 pub struct Request {
     /// The `PveHost`'s name.
@@ -46,7 +45,7 @@ pub struct Request {
     pub namespace: String,
     /// The machine never becomes a member.
     pub witness: bool,
-    /// The host is enrolled already, and its account is to be made anew.
+    /// Recreate the `ServiceAccount` of a host that is already enrolled.
     pub renew: bool,
     /// Seconds between two heartbeats.
     pub heartbeat_secs: u32,
@@ -54,7 +53,7 @@ pub struct Request {
     pub arm_after_secs: u32,
     /// The API server as the host reaches it.
     pub server: String,
-    /// The name that its certificate is made out to, where `server` says another.
+    /// The name in the API server's certificate, if it differs from `server`.
     pub tls_server_name: Option<String>,
     /// The CA certificates that the host is to trust.
     pub authority: Authority,
@@ -69,7 +68,7 @@ pub struct Enrolment {
     pub expiry: Timestamp,
 }
 
-/// How the bootstrap leaves this program.
+/// The output format of the bootstrap file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
     /// As the file that the agent reads.
@@ -78,20 +77,20 @@ pub enum Form {
     Line,
 }
 
-/// Makes the host's objects (or finds them as they should be) and a fresh token.
+/// Creates or updates the host's objects, and requests a new token.
 pub async fn enrol(client: &Client, request: &Request) -> anyhow::Result<Enrolment> {
     let host = ensure_host(client, request).await?;
     let account = account_name(&request.host);
     let owner = json!([host.controller_owner_ref(&()).context("the PveHost has no UID")?]);
     let namespace = &request.namespace;
     let is_dead = host.spec.absence.as_ref().is_some_and(|said| said.kind == AbsenceKind::Dead);
-    // Another machine takes the place of the dead one, whose disk still has a token.
+    // The disk of a dead host still has a token, which must not work for its replacement.
     if request.renew || is_dead {
         // New objects have other UIDs, so the API server rejects all earlier tokens.
         delete::<ServiceAccount>(client, namespace, &account).await?;
         delete::<Secret>(client, namespace, &account).await?;
     }
-    // The agent renews this Lease and may not say whose it is; unowned it would outlive the host.
+    // The agent may not set the owner of its Lease. Without an owner it would outlive the host.
     let lease = json!({"metadata": {"ownerReferences": owner}});
     apply::<Lease>(client, namespace, request.host.as_str(), lease).await?;
     apply::<ServiceAccount>(client, namespace, &account, account_object(&owner)).await?;
@@ -143,7 +142,8 @@ pub fn hand_over(bootstrap: &Bootstrap, form: Form, file: Option<&Path>) -> anyh
     write_private(path, &text).with_context(|| format!("cannot write {}", path.display()))
 }
 
-/// What has the agent of a host read this file. It begins with a space: many shells do not remember such a line.
+/// Returns a command that passes the file to the agent. The leading space keeps it out of the
+/// history of many shells.
 fn line(text: &str) -> String {
     format!(" echo {} | base64 -d | pvecm-agent enrol -\n", BASE64_STANDARD.encode(text))
 }
@@ -151,20 +151,22 @@ fn line(text: &str) -> String {
 fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
     let mut file: File =
         OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?;
-    // `mode` counts for a new file only; an older one may have been readable by others.
+    // `mode` applies only to a new file. An existing one may be readable by others.
     file.set_permissions(Permissions::from_mode(0o600))?;
     file.write_all(text.as_bytes())
 }
 
-/// The host's object: an existing one is left as it is, for it may come from Git.
+/// Returns the `PveHost`, creating it if necessary. An existing one is not modified, because it may
+/// be managed in Git.
 async fn ensure_host(client: &Client, request: &Request) -> anyhow::Result<PveHost> {
     let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), &request.namespace);
     let name = request.host.as_str();
     if let Some(host) = crate::cluster::read::get(&api, name).await? {
         if request.witness && host.spec.role != HostRole::Witness {
             bail!(
-                "{name} is there already, and its role is Member: if it is to be a witness, change that first, with \
-                 `kubectl patch pvehost {name} --namespace {} --type merge --patch '{{\"spec\":{{\"role\":\"Witness\"}}}}'`",
+                "{name} exists already, and its role is Member; to make it a witness, first run \
+                 `kubectl patch pvehost {name} --namespace {} --type merge --patch \
+                 '{{\"spec\":{{\"role\":\"Witness\"}}}}'`",
                 request.namespace
             );
         }
@@ -172,7 +174,8 @@ async fn ensure_host(client: &Client, request: &Request) -> anyhow::Result<PveHo
     }
     if request.renew {
         bail!(
-            "there is no PveHost {}/{name} to renew: look at `--namespace`, or enrol it without `--renew`",
+            "there is no PveHost {}/{name} to renew; check `--namespace`, or enrol it without \
+             `--renew`",
             request.namespace
         );
     }
@@ -214,7 +217,7 @@ where
 }
 
 fn account_object(owner: &Value) -> Value {
-    // The agent brings its token along from the bootstrap file; no pod ever mounts this account.
+    // The agent gets its token from the bootstrap file. No pod uses this account.
     json!({"metadata": {"ownerReferences": owner}, "automountServiceAccountToken": false})
 }
 
@@ -268,7 +271,7 @@ async fn token(
     let granted = api
         .create_token_request(account, &PostParams::default(), &request)
         .await
-        .context("cannot make a token for the host's account")?;
+        .context("cannot create a token for the host's ServiceAccount")?;
     let name = granted.name_any();
     granted.status.with_context(|| format!("the API server granted no token for {name}"))
 }
@@ -293,7 +296,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_host_that_is_not_there_is_not_renewed_and_nothing_is_made() {
+    async fn renewing_an_unknown_host_fails_and_creates_nothing() {
         let server = server(&[]);
         let refused = enrol(&client(&server), &request(true)).await.unwrap_err();
         let said = format!("{refused:#}");
@@ -304,7 +307,8 @@ mod tests {
     #[tokio::test]
     async fn a_member_does_not_become_a_witness_by_being_enrolled_as_one() {
         let member = json!({
-            "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": {"name": "n1"}, "spec": {},
+            "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+            "metadata": {"name": "n1"}, "spec": {},
         });
         let server = server(&[member]);
         let witness = Request { witness: true, ..request(false) };
@@ -313,16 +317,17 @@ mod tests {
         assert!(server.lock().unwrap().writes.is_empty());
     }
 
-    /// Its disk still has a token, and whoever takes its place would be spoken for by both.
+    /// Otherwise the token on the old disk could still act for the replacement.
     #[tokio::test]
-    async fn who_takes_the_place_of_a_dead_machine_gets_another_account() {
+    async fn replacing_a_dead_host_recreates_the_service_account() {
         for (kind, deleted) in [("Dead", 2), ("Away", 0)] {
             let host = json!({
-                "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": {"name": "n1", "uid": "u"},
+                "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+                "metadata": {"name": "n1", "uid": "u"},
                 "spec": {"absence": {"kind": kind, "because": "burnt"}},
             });
             let server = server(&[host]);
-            // There is nothing on this server that could be applied.
+            // The fake server cannot apply objects, so enrolment fails after the deletions.
             enrol(&client(&server), &request(false)).await.unwrap_err();
             assert_eq!(server.lock().unwrap().deleted.len(), deleted, "{kind}");
         }
@@ -341,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn the_line_has_the_file_in_it_and_nothing_that_a_shell_understands() {
+    fn the_one_line_form_contains_the_file_without_shell_metacharacters() {
         let line = line("token: a'b\n");
         let (code, rest) = line.strip_prefix(" echo ").unwrap().split_once(' ').unwrap();
         assert_eq!(rest, "| base64 -d | pvecm-agent enrol -\n");

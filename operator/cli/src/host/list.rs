@@ -10,7 +10,7 @@ use pvecm_crds::decode::Decoded;
 use pvecm_crds::host::{FileView, HaState, PveHostStatus, Role};
 use pvecm_crds::{PveCluster, PveHost};
 
-use crate::cluster::{heard, liveness, read};
+use crate::cluster::{is_connected, liveness, read};
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::output::{Listing, Text, age, note, print_listing, select_columns};
@@ -100,7 +100,7 @@ fn table(rows: Vec<[String; 14]>, wide: bool, all_namespaces: bool) -> Text {
 
 /// Values that may be outdated are shown as `?`.
 fn rows(hosts: &[PveHost], lacks_operator: bool, now: Timestamp) -> Vec<[String; 14]> {
-    let view = |host| host_view_or_unreadable(host, (heard(host), now), "");
+    let view = |host| host_view_or_unreadable(host, (is_connected(host), now), "");
     let mut rows = Vec::new();
     // The API server sorts by namespace. Only hosts of one namespace can share a ring.
     for hosts in hosts.chunk_by(|one, next| one.metadata.namespace == next.metadata.namespace) {

@@ -16,7 +16,7 @@ use pvecm_crds::{PveCluster, PveHost};
 use tokio::time::{Instant, sleep};
 
 use super::absence::{POWER_OFF, Statement, set};
-use crate::cluster::{heard, nobody_says, read};
+use crate::cluster::{is_connected, read, unknown_nodelist};
 use crate::connection::Connection;
 use crate::exit::Verdict;
 
@@ -41,11 +41,11 @@ async fn step(
     let sight = Snapshot::take(client, namespace, name).await?;
     let now = Timestamp::now();
     if !sight.is_dead(now) {
-        if heard(&sight.host) && sight.was_declared_dead() {
+        if is_connected(&sight.host) && sight.was_declared_dead() {
             // The declaration has expired, so the operator already accepts the connected agent.
             return set(client, namespace, (name, None), now).await;
         }
-        if heard(&sight.host) {
+        if is_connected(&sight.host) {
             let why = format!("cannot replace {name}: its agent is connected; {POWER_OFF}");
             return Ok(Verdict::refused(&why));
         }
@@ -88,7 +88,7 @@ async fn removed(
     loop {
         let sight = Snapshot::take(client, namespace, name).await?;
         let waits = matches!(sight.state(), ReplaceState::Listed(_))
-            && !heard(&sight.host)
+            && !is_connected(&sight.host)
             && !sight.waits_for_approval();
         if !waits || Instant::now() >= until {
             return Ok(sight);
@@ -153,7 +153,7 @@ impl Snapshot {
     fn state(&self) -> ReplaceState {
         if let Some(why) = self.clusters.iter().find_map(|cluster| self.is_listed(cluster)) {
             let connected = "its agent is connected; power off the old machine, or stop the agent of the new one";
-            return ReplaceState::Listed(if heard(&self.host) {
+            return ReplaceState::Listed(if is_connected(&self.host) {
                 connected.to_owned()
             } else {
                 why
@@ -162,7 +162,8 @@ impl Snapshot {
         let machine = self.host.status.as_ref().and_then(|status| status.machine_id.as_ref());
         let statuses = self.others.iter().filter_map(|other| other.status.as_ref());
         let mut tombstones = statuses.flat_map(|status| &status.tombstones);
-        match (heard(&self.host), tombstones.any(|gone| gone.machine_id.as_ref() == machine)) {
+        match (is_connected(&self.host), tombstones.any(|gone| gone.machine_id.as_ref() == machine))
+        {
             (false, _) => ReplaceState::Away,
             (true, true) => ReplaceState::OldIsBack,
             (true, false) => ReplaceState::NewIsHere,
@@ -189,7 +190,7 @@ impl Snapshot {
         let status = cluster.status.as_ref()?;
         let mut known = status.nodes.iter().filter(|node| node.node_id.is_some()).peekable();
         if wanted.is_some() && known.peek().is_none() {
-            return Some(nobody_says(&cluster.name_any()));
+            return Some(unknown_nodelist(&cluster.name_any()));
         }
         known.any(|node| node.name == name).then(|| {
             let plan = status.plan.as_ref().map(|plan| plan.sentence.clone());

@@ -1,4 +1,4 @@
-//! The book shows what the commands print.
+//! Checks that the documentation shows the real output of the offline commands.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -6,11 +6,11 @@ use std::path::Path;
 
 use crate::sandbox::Sandbox;
 
-/// What a command has that needs no cluster.
+/// Fragments that identify a command that needs no cluster.
 const OFFLINE: [&str; 4] = ["kubectl pvecm conf ", " --conf ", " --file ", " --reason "];
 
-/// The page with the output of every command in its console blocks made anew, and how many were run.
-fn made_anew(page: &str) -> (String, usize) {
+/// Reruns the commands in a page's console blocks. Returns the updated page and their number.
+fn regenerate(page: &str) -> (String, usize) {
     let sandbox = Sandbox::new();
     let (mut text, mut in_console, mut runs, mut count) = (String::new(), false, false, 0);
     for line in page.lines() {
@@ -32,29 +32,29 @@ fn made_anew(page: &str) -> (String, usize) {
 }
 
 #[test]
-fn every_offline_command_of_the_book_prints_what_its_page_says() {
-    let mut folders = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs")];
+fn the_docs_show_the_real_output_of_offline_commands() {
+    let mut directories = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs")];
     let mut ran = 0;
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).unwrap() {
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(directory).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
-                folders.push(path);
+                directories.push(path);
                 continue;
             }
             let page = fs::read_to_string(&path).unwrap();
-            let (anew, count) = made_anew(&page);
+            let (regenerated, count) = regenerate(&page);
             ran += count;
             if count > 0 && std::env::var_os("UPDATE_GUIDE").is_some() {
-                fs::write(&path, &anew).unwrap();
+                fs::write(&path, &regenerated).unwrap();
             } else if count > 0 {
                 let page_of = path.display();
                 assert_eq!(
-                    page, anew,
-                    "{page_of}: with UPDATE_GUIDE set, this test writes it anew"
+                    page, regenerated,
+                    "{page_of} is outdated; run this test with UPDATE_GUIDE=1"
                 );
             }
         }
     }
-    assert!(ran > 20, "the book has only {ran} commands that run without a cluster");
+    assert!(ran > 20, "the docs have only {ran} commands that run without a cluster");
 }

@@ -1,9 +1,9 @@
-//! Exit codes, streams and forms of the other commands.
+//! Exit codes, streams and output formats of the other offline commands.
 
 use crate::sandbox::Sandbox;
 
 #[test]
-fn lint_ends_with_1_for_harm_and_with_0_for_advice() {
+fn lint_exits_with_1_for_harm_and_0_for_advice() {
     let sandbox = Sandbox::new();
     let advised = sandbox.conf("lint corosync.conf");
     assert_eq!((advised.code, advised.stderr.as_str()), (0, ""));
@@ -15,7 +15,7 @@ fn lint_ends_with_1_for_harm_and_with_0_for_advice() {
 }
 
 #[test]
-fn findings_for_programs_are_an_array_of_flat_objects() {
+fn json_findings_are_an_array_of_flat_objects() {
     let sandbox = Sandbox::new();
     let ended = sandbox.conf("lint trap.conf --reader pmxcfs -o json");
     let findings: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
@@ -30,11 +30,11 @@ fn findings_for_programs_are_an_array_of_flat_objects() {
 }
 
 #[test]
-fn every_code_that_can_be_found_has_a_page() {
+fn every_lint_code_has_an_explanation() {
     let sandbox = Sandbox::new();
     let unknown = sandbox.conf("lint --explain no-such-code");
     assert_eq!((unknown.code, unknown.stdout.as_str()), (2, ""));
-    let (_, known) = unknown.stderr.trim_end().split_once("these are: ").unwrap();
+    let (_, known) = unknown.stderr.trim_end().split_once("valid codes: ").unwrap();
     for code in known.split(", ") {
         let page = sandbox.conf(&format!("lint --explain {code}"));
         assert_eq!((page.code, page.stderr.as_str()), (0, ""), "{code}");
@@ -47,7 +47,7 @@ fn every_code_that_can_be_found_has_a_page() {
 }
 
 #[test]
-fn what_cannot_be_read_is_named_and_ends_with_2() {
+fn unreadable_input_is_named_and_exits_with_2() {
     let sandbox = Sandbox::new();
     let ended = sandbox.conf("lint nowhere.conf");
     assert_eq!((ended.code, ended.stdout.as_str()), (2, ""));
@@ -65,11 +65,11 @@ fn what_cannot_be_read_is_named_and_ends_with_2() {
     {
         assert_eq!(sandbox.conf(arguments).code, 2, "{arguments}");
     }
-    assert_eq!(sandbox.conf("diff - -").code, 2, "standard input holds one file");
+    assert_eq!(sandbox.conf("diff - -").code, 2, "only one file can be standard input");
 }
 
 #[test]
-fn show_passes_over_lines_that_corosync_refuses_and_says_so() {
+fn show_skips_and_reports_lines_that_corosync_rejects() {
     let sandbox = Sandbox::new();
     sandbox
         .write("broken.conf", &sandbox.read("corosync.conf").replace("secauth: on", "secauth on"));
@@ -83,7 +83,7 @@ fn show_passes_over_lines_that_corosync_refuses_and_says_so() {
 }
 
 #[test]
-fn diff_ends_with_1_when_files_differ_and_only_then() {
+fn diff_exits_with_1_only_when_files_differ() {
     let sandbox = Sandbox::new();
     let same = sandbox.conf("diff corosync.conf corosync.conf");
     assert_eq!((same.code, same.stdout.as_str(), same.stderr.as_str()), (0, "", ""));
@@ -97,12 +97,12 @@ fn diff_ends_with_1_when_files_differ_and_only_then() {
 }
 
 #[test]
-fn convert_prints_the_text_alone_on_stdout_and_refuses_what_it_would_have_to_make_up() {
+fn convert_prints_only_the_file_on_stdout_and_refuses_incomplete_input() {
     let sandbox = Sandbox::new();
     let ended = sandbox.conf("convert ring-pair.conf --to knet");
     assert_eq!(ended.code, 0);
     assert!(ended.stdout.starts_with("totem {\n") && ended.stdout.contains("transport: knet"));
-    assert!(ended.stdout.contains("config_version: 13"), "a version never names two texts");
+    assert!(ended.stdout.contains("config_version: 13"), "the version is incremented");
     assert!(ended.stderr.contains("note: corosync must be stopped on all nodes"));
     let again = sandbox.conf_with("convert - --to knet", &ended.stdout);
     assert_eq!((again.code, &again.stdout), (0, &ended.stdout), "{}", again.stderr);
@@ -116,13 +116,13 @@ fn convert_prints_the_text_alone_on_stdout_and_refuses_what_it_would_have_to_mak
 }
 
 #[test]
-fn text_has_no_colours_where_it_is_no_terminal() {
+fn output_has_no_colours_without_a_terminal() {
     let sandbox = Sandbox::new();
     assert!(!sandbox.conf("lint trap.conf").stdout.contains('\x1b'));
 }
 
 #[test]
-fn a_reader_that_has_seen_enough_is_no_error() {
+fn a_closed_pipe_is_not_an_error() {
     let sandbox = Sandbox::new();
     let ended = sandbox.shell(
         "kubectl pvecm conf lint --explain nothing; kubectl pvecm conf show corosync.conf | true",
@@ -140,7 +140,7 @@ fn an_import_goes_to_stdout_and_a_refusal_writes_no_object() {
         (&object["kind"], &object["metadata"]["name"]),
         (&"PveCluster".into(), &"prod".into())
     );
-    assert_eq!(object["spec"].get("rollout"), None, "a default is no finding");
+    assert_eq!(object["spec"].get("rollout"), None, "defaults are omitted");
     assert!(sandbox.read("found").contains("n1: /etc/pve version"), "{}", sandbox.read("found"));
     let refused = sandbox.shell("kubectl pvecm import old --conf ring-pair.conf");
     assert_eq!(refused.code, 1);
@@ -151,7 +151,7 @@ fn an_import_goes_to_stdout_and_a_refusal_writes_no_object() {
 }
 
 #[test]
-fn whatif_ends_with_1_when_a_failure_is_not_survived_and_with_2_when_nothing_can_be_foretold() {
+fn whatif_exits_with_1_for_a_fatal_failure_and_2_for_invalid_input() {
     let sandbox = Sandbox::new();
     let whatif = |words: &str| sandbox.shell(&format!("kubectl pvecm whatif {words}"));
     assert_eq!(whatif("--conf corosync.conf --lose n1").code, 0);

@@ -1,4 +1,4 @@
-//! A folder with the samples, and the program in it.
+//! Runs the plugin in a temporary directory with the sample files.
 
 use std::fs;
 use std::io::Write as _;
@@ -7,10 +7,10 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-/// A folder of its own for every test, gone when dropped.
+/// A temporary directory for one test.
 pub struct Sandbox(TempDir);
 
-/// How a command ended.
+/// The exit code and output of a command.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Ended {
     pub code: i32,
@@ -20,13 +20,13 @@ pub struct Ended {
 
 impl Sandbox {
     pub fn new() -> Self {
-        let folder = TempDir::new().unwrap();
+        let directory = TempDir::new().unwrap();
         let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/offline/samples");
         for sample in fs::read_dir(samples).unwrap() {
             let sample = sample.unwrap();
-            fs::copy(sample.path(), folder.path().join(sample.file_name())).unwrap();
+            fs::copy(sample.path(), directory.path().join(sample.file_name())).unwrap();
         }
-        Self(folder)
+        Self(directory)
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -41,7 +41,7 @@ impl Sandbox {
         fs::write(self.path(name), text).unwrap();
     }
 
-    /// Every name in the folder, in order.
+    /// The sorted file names in the directory.
     pub fn names(&self) -> Vec<String> {
         let names = fs::read_dir(self.0.path()).unwrap().map(|entry| entry.unwrap().file_name());
         let mut names: Vec<_> = names.map(|name| name.into_string().unwrap()).collect();
@@ -49,19 +49,20 @@ impl Sandbox {
         names
     }
 
-    /// `kubectl-pvecm conf ARGUMENTS`, words parted by spaces.
+    /// Runs `kubectl-pvecm conf` with space-separated arguments.
     pub fn conf(&self, arguments: &str) -> Ended {
         self.conf_with(arguments, "")
     }
 
-    /// The same with something on standard input.
+    /// Like `conf`, with data on standard input.
     pub fn conf_with(&self, arguments: &str, input: &str) -> Ended {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kubectl-pvecm"));
         command.arg("conf").args(arguments.split_whitespace());
         self.run(command, input)
     }
 
-    /// A line of a shell for which `kubectl pvecm` is the built program. Both streams come as stdout.
+    /// Runs a shell command in which `kubectl pvecm` is the built binary. Merges stderr into
+    /// stdout.
     pub fn shell(&self, line: &str) -> Ended {
         let mut command = Command::new("sh");
         let program = env!("CARGO_BIN_EXE_kubectl-pvecm");

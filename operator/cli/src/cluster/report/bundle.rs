@@ -1,4 +1,4 @@
-//! What stands in the archive, and what never does.
+//! The contents of the support archive, and the redaction of secrets.
 
 use std::io::Write;
 
@@ -14,9 +14,9 @@ use serde_json::Value;
 use super::super::read::ClusterSnapshot;
 use super::super::{explain, plan, plan_text, status};
 
-/// Begins what is encrypted or is a key, wherever it may stand.
+/// Markers of encrypted data and private keys.
 const SECRETS: [&str; 2] = ["BEGIN AGE ENCRYPTED FILE", "PRIVATE KEY"];
-/// How drift names the key that may stand in corosync.conf itself.
+/// The name that drift reports use for a key stored in corosync.conf itself.
 const TOTEM_KEY: &str = "totem.key";
 const REDACTED: &str = "(left out of the report)";
 
@@ -28,7 +28,7 @@ pub struct Log {
     pub text: String,
 }
 
-/// All that was gathered.
+/// The collected data.
 #[derive(Debug)]
 pub struct Bundle {
     pub snapshot: ClusterSnapshot,
@@ -39,23 +39,23 @@ pub struct Bundle {
     /// The events of the namespace.
     pub events: Vec<Event>,
     pub logs: Vec<Log>,
-    /// What could not be had, and why.
+    /// The items that could not be read, each with the error.
     pub missing: Vec<String>,
 }
 
 impl Bundle {
-    /// One line for people.
+    /// A one-line summary for the user.
     pub fn summary(&self) -> String {
         let ClusterSnapshot { hosts, changes, .. } = &self.snapshot;
-        let mut said = format!("{} hosts, {} changes", hosts.len(), changes.len());
+        let mut summary = format!("{} hosts, {} changes", hosts.len(), changes.len());
         if !self.missing.is_empty() {
-            said.push_str(&format!("; without {}", self.missing.join("; without ")));
+            summary.push_str(&format!("; without {}", self.missing.join("; without ")));
         }
-        said
+        summary
     }
 
-    /// Writes the archive; all of it lies in one folder.
-    pub fn write(&self, to: impl Write, folder: &str, now: Timestamp) -> anyhow::Result<()> {
+    /// Writes the archive, with all files under one directory.
+    pub fn write(&self, to: impl Write, directory: &str, now: Timestamp) -> anyhow::Result<()> {
         let mut archive = tar::Builder::new(GzEncoder::new(to, Compression::default()));
         for (path, text) in self.files()? {
             let mut header = tar::Header::new_gnu();
@@ -64,13 +64,13 @@ impl Bundle {
             header.set_mtime(now.as_second().try_into()?);
             header.set_uid(0);
             header.set_gid(0);
-            archive.append_data(&mut header, format!("{folder}/{path}"), text.as_bytes())?;
+            archive.append_data(&mut header, format!("{directory}/{path}"), text.as_bytes())?;
         }
         archive.into_inner()?.finish()?.flush()?;
         Ok(())
     }
 
-    /// Path and text of each file.
+    /// The path and content of each file.
     fn files(&self) -> anyhow::Result<Vec<(String, String)>> {
         let ClusterSnapshot { cluster, hosts, witness, changes } = &self.snapshot;
         let mut files = vec![
@@ -109,7 +109,7 @@ impl Bundle {
         out
     }
 
-    /// What the planner says of it now; why it says nothing is worth reading as well.
+    /// The current plan, or the error that prevents planning.
     fn plan(&self) -> String {
         match plan::of_cluster(&self.snapshot) {
             Ok(answer) => plan_text::render(&answer, true).to_string(),
@@ -117,7 +117,7 @@ impl Bundle {
         }
     }
 
-    /// Whether an event is about this cluster, a change or a host of it.
+    /// Whether an event is about this cluster, or one of its changes or hosts.
     fn is_about(&self, event: &Event) -> bool {
         let of = &event.involved_object;
         let ClusterSnapshot { cluster, hosts, changes, .. } = &self.snapshot;
@@ -131,7 +131,7 @@ impl Bundle {
     }
 }
 
-/// An object as a file: without what only machines read, and without secrets.
+/// Serialises an object as YAML, without bookkeeping fields and secrets.
 fn object(value: &impl Serialize) -> anyhow::Result<String> {
     let mut value = serde_json::to_value(value)?;
     redact(&mut value);
@@ -157,12 +157,12 @@ fn redact(value: &mut Value) {
     }
 }
 
-/// Whether a line of a corosync.conf, or of what changes in one, has the key of the whole cluster in the clear.
+/// Whether a line of corosync.conf, or of a diff of it, contains the cluster's key.
 fn has_key(line: &str) -> bool {
     line.trim_start_matches([' ', '\t', '+', '-']).starts_with("key:") || line.contains(TOTEM_KEY)
 }
 
-/// A text without the lines in which something secret could stand. No log of ours has any; it is text all the same.
+/// Redacts every line that could contain a secret. Logs should have none, but are filtered too.
 fn lines(text: &str) -> String {
     let line = |line: &str| {
         let is_secret = SECRETS.iter().any(|secret| line.contains(secret)) || has_key(line);
@@ -200,12 +200,13 @@ mod tests {
         let mut cluster = fake::cluster();
         cluster["status"] = json!({"conditions": [{
             "type": "Drifted", "status": "True", "reason": "DriftReported",
-            "message": "n1's disk has totem.key: c0ffee", "lastTransitionTime": "1970-01-01T00:00:00Z",
+            "message": "n1's disk has totem.key: c0ffee",
+            "lastTransitionTime": "1970-01-01T00:00:00Z",
         }]});
         cluster["metadata"]["annotations"] =
             json!({"kubectl.kubernetes.io/last-applied-configuration": "{}", "team": "infra"});
         let event = |kind: &str, name: &str| {
-            json!({"metadata": {"name": format!("e-{kind}-{name}")}, "message": "told",
+            json!({"metadata": {"name": format!("e-{kind}-{name}")}, "message": "note",
                    "involvedObject": {"kind": kind, "name": name}})
         };
         let of = |value| serde_json::from_value(value).unwrap();
@@ -251,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_has_the_objects_what_was_told_of_them_and_what_is_missing() {
+    fn contains_the_objects_their_events_and_the_missing_items() {
         let files = unpacked(&bundle());
         let names: Vec<_> = files.keys().map(String::as_str).collect();
         let wanted = [
@@ -274,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn no_secret_is_in_a_report_not_even_encrypted() {
+    fn contains_no_secrets_even_encrypted() {
         let files = unpacked(&bundle());
         let all: String = files.values().cloned().collect();
         for secret in ["YWdlLWVuY3J5c", "AAAA", "c0ffee", "managedFields", "last-applied"] {

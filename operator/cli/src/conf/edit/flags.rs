@@ -1,4 +1,4 @@
-//! The changes as they stand on the command line, in their order.
+//! Parses the edit flags in command-line order.
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, Command, Error, FromArgMatches};
@@ -6,7 +6,7 @@ use ipnet::IpNet;
 use pvecm_core::conf::SectionPath;
 use pvecm_core::ids::{LinkNumber, NodeId, NodeName};
 
-/// The changes, one after the other.
+/// The changes, in order.
 #[derive(Debug)]
 pub struct Steps(pub(super) Vec<Step>);
 
@@ -36,7 +36,7 @@ pub(super) struct Setting {
     pub value: String,
 }
 
-/// A link and where the nodes are on it.
+/// A new link with the nodes' addresses.
 #[derive(Debug, Clone)]
 pub(super) struct NewLink {
     pub number: LinkNumber,
@@ -44,7 +44,7 @@ pub(super) struct NewLink {
     pub addresses: Vec<Address>,
 }
 
-/// Where one node is on a link.
+/// A node's address on a link.
 #[derive(Debug, Clone)]
 pub(super) struct Address {
     pub node: NodeName,
@@ -69,21 +69,21 @@ pub(super) struct NewNode {
 
 /// The flags, for clap to check and explain; [`Steps`] puts their values in order.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Changes, made in the order in which they are typed")]
+#[command(next_help_heading = "Changes, applied in the given order")]
 struct Flags {
-    /// Set a key: the sections and the key with dots, `totem.interface[1].mcastport=5500` for one in
-    /// the second section of that name.
+    /// Set a key, given as a dotted path. An index selects among sections of the same name:
+    /// `totem.interface[1].mcastport=5500` sets it in the second one.
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting)]
     set: Vec<Setting>,
-    /// Take a key out.
+    /// Remove a key.
     #[arg(long, value_name = "KEY", value_parser = key)]
     unset: Vec<Key>,
-    /// Add a link; `--network` or `--address` behind it says where the nodes are on it.
+    /// Add a link. Follow it with `--network` or `--address` to set the nodes' addresses.
     #[arg(long, value_name = "N", value_parser = link)]
     add_link: Vec<LinkNumber>,
-    /// The network of the added link. Each node without an `--address` gets the network's bits with the
-    /// host part of its address on the lowest link, and the command says which; where those addresses
-    /// are not in one network of the same size, it refuses.
+    /// The network of the added link. A node without `--address` keeps the host part of its address
+    /// on the lowest link, and the command prints the result. It refuses if the existing addresses
+    /// are not in one network of the same size.
     #[arg(long, value_name = "CIDR")]
     network: Vec<IpNet>,
     /// A node's address on the added link; repeatable, or with commas.
@@ -92,11 +92,11 @@ struct Flags {
     /// Remove a link: every node's address on it and its interface section.
     #[arg(long, value_name = "N", value_parser = link)]
     remove_link: Vec<LinkNumber>,
-    /// Set a link's priority, 0 to 255, of which the higher is preferred; `N=default` takes it away.
+    /// Set a link's priority from 0 to 255; the highest is preferred. `N=default` removes it.
     #[arg(long, value_name = "N=PRIORITY", value_parser = priority)]
     priority: Vec<Priority>,
-    /// Add a node: `name=n4,nodeid=4,votes=1,link0=10.0.0.4`, with an address for every link. Without
-    /// `nodeid` it gets the lowest free one, without `votes` one vote.
+    /// Add a node: `name=n4,nodeid=4,votes=1,link0=10.0.0.4`, with an address for every link.
+    /// `nodeid` defaults to the lowest free ID, and `votes` to 1.
     #[arg(long, value_name = "NODE", value_parser = new_node)]
     add_node: Vec<NewNode>,
     /// Remove a node.
@@ -105,7 +105,7 @@ struct Flags {
 }
 
 /// A value of a flag.
-enum Word {
+enum FlagValue {
     Step(Step),
     Network(IpNet),
     Address(Address),
@@ -124,21 +124,21 @@ impl Args for Steps {
 impl FromArgMatches for Steps {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
         let new_link = |number| NewLink { number, network: None, addresses: Vec::new() };
-        let mut words = Vec::new();
-        let step = |step: Step| Word::Step(step);
-        words.extend(typed(matches, "set", |setting| step(Step::Set(setting))));
-        words.extend(typed(matches, "unset", |key| step(Step::Unset(key))));
-        words.extend(typed(matches, "add_link", |link| step(Step::AddLink(new_link(link)))));
-        words.extend(typed(matches, "network", Word::Network));
-        words.extend(typed(matches, "address", Word::Address));
-        words.extend(typed(matches, "remove_link", |link| step(Step::RemoveLink(link))));
-        words.extend(typed(matches, "priority", |priority| step(Step::Priority(priority))));
-        words.extend(typed(matches, "add_node", |node| step(Step::AddNode(node))));
-        words.extend(typed(matches, "remove_node", |node| step(Step::RemoveNode(node))));
-        words.sort_by_key(|(at, _)| *at);
+        let mut flag_values = Vec::new();
+        let step = |step: Step| FlagValue::Step(step);
+        flag_values.extend(typed(matches, "set", |setting| step(Step::Set(setting))));
+        flag_values.extend(typed(matches, "unset", |key| step(Step::Unset(key))));
+        flag_values.extend(typed(matches, "add_link", |link| step(Step::AddLink(new_link(link)))));
+        flag_values.extend(typed(matches, "network", FlagValue::Network));
+        flag_values.extend(typed(matches, "address", FlagValue::Address));
+        flag_values.extend(typed(matches, "remove_link", |link| step(Step::RemoveLink(link))));
+        flag_values.extend(typed(matches, "priority", |priority| step(Step::Priority(priority))));
+        flag_values.extend(typed(matches, "add_node", |node| step(Step::AddNode(node))));
+        flag_values.extend(typed(matches, "remove_node", |node| step(Step::RemoveNode(node))));
+        flag_values.sort_by_key(|(at, _)| *at);
         let mut steps = Vec::new();
-        for (_, word) in words {
-            take(&mut steps, word)?;
+        for (_, flag_value) in flag_values {
+            take(&mut steps, flag_value)?;
         }
         Ok(Self(steps))
     }
@@ -149,19 +149,19 @@ impl FromArgMatches for Steps {
     }
 }
 
-/// The values of a flag with their places on the command line.
+/// The values of a flag with their positions on the command line.
 fn typed<T: Clone + Send + Sync + 'static>(
     matches: &ArgMatches,
     flag: &str,
-    word: impl Fn(T) -> Word,
-) -> Vec<(usize, Word)> {
+    flag_value: impl Fn(T) -> FlagValue,
+) -> Vec<(usize, FlagValue)> {
     let places = matches.indices_of(flag).into_iter().flatten();
     let values = matches.get_many::<T>(flag).into_iter().flatten().cloned();
-    places.zip(values.map(word)).collect()
+    places.zip(values.map(flag_value)).collect()
 }
 
-/// Adds a word to the steps: a step of its own, or something about the link before it.
-fn take(steps: &mut Vec<Step>, word: Word) -> Result<(), Error> {
+/// Adds a flag's value as a new step, or to the preceding `--add-link`.
+fn take(steps: &mut Vec<Step>, flag_value: FlagValue) -> Result<(), Error> {
     let link = steps.iter_mut().rev().find_map(|step| match step {
         Step::AddLink(link) => Some(link),
         Step::Set(_)
@@ -171,17 +171,17 @@ fn take(steps: &mut Vec<Step>, word: Word) -> Result<(), Error> {
         | Step::AddNode(_)
         | Step::RemoveNode(_) => None,
     });
-    match (word, link) {
-        (Word::Step(step), _) => steps.push(step),
-        (Word::Network(network), Some(link)) if link.network.is_none() => {
+    match (flag_value, link) {
+        (FlagValue::Step(step), _) => steps.push(step),
+        (FlagValue::Network(network), Some(link)) if link.network.is_none() => {
             link.network = Some(network);
         }
-        (Word::Address(address), Some(link)) => link.addresses.push(address),
-        (Word::Network(_), Some(link)) => {
+        (FlagValue::Address(address), Some(link)) => link.addresses.push(address),
+        (FlagValue::Network(_), Some(link)) => {
             return Err(misplaced(&format!("link {} is given two networks", link.number)));
         }
-        (Word::Network(_) | Word::Address(_), None) => {
-            return Err(misplaced("`--network` and `--address` belong behind an `--add-link`"));
+        (FlagValue::Network(_) | FlagValue::Address(_), None) => {
+            return Err(misplaced("`--network` and `--address` must follow an `--add-link`"));
         }
     }
     Ok(())
@@ -192,19 +192,21 @@ fn misplaced(why: &str) -> Error {
 }
 
 fn link(text: &str) -> Result<LinkNumber, String> {
-    let number: u32 = text.parse().map_err(|_| format!("`{text}` is no link: 0 to 7 are"))?;
+    let number: u32 =
+        text.parse().map_err(|_| format!("`{text}` is not a link number; use 0 to 7"))?;
     LinkNumber::try_from(number).map_err(|error| error.to_string())
 }
 
-/// `totem.interface[1].mcastport`: sections, each with its place among its namesakes, and the key.
+/// Parses a path such as `totem.interface[1].mcastport` into indexed sections and a key.
 fn key(text: &str) -> Result<Key, String> {
-    let missing = || format!("`{text}` names no section and key, such as `totem.token`");
+    let missing = || format!("`{text}` needs a section and a key, such as `totem.token`");
     let (sections, name) = text.rsplit_once('.').ok_or_else(missing)?;
     let mut path = SectionPath::root();
     for section in sections.split('.') {
         let (section, nth) = match section.strip_suffix(']').and_then(|it| it.split_once('[')) {
             Some((section, nth)) => {
-                let nth = nth.parse().map_err(|_| format!("`[{nth}]` is no place: 0 is the first"));
+                let nth =
+                    nth.parse().map_err(|_| format!("`[{nth}]` is not an index; the first is 0"));
                 (section, nth?)
             }
             None => (section, 0),
@@ -238,7 +240,7 @@ fn priority(text: &str) -> Result<Priority, String> {
         number => Some(
             number
                 .parse()
-                .map_err(|_| format!("`{number}` is no priority: 0 to 255 are, and `default`"))?,
+                .map_err(|_| format!("`{number}` is not a priority; use 0 to 255 or `default`"))?,
         ),
     };
     Ok(Priority { link: link(number)?, value })
@@ -247,7 +249,7 @@ fn priority(text: &str) -> Result<Priority, String> {
 fn new_node(text: &str) -> Result<NewNode, String> {
     let wrong = |error: pvecm_core::ids::IdError| error.to_string();
     let number = |key: &str, value: &str| {
-        value.parse::<u32>().map_err(|_| format!("{key} is `{value}`, but takes a number"))
+        value.parse::<u32>().map_err(|_| format!("{key} must be a number, not `{value}`"))
     };
     let (mut name, mut id, mut votes, mut addresses) = (None, None, 1, Vec::new());
     for part in text.split(',') {
@@ -268,5 +270,5 @@ fn new_node(text: &str) -> Result<NewNode, String> {
 }
 
 fn pair<'a>(text: &'a str, example: &str) -> Result<(&'a str, &'a str), String> {
-    text.split_once('=').ok_or_else(|| format!("`{text}` has no `=`, as in {example}"))
+    text.split_once('=').ok_or_else(|| format!("`{text}` has no `=`; write it like {example}"))
 }

@@ -1,4 +1,4 @@
-//! `conf edit`: changes of a file, judged as a whole before anything is written.
+//! `conf edit`: edits a file, and checks the result before writing anything.
 
 mod flags;
 mod review;
@@ -20,56 +20,56 @@ use pvecm_core::ids::ConfigVersion;
 use review::Review;
 use serde::Serialize;
 
-/// Change a file, and nothing in it but the lines that must change.
+/// Edit a file, changing only the necessary lines.
 ///
-/// The changes are made in the order in which they are typed; together they raise `config_version` by
-/// one. Prints the new text, or with `--diff` what changes in it, or with `--write` replaces the file.
-/// An edit is refused if it is not possible, if it adds a finding of `conf lint` other than advice,
-/// or if the result has a `refuses` or `breaks` finding. The exit code is then 1, and nothing is
-/// written. A change that a reload does not apply is made, with a warning.
+/// The changes are applied in the given order, and `config_version` is incremented once. Prints the
+/// new file, or a diff with `--diff`; `--write` replaces the file. An edit is refused if it is not
+/// possible, if it adds a finding of `conf lint` other than advice, or if the result has a
+/// `refuses` or `breaks` finding. The exit code is then 1, and nothing is written. A change that a
+/// reload does not apply is made, with a warning.
 #[derive(Debug, ClapArgs)]
 pub struct Edit {
     /// The file, or `-` for standard input.
     file: Input,
-    /// Replace the file instead of printing it, in one step and with its owner and mode.
+    /// Replace the file atomically instead of printing it, keeping its owner and mode.
     ///
-    /// In /etc/pve that is a change of the running cluster: pmxcfs hands the file to all nodes, and
+    /// In /etc/pve this changes the running cluster: pmxcfs distributes the file to all nodes, and
     /// each corosync reloads it.
     #[arg(short, long)]
     write: bool,
-    /// Print what changes, as a unified diff.
+    /// Print the changes as a unified diff.
     #[arg(long)]
     diff: bool,
-    /// The form of what is printed.
+    /// The output format.
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
     #[command(flatten)]
     steps: Steps,
 }
 
-/// What an edit came to, for programs.
+/// The machine-readable result of an edit.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Report {
-    /// Whether the text differs from that of the file. False as well when the edit is refused.
+    /// Whether the content changed. False if the edit is refused.
     changed: bool,
-    /// The version of the text below.
+    /// The `config_version` of `text`.
     config_version: Option<ConfigVersion>,
-    /// Why the edit is refused, unless findings say so.
+    /// The reason for a refusal that is not a lint finding.
     refused: Option<String>,
-    /// What keeps the new text from being written, with its lines.
+    /// The lint findings that block the edit.
     findings: Vec<Finding>,
-    /// What was filled in that the command line does not say.
+    /// The values that were chosen automatically.
     notes: Vec<String>,
     /// Changes that a reload does not apply, with their consequences.
     warnings: Vec<String>,
-    /// What changes, as a unified diff.
+    /// The changes as a unified diff.
     diff: String,
-    /// The text: the new one, or the old one when the edit is refused.
+    /// The new content, or the old content if the edit is refused.
     text: String,
 }
 
-/// An edit that has been made, and what speaks against it.
+/// An edit in memory, with its review.
 struct Edited {
     old: Document,
     new: Document,
@@ -81,7 +81,7 @@ struct Edited {
 impl Edit {
     pub(super) fn run(self) -> Result<Verdict> {
         if self.write && self.file.path().is_none() {
-            bail!("`--write` needs a file to replace; standard input is none");
+            bail!("`--write` needs a file to replace, not standard input");
         }
         let old = Document::parse(&self.file.config()?);
         ensure!(
@@ -89,14 +89,17 @@ impl Edit {
             "every edit raises config_version by one; it can only be set in a file that has none"
         );
         let edited = self.edited(old);
-        let taken = edited.is_taken();
-        self.tell(&edited);
-        if let Some(path) = self.file.path().filter(|_| self.write && taken && edited.changed()) {
-            write::replace(path, edited.new.as_bytes())
-                .with_context(|| format!("cannot write {}, which is as it was", path.display()))?;
+        let is_accepted = edited.is_accepted();
+        self.print_notes(&edited);
+        if let Some(path) =
+            self.file.path().filter(|_| self.write && is_accepted && edited.changed())
+        {
+            write::replace(path, edited.new.as_bytes()).with_context(|| {
+                format!("cannot write {}; the file is unchanged", path.display())
+            })?;
         }
         self.print(&edited)?;
-        Ok(Verdict::when(taken))
+        Ok(Verdict::when(is_accepted))
     }
 
     fn edited(&self, old: Document) -> Edited {
@@ -110,8 +113,8 @@ impl Edit {
         Edited { old, new, refused, review, notes }
     }
 
-    /// What people want to know and programs read in the report.
-    fn tell(&self, edited: &Edited) {
+    /// Prints notes and refusals to standard error. The other formats include them in the report.
+    fn print_notes(&self, edited: &Edited) {
         if self.output != Format::Text {
             return;
         }
@@ -123,7 +126,7 @@ impl Edit {
         }
         let Review { blocking, existing, warnings } = &edited.review;
         if !blocking.is_empty() {
-            output::note("refused, nothing is changed; the new text would have:");
+            output::note("refused, nothing is changed; the result would have these findings:");
         }
         for finding in if blocking.is_empty() { existing } else { blocking } {
             let before = if existing.contains(finding) { "the file has it already: " } else { "" };
@@ -132,8 +135,11 @@ impl Edit {
         for warning in warnings {
             output::note(format!("warning: {warning}"));
         }
-        if edited.is_taken() && !edited.changed() {
-            output::note(format!("note: {} says so already; config_version stays", self.file));
+        if edited.is_accepted() && !edited.changed() {
+            output::note(format!(
+                "note: {} needs no change; config_version is unchanged",
+                self.file
+            ));
         }
     }
 
@@ -141,7 +147,7 @@ impl Edit {
         let diff = || unified(&edited.old, &edited.new, &self.file);
         if self.output != Format::Text {
             let report = Report {
-                changed: edited.is_taken() && edited.changed(),
+                changed: edited.is_accepted() && edited.changed(),
                 config_version: edited.result().version(),
                 refused: edited.refused.clone(),
                 findings: edited.review.blocking.clone(),
@@ -152,7 +158,7 @@ impl Edit {
             };
             return output::print(self.output, &report, Vec::new);
         }
-        match (self.diff, edited.is_taken(), self.write) {
+        match (self.diff, edited.is_accepted(), self.write) {
             (true, _, _) => output::print_bytes(&diff()),
             (false, true, false) => output::print_bytes(edited.new.as_bytes()),
             (false, false, _) | (false, true, true) => Ok(()),
@@ -161,7 +167,7 @@ impl Edit {
 }
 
 impl Edited {
-    fn is_taken(&self) -> bool {
+    fn is_accepted(&self) -> bool {
         self.refused.is_none() && self.review.blocking.is_empty()
     }
 
@@ -170,7 +176,7 @@ impl Edited {
     }
 
     fn result(&self) -> &Document {
-        if self.is_taken() { &self.new } else { &self.old }
+        if self.is_accepted() { &self.new } else { &self.old }
     }
 }
 
@@ -180,7 +186,8 @@ fn has_version(document: &Document) -> bool {
 
 /// Increments `config_version`, unless the edit changes nothing or adds that key.
 ///
-/// A missing version is not guessed: pmxcfs ignores a file whose version is not above the current one.
+/// A missing version is not guessed: pmxcfs ignores a file whose version is not above the current
+/// one.
 fn raised(old: &Document, new: Document) -> Result<Document> {
     if has_version(old) {
         return Ok(if *old == new { new } else { bump(&new)? });
@@ -193,7 +200,7 @@ fn raised(old: &Document, new: Document) -> Result<Document> {
     Ok(new)
 }
 
-/// The change as `diff -u` has it, byte for byte.
+/// The change in the exact format of `diff -u`.
 fn unified(old: &Document, new: &Document, file: &Input) -> Vec<u8> {
     let name = file.to_string();
     unified_bytes((&name, old.as_bytes()), (&name, new.as_bytes()))

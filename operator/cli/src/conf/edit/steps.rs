@@ -1,4 +1,4 @@
-//! What each change makes of a document.
+//! Applies the requested edits to a document.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -25,7 +25,7 @@ impl Steps {
         })
     }
 
-    /// The document after all changes. What was filled in on the way goes to the notes.
+    /// Applies all steps. Values that were chosen automatically are reported in `notes`.
     pub(super) fn make(&self, document: &Document, notes: &mut Vec<String>) -> Result<Document> {
         let start = document.clone();
         self.0.iter().try_fold(start, |document, step| make(&document, step, notes))
@@ -48,7 +48,7 @@ fn make(document: &Document, step: &Step, notes: &mut Vec<String>) -> Result<Doc
     Ok(made?)
 }
 
-/// Where every node is to be on a new link: as typed, else inside the network.
+/// Returns each node's address on a new link: the given one, or one derived from the network.
 fn addresses(
     document: &Document,
     link: &NewLink,
@@ -73,7 +73,7 @@ fn addresses(
     };
     let number = link.number;
     let carried = carried(&config, network)
-        .with_context(|| format!("no addresses on link {number} follow from {network}"))?;
+        .with_context(|| format!("cannot derive addresses for link {number} from {network}"))?;
     for node in missing {
         let address = carried[&node.id].clone();
         notes.push(format!("link {number}: node {} gets {address}", node.name));
@@ -109,6 +109,6 @@ fn id_of(config: &Config, name: &NodeName) -> Result<NodeId> {
     let found = config.nodes.iter().find(|node| node.name == *name).map(|node| node.id);
     found.with_context(|| {
         let known: Vec<_> = config.nodes.iter().map(|node| node.name.as_str()).collect();
-        format!("there is no node {name}; these are: {}", known.join(", "))
+        format!("there is no node {name}; the nodes are {}", known.join(", "))
     })
 }

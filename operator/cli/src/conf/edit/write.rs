@@ -1,18 +1,19 @@
-//! A file replaced as a whole: after a crash the old bytes are there or the new ones.
+//! Atomic file replacement: after a crash, the file has either the old or the new content.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, chown};
 use std::path::Path;
 
-/// Puts bytes in the place of a file, with its owner and mode. A link is followed.
+/// Replaces a file, keeping its owner and mode. Follows symbolic links.
 pub(super) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let path = fs::canonicalize(path)?;
-    let folder = path.parent().unwrap_or(Path::new("/"));
+    let directory = path.parent().unwrap_or(Path::new("/"));
     let old = fs::metadata(&path)?;
-    let mut file = tempfile::Builder::new().prefix(".pvecm-").tempfile_in(folder)?;
+    let mut file = tempfile::Builder::new().prefix(".pvecm-").tempfile_in(directory)?;
     file.write_all(bytes)?;
-    // pmxcfs gives every file its own owner and mode and refuses to hear of others.
+    // pmxcfs assigns the owner and mode itself and rejects changes, so set them only if they
+    // differ.
     let new = file.as_file().metadata()?;
     if (new.uid(), new.gid()) != (old.uid(), old.gid()) {
         chown(file.path(), Some(old.uid()), Some(old.gid()))?;
@@ -22,5 +23,5 @@ pub(super) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     }
     file.as_file().sync_all()?;
     file.persist(&path).map_err(|failed| failed.error)?;
-    File::open(folder)?.sync_all()
+    File::open(directory)?.sync_all()
 }
