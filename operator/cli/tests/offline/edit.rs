@@ -134,7 +134,7 @@ fn an_existing_finding_refuses_an_edit_only_if_it_is_fatal() {
     assert_refused(&ended, "the file has it already: expected-votes-one.conf:23: corosync3 breaks");
     sandbox.write("typo.conf", &sandbox.read("corosync.conf").replace("link_mode", "linkmode"));
     let ended = sandbox.conf("edit typo.conf --unset totem.linkmode --set totem.tokn=5000");
-    assert_refused(&ended, "[unknown-key]");
+    assert_refused(&ended, "`tokn` is not a known key");
     let ended = sandbox.conf("edit commented.conf --set totem.secauth=on --set totem.token=5000");
     assert_eq!(ended.code, 0, "an edit that fixes the finding is accepted: {}", ended.stderr);
 }
