@@ -193,7 +193,7 @@ fn a_foreign_name_address_a_refused_root_login_and_missing_keys_are_reported() {
         Ok(Ledger { unshared, sharing_error, ..Ledger::default() })
     };
     one(Note, "keys: the node's certificate and SSH keys are not", |facts| {
-        facts.held.ledger = joined(None)
+        facts.held.ledger = joined(None);
     });
     let failed = "keys: failed to set up the node's certificate and SSH keys (CA expires)";
     one(Wrong, failed, |facts| facts.held.ledger = joined(Some("CA expires")));
