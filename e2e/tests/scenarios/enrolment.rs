@@ -34,7 +34,7 @@ fn a_host_comes_back_after_its_token_the_certificates_and_its_object_were_gone()
     lab.host("n1")?.write_file(TOKEN, expired.as_bytes(), 0o600)?;
     lab.host("n1")?.run(&["systemctl", "restart", "pvecm-agent"])?;
     wait_connected(&lab, "n1", false)?;
-    says(&lab, "n1", "which ended at 2001-09-09T01:46:40Z: paste on this host")?;
+    says(&lab, "n1", "which expired at 2001-09-09T01:46:40Z: paste")?;
     renew(&lab, "n1")?;
     wait_ready(&lab, SOON)?;
     println!("back with another token");
@@ -44,7 +44,7 @@ fn a_host_comes_back_after_its_token_the_certificates_and_its_object_were_gone()
     lab.operator()?.kill()?;
     lab.operator()?.start()?;
     says(&lab, "n2", "is not accepted: ")?;
-    says(&lab, "n2", "if its CA was changed, paste on this host")?;
+    says(&lab, "n2", "if its CA was changed, paste the output of")?;
     for host in HOSTS {
         renew(&lab, host)?;
     }
@@ -54,7 +54,7 @@ fn a_host_comes_back_after_its_token_the_certificates_and_its_object_were_gone()
     let token = lab.host("n3")?.run(&["cat", TOKEN])?;
     kubectl(&lab, &["delete", "pvehost", "n3"])?;
     is_revoked(&lab, &token)?;
-    says(&lab, "n3", "which was ended with the account")?;
+    says(&lab, "n3", "which was revoked")?;
     let line = lab.enrol("n3", &["--one-line"])?;
     lab.host("n3")?.sh(&line)?;
     wait_ready(&lab, SOON)?;
@@ -110,7 +110,7 @@ fn renew(lab: &Lab, host: &str) -> Result<()> {
     let line = lab.enrol(host, &["--renew"])?;
     ensure!(line.lines().count() == 1, "not one line: {line}");
     let said = lab.host(host)?.sh(&line)?;
-    ensure!(said.contains("pvecm-agent.service runs with it"), "{said}");
+    ensure!(said.contains("pvecm-agent.service is running"), "{said}");
     wait_connected(lab, host, true)
 }
 

@@ -105,7 +105,7 @@ fn first_stage_ms(lab: &Lab, from_ms: u64) -> Result<u64> {
         let micros: u64 = line.split(' ').next()?.replace('.', "").parse().ok()?;
         (micros / 1000).checked_sub(from_ms)
     };
-    let mut begun = journal.lines().filter(|line| line.contains("a stage begins"));
+    let mut begun = journal.lines().filter(|line| line.contains("stage started"));
     begun.find_map(since).context("no stage began")
 }
 

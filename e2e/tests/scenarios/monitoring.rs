@@ -158,7 +158,7 @@ fn agents_log_names_the_host_too(lab: &Lab) -> Result<()> {
     for host in HOSTS {
         let log = lab.host(host)?.run(&["journalctl", "-u", "pvecm-agent", "-o", "cat"])?;
         let lines = log.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-        let of_stages: Vec<_> = lines.filter(|line| line["message"] == "a stage ended").collect();
+        let of_stages: Vec<_> = lines.filter(|line| line["message"] == "stage finished").collect();
         ensure!(!of_stages.is_empty(), "no stage ended on {host}: {log}");
         let whose = format!("pve/{host}");
         for line in of_stages {
