@@ -49,13 +49,13 @@ spec:
           carried out by the hosts.
         properties:
           spec:
-            description: What the operator means to do, in full.
+            description: The complete plan of one change. Written by the operator.
             properties:
               approved:
                 default: false
                 description: |-
-                  Whether somebody has approved this change, with `kubectl pvecm approve`. Only a change that waits for approval
-                  needs it. It can only go from false to true.
+                  Set by `kubectl pvecm approve`. Only a change that waits for approval needs it. It cannot be
+                  reset to false.
                 type: boolean
                 x-kubernetes-validations:
                 - message: '`approved` must only go from false to true'
@@ -81,8 +81,9 @@ spec:
                 - message: '`clusterRef` is immutable'
                   rule: self == oldSelf
               number:
-                description: Number of the change, counted per cluster from 1. Hosts
-                  refuse one that they have passed.
+                description: |-
+                  Number of the change, counted per cluster from 1. Hosts refuse a change that is older than
+                  one they have accepted.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 1
@@ -91,18 +92,18 @@ spec:
                 - message: '`number` is immutable'
                   rule: self == oldSelf
               plan:
-                description: Everything that will be done. It never changes.
+                description: The stages to run. Immutable.
                 properties:
                   generation:
-                    description: '`metadata.generation` of the spec that asked for
-                      it.'
+                    description: '`metadata.generation` of the spec that requested
+                      the change.'
                     format: int64
                     maximum: 9007199254740991
                     minimum: 0
                     type: integer
                   parent:
-                    description: 'The file in force that this starts from; absent:
-                      there is no cluster yet.'
+                    description: The corosync.conf that the plan starts from. Absent
+                      if there is no cluster yet.
                     nullable: true
                     properties:
                       configVersion:
@@ -112,7 +113,7 @@ spec:
                         minimum: 0
                         type: integer
                       digest:
-                        description: SHA-256 of its bytes, 64 lower-case hexadecimal
+                        description: SHA-256 of the file, 64 lower-case hexadecimal
                           digits.
                         maxLength: 64
                         minLength: 64
@@ -123,9 +124,10 @@ spec:
                     type: object
                   risk:
                     description: |-
-                      The highest risk of all stages. `Live`: nothing stops. `NodeRestart`: corosync stops or restarts on one host at
-                      a time. `Outage`: the whole cluster is without quorum for a while. `Recovery`: quorum is lost, and nodes that
-                      were declared dead lose their votes. `Dissolution`: the cluster ends, and its hosts are separated.
+                      The highest risk of all stages. `Live`: nothing stops. `NodeRestart`: corosync stops or
+                      restarts on one host at a time. `Outage`: the whole cluster temporarily loses quorum.
+                      `Recovery`: quorum is lost, and nodes that were declared dead lose their votes.
+                      `Dissolution`: the cluster is dissolved into standalone hosts.
                     enum:
                     - Live
                     - NodeRestart
@@ -134,21 +136,22 @@ spec:
                     - Dissolution
                     type: string
                   stages:
-                    description: The steps in their order; each is confirmed on every
-                      host before the next.
+                    description: The stages in order. Each is confirmed on every host
+                      before the next one starts.
                     items:
                       description: One step that is safe for the whole cluster.
                       properties:
                         actions:
-                          description: What single hosts do.
+                          description: The actions of individual hosts.
                           items:
-                            description: What one host does in a stage.
+                            description: The actions of one host in a stage.
                             properties:
                               actions:
-                                description: In this order.
+                                description: The actions, in the order in which they
+                                  run.
                                 items:
-                                  description: 'One action of one host: exactly one
-                                    of these.'
+                                  description: One action of one host. Exactly one
+                                    field is set.
                                   oneOf:
                                   - required:
                                     - formCluster
@@ -206,30 +209,30 @@ spec:
                                     - putDeviceAway
                                   properties:
                                     armHa:
-                                      description: Have Proxmox VE's high availability
-                                        armed again.
+                                      description: Re-arm HA.
                                       type: object
                                     bury:
-                                      description: Remember who has left, once the
-                                        text without that node is in force.
+                                      description: Record a tombstone for a removed
+                                        node, once the configuration without it is
+                                        active.
                                       properties:
                                         keepsKey:
-                                          description: 'The generation of the authkey
-                                            that its machine still has: the members
-                                            owe themselves another one.'
+                                          description: The generation of the authkey
+                                            that the machine still has. The members
+                                            must rotate that key.
                                           format: int32
                                           maximum: 2147483647
                                           minimum: 0
                                           nullable: true
                                           type: integer
                                         livesAlone:
-                                          description: 'It went on alone with its
-                                            guests: what is configured for them in
-                                            the cluster is theirs no more.'
+                                          description: |-
+                                            The node became standalone with its guests, so the cluster's copies of their configuration
+                                            are obsolete.
                                           type: boolean
                                         machineId:
                                           description: /etc/machine-id of its machine,
-                                            where that is known.
+                                            if known.
                                           maxLength: 64
                                           nullable: true
                                           type: string
@@ -239,7 +242,7 @@ spec:
                                           minLength: 1
                                           type: string
                                         nodeId:
-                                          description: Its number in corosync.
+                                          description: Its corosync node ID.
                                           format: int64
                                           maximum: 4294967295
                                           minimum: 1
@@ -249,8 +252,8 @@ spec:
                                       - nodeId
                                       type: object
                                     cleanReferences:
-                                      description: Take a node that is to leave out
-                                        of these lists in the cluster's own files.
+                                      description: Remove a leaving node from these
+                                        node lists in /etc/pve.
                                       properties:
                                         node:
                                           description: The node's name.
@@ -258,14 +261,14 @@ spec:
                                           minLength: 1
                                           type: string
                                         references:
-                                          description: What names it, and names others
-                                            as well.
+                                          description: The entries that name this
+                                            node together with other nodes.
                                           items:
-                                            description: A part of a file below /etc/pve
+                                            description: A section of a file in /etc/pve
                                               that names a node.
                                             properties:
                                               kind:
-                                                description: What it is.
+                                                description: The kind of section.
                                                 enum:
                                                 - ReplicationJob
                                                 - HaRule
@@ -276,14 +279,13 @@ spec:
                                                 - CephService
                                                 type: string
                                               name:
-                                                description: Its name among those
-                                                  of its kind.
+                                                description: The section's name.
                                                 maxLength: 128
                                                 type: string
                                               namesOthers:
-                                                description: 'It names other nodes
-                                                  as well, in the same list: this
-                                                  one can be taken out of it.'
+                                                description: The same list also names
+                                                  other nodes, so this node can be
+                                                  removed from it.
                                                 type: boolean
                                             required:
                                             - kind
@@ -298,13 +300,13 @@ spec:
                                       type: object
                                     disarmHa:
                                       description: |-
-                                        Have Proxmox VE release its watchdogs in the whole cluster, and remember that they are to be armed
-                                        again.
+                                        Disarm HA, which releases the watchdogs in the whole cluster, and record that it must be
+                                        re-armed.
                                       type: object
                                     exchangeAuthkey:
                                       description: |-
-                                        With the whole group, before the text is written: put the authkey that was laid beside the one in
-                                        force in its place.
+                                        Replace the current authkey with the staged one. The whole group does this before the
+                                        configuration is written.
                                       properties:
                                         generation:
                                           description: The generation of the new key.
@@ -316,43 +318,42 @@ spec:
                                       - generation
                                       type: object
                                     formCluster:
-                                      description: Make the authkey if there is none,
-                                        put `config` in place, start corosync, then
-                                        pmxcfs.
+                                      description: Generate the authkey if there is
+                                        none, install `config`, and start corosync,
+                                        then pmxcfs.
                                       type: object
                                     importCertificate:
                                       description: |-
-                                        Take the key and certificate that were sealed for this host, those of the whole cluster, and lay them beside
-                                        the ones in use.
+                                        Decrypt the cluster-wide key and certificate that were sent to this host, and stage them
+                                        next to the current ones.
                                       properties:
                                         authority:
-                                          description: The certificate of the `QNetd`,
+                                          description: The CA certificate of the QNetd,
                                             in PEM.
                                           maxLength: 8192
                                           minLength: 1
                                           type: string
                                         cluster:
-                                          description: 'What the certificate is of:
-                                            the name in corosync.conf.'
+                                          description: The cluster name in the certificate,
+                                            as in corosync.conf.
                                           maxLength: 15
                                           minLength: 1
                                           type: string
                                         generation:
-                                          description: Which certificate it is of
-                                            this node.
+                                          description: The generation of the node's
+                                            certificate.
                                           format: int32
                                           maximum: 2147483647
                                           minimum: 0
                                           type: integer
                                         recipient:
-                                          description: The sealing key of this host
-                                            (age recipient).
+                                          description: This host's `sealingKey` (age
+                                            recipient).
                                           maxLength: 128
                                           minLength: 1
                                           type: string
                                         witness:
-                                          description: The IP address at which that
-                                            is reached.
+                                          description: The IP address of the QNetd.
                                           maxLength: 45
                                           minLength: 2
                                           type: string
@@ -365,35 +366,34 @@ spec:
                                       type: object
                                     join:
                                       description: |-
-                                        Put `config` on the own disk, set the own configuration database aside, start corosync and,
-                                        when this host is quorate, pmxcfs.
+                                        Write `config` to the local disk, back up the host's configuration database, and start
+                                        corosync. Start pmxcfs once the host is quorate.
                                       properties:
                                         tombstones:
-                                          description: 'Who has left the cluster before:
-                                            this host remembers them as well, once
-                                            it is a member.'
+                                          description: Nodes that left the cluster
+                                            earlier. This host records them once it
+                                            is a member.
                                           items:
-                                            description: Who has left a cluster.
+                                            description: A node that has left the
+                                              cluster.
                                             properties:
                                               keepsKey:
-                                                description: 'The generation of the
-                                                  authkey that its machine still has:
-                                                  the members owe themselves another
-                                                  one.'
+                                                description: The generation of the
+                                                  authkey that the machine still has.
+                                                  The members must rotate that key.
                                                 format: int32
                                                 maximum: 2147483647
                                                 minimum: 0
                                                 nullable: true
                                                 type: integer
                                               livesAlone:
-                                                description: 'It went on alone with
-                                                  its guests: what is configured for
-                                                  them in the cluster is theirs no
-                                                  more.'
+                                                description: |-
+                                                  The node became standalone with its guests, so the cluster's copies of their configuration
+                                                  are obsolete.
                                                 type: boolean
                                               machineId:
                                                 description: /etc/machine-id of its
-                                                  machine, where that is known.
+                                                  machine, if known.
                                                 maxLength: 64
                                                 nullable: true
                                                 type: string
@@ -403,7 +403,7 @@ spec:
                                                 minLength: 1
                                                 type: string
                                               nodeId:
-                                                description: Its number in corosync.
+                                                description: Its corosync node ID.
                                                 format: int64
                                                 maximum: 4294967295
                                                 minimum: 1
@@ -416,17 +416,17 @@ spec:
                                           type: array
                                       type: object
                                     layAuthkey:
-                                      description: Take the authkey that was sealed
-                                        for this host and lay it beside the one in
-                                        force.
+                                      description: Decrypt the authkey that was sent
+                                        to this host and stage it next to the current
+                                        one.
                                       type: object
                                     leaveCluster:
-                                      description: Move all that this host has of
-                                        the cluster aside.
+                                      description: Move this host's cluster files
+                                        to a backup directory.
                                       type: object
                                     makeAuthkey:
-                                      description: Make another authkey, lay it beside
-                                        the one in force, and encrypt it for the other
+                                      description: |-
+                                        Generate a new authkey, stage it next to the current one, and encrypt it for the other
                                         members.
                                       properties:
                                         receivers:
@@ -436,14 +436,14 @@ spec:
                                               is encrypted.
                                             properties:
                                               recipient:
-                                                description: Its sealing key (age
-                                                  recipient) as the plan saw it.
+                                                description: That host's `sealingKey`
+                                                  (age recipient) at planning time.
                                                 maxLength: 256
                                                 minLength: 1
                                                 type: string
                                               to:
                                                 description: Name of the `PveHost`
-                                                  that will be able to read it.
+                                                  that can decrypt it.
                                                 maxLength: 63
                                                 minLength: 1
                                                 type: string
@@ -457,13 +457,12 @@ spec:
                                       - receivers
                                       type: object
                                     putDeviceAway:
-                                      description: Move all certificates of the device
-                                        aside.
+                                      description: Move all QDevice certificates to
+                                        a backup directory.
                                       type: object
                                     receiveAuthkey:
-                                      description: Take the authkey that was sealed
-                                        for this host and put it where corosync reads
-                                        it.
+                                      description: Decrypt the authkey that was sent
+                                        to this host and install it for corosync.
                                       properties:
                                         generation:
                                           description: The generation of that key.
@@ -473,41 +472,39 @@ spec:
                                           type: integer
                                       type: object
                                     refreshStaleConfig:
-                                      description: Take the cluster's file, which
-                                        is `config`, over the own disk's.
+                                      description: Overwrite the local corosync.conf
+                                        with the cluster's (`config`).
                                       type: object
                                     reload:
-                                      description: Have every member read its own
-                                        file again, until this host's daemon runs
-                                        what it says.
+                                      description: Reload corosync on all members
+                                        until this host's daemon matches its file.
                                       type: object
                                     requestCertificate:
-                                      description: Make a key and a request for a
-                                        certificate of this witness, and lay them
-                                        beside those in use.
+                                      description: |-
+                                        Generate a key and a certificate request for this witness, and stage them next to the
+                                        current ones.
                                       properties:
                                         authority:
-                                          description: The certificate of the witness,
+                                          description: The CA certificate of the witness,
                                             in PEM.
                                           maxLength: 8192
                                           minLength: 1
                                           type: string
                                         cluster:
-                                          description: 'What the certificate is to
-                                            be of: the name in corosync.conf.'
+                                          description: The cluster name for the certificate,
+                                            as in corosync.conf.
                                           maxLength: 15
                                           minLength: 1
                                           type: string
                                         generation:
-                                          description: Which certificate it is of
-                                            this node.
+                                          description: The generation of the node's
+                                            certificate.
                                           format: int32
                                           maximum: 2147483647
                                           minimum: 0
                                           type: integer
                                         witness:
-                                          description: The IP address at which the
-                                            witness is reached.
+                                          description: The IP address of the witness.
                                           maxLength: 45
                                           minLength: 2
                                           type: string
@@ -518,22 +515,22 @@ spec:
                                       - witness
                                       type: object
                                     restartCorosync:
-                                      description: Stop corosync and start it again
-                                        with the text that lies on the disk.
+                                      description: Restart corosync with the configuration
+                                        on the local disk.
                                       type: object
                                     sealAuthkey:
-                                      description: Encrypt the authkey to a joining
-                                        host's sealing key and publish the result.
+                                      description: Encrypt the authkey with a joining
+                                        host's public key and publish the result.
                                       properties:
                                         recipient:
-                                          description: Its sealing key (age recipient)
-                                            as the plan saw it.
+                                          description: That host's `sealingKey` (age
+                                            recipient) at planning time.
                                           maxLength: 256
                                           minLength: 1
                                           type: string
                                         to:
                                           description: Name of the `PveHost` that
-                                            will be able to read it.
+                                            can decrypt it.
                                           maxLength: 63
                                           minLength: 1
                                           type: string
@@ -543,12 +540,12 @@ spec:
                                       type: object
                                     separate:
                                       description: |-
-                                        Take the cluster out of this host's own database, with all that is of the other nodes, and go on alone
-                                        with it.
+                                        Remove the cluster and the other nodes' data from this host's database, and continue
+                                        standalone with that database.
                                       properties:
                                         sharedStorages:
-                                          description: The storages that both sides
-                                            may go on using, by a person's word.
+                                          description: Storages that the administrator
+                                            allows both sides to keep using.
                                           items:
                                             maxLength: 128
                                             minLength: 1
@@ -558,12 +555,12 @@ spec:
                                       type: object
                                     setExpectedVotes:
                                       description: |-
-                                        Have corosync expect no more votes than those who are left have, and count none of a device, as long as nobody
-                                        sees one of the dead.
+                                        Lower corosync's expected votes to those of the remaining members, without QDevice votes. No
+                                        member may see a node that is declared dead.
                                       properties:
                                         dead:
-                                          description: The numbers of the listed nodes
-                                            whose machines a person declared dead.
+                                          description: IDs of the nodes in the nodelist
+                                            that were declared dead.
                                           items:
                                             format: int64
                                             maximum: 4294967295
@@ -573,8 +570,8 @@ spec:
                                           minItems: 1
                                           type: array
                                         votes:
-                                          description: The votes of those who are
-                                            left.
+                                          description: The votes of the remaining
+                                            members.
                                           format: int32
                                           maximum: 2147483647
                                           minimum: 1
@@ -584,27 +581,27 @@ spec:
                                       - votes
                                       type: object
                                     startDevice:
-                                      description: Have corosync-qdevice run with
-                                        the newest certificate, until corosync counts
-                                        its votes.
+                                      description: |-
+                                        Start corosync-qdevice with the newest certificate, and wait until corosync counts its
+                                        votes.
                                       type: object
                                     stopCorosync:
-                                      description: Stop corosync and pmxcfs, since
-                                        this host leaves, as long as every other member
-                                        is there.
+                                      description: Stop corosync and pmxcfs on a leaving
+                                        host, provided that all other members are
+                                        online.
                                       type: object
                                     stopDevice:
-                                      description: Have corosync-qdevice run no more,
-                                        until corosync counts none of its votes.
+                                      description: Stop corosync-qdevice, and wait
+                                        until corosync no longer counts its votes.
                                       type: object
                                     stopToSeparate:
                                       description: |-
-                                        Stop corosync and pmxcfs, since this host goes on alone with its guests, as long as every other member is
-                                        there.
+                                        Stop corosync and pmxcfs on a host that becomes standalone with its guests, provided that
+                                        all other members are online.
                                       properties:
                                         sharedStorages:
-                                          description: The storages that both sides
-                                            may go on using, by a person's word.
+                                          description: Storages that the administrator
+                                            allows both sides to keep using.
                                           items:
                                             maxLength: 128
                                             minLength: 1
@@ -613,27 +610,26 @@ spec:
                                           type: array
                                       type: object
                                     sweep:
-                                      description: 'Put away what the cluster''s own
-                                        files keep of a node that has left: its folder,
-                                        and its keys.'
+                                      description: Clean up a removed node's directory
+                                        and keys in /etc/pve.
                                       properties:
                                         keepsKey:
-                                          description: 'The generation of the authkey
-                                            that its machine still has: the members
-                                            owe themselves another one.'
+                                          description: The generation of the authkey
+                                            that the machine still has. The members
+                                            must rotate that key.
                                           format: int32
                                           maximum: 2147483647
                                           minimum: 0
                                           nullable: true
                                           type: integer
                                         livesAlone:
-                                          description: 'It went on alone with its
-                                            guests: what is configured for them in
-                                            the cluster is theirs no more.'
+                                          description: |-
+                                            The node became standalone with its guests, so the cluster's copies of their configuration
+                                            are obsolete.
                                           type: boolean
                                         machineId:
                                           description: /etc/machine-id of its machine,
-                                            where that is known.
+                                            if known.
                                           maxLength: 64
                                           nullable: true
                                           type: string
@@ -643,7 +639,7 @@ spec:
                                           minLength: 1
                                           type: string
                                         nodeId:
-                                          description: Its number in corosync.
+                                          description: Its corosync node ID.
                                           format: int64
                                           maximum: 4294967295
                                           minimum: 1
@@ -653,28 +649,28 @@ spec:
                                       - nodeId
                                       type: object
                                     takeCertificate:
-                                      description: Take the certificate that the witness
-                                        issued, and lay it beside the one in use.
+                                      description: Stage the certificate that the
+                                        witness issued next to the current one.
                                       type: object
                                     writeDatacenterConfig:
-                                      description: 'With the whole group: change these
-                                        lines of datacenter.cfg.'
+                                      description: Change these lines of datacenter.cfg.
+                                        The whole group takes part.
                                       properties:
                                         migration:
-                                          description: The line `migration`, if it
+                                          description: The `migration` line, if it
                                             changes.
                                           nullable: true
                                           properties:
                                             network:
-                                              description: 'Over which network; absent:
-                                                the cluster''s own.'
+                                              description: The network. Absent means
+                                                the cluster's own network.
                                               maxLength: 64
                                               minLength: 1
                                               nullable: true
                                               type: string
                                             type:
-                                              description: 'How guests travel; Default:
-                                                the line is taken out.'
+                                              description: The transport. `Default`
+                                                removes the line.
                                               enum:
                                               - Secure
                                               - Insecure
@@ -684,27 +680,26 @@ spec:
                                           - type
                                           type: object
                                         parent:
-                                          description: SHA-256 of the file that it
-                                            starts from, 64 lower-case hexadecimal
-                                            digits.
+                                          description: SHA-256 of the file before
+                                            the edit, 64 lower-case hexadecimal digits.
                                           maxLength: 64
                                           minLength: 64
                                           type: string
                                         replication:
-                                          description: The line `replication`, if
+                                          description: The `replication` line, if
                                             it changes.
                                           nullable: true
                                           properties:
                                             network:
-                                              description: 'Over which network; absent:
-                                                the cluster''s own.'
+                                              description: The network. Absent means
+                                                the cluster's own network.
                                               maxLength: 64
                                               minLength: 1
                                               nullable: true
                                               type: string
                                             type:
-                                              description: 'How guests travel; Default:
-                                                the line is taken out.'
+                                              description: The transport. `Default`
+                                                removes the line.
                                               enum:
                                               - Secure
                                               - Insecure
@@ -736,13 +731,13 @@ spec:
                           x-kubernetes-list-type: map
                         back:
                           description: |-
-                            What is written over `config` when the stage is undone: the old content under a higher
-                            number. Absent where undoing leaves no cluster behind.
+                            The rollback configuration: the old contents with a higher `config_version`. Absent if a
+                            rollback leaves no cluster.
                           nullable: true
                           properties:
                             digest:
-                              description: SHA-256 of the text's bytes, 64 lower-case
-                                hexadecimal digits.
+                              description: SHA-256 of the file, 64 lower-case hexadecimal
+                                digits.
                               maxLength: 64
                               minLength: 64
                               type: string
@@ -751,7 +746,7 @@ spec:
                               maxLength: 196608
                               type: string
                             version:
-                              description: '`config_version` inside the text.'
+                              description: '`config_version` in the file.'
                               format: int64
                               maximum: 9007199254740991
                               minimum: 0
@@ -762,11 +757,11 @@ spec:
                           - version
                           type: object
                         config:
-                          description: corosync.conf as it is when the stage is over.
+                          description: corosync.conf at the end of the stage.
                           properties:
                             digest:
-                              description: SHA-256 of the text's bytes, 64 lower-case
-                                hexadecimal digits.
+                              description: SHA-256 of the file, 64 lower-case hexadecimal
+                                digits.
                               maxLength: 64
                               minLength: 64
                               type: string
@@ -775,7 +770,7 @@ spec:
                               maxLength: 196608
                               type: string
                             version:
-                              description: '`config_version` inside the text.'
+                              description: '`config_version` in the file.'
                               format: int64
                               maximum: 9007199254740991
                               minimum: 0
@@ -786,14 +781,15 @@ spec:
                           - version
                           type: object
                         confirmTimeoutSeconds:
-                          description: Seconds from the start of acting until the
-                            hosts undo the stage.
+                          description: Seconds from the first action until the hosts
+                            roll back an unconfirmed stage.
                           format: int32
                           maximum: 3600
                           minimum: 1
                           type: integer
                         course:
-                          description: How the hosts go through it.
+                          description: The stage type, which determines how the hosts
+                            coordinate.
                           enum:
                           - Local
                           - Write
@@ -806,7 +802,7 @@ spec:
                           description: The members that prepare and confirm together.
                             Empty for a local stage.
                           items:
-                            description: A host under its number in corosync.
+                            description: A host and its corosync node ID.
                             properties:
                               host:
                                 description: Name of the `PveHost`.
@@ -814,7 +810,7 @@ spec:
                                 minLength: 1
                                 type: string
                               nodeId:
-                                description: The node's number in corosync.
+                                description: The corosync node ID.
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 1
@@ -829,7 +825,7 @@ spec:
                           description: Hosts that start corosync in this stage and
                             confirm once they are members.
                           items:
-                            description: A host under its number in corosync.
+                            description: A host and its corosync node ID.
                             properties:
                               host:
                                 description: Name of the `PveHost`.
@@ -837,7 +833,7 @@ spec:
                                 minLength: 1
                                 type: string
                               nodeId:
-                                description: The node's number in corosync.
+                                description: The corosync node ID.
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 1
@@ -849,11 +845,10 @@ spec:
                           maxItems: 64
                           type: array
                         limits:
-                          description: What the ways of a link may be like before
-                            it is used, where the spec says another thing than the
-                            usual.
+                          description: Latency and loss limits for links on which
+                            the spec overrides the defaults.
                           items:
-                            description: What the ways of one link may be like.
+                            description: The latency and loss limits of one link.
                             properties:
                               link:
                                 description: The link's number.
@@ -862,14 +857,13 @@ spec:
                                 minimum: 0
                                 type: integer
                               lossPercent:
-                                description: Packets of a hundred that may be lost.
+                                description: Maximum packet loss in percent.
                                 format: int32
                                 maximum: 100
                                 minimum: 0
                                 type: integer
                               roundTripMillis:
-                                description: Milliseconds that half of the round trips
-                                  may take.
+                                description: Maximum median round-trip time in milliseconds.
                                 format: int32
                                 maximum: 1000
                                 minimum: 1
@@ -882,10 +876,11 @@ spec:
                           maxItems: 8
                           type: array
                         probes:
-                          description: What must hold on every host at the end.
+                          description: The checks that must pass on every host at
+                            the end.
                           items:
-                            description: 'What must hold on every host at the end
-                              of a stage: exactly one of these.'
+                            description: A check that must pass on every host at the
+                              end of a stage. Exactly one field is set.
                             oneOf:
                             - required:
                               - runningValue
@@ -900,8 +895,8 @@ spec:
                             properties:
                               authkeyTaken:
                                 description: |-
-                                  The authkey of the exchange lies where corosync read it, and every link has outlived since then the
-                                  time in which one end notices that the other does not understand it.
+                                  The new authkey is installed where corosync read it, and every link has since stayed up long
+                                  enough for a key mismatch to be detected.
                                 type: object
                               linkConnected:
                                 description: This link is connected to every other
@@ -917,11 +912,11 @@ spec:
                                 - link
                                 type: object
                               membership:
-                                description: These node ids, and no others, are in
-                                  the membership.
+                                description: The membership consists of exactly these
+                                  nodes.
                                 properties:
                                   nodes:
-                                    description: The ids.
+                                    description: The node IDs.
                                     items:
                                       format: int64
                                       maximum: 4294967295
@@ -933,8 +928,9 @@ spec:
                                 - nodes
                                 type: object
                               runningValue:
-                                description: 'The running daemon has this value under
-                                  this cmap key; no value: the key must be gone.'
+                                description: |-
+                                  The running daemon has this value for this cmap key. Without a value, the key must be
+                                  absent.
                                 properties:
                                   key:
                                     description: The cmap key.
@@ -951,11 +947,11 @@ spec:
                                 type: object
                               startedWith:
                                 description: |-
-                                  On the hosts that start in this stage: their daemon was started with this value of a key that
-                                  no reload changes.
+                                  The daemons that start in this stage were started with this value of a key that a reload
+                                  cannot change.
                                 properties:
                                   key:
-                                    description: The key, as cmap calls it.
+                                    description: The cmap key.
                                     maxLength: 255
                                     minLength: 3
                                     type: string
@@ -971,7 +967,7 @@ spec:
                           maxItems: 1024
                           type: array
                         risk:
-                          description: The worst that this stage may do.
+                          description: The risk of this stage.
                           enum:
                           - Live
                           - NodeRestart
@@ -980,7 +976,7 @@ spec:
                           - Dissolution
                           type: string
                         summary:
-                          description: What is done, in one sentence.
+                          description: A one-sentence description of the stage.
                           maxLength: 1024
                           type: string
                       required:
@@ -994,7 +990,7 @@ spec:
                     minItems: 1
                     type: array
                   summary:
-                    description: What is done, in one sentence.
+                    description: A one-sentence description of the change.
                     maxLength: 1024
                     type: string
                 required:
@@ -1012,22 +1008,22 @@ spec:
             - plan
             type: object
           status:
-            description: How far the change got. Written by the operator.
+            description: The progress of the change. Written by the operator.
             nullable: true
             properties:
               certificates:
                 description: Certificates that a witness issued for hosts of this
-                  change, until those have them.
+                  change, kept until they are received.
                 items:
                   description: A certificate for one host.
                   properties:
                     certificate:
-                      description: In PEM.
+                      description: The certificate in PEM.
                       maxLength: 8192
                       minLength: 1
                       type: string
                     host:
-                      description: Name of the `PveHost` that asked for it.
+                      description: Name of the `PveHost` that requested it.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -1041,9 +1037,9 @@ spec:
                 - host
                 x-kubernetes-list-type: map
               hosts:
-                description: How far each host got.
+                description: The progress of each host.
                 items:
-                  description: How far one host got.
+                  description: The progress of one host.
                   properties:
                     host:
                       description: Name of the `PveHost`.
@@ -1051,15 +1047,15 @@ spec:
                       minLength: 1
                       type: string
                     message:
-                      description: One sentence for people; empty when there is nothing
-                        to say.
+                      description: Details of the result. May be empty.
                       maxLength: 1024
                       type: string
                     result:
                       description: |-
-                        `Prepared`: nothing is changed yet. `Acting`: the host is at work, or waits until the result is proven.
-                        `Confirmed`: the stage is in force on every host. `RolledBack`: it was undone. `Refused`: it did not begin, and
-                        nothing was changed. `Failed`: it is neither in force nor undone, and a person is needed.
+                        `Prepared`: nothing has changed yet. `Acting`: the host runs its actions or waits for the
+                        probes. `Confirmed`: the stage is applied on every host. `RolledBack`: it was rolled back.
+                        `Refused`: it did not start, and nothing changed. `Failed`: it is neither applied nor rolled
+                        back, and an administrator must intervene.
                       enum:
                       - Prepared
                       - Acting
@@ -1086,21 +1082,22 @@ spec:
                 x-kubernetes-list-type: map
               joinDeadline:
                 description: |-
-                  Set while the released stage starts a joining host: the time, by that host's own clock, at which the members
-                  stop waiting for it. The host does not begin the stage after that time.
+                  Set while the released stage starts a joining host: the time, by that host's own clock, at
+                  which the members stop waiting for it. The host does not begin the stage after that time.
                 format: date-time
                 nullable: true
                 type: string
               message:
-                description: Why it ended so, in one sentence.
+                description: The reason for the outcome.
                 maxLength: 1024
                 nullable: true
                 type: string
               outcome:
                 description: |-
-                  How the change ended. `Succeeded`: every stage is in force on every host. `RolledBack`: one stage failed and was
-                  undone; the stages before it are in force. `Superseded`: it never began, because something newer is wanted.
-                  `Failed`: it is neither in force nor undone, and a person is needed.
+                  How the change ended. `Succeeded`: every stage is applied on every host. `RolledBack`: one stage
+                  failed and was rolled back; earlier stages remain applied. `Superseded`: it was dropped in
+                  favour of a newer desired state. `Failed`: it is neither applied nor rolled back, and an
+                  administrator must intervene.
                 enum:
                 - Succeeded
                 - RolledBack
@@ -1113,25 +1110,27 @@ spec:
                   rule: self == oldSelf
               releasedStage:
                 default: 0
-                description: 'The stage that the hosts may work on, counted from 1;
-                  0: none yet. It never goes down.'
+                description: |-
+                  The stage that the hosts may work on, counted from 1, or 0 before the first. It never
+                  decreases.
                 format: int32
                 maximum: 64
                 minimum: 0
                 type: integer
               sealed:
-                description: Secrets on their way, each readable by its receiver alone;
-                  gone once it has them.
+                description: |-
+                  Encrypted secrets in transit. Only the receiving host can decrypt an entry, which is removed
+                  on receipt.
                 items:
                   description: A secret for one host.
                   properties:
                     data:
-                      description: The encrypted bytes in armoured form.
+                      description: The encrypted data, ASCII-armoured.
                       maxLength: 16384
                       minLength: 1
                       type: string
                     host:
-                      description: Name of the `PveHost` that can read it.
+                      description: Name of the `PveHost` that can decrypt it.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -1145,7 +1144,8 @@ spec:
                 - host
                 x-kubernetes-list-type: map
               stage:
-                description: 'Released stage and number of stages, for people: `2/4`.'
+                description: The released stage and the number of stages, such as
+                  `2/4`.
                 maxLength: 16
                 nullable: true
                 type: string
@@ -1193,8 +1193,8 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Quorate")].status
       name: Quorate
       type: string
-    - jsonPath: .status.plan.sentence
-      name: Plan
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
       type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
@@ -1203,6 +1203,10 @@ spec:
       name: Config
       priority: 1
       type: integer
+    - jsonPath: .status.plan.sentence
+      name: Plan
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -1213,13 +1217,14 @@ spec:
         description: A Proxmox VE cluster.
         properties:
           spec:
-            description: 'The cluster that you want. A setting that is left out is
-              not managed: it stays on the hosts as it is.'
+            description: |-
+              The desired state of the cluster. An unset setting is not managed: it keeps its current value on
+              the hosts.
             properties:
               clusterName:
                 description: |-
-                  Name of the cluster in corosync.conf: 1 to 15 letters, digits and inner dashes. Left out: the name of this
-                  object. It can never be changed.
+                  Name of the cluster in corosync.conf: 1 to 15 letters, digits and inner dashes. Defaults to
+                  the name of this object. Immutable.
                 maxLength: 15
                 minLength: 1
                 nullable: true
@@ -1228,30 +1233,30 @@ spec:
               deletionPolicy:
                 default: Orphan
                 description: |-
-                  What happens to the Proxmox VE cluster when this object is deleted. `Orphan`: it keeps running as it is.
-                  `Dissolve`: its hosts are separated one after the other and keep their guests; each separation waits for
-                  `kubectl pvecm approve`.
+                  What happens to the Proxmox VE cluster when this object is deleted. `Orphan`: it keeps
+                  running unchanged. `Dissolve`: its hosts become standalone one at a time and keep their
+                  guests. Each of these separations waits for `kubectl pvecm approve`.
                 enum:
                 - Orphan
                 - Dissolve
                 type: string
               links:
                 description: |-
-                  The complete list of corosync's links, with numbers from 0 to 7: a link that is not in it is removed. Left out:
-                  the links follow from `addresses` of the nodes, and none is removed.
+                  The complete list of corosync links, numbered 0 to 7. A link that is not listed is removed.
+                  If unset, the links follow from the nodes' `addresses`, and none is removed.
                 items:
-                  description: One wanted link.
+                  description: A corosync link.
                   properties:
                     limits:
                       description: |-
-                        The highest latency and packet loss that are allowed between any two nodes on this link. They are measured
-                        before the link is added or moved, and before a node joins; if a figure is above its limit, the change is
-                        refused.
+                        Maximum latency and packet loss between any two nodes on this link. They are measured before
+                        the link is added or moved, and before a node joins. The change is refused if a measurement
+                        exceeds its limit.
                       nullable: true
                       properties:
                         lossPercent:
-                          description: 'Highest packet loss in percent, 0 to 100.
-                            Left out: 1.'
+                          description: Maximum packet loss in percent, 0 to 100. Defaults
+                            to 1.
                           format: int32
                           maximum: 100
                           minimum: 0
@@ -1259,8 +1264,9 @@ spec:
                           type: integer
                         roundTripMillis:
                           description: |-
-                            Highest median round trip time in milliseconds, 1 to 1000. Left out: 10. Proxmox VE advises less than 5; above
-                            10, a cluster of more than three nodes is hardly stable.
+                            Maximum median round-trip time in milliseconds, 1 to 1000. Defaults to 10. Proxmox VE
+                            recommends less than 5. Above 10, a cluster of more than three nodes is unlikely to be
+                            stable.
                           format: int32
                           maximum: 1000
                           minimum: 1
@@ -1269,9 +1275,10 @@ spec:
                       type: object
                     network:
                       description: |-
-                        The link's network in CIDR form. Each node uses the address that its host has in this network; if it has
-                        several, state one in the node's `addresses`. Left out: every node needs an entry for this link in `addresses`.
-                        If you change it, the link moves to the new network while the cluster runs.
+                        The link's network in CIDR form. Each node uses its host's address in this network. If a
+                        host has several, set one in the node's `addresses`. If unset, every node needs an entry for
+                        this link in `addresses`. Changing it moves the link to the new network while the cluster
+                        runs.
                       maxLength: 43
                       minLength: 1
                       nullable: true
@@ -1288,8 +1295,9 @@ spec:
                       type: integer
                     pingIntervalMillis:
                       description: |-
-                        Milliseconds between two pings on this link, 1 to 3600000. It must be less than `pingTimeoutMillis`, as a rule
-                        half of it. Left out: it stays as it is; by default it follows from the token timeout. Set both fields or none.
+                        Milliseconds between pings on this link, 1 to 3600000. Must be less than
+                        `pingTimeoutMillis`, typically half of it. Set both fields or neither. Not managed if unset;
+                        corosync derives its default from the token timeout.
                       format: int32
                       maximum: 3600000
                       minimum: 1
@@ -1305,8 +1313,8 @@ spec:
                       type: integer
                     pingTimeoutMillis:
                       description: |-
-                        Milliseconds without an answer after which the link counts as down, 1 to 3600000. Left out: it stays as it is;
-                        by default it follows from the token timeout.
+                        Milliseconds without a reply after which the link is marked down, 1 to 3600000. Not managed
+                        if unset; corosync derives its default from the token timeout.
                       format: int32
                       maximum: 3600000
                       minimum: 1
@@ -1314,8 +1322,8 @@ spec:
                       type: integer
                     pongCount:
                       description: |-
-                        Number of answers in a row after which the link counts as up, 1 to 255. Left out: it stays as it is; corosync's
-                        default is 2.
+                        Consecutive ping replies after which the link is marked up, 1 to 255. Not managed if unset;
+                        corosync's default is 2.
                       format: int32
                       maximum: 255
                       minimum: 1
@@ -1323,8 +1331,8 @@ spec:
                       type: integer
                     port:
                       description: |-
-                        UDP port of this link, 1 to 65535. Left out: it stays as it is; corosync's default is 5405 for link 0, 5406 for
-                        link 1, and so on. If you change it, another link carries the traffic while this one moves.
+                        UDP port of this link, 1 to 65535. Not managed if unset; corosync's default is 5405 plus the
+                        link number. While the port changes, another link carries the traffic.
                       format: int32
                       maximum: 65535
                       minimum: 1
@@ -1332,8 +1340,9 @@ spec:
                       type: integer
                     priority:
                       description: |-
-                        Priority of the link, 0 to 255; 0 counts as 1. The connected link with the highest priority is preferred, and of
-                        several equal ones the link with the lowest number. Left out: it stays as it is; corosync's default is 1.
+                        Link priority, 0 to 255; 0 counts as 1. The connected link with the highest priority is
+                        preferred, and the lowest link number breaks ties. Not managed if unset; corosync's default
+                        is 1.
                       format: int32
                       maximum: 255
                       minimum: 0
@@ -1348,14 +1357,13 @@ spec:
                 - number
                 x-kubernetes-list-type: map
               logging:
-                description: What corosync writes to its log. Changes take effect
-                  while corosync runs.
+                description: corosync's logging. Changes take effect without a restart.
                 nullable: true
                 properties:
                   debug:
                     description: |-
-                      Debug messages in corosync's log. `Disabled`: none. `Enabled`: what corosync does step by step. `Trace`: every call
-                      as well, which is a lot. Left out: it stays as it is; a new cluster gets `Disabled`.
+                      Debug messages in corosync's log. `Disabled`: none. `Enabled`: debug messages. `Trace`: also
+                      every function call, which is very verbose. Not managed if unset; a new cluster gets `Disabled`.
                     enum:
                     - Disabled
                     - Enabled
@@ -1364,8 +1372,8 @@ spec:
                     type: string
                   syslogPriority:
                     description: |-
-                      The lowest severity of the messages that go to syslog. Left out: it stays as it is; corosync's default is `Info`,
-                      and all messages while `debug` is on.
+                      The lowest severity that is logged to syslog. Not managed if unset; corosync's default is
+                      `Info`, or all messages while `debug` is enabled.
                     enum:
                     - Emerg
                     - Alert
@@ -1378,35 +1386,36 @@ spec:
                     nullable: true
                     type: string
                   toSyslog:
-                    description: 'Whether messages go to syslog, and with it to the
-                      journal. Left out: it stays as it is; a new cluster gets true.'
+                    description: |-
+                      Whether to log to syslog, and so to the journal. Not managed if unset; a new cluster gets
+                      true.
                     nullable: true
                     type: boolean
                 type: object
               migration:
                 description: |-
-                  The network over which guests migrate between nodes, and whether the data is encrypted: the line `migration` in
-                  /etc/pve/datacenter.cfg. Left out: the line stays as it is.
+                  Network and encryption for guest migration: the `migration` line in /etc/pve/datacenter.cfg.
+                  Not managed if unset.
                 nullable: true
                 properties:
                   network:
                     description: |-
-                      The network to use, in CIDR form; every node must have exactly one address in it. `None`: the cluster's own
-                      network. Left out: it stays as it is.
+                      The network in CIDR form. Every node must have exactly one address in it. `None`: use the
+                      cluster's own network. Not managed if unset.
                     maxLength: 43
                     minLength: 1
                     nullable: true
                     type: string
                     x-kubernetes-validations:
                     - message: must be None, or a network in CIDR form with a mask
-                        of 8 bits at least, such as 10.0.0.0/24
+                        of at least 8 bits, such as 10.0.0.0/24
                       rule: self == 'None' || (isCIDR(self) && cidr(self).prefixLength()
                         >= 8)
                   type:
                     description: |-
-                      `Secure`: the data goes through an SSH tunnel. `Insecure`: it is not encrypted, so use it only on a network
-                      where nobody can listen. `Default`: no line in datacenter.cfg, so that Proxmox VE's own default holds, which is
-                      `Secure`, and for replication what holds for migration.
+                      `Secure`: use an SSH tunnel. `Insecure`: no encryption; use it only on a fully private
+                      network. `Default`: remove the line from datacenter.cfg. Proxmox VE then uses `Secure` for
+                      migration, and the migration settings for replication.
                     enum:
                     - Secure
                     - Insecure
@@ -1414,8 +1423,8 @@ spec:
                     type: string
                   unencryptedTraffic:
                     description: |-
-                      Required with `type: Insecure`, and without any other effect. `Accepted` confirms that you know: whoever listens on
-                      that network can read the memory of guests, with the passwords and keys in it.
+                      Required with `type: Insecure`, and has no other effect. `Accepted` acknowledges that an
+                      eavesdropper on that network can read the guests' memory, including passwords and keys.
                     enum:
                     - Accepted
                     nullable: true
@@ -1426,21 +1435,21 @@ spec:
                 x-kubernetes-validations:
                 - message: '`network` needs `type` Secure or Insecure'
                   rule: '!has(self.network) || self.type != ''Default'''
-                - message: '`type` Insecure sends the memory of guests through the
-                    network as it is, with the passwords and keys in it: it needs
-                    `unencryptedTraffic: Accepted`'
+                - message: '`type` Insecure sends guest memory, including passwords
+                    and keys, over the network unencrypted: it needs `unencryptedTraffic:
+                    Accepted`'
                   rule: self.type != 'Insecure' || has(self.unencryptedTraffic)
               nodes:
                 description: |-
-                  The complete list of members, 1 to 64. A node that you add joins the cluster, and a node that you take out
-                  leaves it.
+                  The complete list of members, 1 to 64. A node that you add joins the cluster, and a node
+                  that you remove leaves it.
                 items:
-                  description: One wanted member.
+                  description: A member of the cluster.
                   properties:
                     addresses:
                       description: |-
-                        The node's own addresses. They are needed on links without a `network`, and where the host has several addresses
-                        in the link's network.
+                        The node's link addresses. Required on links without a `network`, and if the host has
+                        several addresses in the link's network.
                       items:
                         description: A node's address on one link.
                         properties:
@@ -1465,8 +1474,8 @@ spec:
                       - link
                       x-kubernetes-list-type: map
                     hostRef:
-                      description: 'The `PveHost` of this machine. Left out: the one
-                        that has the node''s name in lower case.'
+                      description: The `PveHost` of this machine. Defaults to the
+                        node name in lower case.
                       nullable: true
                       properties:
                         name:
@@ -1479,16 +1488,16 @@ spec:
                       - name
                       type: object
                     name:
-                      description: 'The host''s own name: its host name up to the
-                        first dot.'
+                      description: 'The node name: the machine''s host name up to
+                        the first dot.'
                       maxLength: 63
                       minLength: 1
                       pattern: ^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$
                       type: string
                     nodeId:
                       description: |-
-                        Node ID in corosync, 1 to 65535. Left out: a member keeps its ID, and a node that joins gets the lowest one that
-                        no node has or had. The ID of a member cannot be changed.
+                        corosync node ID, 1 to 65535. If unset, a member keeps its ID, and a joining node gets the
+                        lowest ID that was never used. A member's ID cannot be changed.
                       format: int32
                       maximum: 65535
                       minimum: 1
@@ -1496,8 +1505,8 @@ spec:
                       type: integer
                     votes:
                       description: |-
-                        Number of votes of this node, 0 to 255; with a QDevice every node must have 1. Left out: it stays as it is, and
-                        a node that joins gets 1.
+                        Votes of this node, 0 to 255. With a QDevice, every node must have 1. Not managed if unset;
+                        a joining node gets 1.
                       format: int32
                       maximum: 255
                       minimum: 0
@@ -1513,18 +1522,18 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               quorum:
-                description: Votes from outside the cluster.
+                description: The QDevice, which provides votes from outside the cluster.
                 nullable: true
                 properties:
                   device:
                     description: |-
-                      The QDevice, a machine outside the cluster that votes. Left out: it stays as it is; if corosync.conf has a
-                      device then, members and votes cannot be changed.
+                      The QDevice, which adds votes from a machine outside the cluster. Not managed if unset.
+                      While corosync.conf has an unmanaged QDevice, members and votes cannot be changed.
                     nullable: true
                     properties:
                       address:
                         description: |-
-                          IP address at which the nodes reach the `QNetd`, on TCP port 5403. With `type: Managed` it may be left out if
+                          IP address at which the nodes reach QNetd on TCP port 5403. Optional with `type: Managed` if
                           the witness has only one address.
                         maxLength: 45
                         minLength: 2
@@ -1535,9 +1544,10 @@ spec:
                           rule: isIP(self)
                       algorithm:
                         description: |-
-                          How the device votes. `Auto` (the default): like `FFSplit` with an even number of nodes, and no device with an odd
-                          number. `FFSplit`: one vote, which goes to one of two halves; refused with an odd number of nodes. `LMS`: one vote
-                          less than there are nodes, so that even the last node keeps quorum; but while the device is lost, no node may fail.
+                          The voting algorithm. `Auto` (default): `FFSplit` with an even number of nodes, and no QDevice
+                          with an odd number. `FFSplit`: one vote, given to one of two halves; refused with an odd number
+                          of nodes. `LMS`: one vote less than the number of nodes. Even the last node keeps quorum, but no
+                          node may fail while the QDevice is down.
                         enum:
                         - Auto
                         - FFSplit
@@ -1546,8 +1556,9 @@ spec:
                         type: string
                       certificateGeneration:
                         description: |-
-                          Raise it to replace the certificates. With `type: Managed` every node gets a new key and a new certificate from
-                          the witness; with `type: External` every node takes what is in the `Secret` now. Left out: 0.
+                          Raise it to replace the certificates. With `type: Managed`, every node generates a new key
+                          and gets a new certificate from the witness. With `type: External`, every node installs the
+                          current contents of the `Secret`. Defaults to 0.
                         format: int32
                         maximum: 2147483647
                         minimum: 0
@@ -1555,8 +1566,9 @@ spec:
                         type: integer
                       certificatesSecretRef:
                         description: |-
-                          `External`: the `Secret` with the certificates for that `QNetd`: `qnetd-cacert.crt`, its own certificate, and
-                          `qdevice-net-node.p12`, key and certificate of the cluster as PKCS#12 without a password.
+                          For `type: External`: a `Secret` with two keys. `qnetd-cacert.crt` is the CA certificate of
+                          QNetd. `qdevice-net-node.p12` is the cluster's key and certificate as PKCS#12 without a
+                          password.
                         nullable: true
                         properties:
                           name:
@@ -1568,8 +1580,8 @@ spec:
                         - name
                         type: object
                       hostRef:
-                        description: '`Managed`: the `PveHost` of role `Witness` that
-                          votes.'
+                        description: 'For `type: Managed`: the witness, a `PveHost`
+                          with the role `Witness`.'
                         nullable: true
                         properties:
                           name:
@@ -1583,8 +1595,9 @@ spec:
                         type: object
                       type:
                         description: |-
-                          `Managed`: a witness that runs our agent; needs `hostRef`. `External`: a `QNetd` that somebody else runs; needs
-                          `address` and `certificatesSecretRef`. `None`: no device; one that is there is removed.
+                          `Managed`: use a witness, a host that runs pvecm-agent and corosync-qnetd. Needs `hostRef`.
+                          `External`: use a QNetd that the operator does not manage. Needs `address` and
+                          `certificatesSecretRef`. `None`: no QDevice; an existing one is removed.
                         enum:
                         - None
                         - Managed
@@ -1610,28 +1623,28 @@ spec:
                 type: object
               replication:
                 description: |-
-                  The network over which volumes are replicated between nodes, and whether the data is encrypted: the line
-                  `replication` in /etc/pve/datacenter.cfg. Left out: the line stays as it is.
+                  Network and encryption for storage replication: the `replication` line in
+                  /etc/pve/datacenter.cfg. Not managed if unset.
                 nullable: true
                 properties:
                   network:
                     description: |-
-                      The network to use, in CIDR form; every node must have exactly one address in it. `None`: the cluster's own
-                      network. Left out: it stays as it is.
+                      The network in CIDR form. Every node must have exactly one address in it. `None`: use the
+                      cluster's own network. Not managed if unset.
                     maxLength: 43
                     minLength: 1
                     nullable: true
                     type: string
                     x-kubernetes-validations:
                     - message: must be None, or a network in CIDR form with a mask
-                        of 8 bits at least, such as 10.0.0.0/24
+                        of at least 8 bits, such as 10.0.0.0/24
                       rule: self == 'None' || (isCIDR(self) && cidr(self).prefixLength()
                         >= 8)
                   type:
                     description: |-
-                      `Secure`: the data goes through an SSH tunnel. `Insecure`: it is not encrypted, so use it only on a network
-                      where nobody can listen. `Default`: no line in datacenter.cfg, so that Proxmox VE's own default holds, which is
-                      `Secure`, and for replication what holds for migration.
+                      `Secure`: use an SSH tunnel. `Insecure`: no encryption; use it only on a fully private
+                      network. `Default`: remove the line from datacenter.cfg. Proxmox VE then uses `Secure` for
+                      migration, and the migration settings for replication.
                     enum:
                     - Secure
                     - Insecure
@@ -1639,8 +1652,8 @@ spec:
                     type: string
                   unencryptedTraffic:
                     description: |-
-                      Required with `type: Insecure`, and without any other effect. `Accepted` confirms that you know: whoever listens on
-                      that network can read the memory of guests, with the passwords and keys in it.
+                      Required with `type: Insecure`, and has no other effect. `Accepted` acknowledges that an
+                      eavesdropper on that network can read the guests' memory, including passwords and keys.
                     enum:
                     - Accepted
                     nullable: true
@@ -1651,9 +1664,9 @@ spec:
                 x-kubernetes-validations:
                 - message: '`network` needs `type` Secure or Insecure'
                   rule: '!has(self.network) || self.type != ''Default'''
-                - message: '`type` Insecure sends the memory of guests through the
-                    network as it is, with the passwords and keys in it: it needs
-                    `unencryptedTraffic: Accepted`'
+                - message: '`type` Insecure sends guest memory, including passwords
+                    and keys, over the network unencrypted: it needs `unencryptedTraffic:
+                    Accepted`'
                   rule: self.type != 'Insecure' || has(self.unencryptedTraffic)
               rollout:
                 default:
@@ -1669,8 +1682,8 @@ spec:
                   approval:
                     default: Automatic
                     description: |-
-                      Whether changes begin by themselves. `Automatic`: all up to the risk in `maxRisk` do. `Manual`: every change
-                      waits for `kubectl pvecm approve`.
+                      Whether changes start automatically. `Automatic`: changes up to `maxRisk` start without
+                      approval. `Manual`: every change waits for `kubectl pvecm approve`.
                     enum:
                     - Automatic
                     - Manual
@@ -1678,9 +1691,9 @@ spec:
                   confirmTimeoutSeconds:
                     default: 30
                     description: |-
-                      Seconds that the hosts have for each stage of a change, 5 to 600. If a stage is not confirmed on every host by
-                      then, the hosts undo it. Some stages, such as a restart of all hosts' corosync, get more time by themselves.
-                      While high availability is active, a reload with more than 40 is refused.
+                      Timeout in seconds for each stage of a change, 5 to 600. The hosts roll back a stage that is
+                      not confirmed on every host in time. Some stages, such as restarting corosync on all hosts,
+                      automatically get longer. While HA is active, a reload is refused if this is above 40.
                     format: int32
                     maximum: 600
                     minimum: 5
@@ -1688,8 +1701,9 @@ spec:
                   drift:
                     default: Correct
                     description: |-
-                      What to do if somebody edits a managed setting by hand, or if a host's own file or its daemon differs from
-                      /etc/pve. `Correct`: it is put back. `Report`: it is only shown in the status, until the spec asks for a change.
+                      What to do if a managed setting is edited manually, or if a host's local corosync.conf or
+                      running daemon differs from /etc/pve. `Correct`: revert the difference. `Report`: only show
+                      it in the status, until the spec requests a change.
                     enum:
                     - Correct
                     - Report
@@ -1697,10 +1711,10 @@ spec:
                   highAvailability:
                     default: RequireIdle
                     description: |-
-                      What to do before a change during which a host may lose quorum, if the watchdog of Proxmox VE's high
-                      availability would reset that host. `RequireIdle`: the change waits until you have stopped the HA daemons or
-                      removed all HA resources. `Disarm`: high availability is disarmed before the change and armed again after it, which needs
-                      pve-ha-manager 5.1.3 on all hosts.
+                      What to do if a host may lose quorum during a change, and the HA watchdog would then reset
+                      it. `RequireIdle`: the change waits until you stop the HA daemons or remove all HA
+                      resources. `Disarm`: HA is disarmed before the change and re-armed afterwards. This needs
+                      pve-ha-manager 5.1.3 or later on all hosts.
                     enum:
                     - RequireIdle
                     - Disarm
@@ -1708,9 +1722,9 @@ spec:
                   maxRisk:
                     default: Live
                     description: |-
-                      The highest risk with which a change begins by itself; a change above it waits for `kubectl pvecm approve`.
-                      `Live`: nothing stops. `NodeRestart`: corosync stops or restarts on one host at a time. `Outage`: the whole
-                      cluster is without quorum for a while.
+                      The highest risk that starts automatically. A riskier change waits for
+                      `kubectl pvecm approve`. `Live`: nothing stops. `NodeRestart`: corosync stops or restarts on
+                      one host at a time. `Outage`: the whole cluster temporarily loses quorum.
                     enum:
                     - Live
                     - NodeRestart
@@ -1719,15 +1733,16 @@ spec:
                   paused:
                     default: false
                     description: |-
-                      If true, no new change begins, and a change that has begun stops as soon as a stage has ended and no vote is
-                      missing. `kubectl pvecm pause` and `kubectl pvecm resume` set it.
+                      If true, no new change starts. A running change stops after the first stage that ends with
+                      no vote missing. Set by `kubectl pvecm pause` and `kubectl pvecm resume`.
                     type: boolean
                   removal:
                     default: RefuseIfReferenced
                     description: |-
-                      What to do if storages, rules or groups of high availability still name a node that is to leave.
-                      `RefuseIfReferenced`: the removal waits until you have taken the node out of them. `CleanReferences`: the node
-                      is taken out of those that name other nodes as well; one that names only this node still blocks the removal.
+                      What to do if storages, HA rules or HA groups still name a leaving node.
+                      `RefuseIfReferenced`: the removal waits until you remove the node from them.
+                      `CleanReferences`: the operator removes the node from those that also name other nodes. An
+                      entry that names only this node still blocks the removal.
                     enum:
                     - RefuseIfReferenced
                     - CleanReferences
@@ -1743,14 +1758,15 @@ spec:
                     nullable: true
                     properties:
                       level:
-                        description: Level as the method counts it, -100 to 100.
+                        description: Compression level, -100 to 100. Its meaning depends
+                          on the algorithm.
                         format: int32
                         maximum: 100
                         minimum: -100
                         nullable: true
                         type: integer
                       model:
-                        description: The method; `None` sends uncompressed.
+                        description: The compression algorithm. `None` disables compression.
                         enum:
                         - None
                         - Zlib
@@ -1774,8 +1790,8 @@ spec:
                     type: object
                   consensusMillis:
                     description: |-
-                      Milliseconds that the members have to agree on a new membership before they start another round, 36 to 720000.
-                      Left out: it stays as it is; corosync's default is 1.2 times the token timeout.
+                      Milliseconds to wait for consensus on a new membership before starting another round, 36
+                      to 720000. Not managed if unset; corosync's default is 1.2 times the token timeout.
                     format: int32
                     maximum: 720000
                     minimum: 36
@@ -1783,13 +1799,14 @@ spec:
                     type: integer
                   crypto:
                     description: |-
-                      Encryption of corosync's traffic. Left out: it stays as it is; a new cluster gets AES256 and SHA256. To turn it
-                      off, set both fields to `None`. A change has the risk `NodeRestart`: no daemon restarts, but a host that follows
-                      some milliseconds late is thrown out of the membership until the hosts undo the stage.
+                      Encryption of corosync's traffic. To disable it, set both fields to `None`. Not managed if
+                      unset; a new cluster gets AES256 and SHA256. Changing it has the risk `NodeRestart`: no
+                      daemon restarts, but a host that reloads a few milliseconds late drops out of the membership
+                      until the stage is rolled back.
                     nullable: true
                     properties:
                       cipher:
-                        description: The cipher; `None` sends in the clear.
+                        description: The cipher. `None` disables encryption.
                         enum:
                         - None
                         - AES128
@@ -1797,7 +1814,8 @@ spec:
                         - AES256
                         type: string
                       hash:
-                        description: The hash that signs; `None` only without a cipher.
+                        description: The hash for message authentication. `None` is
+                          only allowed without a cipher.
                         enum:
                         - None
                         - MD5
@@ -1815,9 +1833,9 @@ spec:
                       rule: (self.cipher == 'None') == (self.hash == 'None')
                   ipVersion:
                     description: |-
-                      To which addresses host names are resolved. `IPv4` and `IPv6`: only to these. `IPv4-6`: to IPv4, or else to IPv6.
-                      `IPv6-4`: the other way round. Left out: it stays as it is; a new cluster gets `IPv4-6`. If you change it, corosync
-                      stops on all hosts at once (risk `Outage`).
+                      The address family for resolving host names. `IPv4` and `IPv6`: only that family. `IPv4-6`: IPv4
+                      first, then IPv6. `IPv6-4`: IPv6 first, then IPv4. Not managed if unset; a new cluster gets
+                      `IPv4-6`. Changing it stops corosync on all hosts at once (risk `Outage`).
                     enum:
                     - IPv4
                     - IPv6
@@ -1827,9 +1845,10 @@ spec:
                     type: string
                   keyGeneration:
                     description: |-
-                      Generation of the authkey, the key that all members share. If it is higher than `status.authkey.generation`, the
-                      members make a new key and switch to it together, once and while corosync runs. The risk is the same as for a
-                      change of `crypto`. It can never be lowered. Left out: 0, the key that the cluster began with.
+                      Generation of the authkey, the key that all members share. Raise it above
+                      `status.authkey.generation` to rotate the key once, while corosync runs. The risk is the
+                      same as for changing `crypto`. It cannot be lowered. Defaults to 0, the cluster's original
+                      key.
                     format: int32
                     maximum: 2147483647
                     minimum: 0
@@ -1837,10 +1856,10 @@ spec:
                     type: integer
                   linkMode:
                     description: |-
-                      How knet uses several links. `Passive`: the connected link with the highest priority carries all traffic. `Active`:
-                      every connected link carries all of it. `RoundRobin`: the connected links with the highest priority take turns. Left
-                      out: it stays as it is; a new cluster gets `Passive`. If you change it, corosync restarts on one host after the
-                      other (risk `NodeRestart`).
+                      How knet uses several links. `Passive`: the connected link with the highest priority carries all
+                      traffic. `Active`: every connected link carries all traffic. `RoundRobin`: the connected links
+                      with the highest priority take turns. Not managed if unset; a new cluster gets `Passive`.
+                      Changing it restarts corosync on one host at a time (risk `NodeRestart`).
                     enum:
                     - Passive
                     - Active
@@ -1849,8 +1868,8 @@ spec:
                     type: string
                   mtuBytes:
                     description: |-
-                      Size of knet's packets in bytes, 576 to 65536; with 0, corosync's default, knet measures what the path takes.
-                      Left out: it stays as it is.
+                      MTU of knet in bytes, 576 to 65536, or 0 for automatic path MTU discovery. Not managed if
+                      unset; corosync's default is 0.
                     format: int32
                     maximum: 65536
                     minimum: 0
@@ -1858,8 +1877,8 @@ spec:
                     type: integer
                   tokenCoefficientMillis:
                     description: |-
-                      Milliseconds that are added to the token timeout for each node above two, 0 to 600000. Left out: it stays as it
-                      is; a new cluster gets 125.
+                      Milliseconds added to the token timeout for each node above two, 0 to 600000. Not managed if
+                      unset; a new cluster gets 125.
                     format: int32
                     maximum: 600000
                     minimum: 0
@@ -1867,9 +1886,10 @@ spec:
                     type: integer
                   tokenMillis:
                     description: |-
-                      Milliseconds without the token after which a member counts as lost, 126 to 600000. `tokenCoefficientMillis` is
-                      added for each node above two. Left out: it stays as it is. corosync refuses less than 126, since less than 30
-                      ms would remain between retransmits.
+                      Token timeout in milliseconds, 126 to 600000: a member that does not pass on the token in
+                      this time counts as failed. `tokenCoefficientMillis` is added for each node above two. Not
+                      managed if unset. corosync refuses values below 126, which would leave less than 30 ms
+                      between retransmits.
                     format: int32
                     maximum: 600000
                     minimum: 126
@@ -1877,10 +1897,10 @@ spec:
                     type: integer
                   transport:
                     description: |-
-                      How corosync carries its messages. `Knet`: up to eight links, and encryption. `Udp` (multicast) and `Udpu`
-                      (unicast): one link and no encryption, and nothing but the transport can be changed while a cluster uses them. Left
-                      out: it stays as it is; a new cluster gets `Knet`. If you change it, corosync stops on all hosts at once (risk
-                      `Outage`).
+                      corosync's transport. `Knet`: up to eight links, with encryption. `Udp` (multicast) and `Udpu`
+                      (unicast): one link and no encryption; while a cluster uses them, only the transport can be
+                      changed. Not managed if unset; a new cluster gets `Knet`. Changing it stops corosync on all
+                      hosts at once (risk `Outage`).
                     enum:
                     - Knet
                     - Udp
@@ -1904,7 +1924,7 @@ spec:
               rule: 'self.nodes.all(n, self.nodes.exists_one(m, (has(m.hostRef) ?
                 m.hostRef.name : m.name.lowerAscii()) == (has(n.hostRef) ? n.hostRef.name
                 : n.name.lowerAscii())))'
-            - message: '`addresses` must name links that stand in `links`'
+            - message: '`addresses` must name links that are listed in `links`'
               rule: '!has(self.links) || self.links.size() == 0 || self.nodes.all(n,
                 !has(n.addresses) || n.addresses.all(a, self.links.exists(l, l.number
                 == a.link)))'
@@ -1930,24 +1950,24 @@ spec:
           status:
             default:
               observedGeneration: 0
-            description: What is so, as far as the operator knows.
+            description: The observed state of the cluster.
             nullable: true
             properties:
               authkey:
-                description: 'The authkey, the key that all members share: which one
-                  it is, never the key itself.'
+                description: Identifies the authkey that all members share. Never
+                  contains the key itself.
                 nullable: true
                 properties:
                   fingerprint:
-                    description: What tells it from others, 16 hexadecimal digits;
-                      absent while it is not the same on all members.
+                    description: Fingerprint of the key, 16 hexadecimal digits. Absent
+                      while the members have different keys.
                     maxLength: 16
                     minLength: 16
                     nullable: true
                     type: string
                   generation:
-                    description: 'Which one it is, by `spec.totem.keyGeneration`;
-                      0: it was never exchanged.'
+                    description: The key's generation, as in `spec.totem.keyGeneration`.
+                      0 if it was never rotated.
                     format: int32
                     maximum: 2147483647
                     minimum: 0
@@ -1957,7 +1977,7 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               change:
-                description: The change that is being carried out.
+                description: The change in progress.
                 nullable: true
                 properties:
                   name:
@@ -1966,12 +1986,12 @@ spec:
                     minLength: 1
                     type: string
                   sentence:
-                    description: What happens, in one sentence.
+                    description: A message that describes the progress.
                     maxLength: 1024
                     type: string
                   stage:
-                    description: The stage that is released, counted from 1; 0 before
-                      the first.
+                    description: The current stage, counted from 1. 0 before the first
+                      stage.
                     format: int32
                     maximum: 64
                     minimum: 0
@@ -1995,8 +2015,9 @@ spec:
                 nullable: true
                 type: string
               conditions:
-                description: '`Ready`, `Reconciling`, `Stalled`, `Quorate`, `HostsConnected`,
-                  `LinksHealthy`, `Drifted`, `Paused`.'
+                description: |-
+                  `Ready`, `Reconciling`, `Stalled`, `Quorate`, `HostsConnected`, `LinksHealthy`, `Drifted`,
+                  `Paused`.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -2048,26 +2069,27 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               configVersion:
-                description: '`config_version` in force on all hosts.'
+                description: The `config_version` that is active on all hosts.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
                 nullable: true
                 type: integer
               drift:
-                description: What somebody changed beside the operator, key by key.
+                description: Settings that were changed outside the operator, one
+                  entry per key.
                 items:
                   description: |-
-                    A setting that was changed without the operator, with its value in the spec, in /etc/pve, on the disk and in the
-                    running daemon. Where a value is absent, the setting is not there.
+                    A setting that was changed outside the operator, with its value in the spec, in /etc/pve, on the
+                    local disk and in the running daemon. An absent value means that it is not set there.
                   properties:
                     disk:
-                      description: In /etc/corosync/corosync.conf.
+                      description: The value in /etc/corosync/corosync.conf.
                       maxLength: 128
                       nullable: true
                       type: string
                     hosts:
-                      description: The hosts on which it looks like this.
+                      description: The hosts that have these values.
                       items:
                         maxLength: 63
                         minLength: 1
@@ -2082,18 +2104,18 @@ spec:
                       minLength: 1
                       type: string
                     pmxcfs:
-                      description: In /etc/pve/corosync.conf.
+                      description: The value in /etc/pve/corosync.conf.
                       maxLength: 128
                       nullable: true
                       type: string
                     running:
-                      description: In the running daemon.
+                      description: The value in the running daemon.
                       maxLength: 128
                       nullable: true
                       type: string
                     spec:
-                      description: What the spec wants; absent where it does not speak
-                        of this key.
+                      description: The value in the spec. Absent if the spec does
+                        not manage this key.
                       maxLength: 128
                       nullable: true
                       type: string
@@ -2104,8 +2126,8 @@ spec:
                 maxItems: 64
                 type: array
               links:
-                description: Links between two nodes that are configured and not connected,
-                  or not good.
+                description: Configured links between two nodes that are disconnected,
+                  slow or lossy.
                 items:
                   description: A link between two nodes that is not connected, slow
                     or lossy.
@@ -2113,8 +2135,8 @@ spec:
                     class:
                       default: Broken
                       description: |-
-                        `Broken`: the link is not connected. `Slow`: round trips take longer than half of what the link's `limits`
-                        allow. `Lossy`: more packets are lost than they allow.
+                        `Broken`: the link is not connected. `Slow`: the round-trip time is above half of the limit
+                        in the link's `limits`. `Lossy`: packet loss is above the limit.
                       enum:
                       - Good
                       - Slow
@@ -2122,12 +2144,12 @@ spec:
                       - Broken
                       type: string
                     from:
-                      description: The node that sees it so.
+                      description: The node that reports the fault.
                       maxLength: 63
                       minLength: 1
                       type: string
                     message:
-                      description: Why, as far as it was found out, and what to do.
+                      description: The cause, if known, and what to do.
                       maxLength: 1024
                       nullable: true
                       type: string
@@ -2151,8 +2173,8 @@ spec:
                 type: array
               met:
                 description: |-
-                  The last spec and corosync.conf that matched each other. What differs since then, without a change by the
-                  operator, was edited by somebody.
+                  The last spec and corosync.conf that matched. Any later difference that the operator did not
+                  cause is a manual edit.
                 nullable: true
                 properties:
                   configDigest:
@@ -2174,31 +2196,31 @@ spec:
               nodes:
                 description: Every node of the cluster or of the spec.
                 items:
-                  description: One node as it is.
+                  description: The state of one node.
                   properties:
                     absence:
-                      description: A person's statement that the machine is powered
-                        off, while it may be acted upon.
+                      description: An administrator's declaration that the machine
+                        is powered off, unless it has expired.
                       nullable: true
                       properties:
                         because:
-                          description: 'How the person knows, in words: "PDU port
-                            7 off".'
+                          description: How you know that the machine is off, such
+                            as "PDU port 7 off".
                           maxLength: 1024
                           minLength: 1
                           type: string
                         kind:
                           description: |-
-                            `Away`: the machine comes back and stays a member. `Dead`: it never comes back as what it was, and is removed
-                            from the cluster.
+                            `Away`: the machine will return and stays a member. `Dead`: it will not return as this node,
+                            and is removed from the cluster.
                           enum:
                           - Away
                           - Dead
                           type: string
                         until:
                           description: |-
-                            When the declaration expires. Left out: it holds until it is withdrawn. A machine that was removed because of it
-                            stays removed, and is still held at boot: its corosync does not start.
+                            When the declaration expires. If unset, it is valid until withdrawn. Expiry does not reverse
+                            a removal: the boot check still blocks corosync on a removed machine.
                           format: date-time
                           nullable: true
                           type: string
@@ -2232,8 +2254,7 @@ spec:
                       - link
                       x-kubernetes-list-type: map
                     message:
-                      description: What is wrong with the host, in one sentence; absent
-                        when nothing is.
+                      description: The host's current problem. Absent if it is healthy.
                       maxLength: 1024
                       nullable: true
                       type: string
@@ -2243,7 +2264,7 @@ spec:
                       minLength: 1
                       type: string
                     nodeId:
-                      description: The node's number in corosync.
+                      description: The corosync node ID.
                       format: int64
                       maximum: 4294967295
                       minimum: 1
@@ -2271,28 +2292,28 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               nodesReady:
-                description: 'Healthy and wanted nodes, for people: `3/3`.'
+                description: Healthy nodes and desired nodes, such as `3/3`.
                 maxLength: 16
                 nullable: true
                 type: string
               observedGeneration:
-                description: '`metadata.generation` that everything here speaks of;
-                  0: the operator has said nothing yet.'
+                description: The `metadata.generation` that this status describes.
+                  0 until the operator first reports.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
                 nullable: true
                 type: integer
               plan:
-                description: What would be done next, and what that waits for.
+                description: The next planned change, and what it waits for.
                 nullable: true
                 properties:
                   sentence:
-                    description: What would be done next, in one sentence.
+                    description: A summary of the next change.
                     maxLength: 1024
                     type: string
                   waiting:
-                    description: What that waits for, one sentence each.
+                    description: The reasons why it has not started, one message each.
                     items:
                       maxLength: 1024
                       type: string
@@ -2303,20 +2324,20 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               quorum:
-                description: Votes and margin.
+                description: Votes, and how many node failures the cluster survives.
                 nullable: true
                 properties:
                   device:
-                    description: Votes of the device that are present; absent without
-                      a device.
+                    description: QDevice votes that are present. Absent without a
+                      QDevice.
                     format: int64
                     maximum: 4294967295
                     minimum: 0
                     nullable: true
                     type: integer
                   deviceMissingOn:
-                    description: The members that run with a device and do not count
-                      its votes.
+                    description: Members that are configured with a QDevice but do
+                      not count its votes.
                     items:
                       maxLength: 63
                       minLength: 1
@@ -2324,7 +2345,7 @@ spec:
                     maxItems: 64
                     type: array
                   expected:
-                    description: Votes that there would be with everybody present.
+                    description: 'Expected votes: the total with all nodes online.'
                     format: int64
                     maximum: 4294967295
                     minimum: 0
@@ -2337,8 +2358,8 @@ spec:
                     minimum: 0
                     type: integer
                   failuresSurvivedWithoutDevice:
-                    description: The same when the device's votes are gone as well;
-                      absent without a device.
+                    description: Like `failuresSurvived`, but without the QDevice's
+                      votes. Absent without a QDevice.
                     format: int32
                     maximum: 64
                     minimum: 0
@@ -2374,7 +2395,7 @@ spec:
           rule: '(has(self.spec.clusterName) ? self.spec.clusterName : self.metadata.name)
             == (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName : oldSelf.metadata.name)'
         - message: '`spec.clusterName` is needed where `metadata.name` has dots or
-            more than 15 characters, and more than 63 it must not have'
+            more than 15 characters; `metadata.name` must not have more than 63 characters'
           rule: self.metadata.name.size() <= 63 && (has(self.spec.clusterName) ||
             (self.metadata.name.size() <= 15 && !self.metadata.name.contains('.')))
     served: true
@@ -2435,31 +2456,32 @@ spec:
         description: 'One machine: a member of a Proxmox VE cluster or a witness.'
         properties:
           spec:
-            description: What you decide about one machine.
+            description: The administrator's settings for one machine.
             properties:
               absence:
                 description: |-
-                  Your declaration that this machine is powered off and stays so. `kubectl pvecm host away` and
-                  `kubectl pvecm host dead` set it, and `kubectl pvecm host back` withdraws it.
+                  Declares that this machine is powered off and stays off. Set by `kubectl pvecm host away`
+                  and `kubectl pvecm host dead`, and withdrawn by `kubectl pvecm host back`.
                 nullable: true
                 properties:
                   because:
-                    description: 'How the person knows, in words: "PDU port 7 off".'
+                    description: How you know that the machine is off, such as "PDU
+                      port 7 off".
                     maxLength: 1024
                     minLength: 1
                     type: string
                   kind:
                     description: |-
-                      `Away`: the machine comes back and stays a member. `Dead`: it never comes back as what it was, and is removed
-                      from the cluster.
+                      `Away`: the machine will return and stays a member. `Dead`: it will not return as this node,
+                      and is removed from the cluster.
                     enum:
                     - Away
                     - Dead
                     type: string
                   until:
                     description: |-
-                      When the declaration expires. Left out: it holds until it is withdrawn. A machine that was removed because of it
-                      stays removed, and is still held at boot: its corosync does not start.
+                      When the declaration expires. If unset, it is valid until withdrawn. Expiry does not reverse
+                      a removal: the boot check still blocks corosync on a removed machine.
                     format: date-time
                     nullable: true
                     type: string
@@ -2470,9 +2492,9 @@ spec:
               afterRemoval:
                 default: PutAway
                 description: |-
-                  What the machine does once it is removed from its cluster. `PutAway`: it moves the cluster's files aside and is
-                  an empty host. `LiveAlone`: it keeps its own configuration and its guests, and goes on without the cluster. Set
-                  it before you take the node out of the `PveCluster`.
+                  What the machine does after its removal from the cluster. `PutAway`: it archives the
+                  cluster's files and becomes an empty host. `LiveAlone`: it becomes standalone and keeps its
+                  own configuration and guests. Set this before you remove the node from the `PveCluster`.
                 enum:
                 - PutAway
                 - LiveAlone
@@ -2480,8 +2502,9 @@ spec:
               measure:
                 default: 0
                 description: |-
-                  Raise it by one, and the agent measures the network to the other members once; `status.measured` has the result.
-                  `kubectl pvecm status CLUSTER --links --measure` does this on all members.
+                  Increment it to make the agent measure the network to the other members once. The result
+                  appears in `status.measured`. `kubectl pvecm status CLUSTER --links --measure` does this on
+                  all members.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
@@ -2492,24 +2515,25 @@ spec:
               paused:
                 default: false
                 description: |-
-                  If true, the agent starts no work on this host, and a change that needs the host waits. A stage that has begun is
-                  still finished or rolled back. The pause lasts across restarts, except that an agent that cannot read this object
-                  for 30 seconds after its start may bring corosync back.
+                  If true, the agent starts no work on this host, and a change that needs the host waits. A
+                  running stage is still finished or rolled back. The pause lasts across restarts, but an
+                  agent that cannot read this object within 30 seconds of its start may restart corosync.
                 type: boolean
               role:
                 default: Member
                 description: |-
-                  `Member`: the machine is, or is to be, a node of a cluster. `Witness`: it votes from outside, through a QDevice,
-                  and never becomes a member.
+                  `Member`: the machine is or will be a cluster node. `Witness`: it runs corosync-qnetd for a
+                  QDevice, and never becomes a member.
                 enum:
                 - Member
                 - Witness
                 type: string
               sharedStorages:
                 description: |-
-                  Storages that this machine and the other nodes may all go on using after it was separated from them, by
-                  `afterRemoval: LiveAlone` or because the cluster is dissolved. Proxmox VE's locks do not reach from one side to
-                  the other: make sure that the two sides never use the same disk there.
+                  Storages that this machine may keep sharing with the other nodes after it becomes
+                  standalone, through `afterRemoval: LiveAlone` or because the cluster is dissolved. Proxmox
+                  VE's locks do not work between the two sides, so make sure that they never use the same
+                  disk.
                 items:
                   maxLength: 128
                   minLength: 1
@@ -2522,14 +2546,14 @@ spec:
             default:
               observedGeneration: 0
             description: |-
-              What is so on this machine. `cluster`, `clusters` and the condition `Connected` are the operator's,
-              all else is the agent's.
+              The observed state of this machine. The operator writes `cluster`, `clusters` and the condition
+              `Connected`. The agent writes everything else.
             nullable: true
             properties:
               addresses:
-                description: Addresses on the machine's network cards.
+                description: Addresses of the machine's network interfaces.
                 items:
-                  description: An address on a network card.
+                  description: An address of a network interface.
                   properties:
                     cidr:
                       description: The address with its prefix length.
@@ -2537,7 +2561,7 @@ spec:
                       minLength: 1
                       type: string
                     interface:
-                      description: The network card.
+                      description: The interface name.
                       maxLength: 15
                       minLength: 1
                       type: string
@@ -2563,20 +2587,19 @@ spec:
                     minimum: 1
                     type: integer
                   changeDigest:
-                    description: 'Digest of the change''s plan: under one number there
-                      is only one plan.'
+                    description: Digest of the change's plan, which distinguishes
+                      plans with the same number.
                     maxLength: 64
                     minLength: 64
                     type: string
                   message:
-                    description: One sentence for people; empty when there is nothing
-                      to say.
+                    description: Details of the result. May be empty.
                     maxLength: 1024
                     type: string
                   result:
                     description: |-
-                      How far the host got with the stage: `Prepared`, `Acting`, `Confirmed`, `RolledBack`, `Refused` or `Failed`, as
-                      in the status of the `PveChange`.
+                      How far the host got with the stage: `Prepared`, `Acting`, `Confirmed`, `RolledBack`,
+                      `Refused` or `Failed`, as in the status of the `PveChange`.
                     enum:
                     - Prepared
                     - Acting
@@ -2603,14 +2626,14 @@ spec:
                 nullable: true
                 properties:
                   fingerprint:
-                    description: 'What tells it from others: 64 bits of a hash, 16
-                      lower-case hexadecimal digits.'
+                    description: 'Fingerprint of the key: 64 bits of a hash, 16 lower-case
+                      hexadecimal digits.'
                     maxLength: 16
                     minLength: 16
                     type: string
                   generation:
-                    description: 'The generation that this host was given last; 0:
-                      none by a change.'
+                    description: The generation of the last key that this host received.
+                      0 if no change installed one.
                     format: int32
                     maximum: 2147483647
                     minimum: 0
@@ -2621,29 +2644,29 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               bootId:
-                description: 'The kernel''s boot id: another one means that the machine
-                  was started again.'
+                description: The kernel's boot ID, which changes with every reboot.
                 maxLength: 64
                 nullable: true
                 type: string
               cluster:
                 description: |-
-                  The `PveCluster` whose changes this host carries out. Written by the operator. The first `PveCluster` that
-                  claims a host keeps it until it lets the host go.
+                  The `PveCluster` that manages this host. Written by the operator. The first `PveCluster` to
+                  claim a host keeps it until it releases the claim.
                 nullable: true
                 properties:
                   configDigest:
-                    description: 'Digest of the corosync.conf whose text the operator
-                      has: the agent need not send that one.'
+                    description: |-
+                      Digest of the corosync.conf that the operator already has. The agent omits that file's
+                      contents from its status.
                     maxLength: 64
                     minLength: 64
                     nullable: true
                     type: string
                   limits:
-                    description: What the ways of a link may be like, where the cluster's
-                      spec says another thing than the usual.
+                    description: Latency and loss limits for links on which the cluster's
+                      spec overrides the defaults.
                     items:
-                      description: What the ways of one link may be like.
+                      description: The latency and loss limits of one link.
                       properties:
                         link:
                           description: The link's number.
@@ -2652,14 +2675,13 @@ spec:
                           minimum: 0
                           type: integer
                         lossPercent:
-                          description: Packets of a hundred that may be lost.
+                          description: Maximum packet loss in percent.
                           format: int32
                           maximum: 100
                           minimum: 0
                           type: integer
                         roundTripMillis:
-                          description: Milliseconds that half of the round trips may
-                            take.
+                          description: Maximum median round-trip time in milliseconds.
                           format: int32
                           maximum: 1000
                           minimum: 1
@@ -2678,12 +2700,13 @@ spec:
                     type: string
                   removedAsDead:
                     description: |-
-                      The cluster removed this host as dead. The guests in the host's own database are outdated copies, so the
-                      agent may replace that database.
+                      The cluster removed this host as dead. The guests in the host's own database are outdated
+                      copies, so the agent may replace that database.
                     type: boolean
                   rootKeys:
-                    description: The root keys of the cluster's hosts. The agent uses
-                      them to revoke the right key when a node leaves.
+                    description: |-
+                      The root keys of the cluster's hosts. The agent uses them to revoke the right key when a
+                      node leaves.
                     items:
                       description: Root's public SSH key on one node.
                       properties:
@@ -2719,14 +2742,15 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               clusters:
-                description: 'On a witness: the clusters that it votes for. Written
-                  by the operator; a name is of the first that has it.'
+                description: |-
+                  On a witness: the clusters that it votes for. Written by the operator. A cluster name
+                  belongs to the first cluster that registers it.
                 items:
                   description: A cluster that a witness votes for.
                   properties:
                     clusterName:
-                      description: Its name in corosync.conf, by which `QNetd` tells
-                        clusters apart.
+                      description: The cluster name in corosync.conf, by which QNetd
+                        identifies the cluster.
                       maxLength: 15
                       minLength: 1
                       type: string
@@ -2736,9 +2760,8 @@ spec:
                       minLength: 1
                       type: string
                     refused:
-                      description: 'With which certificates it lets nobody in any
-                        more, in PEM: those of nodes that were taken off the list
-                        as dead.'
+                      description: 'Revoked certificates in PEM: those of nodes that
+                        were removed as dead.'
                       items:
                         maxLength: 8192
                         minLength: 1
@@ -2746,7 +2769,7 @@ spec:
                       maxItems: 64
                       type: array
                     requests:
-                      description: What its nodes ask to be signed, in PEM.
+                      description: The signing requests of its nodes, in PEM.
                       items:
                         maxLength: 4096
                         minLength: 1
@@ -2833,27 +2856,27 @@ spec:
                 nullable: true
                 properties:
                   digest:
-                    description: SHA-256 of the bytes, 64 lower-case hexadecimal digits.
-                      A file that is missing is an empty one.
+                    description: SHA-256 of the file, 64 lower-case hexadecimal digits.
+                      A missing file counts as empty.
                     maxLength: 64
                     minLength: 64
                     type: string
                   migration:
-                    description: The line `migration`; absent when there is none.
+                    description: The `migration` line. Absent if there is none.
                     nullable: true
                     properties:
                       ignored:
-                        description: Why Proxmox VE takes the line for none.
+                        description: Why Proxmox VE ignores the line.
                         maxLength: 512
                         nullable: true
                         type: string
                       network:
-                        description: 'Over which network; absent: the cluster''s own.'
+                        description: The network. Absent means the cluster's own network.
                         maxLength: 64
                         nullable: true
                         type: string
                       type:
-                        description: Kind of transport for guests.
+                        description: The transport for migration or replication traffic.
                         enum:
                         - Secure
                         - Insecure
@@ -2862,21 +2885,21 @@ spec:
                         type: string
                     type: object
                   replication:
-                    description: The line `replication`; absent when there is none.
+                    description: The `replication` line. Absent if there is none.
                     nullable: true
                     properties:
                       ignored:
-                        description: Why Proxmox VE takes the line for none.
+                        description: Why Proxmox VE ignores the line.
                         maxLength: 512
                         nullable: true
                         type: string
                       network:
-                        description: 'Over which network; absent: the cluster''s own.'
+                        description: The network. Absent means the cluster's own network.
                         maxLength: 64
                         nullable: true
                         type: string
                       type:
-                        description: Kind of transport for guests.
+                        description: The transport for migration or replication traffic.
                         enum:
                         - Secure
                         - Insecure
@@ -2889,32 +2912,31 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               device:
-                description: This host's part of the `QDevice`; absent when it has
-                  none.
+                description: This host's QDevice state. Absent if it has no QDevice.
                 nullable: true
                 properties:
                   alive:
                     default: false
-                    description: corosync hears from the device.
+                    description: corosync reports the QDevice as alive.
                     type: boolean
                   casts:
                     default: false
-                    description: corosync counts the device's votes.
+                    description: corosync counts the QDevice's votes.
                     type: boolean
                   certificate:
-                    description: The certificate that the daemon starts with; absent
-                      when there is none.
+                    description: The certificate that corosync-qdevice starts with.
+                      Absent if there is none.
                     nullable: true
                     properties:
                       authority:
-                        description: SHA-256 of the certificate of the witness that
-                          issues it, 64 lower-case hexadecimal digits.
+                        description: SHA-256 of the issuing CA certificate, 64 lower-case
+                          hexadecimal digits.
                         maxLength: 64
                         minLength: 64
                         type: string
                       generation:
-                        description: 'Which of those that this host was asked to have;
-                          0: none by a change.'
+                        description: The `certificateGeneration` for which it was
+                          requested. 0 if no change installed it.
                         format: int32
                         maximum: 2147483647
                         minimum: 0
@@ -2925,29 +2947,29 @@ spec:
                     type: object
                   enabled:
                     default: false
-                    description: corosync-qdevice is started with the machine.
+                    description: corosync-qdevice is enabled at boot.
                     type: boolean
                   issued:
-                    description: The certificate in use, in PEM. Once this node is
-                      removed from the cluster as dead, the witness refuses it.
+                    description: The certificate in use, in PEM. The witness rejects
+                      it once this node is removed as dead.
                     maxLength: 8192
                     minLength: 1
                     nullable: true
                     type: string
                   laid:
-                    description: The next certificate. It is stored beside the one
-                      in use until the daemon starts with it.
+                    description: The next certificate. It is staged next to the current
+                      one until the daemon starts with it.
                     nullable: true
                     properties:
                       authority:
-                        description: SHA-256 of the certificate of the witness that
-                          issues it, 64 lower-case hexadecimal digits.
+                        description: SHA-256 of the issuing CA certificate, 64 lower-case
+                          hexadecimal digits.
                         maxLength: 64
                         minLength: 64
                         type: string
                       generation:
-                        description: 'Which of those that this host was asked to have;
-                          0: none by a change.'
+                        description: The `certificateGeneration` for which it was
+                          requested. 0 if no change installed it.
                         format: int32
                         maximum: 2147483647
                         minimum: 0
@@ -2957,28 +2979,30 @@ spec:
                     - generation
                     type: object
                   request:
-                    description: The request for the next certificate, in PEM, until
-                      a witness has signed it.
+                    description: The signing request for the next certificate, in
+                      PEM, until the witness has signed it.
                     maxLength: 4096
                     minLength: 1
                     nullable: true
                     type: string
                   unreachable:
-                    description: The agent cannot connect to QNetd. corosync may count
-                      the device's votes for some more seconds.
+                    description: |-
+                      The agent cannot connect to QNetd. corosync may count the QDevice's votes for a few more
+                      seconds.
                     type: boolean
                 type: object
                 x-kubernetes-map-type: atomic
               drift:
                 description: |-
-                  Settings that differ between /etc/pve, this host's disk and its running daemon, and have done so for some
-                  seconds outside of a change.
+                  Settings that have differed for several seconds between /etc/pve, the local disk and the
+                  running daemon, outside of a change.
                 items:
-                  description: A key in which the places of this host differ. What
-                    is absent is not there.
+                  description: |-
+                    A key that differs between this host's files and its daemon. An absent value means that it is
+                    not set there.
                   properties:
                     disk:
-                      description: In /etc/corosync/corosync.conf.
+                      description: The value in /etc/corosync/corosync.conf.
                       maxLength: 128
                       nullable: true
                       type: string
@@ -2989,12 +3013,12 @@ spec:
                       minLength: 1
                       type: string
                     pmxcfs:
-                      description: In /etc/pve/corosync.conf.
+                      description: The value in /etc/pve/corosync.conf.
                       maxLength: 128
                       nullable: true
                       type: string
                     running:
-                      description: In the running daemon.
+                      description: The value in the running daemon.
                       maxLength: 128
                       nullable: true
                       type: string
@@ -3013,20 +3037,20 @@ spec:
                     nullable: true
                     properties:
                       digest:
-                        description: SHA-256 of the bytes, 64 lower-case hexadecimal
+                        description: SHA-256 of the file, 64 lower-case hexadecimal
                           digits.
                         maxLength: 64
                         minLength: 64
                         type: string
                       text:
-                        description: The text; only where its digest differs from
-                          `cluster.configDigest`.
+                        description: The file's contents. Only present if its digest
+                          differs from `cluster.configDigest`.
                         maxLength: 196608
                         nullable: true
                         type: string
                       version:
-                        description: '`config_version` as corosync reads it; absent:
-                          missing or not a number.'
+                        description: '`config_version` as corosync reads it. Absent
+                          if it is missing or not a number.'
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
@@ -3040,20 +3064,20 @@ spec:
                     nullable: true
                     properties:
                       digest:
-                        description: SHA-256 of the bytes, 64 lower-case hexadecimal
+                        description: SHA-256 of the file, 64 lower-case hexadecimal
                           digits.
                         maxLength: 64
                         minLength: 64
                         type: string
                       text:
-                        description: The text; only where its digest differs from
-                          `cluster.configDigest`.
+                        description: The file's contents. Only present if its digest
+                          differs from `cluster.configDigest`.
                         maxLength: 196608
                         nullable: true
                         type: string
                       version:
-                        description: '`config_version` as corosync reads it; absent:
-                          missing or not a number.'
+                        description: '`config_version` as corosync reads it. Absent
+                          if it is missing or not a number.'
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
@@ -3065,19 +3089,21 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               guests:
-                description: Ids of the guests configured on this machine. A standalone
-                  host lists every guest in its database.
+                description: |-
+                  IDs of the guests configured on this machine. A standalone host lists every guest in its
+                  database.
                 items:
                   format: int32
-                  maximum: 999999999
-                  minimum: 100
+                  maximum: 2147483647
+                  minimum: 1
                   type: integer
                 maxItems: 4096
                 type: array
               guestsUnknown:
                 description: |-
-                  /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references`, `nodeSettings` and
-                  `sharedStorages` are then unknown, as they are while `pmxcfs.mounted` is false.
+                  /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references`,
+                  `nodeSettings` and `sharedStorages` are then unknown, as they are while `pmxcfs.mounted` is
+                  false.
                 type: boolean
               ha:
                 description: Proxmox VE's high availability on this host.
@@ -3085,7 +3111,7 @@ spec:
                 properties:
                   canDisarm:
                     default: false
-                    description: '`ha-manager` is here and knows `disarm-ha`.'
+                    description: '`ha-manager` is installed and supports `disarm-ha`.'
                     type: boolean
                   disarmObstacle:
                     description: Why high availability cannot be disarmed now.
@@ -3096,7 +3122,8 @@ spec:
                     nullable: true
                     type: string
                   state:
-                    description: What it does here.
+                    description: The HA state of this host. `Active` means that a
+                      watchdog is open or about to be opened.
                     enum:
                     - Absent
                     - Idle
@@ -3114,15 +3141,16 @@ spec:
                 nullable: true
                 type: string
               lacksSsh:
-                description: Nothing takes connections on port 22, by which nodes
+                description: Nothing listens on SSH port 22, which the nodes use to
                   reach each other.
                 type: boolean
               ledger:
-                description: What this host remembers on its own disk.
+                description: Values from the ledger, the agent's persistent state
+                  on this host's disk.
                 nullable: true
                 properties:
                   askedBy:
-                    description: Whose spec asked for that change.
+                    description: The spec that requested that change.
                     nullable: true
                     properties:
                       clusterUid:
@@ -3131,8 +3159,9 @@ spec:
                         minLength: 1
                         type: string
                       generation:
-                        description: '`metadata.generation` of it. An API server whose
-                          `PveCluster` has a lower one was restored from a backup.'
+                        description: |-
+                          `metadata.generation` of the `PveCluster`. If the API server has a lower one, it was
+                          restored from a backup.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
@@ -3142,8 +3171,8 @@ spec:
                     - generation
                     type: object
                   highestChange:
-                    description: 'The highest number of a change that this host ever
-                      accepted; 0: none.'
+                    description: The highest change number that this host has accepted,
+                      or 0.
                     format: int64
                     maximum: 9007199254740991
                     minimum: 0
@@ -3153,16 +3182,17 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               linkFaults:
-                description: Links to other members that are configured and not connected,
-                  or not good.
+                description: Configured links to other members that are disconnected,
+                  slow or lossy.
                 items:
-                  description: A link to another member that is configured and not
-                    as it should be.
+                  description: A configured link to another member that is disconnected,
+                    slow or lossy.
                   properties:
                     class:
                       default: Broken
-                      description: 'What it is like: `Broken` is not connected; of
-                        the others corosync''s own pings tell, over minutes.'
+                      description: |-
+                        `Broken`: not connected. `Slow` and `Lossy` are derived from corosync's own pings over
+                        several minutes.
                       enum:
                       - Good
                       - Slow
@@ -3176,12 +3206,12 @@ spec:
                       minimum: 0
                       type: integer
                     message:
-                      description: Why, as far as it was found out, and what to do.
+                      description: The cause, if known, and what to do.
                       maxLength: 1024
                       nullable: true
                       type: string
                     nodeId:
-                      description: Node id of the other end.
+                      description: Node ID of the peer.
                       format: int64
                       maximum: 4294967295
                       minimum: 1
@@ -3198,16 +3228,16 @@ spec:
                 nullable: true
                 type: string
               measured:
-                description: What was found when `spec.measure` was counted up last;
-                  absent when it never was.
+                description: The result of the last measurement that `spec.measure`
+                  requested, if any.
                 nullable: true
                 properties:
                   duplicates:
-                    description: This host's own addresses that another machine has
-                      as well, or may have.
+                    description: Addresses of this host that another machine uses
+                      too, or that could not be checked.
                     items:
-                      description: An address of this host that another machine has
-                        as well.
+                      description: An address of this host that another machine uses
+                        too.
                       properties:
                         address:
                           description: The address.
@@ -3221,7 +3251,8 @@ spec:
                           minimum: 0
                           type: integer
                         message:
-                          description: Who has it, or why nobody could be asked.
+                          description: The machine that uses it, or why the check
+                            failed.
                           maxLength: 1024
                           type: string
                       required:
@@ -3232,19 +3263,20 @@ spec:
                     maxItems: 8
                     type: array
                   request:
-                    description: The `spec.measure` that asked for it.
+                    description: The value of `spec.measure` that requested it.
                     format: int64
                     maximum: 9007199254740991
                     minimum: 0
                     type: integer
                   ways:
-                    description: The ways to the other members on every link.
+                    description: The network paths to the other members, on every
+                      link.
                     items:
-                      description: One way as it was. Figures are absent where nothing
-                        came back.
+                      description: The measurements of one network path. They are
+                        absent if no ping got a reply.
                       properties:
                         class:
-                          description: All of it in one word.
+                          description: The overall quality of the path.
                           enum:
                           - Good
                           - Slow
@@ -3258,50 +3290,48 @@ spec:
                           minimum: 0
                           type: integer
                         lossPerMille:
-                          description: Packets of a thousand that were lost.
+                          description: Packet loss in thousandths.
                           format: int32
                           maximum: 1000
                           minimum: 0
                           nullable: true
                           type: integer
                         message:
-                          description: What makes it unfit, in words; absent when
-                            nothing does.
+                          description: Why the path is unsuitable for corosync. Absent
+                            if it is within all limits.
                           maxLength: 1024
                           nullable: true
                           type: string
                         nodeId:
-                          description: Node id of the other end.
+                          description: Node ID of the peer.
                           format: int64
                           maximum: 4294967295
                           minimum: 1
                           type: integer
                         p50Micros:
-                          description: Microseconds that half of the round trips took
-                            at most.
+                          description: Median round-trip time in microseconds.
                           format: int32
                           maximum: 2147483647
                           minimum: 0
                           nullable: true
                           type: integer
                         p99Micros:
-                          description: Microseconds that ninety-nine of a hundred
-                            round trips took at most.
+                          description: 99th percentile of the round-trip time in microseconds.
                           format: int32
                           maximum: 2147483647
                           minimum: 0
                           nullable: true
                           type: integer
                         pathMtuBytes:
-                          description: The largest packets in bytes that got through
-                            whole, of those that were tried.
+                          description: The largest tested packet size in bytes that
+                            got through unfragmented.
                           format: int32
                           maximum: 65535
                           minimum: 0
                           nullable: true
                           type: integer
                         worstMicros:
-                          description: Microseconds of the longest round trip.
+                          description: Maximum round-trip time in microseconds.
                           format: int32
                           maximum: 2147483647
                           minimum: 0
@@ -3319,18 +3349,18 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               membership:
-                description: Who is in the current membership; absent while corosync
-                  does not run.
+                description: The current corosync membership. Absent while corosync
+                  is not running.
                 nullable: true
                 properties:
                   localNodeId:
-                    description: This host's own node id.
+                    description: This host's node ID.
                     format: int64
                     maximum: 4294967295
                     minimum: 1
                     type: integer
                   members:
-                    description: Node ids of the members, ascending.
+                    description: Node IDs of the members, in ascending order.
                     items:
                       format: int64
                       maximum: 4294967295
@@ -3339,8 +3369,8 @@ spec:
                     maxItems: 384
                     type: array
                   ringId:
-                    description: 'Representative and number of the ring: equal ids
-                      are equal membership.'
+                    description: The ring ID. Hosts with the same ring ID have the
+                      same membership.
                     maxLength: 64
                     minLength: 1
                     type: string
@@ -3351,18 +3381,19 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               missing:
-                description: Members that this machine, which has quorum, does not
-                  see. What they told of themselves last may be old.
+                description: |-
+                  Members that are offline as seen from this machine, if it has quorum. Their own status may
+                  be outdated.
                 items:
-                  description: What the cluster's own files have of a member that
-                    is not there.
+                  description: The guests and references that /etc/pve has for an
+                    offline member.
                   properties:
                     guests:
-                      description: Ids of the guests that are configured on it.
+                      description: IDs of the guests configured on it.
                       items:
                         format: int32
-                        maximum: 999999999
-                        minimum: 100
+                        maximum: 2147483647
+                        minimum: 1
                         type: integer
                       maxItems: 4096
                       type: array
@@ -3402,13 +3433,13 @@ spec:
                       maxItems: 64
                       type: array
                     references:
-                      description: What names it.
+                      description: Entries in /etc/pve that name it.
                       items:
-                        description: A part of a file below /etc/pve that names a
+                        description: A section of a file in /etc/pve that names a
                           node.
                         properties:
                           kind:
-                            description: What it is.
+                            description: The kind of section.
                             enum:
                             - ReplicationJob
                             - HaRule
@@ -3419,12 +3450,12 @@ spec:
                             - CephService
                             type: string
                           name:
-                            description: Its name among those of its kind.
+                            description: The section's name.
                             maxLength: 128
                             type: string
                           namesOthers:
-                            description: 'It names other nodes as well, in the same
-                              list: this one can be taken out of it.'
+                            description: The same list also names other nodes, so
+                              this node can be removed from it.
                             type: boolean
                         required:
                         - kind
@@ -3451,8 +3482,8 @@ spec:
                 x-kubernetes-list-type: map
               nameAddresses:
                 description: |-
-                  The addresses to which the machine's own host name resolves there. Absent: not known yet. Empty: it does not
-                  resolve.
+                  The addresses that the machine resolves its own host name to. Absent if not known yet, and
+                  empty if the name does not resolve.
                 items:
                   maxLength: 45
                   minLength: 2
@@ -3491,8 +3522,8 @@ spec:
                 maxItems: 64
                 type: array
               observedGeneration:
-                description: '`metadata.generation` of the spec that the agent has
-                  seen; 0: it has said nothing yet.'
+                description: The `metadata.generation` that the agent has seen. 0
+                  until the agent first reports.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
@@ -3506,12 +3537,12 @@ spec:
                     description: /etc/pve is mounted.
                     type: boolean
                   version:
-                    description: Version of the package.
+                    description: Version of the pve-cluster package.
                     maxLength: 64
                     nullable: true
                     type: string
                   writable:
-                    description: /etc/pve takes writes.
+                    description: /etc/pve is writable.
                     type: boolean
                 required:
                 - mounted
@@ -3519,20 +3550,20 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               quorum:
-                description: Votes; absent while corosync does not run.
+                description: Quorum and votes. Absent while corosync is not running.
                 nullable: true
                 properties:
                   expectedVotes:
-                    description: Votes that there would be with everybody present.
+                    description: 'Expected votes: the total with all nodes online.'
                     format: int64
                     maximum: 4294967295
                     minimum: 0
                     type: integer
                   quorate:
-                    description: This host is in the quorate part.
+                    description: This host is in the quorate partition.
                     type: boolean
                   quorumVotes:
-                    description: Votes that are needed.
+                    description: Votes that are needed for quorum.
                     format: int64
                     maximum: 4294967295
                     minimum: 0
@@ -3551,13 +3582,12 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               references:
-                description: What in the cluster's own files names this machine's
-                  node.
+                description: Entries in /etc/pve that name this machine's node.
                 items:
-                  description: A part of a file below /etc/pve that names a node.
+                  description: A section of a file in /etc/pve that names a node.
                   properties:
                     kind:
-                      description: What it is.
+                      description: The kind of section.
                       enum:
                       - ReplicationJob
                       - HaRule
@@ -3568,12 +3598,12 @@ spec:
                       - CephService
                       type: string
                     name:
-                      description: Its name among those of its kind.
+                      description: The section's name.
                       maxLength: 128
                       type: string
                     namesOthers:
-                      description: 'It names other nodes as well, in the same list:
-                        this one can be taken out of it.'
+                      description: The same list also names other nodes, so this node
+                        can be removed from it.
                       type: boolean
                   required:
                   - kind
@@ -3589,24 +3619,25 @@ spec:
                 nullable: true
                 type: string
               running:
-                description: The running daemon; absent while corosync does not run.
+                description: The running corosync daemon. Absent while corosync is
+                  not running.
                 nullable: true
                 properties:
                   configVersion:
-                    description: '`totem.config_version` that the daemon holds.'
+                    description: '`totem.config_version` of the running daemon.'
                     format: int64
                     maximum: 9007199254740991
                     minimum: 0
                     type: integer
                   startedWith:
                     description: |-
-                      The values that it was started with of the keys that no reload changes. The file, and what the
-                      daemon shows of it, may say something else by now: then it waits for a restart.
+                      The startup values of the keys that a reload cannot change. If corosync.conf or cmap now has
+                      another value, it takes effect at the next restart.
                     items:
-                      description: What a daemon was started with.
+                      description: A setting that the daemon was started with.
                       properties:
                         key:
-                          description: The key, as corosync's cmap calls it.
+                          description: The cmap key.
                           maxLength: 255
                           minLength: 3
                           type: string
@@ -3628,24 +3659,24 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               sealed:
-                description: Secrets that this host encrypted for other hosts, until
-                  those have them.
+                description: Secrets that this host encrypted for other hosts, kept
+                  until they are received.
                 items:
-                  description: A secret that only one other host can read.
+                  description: A secret that is encrypted for one other host.
                   properties:
                     change:
-                      description: Number of the change that asked for it.
+                      description: Number of the change that requested it.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 1
                       type: integer
                     data:
-                      description: The encrypted bytes in armoured form.
+                      description: The encrypted data, ASCII-armoured.
                       maxLength: 16384
                       minLength: 1
                       type: string
                     to:
-                      description: Name of the `PveHost` that can read it.
+                      description: Name of the `PveHost` that can decrypt it.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -3676,18 +3707,18 @@ spec:
                 maxItems: 64
                 type: array
               storageServers:
-                description: The servers of /etc/pve/storage.cfg that this machine
-                  reaches at an address.
+                description: The storage servers in /etc/pve/storage.cfg that this
+                  machine uses, by IP address.
                 items:
                   description: A storage that is reached over the network.
                   properties:
                     address:
-                      description: The address.
+                      description: The server's IP address.
                       maxLength: 45
                       minLength: 2
                       type: string
                     name:
-                      description: The storage, or one of them.
+                      description: The name of one storage on this server.
                       maxLength: 128
                       type: string
                   required:
@@ -3701,14 +3732,14 @@ spec:
                 - address
                 x-kubernetes-list-type: map
               strayNames:
-                description: Names of other nodes that resolve on this machine to
-                  another address than on those nodes.
+                description: Names of other nodes that this machine resolves to a
+                  different address than those nodes do.
                 items:
-                  description: A node's name that this machine takes for another address
-                    than that node itself.
+                  description: A node name that this machine resolves to a different
+                    address than that node does.
                   properties:
                     here:
-                      description: What it resolves to on this machine.
+                      description: The addresses that this machine resolves it to.
                       items:
                         maxLength: 45
                         minLength: 2
@@ -3717,12 +3748,13 @@ spec:
                       minItems: 1
                       type: array
                     name:
-                      description: The name.
+                      description: The node name.
                       maxLength: 64
                       minLength: 1
                       type: string
                     own:
-                      description: What the node itself has for it, as pmxcfs tells.
+                      description: The node's own address for its name, as reported
+                        by pmxcfs.
                       maxLength: 45
                       minLength: 2
                       type: string
@@ -3734,30 +3766,32 @@ spec:
                 maxItems: 64
                 type: array
               tokenExpiry:
-                description: When the agent's token ends, unless it is renewed before.
+                description: When the agent's token expires unless it is renewed.
                 format: date-time
                 nullable: true
                 type: string
               tombstones:
-                description: Nodes that have left the cluster, as this host remembers
-                  them. Their node IDs are never used again.
+                description: |-
+                  Nodes that have left the cluster, according to this host's ledger. Their node IDs are never
+                  reused.
                 items:
-                  description: Who has left a cluster.
+                  description: A node that has left the cluster.
                   properties:
                     keepsKey:
-                      description: 'The generation of the authkey that its machine
-                        still has: the members owe themselves another one.'
+                      description: The generation of the authkey that the machine
+                        still has. The members must rotate that key.
                       format: int32
                       maximum: 2147483647
                       minimum: 0
                       nullable: true
                       type: integer
                     livesAlone:
-                      description: 'It went on alone with its guests: what is configured
-                        for them in the cluster is theirs no more.'
+                      description: |-
+                        The node became standalone with its guests, so the cluster's copies of their configuration
+                        are obsolete.
                       type: boolean
                     machineId:
-                      description: /etc/machine-id of its machine, where that is known.
+                      description: /etc/machine-id of its machine, if known.
                       maxLength: 64
                       nullable: true
                       type: string
@@ -3767,7 +3801,7 @@ spec:
                       minLength: 1
                       type: string
                     nodeId:
-                      description: Its number in corosync.
+                      description: Its corosync node ID.
                       format: int64
                       maximum: 4294967295
                       minimum: 1
@@ -3783,11 +3817,12 @@ spec:
                 - nodeId
                 x-kubernetes-list-type: map
               witness:
-                description: What a witness says of itself; absent on other hosts.
+                description: The state of corosync-qnetd on a witness. Absent on other
+                  hosts.
                 nullable: true
                 properties:
                   authority:
-                    description: Its own certificate, in PEM.
+                    description: The CA certificate of the witness, in PEM.
                     maxLength: 8192
                     minLength: 1
                     nullable: true
@@ -3799,13 +3834,13 @@ spec:
                       description: A certificate that a witness issued.
                       properties:
                         certificate:
-                          description: In PEM.
+                          description: The certificate in PEM.
                           maxLength: 8192
                           minLength: 1
                           type: string
                         request:
-                          description: SHA-256 of the request as it was asked, 64
-                            lower-case hexadecimal digits.
+                          description: SHA-256 of the signing request, 64 lower-case
+                            hexadecimal digits.
                           maxLength: 64
                           minLength: 64
                           type: string
@@ -3826,7 +3861,7 @@ spec:
                     nullable: true
                     type: string
                   serves:
-                    description: corosync-qnetd runs.
+                    description: corosync-qnetd is running.
                     type: boolean
                   voters:
                     description: The nodes that are connected to its `QNetd`.
@@ -3835,7 +3870,7 @@ spec:
                         a `QNetd`.
                       properties:
                         addresses:
-                          description: The IP addresses that they come from.
+                          description: The IP addresses that the nodes connect from.
                           items:
                             maxLength: 45
                             minLength: 2
@@ -3843,7 +3878,7 @@ spec:
                           maxItems: 64
                           type: array
                         clusterName:
-                          description: The name of the cluster as they say it.
+                          description: The cluster name that the nodes report.
                           maxLength: 255
                           minLength: 1
                           type: string
@@ -4164,7 +4199,7 @@ spec:
     spec:
       containers:
       - args:
-        - --listen=0.0.0.0:8080
+        - --listen=[::]:8080
         - --log-format=json
         - --lease-duration=15
         - --lease-renew-deadline=10
@@ -4242,15 +4277,16 @@ spec:
   - expression: (variables.what == 'pvecm.io/pvehosts/status' && request.operation
       == 'UPDATE' && variables.host) || (variables.what == 'coordination.k8s.io/leases'
       && request.operation in ['CREATE', 'UPDATE'] && variables.host) || (variables.what
-      == '/serviceaccounts/token' && variables.name == variables.account[3])
-    messageExpression: 'request.userInfo.username + '' is the account of a host: it
-      writes status, Lease and token of that host, and not '' + variables.what'
+      == '/serviceaccounts/token' && variables.name == variables.account[3]) || (variables.what
+      == '/secrets' && request.operation == 'DELETE' && variables.name == variables.account[3])
+    messageExpression: request.userInfo.username + ' belongs to a host and may write
+      only its own status, Lease and token, not ' + variables.what
     reason: Forbidden
   - expression: variables.what != 'pvecm.io/pvehosts/status' || (object.?status.?cluster
       == oldObject.?status.?cluster && object.?status.?clusters == oldObject.?status.?clusters
       && object.?status.?conditions.orValue([]).filter(c, c.type == 'Connected') ==
       oldObject.?status.?conditions.orValue([]).filter(c, c.type == 'Connected'))
-    message: an agent writes neither `cluster` nor `clusters` nor the condition `Connected`
+    message: an agent may not change `cluster`, `clusters` or the `Connected` condition
       of its host
     reason: Forbidden
   variables:
@@ -4312,7 +4348,13 @@ spec:
   matchConditions:
   - expression: request.userInfo.username.startsWith('system:serviceaccount:') &&
       request.userInfo.username.endsWith(':pvecm-operator')
-    name: operator
+    name: has-operator-name
+  - expression: authorizer.group('pvecm.io').resource('pveclusters').subresource('status')
+      .namespace(request.namespace).check('patch').allowed()
+    name: writes-status
+  - expression: '!authorizer.group(''admissionregistration.k8s.io'').resource(''validatingadmissionpolicybindings'')
+      .check(''delete'').allowed()'
+    name: is-not-administrator
   matchConstraints:
     resourceRules:
     - apiGroups:
@@ -4324,10 +4366,119 @@ spec:
       - UPDATE
       resources:
       - pveclusters
+      - pvehosts/status
+      - pvechanges/status
   validations:
-  - expression: oldObject != null && object.spec == oldObject.spec
-    message: the operator writes no spec of a PveCluster
+  - expression: variables.resource != 'pveclusters' || oldObject != null && object.spec
+      == oldObject.spec
+    message: the operator may not write the spec of a PveCluster
     reason: Forbidden
+  - expression: |-
+      variables.resource != 'pveclusters' || oldObject != null && ['ownerReferences', 'labels', 'annotations'].all(field,
+
+        dyn(object.metadata)[?field] == dyn(oldObject.metadata)[?field])
+    message: the operator may change only the finalizers of a PveCluster
+    reason: Forbidden
+  - expression: |-
+      variables.resource != 'pvehosts' || [variables.before, variables.after].all(status, status.all(field,
+
+        field in variables.ownFields || variables.before[?field] == variables.after[?field])) &&
+      variables.before.?conditions.orValue([]).filter(c, c.type != 'Connected') == variables.after.?conditions.orValue([]).filter(c, c.type != 'Connected')
+    message: the operator may change only `cluster`, `clusters` and `Connected` in
+      a host's status
+    reason: Forbidden
+  - expression: variables.resource != 'pvechanges' || !has(variables.before.outcome)
+      || has(variables.after.outcome)
+    message: the operator may not remove the outcome of a PveChange
+    reason: Forbidden
+  variables:
+  - expression: request.resource.resource
+    name: resource
+  - expression: dyn(oldObject).?status.orValue({})
+    name: before
+  - expression: dyn(object).?status.orValue({})
+    name: after
+  - expression: '[''cluster'', ''clusters'', ''conditions'']'
+    name: ownFields
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    app.kubernetes.io/instance: pvecm-operator
+    app.kubernetes.io/managed-by: kustomize
+    app.kubernetes.io/name: pvecm-operator
+    app.kubernetes.io/version: 0.1.0
+  name: pvecm-operator-rollout
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: oldObject.?status.?releasedStage.orValue(0) == 0 && object.?status.?releasedStage.orValue(0)
+      > 0 && !object.?status.?outcome.hasValue() && !object.spec.?approved.orValue(false)
+    name: starts-without-approval
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - pvecm.io
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - pvechanges/status
+  paramKind:
+    apiVersion: pvecm.io/v1alpha1
+    kind: PveCluster
+  validations:
+  - expression: '!variables.applies || params.spec.?rollout.?approval.orValue(''Automatic'')
+      == ''Automatic'''
+    messageExpression: variables.needsApproval + ' has rollout.approval Manual'
+    reason: Forbidden
+  - expression: '!variables.applies || variables.stages.all(s, s.risk in variables.allowedRisks)'
+    messageExpression: variables.needsApproval + ' has rollout.maxRisk ' + variables.maxRisk
+    reason: Forbidden
+  - expression: |-
+      !variables.applies || variables.stages.all(s, s.?actions.orValue([]).all(h, h.actions.all(a,
+
+        !has(a.sealAuthkey) || a.sealAuthkey.to in variables.hosts)))
+    messageExpression: variables.needsApproval + ' does not list the receiver of the
+      authkey'
+    reason: Forbidden
+  variables:
+  - expression: object.spec.plan.stages
+    name: stages
+  - expression: params.spec.nodes.map(n, n.?hostRef.?name.orValue(n.name.lowerAscii()))
+    name: hosts
+  - expression: params.spec.?clusterName.orValue(params.metadata.name)
+    name: corosyncName
+  - expression: |-
+      variables.stages.exists(s,
+
+        s.course == 'Start' && s.?joining.orValue([]).exists(m, m.host in variables.hosts) ||
+        s.course == 'Local' && s.?actions.orValue([]).exists(h,
+          h.host in variables.hosts &&
+          h.actions.exists(a, has(a.formCluster) || has(a.receiveAuthkey) || has(a.join))))
+    name: enlistsHost
+  - expression: |-
+      variables.stages.exists(s,
+
+        s.config.text.contains(variables.corosyncName) &&
+        s.config.text.matches('cluster_name\\W*' + variables.corosyncName + '([^\\w-]|$)'))
+    name: configuresCluster
+  - expression: object.spec.clusterRef.name == params.metadata.name || variables.enlistsHost
+      || variables.configuresCluster
+    name: applies
+  - expression: params.spec.?rollout.?maxRisk.orValue('Live')
+    name: maxRisk
+  - expression: |-
+      {'Live': ['Live'],
+
+       'NodeRestart': ['Live', 'NodeRestart'],
+       'Outage': ['Live', 'NodeRestart', 'Outage']}[variables.maxRisk]
+    name: allowedRisks
+  - expression: object.metadata.name + ' needs approval (kubectl pvecm approve ' +
+      object.metadata.name + '), because PveCluster ' + params.metadata.name
+    name: needsApproval
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -4368,5 +4519,22 @@ metadata:
   name: pvecm-operator-finalizer
 spec:
   policyName: pvecm-operator-finalizer
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  labels:
+    app.kubernetes.io/instance: pvecm-operator
+    app.kubernetes.io/managed-by: kustomize
+    app.kubernetes.io/name: pvecm-operator
+    app.kubernetes.io/version: 0.1.0
+  name: pvecm-operator-rollout
+spec:
+  paramRef:
+    parameterNotFoundAction: Allow
+    selector: {}
+  policyName: pvecm-operator-rollout
   validationActions:
   - Deny

@@ -40,13 +40,13 @@ spec:
         description: One change of a Proxmox VE cluster, planned by the operator, carried out by the hosts.
         properties:
           spec:
-            description: What the operator means to do, in full.
+            description: The complete plan of one change. Written by the operator.
             properties:
               approved:
                 default: false
                 description: |-
-                  Whether somebody has approved this change, with `kubectl pvecm approve`. Only a change that waits for approval
-                  needs it. It can only go from false to true.
+                  Set by `kubectl pvecm approve`. Only a change that waits for approval needs it. It cannot be
+                  reset to false.
                 type: boolean
                 x-kubernetes-validations:
                 - message: '`approved` must only go from false to true'
@@ -72,7 +72,9 @@ spec:
                 - message: '`clusterRef` is immutable'
                   rule: self == oldSelf
               number:
-                description: Number of the change, counted per cluster from 1. Hosts refuse one that they have passed.
+                description: |-
+                  Number of the change, counted per cluster from 1. Hosts refuse a change that is older than
+                  one they have accepted.
                 format: int64
                 maximum: 9007199254740991.0
                 minimum: 1.0
@@ -81,16 +83,16 @@ spec:
                 - message: '`number` is immutable'
                   rule: self == oldSelf
               plan:
-                description: Everything that will be done. It never changes.
+                description: The stages to run. Immutable.
                 properties:
                   generation:
-                    description: '`metadata.generation` of the spec that asked for it.'
+                    description: '`metadata.generation` of the spec that requested the change.'
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 0.0
                     type: integer
                   parent:
-                    description: 'The file in force that this starts from; absent: there is no cluster yet.'
+                    description: The corosync.conf that the plan starts from. Absent if there is no cluster yet.
                     nullable: true
                     properties:
                       configVersion:
@@ -100,7 +102,7 @@ spec:
                         minimum: 0.0
                         type: integer
                       digest:
-                        description: SHA-256 of its bytes, 64 lower-case hexadecimal digits.
+                        description: SHA-256 of the file, 64 lower-case hexadecimal digits.
                         maxLength: 64
                         minLength: 64
                         type: string
@@ -110,9 +112,10 @@ spec:
                     type: object
                   risk:
                     description: |-
-                      The highest risk of all stages. `Live`: nothing stops. `NodeRestart`: corosync stops or restarts on one host at
-                      a time. `Outage`: the whole cluster is without quorum for a while. `Recovery`: quorum is lost, and nodes that
-                      were declared dead lose their votes. `Dissolution`: the cluster ends, and its hosts are separated.
+                      The highest risk of all stages. `Live`: nothing stops. `NodeRestart`: corosync stops or
+                      restarts on one host at a time. `Outage`: the whole cluster temporarily loses quorum.
+                      `Recovery`: quorum is lost, and nodes that were declared dead lose their votes.
+                      `Dissolution`: the cluster is dissolved into standalone hosts.
                     enum:
                     - Live
                     - NodeRestart
@@ -121,19 +124,19 @@ spec:
                     - Dissolution
                     type: string
                   stages:
-                    description: The steps in their order; each is confirmed on every host before the next.
+                    description: The stages in order. Each is confirmed on every host before the next one starts.
                     items:
                       description: One step that is safe for the whole cluster.
                       properties:
                         actions:
-                          description: What single hosts do.
+                          description: The actions of individual hosts.
                           items:
-                            description: What one host does in a stage.
+                            description: The actions of one host in a stage.
                             properties:
                               actions:
-                                description: In this order.
+                                description: The actions, in the order in which they run.
                                 items:
-                                  description: 'One action of one host: exactly one of these.'
+                                  description: One action of one host. Exactly one field is set.
                                   oneOf:
                                   - required:
                                     - formCluster
@@ -191,23 +194,25 @@ spec:
                                     - putDeviceAway
                                   properties:
                                     armHa:
-                                      description: Have Proxmox VE's high availability armed again.
+                                      description: Re-arm HA.
                                       type: object
                                     bury:
-                                      description: Remember who has left, once the text without that node is in force.
+                                      description: Record a tombstone for a removed node, once the configuration without it is active.
                                       properties:
                                         keepsKey:
-                                          description: 'The generation of the authkey that its machine still has: the members owe themselves another one.'
+                                          description: The generation of the authkey that the machine still has. The members must rotate that key.
                                           format: int32
                                           maximum: 2147483647.0
                                           minimum: 0.0
                                           nullable: true
                                           type: integer
                                         livesAlone:
-                                          description: 'It went on alone with its guests: what is configured for them in the cluster is theirs no more.'
+                                          description: |-
+                                            The node became standalone with its guests, so the cluster's copies of their configuration
+                                            are obsolete.
                                           type: boolean
                                         machineId:
-                                          description: /etc/machine-id of its machine, where that is known.
+                                          description: /etc/machine-id of its machine, if known.
                                           maxLength: 64
                                           nullable: true
                                           type: string
@@ -217,7 +222,7 @@ spec:
                                           minLength: 1
                                           type: string
                                         nodeId:
-                                          description: Its number in corosync.
+                                          description: Its corosync node ID.
                                           format: int64
                                           maximum: 4294967295.0
                                           minimum: 1.0
@@ -227,7 +232,7 @@ spec:
                                       - nodeId
                                       type: object
                                     cleanReferences:
-                                      description: Take a node that is to leave out of these lists in the cluster's own files.
+                                      description: Remove a leaving node from these node lists in /etc/pve.
                                       properties:
                                         node:
                                           description: The node's name.
@@ -235,12 +240,12 @@ spec:
                                           minLength: 1
                                           type: string
                                         references:
-                                          description: What names it, and names others as well.
+                                          description: The entries that name this node together with other nodes.
                                           items:
-                                            description: A part of a file below /etc/pve that names a node.
+                                            description: A section of a file in /etc/pve that names a node.
                                             properties:
                                               kind:
-                                                description: What it is.
+                                                description: The kind of section.
                                                 enum:
                                                 - ReplicationJob
                                                 - HaRule
@@ -251,11 +256,11 @@ spec:
                                                 - CephService
                                                 type: string
                                               name:
-                                                description: Its name among those of its kind.
+                                                description: The section's name.
                                                 maxLength: 128
                                                 type: string
                                               namesOthers:
-                                                description: 'It names other nodes as well, in the same list: this one can be taken out of it.'
+                                                description: The same list also names other nodes, so this node can be removed from it.
                                                 type: boolean
                                             required:
                                             - kind
@@ -270,13 +275,13 @@ spec:
                                       type: object
                                     disarmHa:
                                       description: |-
-                                        Have Proxmox VE release its watchdogs in the whole cluster, and remember that they are to be armed
-                                        again.
+                                        Disarm HA, which releases the watchdogs in the whole cluster, and record that it must be
+                                        re-armed.
                                       type: object
                                     exchangeAuthkey:
                                       description: |-
-                                        With the whole group, before the text is written: put the authkey that was laid beside the one in
-                                        force in its place.
+                                        Replace the current authkey with the staged one. The whole group does this before the
+                                        configuration is written.
                                       properties:
                                         generation:
                                           description: The generation of the new key.
@@ -288,36 +293,36 @@ spec:
                                       - generation
                                       type: object
                                     formCluster:
-                                      description: Make the authkey if there is none, put `config` in place, start corosync, then pmxcfs.
+                                      description: Generate the authkey if there is none, install `config`, and start corosync, then pmxcfs.
                                       type: object
                                     importCertificate:
                                       description: |-
-                                        Take the key and certificate that were sealed for this host, those of the whole cluster, and lay them beside
-                                        the ones in use.
+                                        Decrypt the cluster-wide key and certificate that were sent to this host, and stage them
+                                        next to the current ones.
                                       properties:
                                         authority:
-                                          description: The certificate of the `QNetd`, in PEM.
+                                          description: The CA certificate of the QNetd, in PEM.
                                           maxLength: 8192
                                           minLength: 1
                                           type: string
                                         cluster:
-                                          description: 'What the certificate is of: the name in corosync.conf.'
+                                          description: The cluster name in the certificate, as in corosync.conf.
                                           maxLength: 15
                                           minLength: 1
                                           type: string
                                         generation:
-                                          description: Which certificate it is of this node.
+                                          description: The generation of the node's certificate.
                                           format: int32
                                           maximum: 2147483647.0
                                           minimum: 0.0
                                           type: integer
                                         recipient:
-                                          description: The sealing key of this host (age recipient).
+                                          description: This host's `sealingKey` (age recipient).
                                           maxLength: 128
                                           minLength: 1
                                           type: string
                                         witness:
-                                          description: The IP address at which that is reached.
+                                          description: The IP address of the QNetd.
                                           maxLength: 45
                                           minLength: 2
                                           type: string
@@ -330,26 +335,28 @@ spec:
                                       type: object
                                     join:
                                       description: |-
-                                        Put `config` on the own disk, set the own configuration database aside, start corosync and,
-                                        when this host is quorate, pmxcfs.
+                                        Write `config` to the local disk, back up the host's configuration database, and start
+                                        corosync. Start pmxcfs once the host is quorate.
                                       properties:
                                         tombstones:
-                                          description: 'Who has left the cluster before: this host remembers them as well, once it is a member.'
+                                          description: Nodes that left the cluster earlier. This host records them once it is a member.
                                           items:
-                                            description: Who has left a cluster.
+                                            description: A node that has left the cluster.
                                             properties:
                                               keepsKey:
-                                                description: 'The generation of the authkey that its machine still has: the members owe themselves another one.'
+                                                description: The generation of the authkey that the machine still has. The members must rotate that key.
                                                 format: int32
                                                 maximum: 2147483647.0
                                                 minimum: 0.0
                                                 nullable: true
                                                 type: integer
                                               livesAlone:
-                                                description: 'It went on alone with its guests: what is configured for them in the cluster is theirs no more.'
+                                                description: |-
+                                                  The node became standalone with its guests, so the cluster's copies of their configuration
+                                                  are obsolete.
                                                 type: boolean
                                               machineId:
-                                                description: /etc/machine-id of its machine, where that is known.
+                                                description: /etc/machine-id of its machine, if known.
                                                 maxLength: 64
                                                 nullable: true
                                                 type: string
@@ -359,7 +366,7 @@ spec:
                                                 minLength: 1
                                                 type: string
                                               nodeId:
-                                                description: Its number in corosync.
+                                                description: Its corosync node ID.
                                                 format: int64
                                                 maximum: 4294967295.0
                                                 minimum: 1.0
@@ -372,13 +379,15 @@ spec:
                                           type: array
                                       type: object
                                     layAuthkey:
-                                      description: Take the authkey that was sealed for this host and lay it beside the one in force.
+                                      description: Decrypt the authkey that was sent to this host and stage it next to the current one.
                                       type: object
                                     leaveCluster:
-                                      description: Move all that this host has of the cluster aside.
+                                      description: Move this host's cluster files to a backup directory.
                                       type: object
                                     makeAuthkey:
-                                      description: Make another authkey, lay it beside the one in force, and encrypt it for the other members.
+                                      description: |-
+                                        Generate a new authkey, stage it next to the current one, and encrypt it for the other
+                                        members.
                                       properties:
                                         receivers:
                                           description: The other members.
@@ -386,12 +395,12 @@ spec:
                                             description: A host for which a secret is encrypted.
                                             properties:
                                               recipient:
-                                                description: Its sealing key (age recipient) as the plan saw it.
+                                                description: That host's `sealingKey` (age recipient) at planning time.
                                                 maxLength: 256
                                                 minLength: 1
                                                 type: string
                                               to:
-                                                description: Name of the `PveHost` that will be able to read it.
+                                                description: Name of the `PveHost` that can decrypt it.
                                                 maxLength: 63
                                                 minLength: 1
                                                 type: string
@@ -405,10 +414,10 @@ spec:
                                       - receivers
                                       type: object
                                     putDeviceAway:
-                                      description: Move all certificates of the device aside.
+                                      description: Move all QDevice certificates to a backup directory.
                                       type: object
                                     receiveAuthkey:
-                                      description: Take the authkey that was sealed for this host and put it where corosync reads it.
+                                      description: Decrypt the authkey that was sent to this host and install it for corosync.
                                       properties:
                                         generation:
                                           description: The generation of that key.
@@ -418,32 +427,34 @@ spec:
                                           type: integer
                                       type: object
                                     refreshStaleConfig:
-                                      description: Take the cluster's file, which is `config`, over the own disk's.
+                                      description: Overwrite the local corosync.conf with the cluster's (`config`).
                                       type: object
                                     reload:
-                                      description: Have every member read its own file again, until this host's daemon runs what it says.
+                                      description: Reload corosync on all members until this host's daemon matches its file.
                                       type: object
                                     requestCertificate:
-                                      description: Make a key and a request for a certificate of this witness, and lay them beside those in use.
+                                      description: |-
+                                        Generate a key and a certificate request for this witness, and stage them next to the
+                                        current ones.
                                       properties:
                                         authority:
-                                          description: The certificate of the witness, in PEM.
+                                          description: The CA certificate of the witness, in PEM.
                                           maxLength: 8192
                                           minLength: 1
                                           type: string
                                         cluster:
-                                          description: 'What the certificate is to be of: the name in corosync.conf.'
+                                          description: The cluster name for the certificate, as in corosync.conf.
                                           maxLength: 15
                                           minLength: 1
                                           type: string
                                         generation:
-                                          description: Which certificate it is of this node.
+                                          description: The generation of the node's certificate.
                                           format: int32
                                           maximum: 2147483647.0
                                           minimum: 0.0
                                           type: integer
                                         witness:
-                                          description: The IP address at which the witness is reached.
+                                          description: The IP address of the witness.
                                           maxLength: 45
                                           minLength: 2
                                           type: string
@@ -454,18 +465,18 @@ spec:
                                       - witness
                                       type: object
                                     restartCorosync:
-                                      description: Stop corosync and start it again with the text that lies on the disk.
+                                      description: Restart corosync with the configuration on the local disk.
                                       type: object
                                     sealAuthkey:
-                                      description: Encrypt the authkey to a joining host's sealing key and publish the result.
+                                      description: Encrypt the authkey with a joining host's public key and publish the result.
                                       properties:
                                         recipient:
-                                          description: Its sealing key (age recipient) as the plan saw it.
+                                          description: That host's `sealingKey` (age recipient) at planning time.
                                           maxLength: 256
                                           minLength: 1
                                           type: string
                                         to:
-                                          description: Name of the `PveHost` that will be able to read it.
+                                          description: Name of the `PveHost` that can decrypt it.
                                           maxLength: 63
                                           minLength: 1
                                           type: string
@@ -475,11 +486,11 @@ spec:
                                       type: object
                                     separate:
                                       description: |-
-                                        Take the cluster out of this host's own database, with all that is of the other nodes, and go on alone
-                                        with it.
+                                        Remove the cluster and the other nodes' data from this host's database, and continue
+                                        standalone with that database.
                                       properties:
                                         sharedStorages:
-                                          description: The storages that both sides may go on using, by a person's word.
+                                          description: Storages that the administrator allows both sides to keep using.
                                           items:
                                             maxLength: 128
                                             minLength: 1
@@ -489,11 +500,11 @@ spec:
                                       type: object
                                     setExpectedVotes:
                                       description: |-
-                                        Have corosync expect no more votes than those who are left have, and count none of a device, as long as nobody
-                                        sees one of the dead.
+                                        Lower corosync's expected votes to those of the remaining members, without QDevice votes. No
+                                        member may see a node that is declared dead.
                                       properties:
                                         dead:
-                                          description: The numbers of the listed nodes whose machines a person declared dead.
+                                          description: IDs of the nodes in the nodelist that were declared dead.
                                           items:
                                             format: int64
                                             maximum: 4294967295.0
@@ -503,7 +514,7 @@ spec:
                                           minItems: 1
                                           type: array
                                         votes:
-                                          description: The votes of those who are left.
+                                          description: The votes of the remaining members.
                                           format: int32
                                           maximum: 2147483647.0
                                           minimum: 1.0
@@ -513,21 +524,23 @@ spec:
                                       - votes
                                       type: object
                                     startDevice:
-                                      description: Have corosync-qdevice run with the newest certificate, until corosync counts its votes.
+                                      description: |-
+                                        Start corosync-qdevice with the newest certificate, and wait until corosync counts its
+                                        votes.
                                       type: object
                                     stopCorosync:
-                                      description: Stop corosync and pmxcfs, since this host leaves, as long as every other member is there.
+                                      description: Stop corosync and pmxcfs on a leaving host, provided that all other members are online.
                                       type: object
                                     stopDevice:
-                                      description: Have corosync-qdevice run no more, until corosync counts none of its votes.
+                                      description: Stop corosync-qdevice, and wait until corosync no longer counts its votes.
                                       type: object
                                     stopToSeparate:
                                       description: |-
-                                        Stop corosync and pmxcfs, since this host goes on alone with its guests, as long as every other member is
-                                        there.
+                                        Stop corosync and pmxcfs on a host that becomes standalone with its guests, provided that
+                                        all other members are online.
                                       properties:
                                         sharedStorages:
-                                          description: The storages that both sides may go on using, by a person's word.
+                                          description: Storages that the administrator allows both sides to keep using.
                                           items:
                                             maxLength: 128
                                             minLength: 1
@@ -536,20 +549,22 @@ spec:
                                           type: array
                                       type: object
                                     sweep:
-                                      description: 'Put away what the cluster''s own files keep of a node that has left: its folder, and its keys.'
+                                      description: Clean up a removed node's directory and keys in /etc/pve.
                                       properties:
                                         keepsKey:
-                                          description: 'The generation of the authkey that its machine still has: the members owe themselves another one.'
+                                          description: The generation of the authkey that the machine still has. The members must rotate that key.
                                           format: int32
                                           maximum: 2147483647.0
                                           minimum: 0.0
                                           nullable: true
                                           type: integer
                                         livesAlone:
-                                          description: 'It went on alone with its guests: what is configured for them in the cluster is theirs no more.'
+                                          description: |-
+                                            The node became standalone with its guests, so the cluster's copies of their configuration
+                                            are obsolete.
                                           type: boolean
                                         machineId:
-                                          description: /etc/machine-id of its machine, where that is known.
+                                          description: /etc/machine-id of its machine, if known.
                                           maxLength: 64
                                           nullable: true
                                           type: string
@@ -559,7 +574,7 @@ spec:
                                           minLength: 1
                                           type: string
                                         nodeId:
-                                          description: Its number in corosync.
+                                          description: Its corosync node ID.
                                           format: int64
                                           maximum: 4294967295.0
                                           minimum: 1.0
@@ -569,23 +584,23 @@ spec:
                                       - nodeId
                                       type: object
                                     takeCertificate:
-                                      description: Take the certificate that the witness issued, and lay it beside the one in use.
+                                      description: Stage the certificate that the witness issued next to the current one.
                                       type: object
                                     writeDatacenterConfig:
-                                      description: 'With the whole group: change these lines of datacenter.cfg.'
+                                      description: Change these lines of datacenter.cfg. The whole group takes part.
                                       properties:
                                         migration:
-                                          description: The line `migration`, if it changes.
+                                          description: The `migration` line, if it changes.
                                           nullable: true
                                           properties:
                                             network:
-                                              description: 'Over which network; absent: the cluster''s own.'
+                                              description: The network. Absent means the cluster's own network.
                                               maxLength: 64
                                               minLength: 1
                                               nullable: true
                                               type: string
                                             type:
-                                              description: 'How guests travel; Default: the line is taken out.'
+                                              description: The transport. `Default` removes the line.
                                               enum:
                                               - Secure
                                               - Insecure
@@ -595,22 +610,22 @@ spec:
                                           - type
                                           type: object
                                         parent:
-                                          description: SHA-256 of the file that it starts from, 64 lower-case hexadecimal digits.
+                                          description: SHA-256 of the file before the edit, 64 lower-case hexadecimal digits.
                                           maxLength: 64
                                           minLength: 64
                                           type: string
                                         replication:
-                                          description: The line `replication`, if it changes.
+                                          description: The `replication` line, if it changes.
                                           nullable: true
                                           properties:
                                             network:
-                                              description: 'Over which network; absent: the cluster''s own.'
+                                              description: The network. Absent means the cluster's own network.
                                               maxLength: 64
                                               minLength: 1
                                               nullable: true
                                               type: string
                                             type:
-                                              description: 'How guests travel; Default: the line is taken out.'
+                                              description: The transport. `Default` removes the line.
                                               enum:
                                               - Secure
                                               - Insecure
@@ -642,12 +657,12 @@ spec:
                           x-kubernetes-list-type: map
                         back:
                           description: |-
-                            What is written over `config` when the stage is undone: the old content under a higher
-                            number. Absent where undoing leaves no cluster behind.
+                            The rollback configuration: the old contents with a higher `config_version`. Absent if a
+                            rollback leaves no cluster.
                           nullable: true
                           properties:
                             digest:
-                              description: SHA-256 of the text's bytes, 64 lower-case hexadecimal digits.
+                              description: SHA-256 of the file, 64 lower-case hexadecimal digits.
                               maxLength: 64
                               minLength: 64
                               type: string
@@ -656,7 +671,7 @@ spec:
                               maxLength: 196608
                               type: string
                             version:
-                              description: '`config_version` inside the text.'
+                              description: '`config_version` in the file.'
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 0.0
@@ -667,10 +682,10 @@ spec:
                           - version
                           type: object
                         config:
-                          description: corosync.conf as it is when the stage is over.
+                          description: corosync.conf at the end of the stage.
                           properties:
                             digest:
-                              description: SHA-256 of the text's bytes, 64 lower-case hexadecimal digits.
+                              description: SHA-256 of the file, 64 lower-case hexadecimal digits.
                               maxLength: 64
                               minLength: 64
                               type: string
@@ -679,7 +694,7 @@ spec:
                               maxLength: 196608
                               type: string
                             version:
-                              description: '`config_version` inside the text.'
+                              description: '`config_version` in the file.'
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 0.0
@@ -690,13 +705,13 @@ spec:
                           - version
                           type: object
                         confirmTimeoutSeconds:
-                          description: Seconds from the start of acting until the hosts undo the stage.
+                          description: Seconds from the first action until the hosts roll back an unconfirmed stage.
                           format: int32
                           maximum: 3600.0
                           minimum: 1.0
                           type: integer
                         course:
-                          description: How the hosts go through it.
+                          description: The stage type, which determines how the hosts coordinate.
                           enum:
                           - Local
                           - Write
@@ -708,7 +723,7 @@ spec:
                         group:
                           description: The members that prepare and confirm together. Empty for a local stage.
                           items:
-                            description: A host under its number in corosync.
+                            description: A host and its corosync node ID.
                             properties:
                               host:
                                 description: Name of the `PveHost`.
@@ -716,7 +731,7 @@ spec:
                                 minLength: 1
                                 type: string
                               nodeId:
-                                description: The node's number in corosync.
+                                description: The corosync node ID.
                                 format: int64
                                 maximum: 4294967295.0
                                 minimum: 1.0
@@ -730,7 +745,7 @@ spec:
                         joining:
                           description: Hosts that start corosync in this stage and confirm once they are members.
                           items:
-                            description: A host under its number in corosync.
+                            description: A host and its corosync node ID.
                             properties:
                               host:
                                 description: Name of the `PveHost`.
@@ -738,7 +753,7 @@ spec:
                                 minLength: 1
                                 type: string
                               nodeId:
-                                description: The node's number in corosync.
+                                description: The corosync node ID.
                                 format: int64
                                 maximum: 4294967295.0
                                 minimum: 1.0
@@ -750,9 +765,9 @@ spec:
                           maxItems: 64
                           type: array
                         limits:
-                          description: What the ways of a link may be like before it is used, where the spec says another thing than the usual.
+                          description: Latency and loss limits for links on which the spec overrides the defaults.
                           items:
-                            description: What the ways of one link may be like.
+                            description: The latency and loss limits of one link.
                             properties:
                               link:
                                 description: The link's number.
@@ -761,13 +776,13 @@ spec:
                                 minimum: 0.0
                                 type: integer
                               lossPercent:
-                                description: Packets of a hundred that may be lost.
+                                description: Maximum packet loss in percent.
                                 format: int32
                                 maximum: 100.0
                                 minimum: 0.0
                                 type: integer
                               roundTripMillis:
-                                description: Milliseconds that half of the round trips may take.
+                                description: Maximum median round-trip time in milliseconds.
                                 format: int32
                                 maximum: 1000.0
                                 minimum: 1.0
@@ -780,9 +795,9 @@ spec:
                           maxItems: 8
                           type: array
                         probes:
-                          description: What must hold on every host at the end.
+                          description: The checks that must pass on every host at the end.
                           items:
-                            description: 'What must hold on every host at the end of a stage: exactly one of these.'
+                            description: A check that must pass on every host at the end of a stage. Exactly one field is set.
                             oneOf:
                             - required:
                               - runningValue
@@ -797,8 +812,8 @@ spec:
                             properties:
                               authkeyTaken:
                                 description: |-
-                                  The authkey of the exchange lies where corosync read it, and every link has outlived since then the
-                                  time in which one end notices that the other does not understand it.
+                                  The new authkey is installed where corosync read it, and every link has since stayed up long
+                                  enough for a key mismatch to be detected.
                                 type: object
                               linkConnected:
                                 description: This link is connected to every other host of the group.
@@ -813,10 +828,10 @@ spec:
                                 - link
                                 type: object
                               membership:
-                                description: These node ids, and no others, are in the membership.
+                                description: The membership consists of exactly these nodes.
                                 properties:
                                   nodes:
-                                    description: The ids.
+                                    description: The node IDs.
                                     items:
                                       format: int64
                                       maximum: 4294967295.0
@@ -828,7 +843,9 @@ spec:
                                 - nodes
                                 type: object
                               runningValue:
-                                description: 'The running daemon has this value under this cmap key; no value: the key must be gone.'
+                                description: |-
+                                  The running daemon has this value for this cmap key. Without a value, the key must be
+                                  absent.
                                 properties:
                                   key:
                                     description: The cmap key.
@@ -845,11 +862,11 @@ spec:
                                 type: object
                               startedWith:
                                 description: |-
-                                  On the hosts that start in this stage: their daemon was started with this value of a key that
-                                  no reload changes.
+                                  The daemons that start in this stage were started with this value of a key that a reload
+                                  cannot change.
                                 properties:
                                   key:
-                                    description: The key, as cmap calls it.
+                                    description: The cmap key.
                                     maxLength: 255
                                     minLength: 3
                                     type: string
@@ -865,7 +882,7 @@ spec:
                           maxItems: 1024
                           type: array
                         risk:
-                          description: The worst that this stage may do.
+                          description: The risk of this stage.
                           enum:
                           - Live
                           - NodeRestart
@@ -874,7 +891,7 @@ spec:
                           - Dissolution
                           type: string
                         summary:
-                          description: What is done, in one sentence.
+                          description: A one-sentence description of the stage.
                           maxLength: 1024
                           type: string
                       required:
@@ -888,7 +905,7 @@ spec:
                     minItems: 1
                     type: array
                   summary:
-                    description: What is done, in one sentence.
+                    description: A one-sentence description of the change.
                     maxLength: 1024
                     type: string
                 required:
@@ -906,21 +923,21 @@ spec:
             - plan
             type: object
           status:
-            description: How far the change got. Written by the operator.
+            description: The progress of the change. Written by the operator.
             nullable: true
             properties:
               certificates:
-                description: Certificates that a witness issued for hosts of this change, until those have them.
+                description: Certificates that a witness issued for hosts of this change, kept until they are received.
                 items:
                   description: A certificate for one host.
                   properties:
                     certificate:
-                      description: In PEM.
+                      description: The certificate in PEM.
                       maxLength: 8192
                       minLength: 1
                       type: string
                     host:
-                      description: Name of the `PveHost` that asked for it.
+                      description: Name of the `PveHost` that requested it.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -934,9 +951,9 @@ spec:
                 - host
                 x-kubernetes-list-type: map
               hosts:
-                description: How far each host got.
+                description: The progress of each host.
                 items:
-                  description: How far one host got.
+                  description: The progress of one host.
                   properties:
                     host:
                       description: Name of the `PveHost`.
@@ -944,14 +961,15 @@ spec:
                       minLength: 1
                       type: string
                     message:
-                      description: One sentence for people; empty when there is nothing to say.
+                      description: Details of the result. May be empty.
                       maxLength: 1024
                       type: string
                     result:
                       description: |-
-                        `Prepared`: nothing is changed yet. `Acting`: the host is at work, or waits until the result is proven.
-                        `Confirmed`: the stage is in force on every host. `RolledBack`: it was undone. `Refused`: it did not begin, and
-                        nothing was changed. `Failed`: it is neither in force nor undone, and a person is needed.
+                        `Prepared`: nothing has changed yet. `Acting`: the host runs its actions or waits for the
+                        probes. `Confirmed`: the stage is applied on every host. `RolledBack`: it was rolled back.
+                        `Refused`: it did not start, and nothing changed. `Failed`: it is neither applied nor rolled
+                        back, and an administrator must intervene.
                       enum:
                       - Prepared
                       - Acting
@@ -978,21 +996,22 @@ spec:
                 x-kubernetes-list-type: map
               joinDeadline:
                 description: |-
-                  Set while the released stage starts a joining host: the time, by that host's own clock, at which the members
-                  stop waiting for it. The host does not begin the stage after that time.
+                  Set while the released stage starts a joining host: the time, by that host's own clock, at
+                  which the members stop waiting for it. The host does not begin the stage after that time.
                 format: date-time
                 nullable: true
                 type: string
               message:
-                description: Why it ended so, in one sentence.
+                description: The reason for the outcome.
                 maxLength: 1024
                 nullable: true
                 type: string
               outcome:
                 description: |-
-                  How the change ended. `Succeeded`: every stage is in force on every host. `RolledBack`: one stage failed and was
-                  undone; the stages before it are in force. `Superseded`: it never began, because something newer is wanted.
-                  `Failed`: it is neither in force nor undone, and a person is needed.
+                  How the change ended. `Succeeded`: every stage is applied on every host. `RolledBack`: one stage
+                  failed and was rolled back; earlier stages remain applied. `Superseded`: it was dropped in
+                  favour of a newer desired state. `Failed`: it is neither applied nor rolled back, and an
+                  administrator must intervene.
                 enum:
                 - Succeeded
                 - RolledBack
@@ -1005,23 +1024,27 @@ spec:
                   rule: self == oldSelf
               releasedStage:
                 default: 0
-                description: 'The stage that the hosts may work on, counted from 1; 0: none yet. It never goes down.'
+                description: |-
+                  The stage that the hosts may work on, counted from 1, or 0 before the first. It never
+                  decreases.
                 format: int32
                 maximum: 64.0
                 minimum: 0.0
                 type: integer
               sealed:
-                description: Secrets on their way, each readable by its receiver alone; gone once it has them.
+                description: |-
+                  Encrypted secrets in transit. Only the receiving host can decrypt an entry, which is removed
+                  on receipt.
                 items:
                   description: A secret for one host.
                   properties:
                     data:
-                      description: The encrypted bytes in armoured form.
+                      description: The encrypted data, ASCII-armoured.
                       maxLength: 16384
                       minLength: 1
                       type: string
                     host:
-                      description: Name of the `PveHost` that can read it.
+                      description: Name of the `PveHost` that can decrypt it.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -1035,7 +1058,7 @@ spec:
                 - host
                 x-kubernetes-list-type: map
               stage:
-                description: 'Released stage and number of stages, for people: `2/4`.'
+                description: The released stage and the number of stages, such as `2/4`.
                 maxLength: 16
                 nullable: true
                 type: string

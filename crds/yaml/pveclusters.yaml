@@ -48,12 +48,14 @@ spec:
         description: A Proxmox VE cluster.
         properties:
           spec:
-            description: 'The cluster that you want. A setting that is left out is not managed: it stays on the hosts as it is.'
+            description: |-
+              The desired state of the cluster. An unset setting is not managed: it keeps its current value on
+              the hosts.
             properties:
               clusterName:
                 description: |-
-                  Name of the cluster in corosync.conf: 1 to 15 letters, digits and inner dashes. Left out: the name of this
-                  object. It can never be changed.
+                  Name of the cluster in corosync.conf: 1 to 15 letters, digits and inner dashes. Defaults to
+                  the name of this object. Immutable.
                 maxLength: 15
                 minLength: 1
                 nullable: true
@@ -62,29 +64,29 @@ spec:
               deletionPolicy:
                 default: Orphan
                 description: |-
-                  What happens to the Proxmox VE cluster when this object is deleted. `Orphan`: it keeps running as it is.
-                  `Dissolve`: its hosts are separated one after the other and keep their guests; each separation waits for
-                  `kubectl pvecm approve`.
+                  What happens to the Proxmox VE cluster when this object is deleted. `Orphan`: it keeps
+                  running unchanged. `Dissolve`: its hosts become standalone one at a time and keep their
+                  guests. Each of these separations waits for `kubectl pvecm approve`.
                 enum:
                 - Orphan
                 - Dissolve
                 type: string
               links:
                 description: |-
-                  The complete list of corosync's links, with numbers from 0 to 7: a link that is not in it is removed. Left out:
-                  the links follow from `addresses` of the nodes, and none is removed.
+                  The complete list of corosync links, numbered 0 to 7. A link that is not listed is removed.
+                  If unset, the links follow from the nodes' `addresses`, and none is removed.
                 items:
-                  description: One wanted link.
+                  description: A corosync link.
                   properties:
                     limits:
                       description: |-
-                        The highest latency and packet loss that are allowed between any two nodes on this link. They are measured
-                        before the link is added or moved, and before a node joins; if a figure is above its limit, the change is
-                        refused.
+                        Maximum latency and packet loss between any two nodes on this link. They are measured before
+                        the link is added or moved, and before a node joins. The change is refused if a measurement
+                        exceeds its limit.
                       nullable: true
                       properties:
                         lossPercent:
-                          description: 'Highest packet loss in percent, 0 to 100. Left out: 1.'
+                          description: Maximum packet loss in percent, 0 to 100. Defaults to 1.
                           format: int32
                           maximum: 100.0
                           minimum: 0.0
@@ -92,8 +94,9 @@ spec:
                           type: integer
                         roundTripMillis:
                           description: |-
-                            Highest median round trip time in milliseconds, 1 to 1000. Left out: 10. Proxmox VE advises less than 5; above
-                            10, a cluster of more than three nodes is hardly stable.
+                            Maximum median round-trip time in milliseconds, 1 to 1000. Defaults to 10. Proxmox VE
+                            recommends less than 5. Above 10, a cluster of more than three nodes is unlikely to be
+                            stable.
                           format: int32
                           maximum: 1000.0
                           minimum: 1.0
@@ -102,9 +105,10 @@ spec:
                       type: object
                     network:
                       description: |-
-                        The link's network in CIDR form. Each node uses the address that its host has in this network; if it has
-                        several, state one in the node's `addresses`. Left out: every node needs an entry for this link in `addresses`.
-                        If you change it, the link moves to the new network while the cluster runs.
+                        The link's network in CIDR form. Each node uses its host's address in this network. If a
+                        host has several, set one in the node's `addresses`. If unset, every node needs an entry for
+                        this link in `addresses`. Changing it moves the link to the new network while the cluster
+                        runs.
                       maxLength: 43
                       minLength: 1
                       nullable: true
@@ -120,8 +124,9 @@ spec:
                       type: integer
                     pingIntervalMillis:
                       description: |-
-                        Milliseconds between two pings on this link, 1 to 3600000. It must be less than `pingTimeoutMillis`, as a rule
-                        half of it. Left out: it stays as it is; by default it follows from the token timeout. Set both fields or none.
+                        Milliseconds between pings on this link, 1 to 3600000. Must be less than
+                        `pingTimeoutMillis`, typically half of it. Set both fields or neither. Not managed if unset;
+                        corosync derives its default from the token timeout.
                       format: int32
                       maximum: 3600000.0
                       minimum: 1.0
@@ -136,8 +141,8 @@ spec:
                       type: integer
                     pingTimeoutMillis:
                       description: |-
-                        Milliseconds without an answer after which the link counts as down, 1 to 3600000. Left out: it stays as it is;
-                        by default it follows from the token timeout.
+                        Milliseconds without a reply after which the link is marked down, 1 to 3600000. Not managed
+                        if unset; corosync derives its default from the token timeout.
                       format: int32
                       maximum: 3600000.0
                       minimum: 1.0
@@ -145,8 +150,8 @@ spec:
                       type: integer
                     pongCount:
                       description: |-
-                        Number of answers in a row after which the link counts as up, 1 to 255. Left out: it stays as it is; corosync's
-                        default is 2.
+                        Consecutive ping replies after which the link is marked up, 1 to 255. Not managed if unset;
+                        corosync's default is 2.
                       format: int32
                       maximum: 255.0
                       minimum: 1.0
@@ -154,8 +159,8 @@ spec:
                       type: integer
                     port:
                       description: |-
-                        UDP port of this link, 1 to 65535. Left out: it stays as it is; corosync's default is 5405 for link 0, 5406 for
-                        link 1, and so on. If you change it, another link carries the traffic while this one moves.
+                        UDP port of this link, 1 to 65535. Not managed if unset; corosync's default is 5405 plus the
+                        link number. While the port changes, another link carries the traffic.
                       format: int32
                       maximum: 65535.0
                       minimum: 1.0
@@ -163,8 +168,9 @@ spec:
                       type: integer
                     priority:
                       description: |-
-                        Priority of the link, 0 to 255; 0 counts as 1. The connected link with the highest priority is preferred, and of
-                        several equal ones the link with the lowest number. Left out: it stays as it is; corosync's default is 1.
+                        Link priority, 0 to 255; 0 counts as 1. The connected link with the highest priority is
+                        preferred, and the lowest link number breaks ties. Not managed if unset; corosync's default
+                        is 1.
                       format: int32
                       maximum: 255.0
                       minimum: 0.0
@@ -179,13 +185,13 @@ spec:
                 - number
                 x-kubernetes-list-type: map
               logging:
-                description: What corosync writes to its log. Changes take effect while corosync runs.
+                description: corosync's logging. Changes take effect without a restart.
                 nullable: true
                 properties:
                   debug:
                     description: |-
-                      Debug messages in corosync's log. `Disabled`: none. `Enabled`: what corosync does step by step. `Trace`: every call
-                      as well, which is a lot. Left out: it stays as it is; a new cluster gets `Disabled`.
+                      Debug messages in corosync's log. `Disabled`: none. `Enabled`: debug messages. `Trace`: also
+                      every function call, which is very verbose. Not managed if unset; a new cluster gets `Disabled`.
                     enum:
                     - Disabled
                     - Enabled
@@ -194,8 +200,8 @@ spec:
                     type: string
                   syslogPriority:
                     description: |-
-                      The lowest severity of the messages that go to syslog. Left out: it stays as it is; corosync's default is `Info`,
-                      and all messages while `debug` is on.
+                      The lowest severity that is logged to syslog. Not managed if unset; corosync's default is
+                      `Info`, or all messages while `debug` is enabled.
                     enum:
                     - Emerg
                     - Alert
@@ -208,32 +214,34 @@ spec:
                     nullable: true
                     type: string
                   toSyslog:
-                    description: 'Whether messages go to syslog, and with it to the journal. Left out: it stays as it is; a new cluster gets true.'
+                    description: |-
+                      Whether to log to syslog, and so to the journal. Not managed if unset; a new cluster gets
+                      true.
                     nullable: true
                     type: boolean
                 type: object
               migration:
                 description: |-
-                  The network over which guests migrate between nodes, and whether the data is encrypted: the line `migration` in
-                  /etc/pve/datacenter.cfg. Left out: the line stays as it is.
+                  Network and encryption for guest migration: the `migration` line in /etc/pve/datacenter.cfg.
+                  Not managed if unset.
                 nullable: true
                 properties:
                   network:
                     description: |-
-                      The network to use, in CIDR form; every node must have exactly one address in it. `None`: the cluster's own
-                      network. Left out: it stays as it is.
+                      The network in CIDR form. Every node must have exactly one address in it. `None`: use the
+                      cluster's own network. Not managed if unset.
                     maxLength: 43
                     minLength: 1
                     nullable: true
                     type: string
                     x-kubernetes-validations:
-                    - message: must be None, or a network in CIDR form with a mask of 8 bits at least, such as 10.0.0.0/24
+                    - message: must be None, or a network in CIDR form with a mask of at least 8 bits, such as 10.0.0.0/24
                       rule: self == 'None' || (isCIDR(self) && cidr(self).prefixLength() >= 8)
                   type:
                     description: |-
-                      `Secure`: the data goes through an SSH tunnel. `Insecure`: it is not encrypted, so use it only on a network
-                      where nobody can listen. `Default`: no line in datacenter.cfg, so that Proxmox VE's own default holds, which is
-                      `Secure`, and for replication what holds for migration.
+                      `Secure`: use an SSH tunnel. `Insecure`: no encryption; use it only on a fully private
+                      network. `Default`: remove the line from datacenter.cfg. Proxmox VE then uses `Secure` for
+                      migration, and the migration settings for replication.
                     enum:
                     - Secure
                     - Insecure
@@ -241,8 +249,8 @@ spec:
                     type: string
                   unencryptedTraffic:
                     description: |-
-                      Required with `type: Insecure`, and without any other effect. `Accepted` confirms that you know: whoever listens on
-                      that network can read the memory of guests, with the passwords and keys in it.
+                      Required with `type: Insecure`, and has no other effect. `Accepted` acknowledges that an
+                      eavesdropper on that network can read the guests' memory, including passwords and keys.
                     enum:
                     - Accepted
                     nullable: true
@@ -253,19 +261,19 @@ spec:
                 x-kubernetes-validations:
                 - message: '`network` needs `type` Secure or Insecure'
                   rule: '!has(self.network) || self.type != ''Default'''
-                - message: '`type` Insecure sends the memory of guests through the network as it is, with the passwords and keys in it: it needs `unencryptedTraffic: Accepted`'
+                - message: '`type` Insecure sends guest memory, including passwords and keys, over the network unencrypted: it needs `unencryptedTraffic: Accepted`'
                   rule: self.type != 'Insecure' || has(self.unencryptedTraffic)
               nodes:
                 description: |-
-                  The complete list of members, 1 to 64. A node that you add joins the cluster, and a node that you take out
-                  leaves it.
+                  The complete list of members, 1 to 64. A node that you add joins the cluster, and a node
+                  that you remove leaves it.
                 items:
-                  description: One wanted member.
+                  description: A member of the cluster.
                   properties:
                     addresses:
                       description: |-
-                        The node's own addresses. They are needed on links without a `network`, and where the host has several addresses
-                        in the link's network.
+                        The node's link addresses. Required on links without a `network`, and if the host has
+                        several addresses in the link's network.
                       items:
                         description: A node's address on one link.
                         properties:
@@ -290,7 +298,7 @@ spec:
                       - link
                       x-kubernetes-list-type: map
                     hostRef:
-                      description: 'The `PveHost` of this machine. Left out: the one that has the node''s name in lower case.'
+                      description: The `PveHost` of this machine. Defaults to the node name in lower case.
                       nullable: true
                       properties:
                         name:
@@ -303,15 +311,15 @@ spec:
                       - name
                       type: object
                     name:
-                      description: 'The host''s own name: its host name up to the first dot.'
+                      description: 'The node name: the machine''s host name up to the first dot.'
                       maxLength: 63
                       minLength: 1
                       pattern: ^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$
                       type: string
                     nodeId:
                       description: |-
-                        Node ID in corosync, 1 to 65535. Left out: a member keeps its ID, and a node that joins gets the lowest one that
-                        no node has or had. The ID of a member cannot be changed.
+                        corosync node ID, 1 to 65535. If unset, a member keeps its ID, and a joining node gets the
+                        lowest ID that was never used. A member's ID cannot be changed.
                       format: int32
                       maximum: 65535.0
                       minimum: 1.0
@@ -319,8 +327,8 @@ spec:
                       type: integer
                     votes:
                       description: |-
-                        Number of votes of this node, 0 to 255; with a QDevice every node must have 1. Left out: it stays as it is, and
-                        a node that joins gets 1.
+                        Votes of this node, 0 to 255. With a QDevice, every node must have 1. Not managed if unset;
+                        a joining node gets 1.
                       format: int32
                       maximum: 255.0
                       minimum: 0.0
@@ -336,18 +344,18 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               quorum:
-                description: Votes from outside the cluster.
+                description: The QDevice, which provides votes from outside the cluster.
                 nullable: true
                 properties:
                   device:
                     description: |-
-                      The QDevice, a machine outside the cluster that votes. Left out: it stays as it is; if corosync.conf has a
-                      device then, members and votes cannot be changed.
+                      The QDevice, which adds votes from a machine outside the cluster. Not managed if unset.
+                      While corosync.conf has an unmanaged QDevice, members and votes cannot be changed.
                     nullable: true
                     properties:
                       address:
                         description: |-
-                          IP address at which the nodes reach the `QNetd`, on TCP port 5403. With `type: Managed` it may be left out if
+                          IP address at which the nodes reach QNetd on TCP port 5403. Optional with `type: Managed` if
                           the witness has only one address.
                         maxLength: 45
                         minLength: 2
@@ -358,9 +366,10 @@ spec:
                           rule: isIP(self)
                       algorithm:
                         description: |-
-                          How the device votes. `Auto` (the default): like `FFSplit` with an even number of nodes, and no device with an odd
-                          number. `FFSplit`: one vote, which goes to one of two halves; refused with an odd number of nodes. `LMS`: one vote
-                          less than there are nodes, so that even the last node keeps quorum; but while the device is lost, no node may fail.
+                          The voting algorithm. `Auto` (default): `FFSplit` with an even number of nodes, and no QDevice
+                          with an odd number. `FFSplit`: one vote, given to one of two halves; refused with an odd number
+                          of nodes. `LMS`: one vote less than the number of nodes. Even the last node keeps quorum, but no
+                          node may fail while the QDevice is down.
                         enum:
                         - Auto
                         - FFSplit
@@ -369,8 +378,9 @@ spec:
                         type: string
                       certificateGeneration:
                         description: |-
-                          Raise it to replace the certificates. With `type: Managed` every node gets a new key and a new certificate from
-                          the witness; with `type: External` every node takes what is in the `Secret` now. Left out: 0.
+                          Raise it to replace the certificates. With `type: Managed`, every node generates a new key
+                          and gets a new certificate from the witness. With `type: External`, every node installs the
+                          current contents of the `Secret`. Defaults to 0.
                         format: int32
                         maximum: 2147483647.0
                         minimum: 0.0
@@ -378,8 +388,9 @@ spec:
                         type: integer
                       certificatesSecretRef:
                         description: |-
-                          `External`: the `Secret` with the certificates for that `QNetd`: `qnetd-cacert.crt`, its own certificate, and
-                          `qdevice-net-node.p12`, key and certificate of the cluster as PKCS#12 without a password.
+                          For `type: External`: a `Secret` with two keys. `qnetd-cacert.crt` is the CA certificate of
+                          QNetd. `qdevice-net-node.p12` is the cluster's key and certificate as PKCS#12 without a
+                          password.
                         nullable: true
                         properties:
                           name:
@@ -391,7 +402,7 @@ spec:
                         - name
                         type: object
                       hostRef:
-                        description: '`Managed`: the `PveHost` of role `Witness` that votes.'
+                        description: 'For `type: Managed`: the witness, a `PveHost` with the role `Witness`.'
                         nullable: true
                         properties:
                           name:
@@ -405,8 +416,9 @@ spec:
                         type: object
                       type:
                         description: |-
-                          `Managed`: a witness that runs our agent; needs `hostRef`. `External`: a `QNetd` that somebody else runs; needs
-                          `address` and `certificatesSecretRef`. `None`: no device; one that is there is removed.
+                          `Managed`: use a witness, a host that runs pvecm-agent and corosync-qnetd. Needs `hostRef`.
+                          `External`: use a QNetd that the operator does not manage. Needs `address` and
+                          `certificatesSecretRef`. `None`: no QDevice; an existing one is removed.
                         enum:
                         - None
                         - Managed
@@ -429,26 +441,26 @@ spec:
                 type: object
               replication:
                 description: |-
-                  The network over which volumes are replicated between nodes, and whether the data is encrypted: the line
-                  `replication` in /etc/pve/datacenter.cfg. Left out: the line stays as it is.
+                  Network and encryption for storage replication: the `replication` line in
+                  /etc/pve/datacenter.cfg. Not managed if unset.
                 nullable: true
                 properties:
                   network:
                     description: |-
-                      The network to use, in CIDR form; every node must have exactly one address in it. `None`: the cluster's own
-                      network. Left out: it stays as it is.
+                      The network in CIDR form. Every node must have exactly one address in it. `None`: use the
+                      cluster's own network. Not managed if unset.
                     maxLength: 43
                     minLength: 1
                     nullable: true
                     type: string
                     x-kubernetes-validations:
-                    - message: must be None, or a network in CIDR form with a mask of 8 bits at least, such as 10.0.0.0/24
+                    - message: must be None, or a network in CIDR form with a mask of at least 8 bits, such as 10.0.0.0/24
                       rule: self == 'None' || (isCIDR(self) && cidr(self).prefixLength() >= 8)
                   type:
                     description: |-
-                      `Secure`: the data goes through an SSH tunnel. `Insecure`: it is not encrypted, so use it only on a network
-                      where nobody can listen. `Default`: no line in datacenter.cfg, so that Proxmox VE's own default holds, which is
-                      `Secure`, and for replication what holds for migration.
+                      `Secure`: use an SSH tunnel. `Insecure`: no encryption; use it only on a fully private
+                      network. `Default`: remove the line from datacenter.cfg. Proxmox VE then uses `Secure` for
+                      migration, and the migration settings for replication.
                     enum:
                     - Secure
                     - Insecure
@@ -456,8 +468,8 @@ spec:
                     type: string
                   unencryptedTraffic:
                     description: |-
-                      Required with `type: Insecure`, and without any other effect. `Accepted` confirms that you know: whoever listens on
-                      that network can read the memory of guests, with the passwords and keys in it.
+                      Required with `type: Insecure`, and has no other effect. `Accepted` acknowledges that an
+                      eavesdropper on that network can read the guests' memory, including passwords and keys.
                     enum:
                     - Accepted
                     nullable: true
@@ -468,7 +480,7 @@ spec:
                 x-kubernetes-validations:
                 - message: '`network` needs `type` Secure or Insecure'
                   rule: '!has(self.network) || self.type != ''Default'''
-                - message: '`type` Insecure sends the memory of guests through the network as it is, with the passwords and keys in it: it needs `unencryptedTraffic: Accepted`'
+                - message: '`type` Insecure sends guest memory, including passwords and keys, over the network unencrypted: it needs `unencryptedTraffic: Accepted`'
                   rule: self.type != 'Insecure' || has(self.unencryptedTraffic)
               rollout:
                 default:
@@ -484,8 +496,8 @@ spec:
                   approval:
                     default: Automatic
                     description: |-
-                      Whether changes begin by themselves. `Automatic`: all up to the risk in `maxRisk` do. `Manual`: every change
-                      waits for `kubectl pvecm approve`.
+                      Whether changes start automatically. `Automatic`: changes up to `maxRisk` start without
+                      approval. `Manual`: every change waits for `kubectl pvecm approve`.
                     enum:
                     - Automatic
                     - Manual
@@ -493,9 +505,9 @@ spec:
                   confirmTimeoutSeconds:
                     default: 30
                     description: |-
-                      Seconds that the hosts have for each stage of a change, 5 to 600. If a stage is not confirmed on every host by
-                      then, the hosts undo it. Some stages, such as a restart of all hosts' corosync, get more time by themselves.
-                      While high availability is active, a reload with more than 40 is refused.
+                      Timeout in seconds for each stage of a change, 5 to 600. The hosts roll back a stage that is
+                      not confirmed on every host in time. Some stages, such as restarting corosync on all hosts,
+                      automatically get longer. While HA is active, a reload is refused if this is above 40.
                     format: int32
                     maximum: 600.0
                     minimum: 5.0
@@ -503,8 +515,9 @@ spec:
                   drift:
                     default: Correct
                     description: |-
-                      What to do if somebody edits a managed setting by hand, or if a host's own file or its daemon differs from
-                      /etc/pve. `Correct`: it is put back. `Report`: it is only shown in the status, until the spec asks for a change.
+                      What to do if a managed setting is edited manually, or if a host's local corosync.conf or
+                      running daemon differs from /etc/pve. `Correct`: revert the difference. `Report`: only show
+                      it in the status, until the spec requests a change.
                     enum:
                     - Correct
                     - Report
@@ -512,10 +525,10 @@ spec:
                   highAvailability:
                     default: RequireIdle
                     description: |-
-                      What to do before a change during which a host may lose quorum, if the watchdog of Proxmox VE's high
-                      availability would reset that host. `RequireIdle`: the change waits until you have stopped the HA daemons or
-                      removed all HA resources. `Disarm`: high availability is disarmed before the change and armed again after it, which needs
-                      pve-ha-manager 5.1.3 on all hosts.
+                      What to do if a host may lose quorum during a change, and the HA watchdog would then reset
+                      it. `RequireIdle`: the change waits until you stop the HA daemons or remove all HA
+                      resources. `Disarm`: HA is disarmed before the change and re-armed afterwards. This needs
+                      pve-ha-manager 5.1.3 or later on all hosts.
                     enum:
                     - RequireIdle
                     - Disarm
@@ -523,9 +536,9 @@ spec:
                   maxRisk:
                     default: Live
                     description: |-
-                      The highest risk with which a change begins by itself; a change above it waits for `kubectl pvecm approve`.
-                      `Live`: nothing stops. `NodeRestart`: corosync stops or restarts on one host at a time. `Outage`: the whole
-                      cluster is without quorum for a while.
+                      The highest risk that starts automatically. A riskier change waits for
+                      `kubectl pvecm approve`. `Live`: nothing stops. `NodeRestart`: corosync stops or restarts on
+                      one host at a time. `Outage`: the whole cluster temporarily loses quorum.
                     enum:
                     - Live
                     - NodeRestart
@@ -534,15 +547,16 @@ spec:
                   paused:
                     default: false
                     description: |-
-                      If true, no new change begins, and a change that has begun stops as soon as a stage has ended and no vote is
-                      missing. `kubectl pvecm pause` and `kubectl pvecm resume` set it.
+                      If true, no new change starts. A running change stops after the first stage that ends with
+                      no vote missing. Set by `kubectl pvecm pause` and `kubectl pvecm resume`.
                     type: boolean
                   removal:
                     default: RefuseIfReferenced
                     description: |-
-                      What to do if storages, rules or groups of high availability still name a node that is to leave.
-                      `RefuseIfReferenced`: the removal waits until you have taken the node out of them. `CleanReferences`: the node
-                      is taken out of those that name other nodes as well; one that names only this node still blocks the removal.
+                      What to do if storages, HA rules or HA groups still name a leaving node.
+                      `RefuseIfReferenced`: the removal waits until you remove the node from them.
+                      `CleanReferences`: the operator removes the node from those that also name other nodes. An
+                      entry that names only this node still blocks the removal.
                     enum:
                     - RefuseIfReferenced
                     - CleanReferences
@@ -557,14 +571,14 @@ spec:
                     nullable: true
                     properties:
                       level:
-                        description: Level as the method counts it, -100 to 100.
+                        description: Compression level, -100 to 100. Its meaning depends on the algorithm.
                         format: int32
                         maximum: 100.0
                         minimum: -100.0
                         nullable: true
                         type: integer
                       model:
-                        description: The method; `None` sends uncompressed.
+                        description: The compression algorithm. `None` disables compression.
                         enum:
                         - None
                         - Zlib
@@ -587,8 +601,8 @@ spec:
                     type: object
                   consensusMillis:
                     description: |-
-                      Milliseconds that the members have to agree on a new membership before they start another round, 36 to 720000.
-                      Left out: it stays as it is; corosync's default is 1.2 times the token timeout.
+                      Milliseconds to wait for consensus on a new membership before starting another round, 36
+                      to 720000. Not managed if unset; corosync's default is 1.2 times the token timeout.
                     format: int32
                     maximum: 720000.0
                     minimum: 36.0
@@ -596,13 +610,14 @@ spec:
                     type: integer
                   crypto:
                     description: |-
-                      Encryption of corosync's traffic. Left out: it stays as it is; a new cluster gets AES256 and SHA256. To turn it
-                      off, set both fields to `None`. A change has the risk `NodeRestart`: no daemon restarts, but a host that follows
-                      some milliseconds late is thrown out of the membership until the hosts undo the stage.
+                      Encryption of corosync's traffic. To disable it, set both fields to `None`. Not managed if
+                      unset; a new cluster gets AES256 and SHA256. Changing it has the risk `NodeRestart`: no
+                      daemon restarts, but a host that reloads a few milliseconds late drops out of the membership
+                      until the stage is rolled back.
                     nullable: true
                     properties:
                       cipher:
-                        description: The cipher; `None` sends in the clear.
+                        description: The cipher. `None` disables encryption.
                         enum:
                         - None
                         - AES128
@@ -610,7 +625,7 @@ spec:
                         - AES256
                         type: string
                       hash:
-                        description: The hash that signs; `None` only without a cipher.
+                        description: The hash for message authentication. `None` is only allowed without a cipher.
                         enum:
                         - None
                         - MD5
@@ -628,9 +643,9 @@ spec:
                       rule: (self.cipher == 'None') == (self.hash == 'None')
                   ipVersion:
                     description: |-
-                      To which addresses host names are resolved. `IPv4` and `IPv6`: only to these. `IPv4-6`: to IPv4, or else to IPv6.
-                      `IPv6-4`: the other way round. Left out: it stays as it is; a new cluster gets `IPv4-6`. If you change it, corosync
-                      stops on all hosts at once (risk `Outage`).
+                      The address family for resolving host names. `IPv4` and `IPv6`: only that family. `IPv4-6`: IPv4
+                      first, then IPv6. `IPv6-4`: IPv6 first, then IPv4. Not managed if unset; a new cluster gets
+                      `IPv4-6`. Changing it stops corosync on all hosts at once (risk `Outage`).
                     enum:
                     - IPv4
                     - IPv6
@@ -640,9 +655,10 @@ spec:
                     type: string
                   keyGeneration:
                     description: |-
-                      Generation of the authkey, the key that all members share. If it is higher than `status.authkey.generation`, the
-                      members make a new key and switch to it together, once and while corosync runs. The risk is the same as for a
-                      change of `crypto`. It can never be lowered. Left out: 0, the key that the cluster began with.
+                      Generation of the authkey, the key that all members share. Raise it above
+                      `status.authkey.generation` to rotate the key once, while corosync runs. The risk is the
+                      same as for changing `crypto`. It cannot be lowered. Defaults to 0, the cluster's original
+                      key.
                     format: int32
                     maximum: 2147483647.0
                     minimum: 0.0
@@ -650,10 +666,10 @@ spec:
                     type: integer
                   linkMode:
                     description: |-
-                      How knet uses several links. `Passive`: the connected link with the highest priority carries all traffic. `Active`:
-                      every connected link carries all of it. `RoundRobin`: the connected links with the highest priority take turns. Left
-                      out: it stays as it is; a new cluster gets `Passive`. If you change it, corosync restarts on one host after the
-                      other (risk `NodeRestart`).
+                      How knet uses several links. `Passive`: the connected link with the highest priority carries all
+                      traffic. `Active`: every connected link carries all traffic. `RoundRobin`: the connected links
+                      with the highest priority take turns. Not managed if unset; a new cluster gets `Passive`.
+                      Changing it restarts corosync on one host at a time (risk `NodeRestart`).
                     enum:
                     - Passive
                     - Active
@@ -662,8 +678,8 @@ spec:
                     type: string
                   mtuBytes:
                     description: |-
-                      Size of knet's packets in bytes, 576 to 65536; with 0, corosync's default, knet measures what the path takes.
-                      Left out: it stays as it is.
+                      MTU of knet in bytes, 576 to 65536, or 0 for automatic path MTU discovery. Not managed if
+                      unset; corosync's default is 0.
                     format: int32
                     maximum: 65536.0
                     minimum: 0.0
@@ -671,8 +687,8 @@ spec:
                     type: integer
                   tokenCoefficientMillis:
                     description: |-
-                      Milliseconds that are added to the token timeout for each node above two, 0 to 600000. Left out: it stays as it
-                      is; a new cluster gets 125.
+                      Milliseconds added to the token timeout for each node above two, 0 to 600000. Not managed if
+                      unset; a new cluster gets 125.
                     format: int32
                     maximum: 600000.0
                     minimum: 0.0
@@ -680,9 +696,10 @@ spec:
                     type: integer
                   tokenMillis:
                     description: |-
-                      Milliseconds without the token after which a member counts as lost, 126 to 600000. `tokenCoefficientMillis` is
-                      added for each node above two. Left out: it stays as it is. corosync refuses less than 126, since less than 30
-                      ms would remain between retransmits.
+                      Token timeout in milliseconds, 126 to 600000: a member that does not pass on the token in
+                      this time counts as failed. `tokenCoefficientMillis` is added for each node above two. Not
+                      managed if unset. corosync refuses values below 126, which would leave less than 30 ms
+                      between retransmits.
                     format: int32
                     maximum: 600000.0
                     minimum: 126.0
@@ -690,10 +707,10 @@ spec:
                     type: integer
                   transport:
                     description: |-
-                      How corosync carries its messages. `Knet`: up to eight links, and encryption. `Udp` (multicast) and `Udpu`
-                      (unicast): one link and no encryption, and nothing but the transport can be changed while a cluster uses them. Left
-                      out: it stays as it is; a new cluster gets `Knet`. If you change it, corosync stops on all hosts at once (risk
-                      `Outage`).
+                      corosync's transport. `Knet`: up to eight links, with encryption. `Udp` (multicast) and `Udpu`
+                      (unicast): one link and no encryption; while a cluster uses them, only the transport can be
+                      changed. Not managed if unset; a new cluster gets `Knet`. Changing it stops corosync on all
+                      hosts at once (risk `Outage`).
                     enum:
                     - Knet
                     - Udp
@@ -712,7 +729,7 @@ spec:
               rule: self.nodes.all(n, !has(n.nodeId) || self.nodes.exists_one(m, has(m.nodeId) && m.nodeId == n.nodeId))
             - message: 'every node needs a `PveHost` of its own: `hostRef`, else its name in lower case'
               rule: 'self.nodes.all(n, self.nodes.exists_one(m, (has(m.hostRef) ? m.hostRef.name : m.name.lowerAscii()) == (has(n.hostRef) ? n.hostRef.name : n.name.lowerAscii())))'
-            - message: '`addresses` must name links that stand in `links`'
+            - message: '`addresses` must name links that are listed in `links`'
               rule: '!has(self.links) || self.links.size() == 0 || self.nodes.all(n, !has(n.addresses) || n.addresses.all(a, self.links.exists(l, l.number == a.link)))'
             - message: a link without `network` needs an address in every node's `addresses`
               rule: '!has(self.links) || self.links.all(l, has(l.network) || self.nodes.all(n, has(n.addresses) && n.addresses.exists(a, a.link == l.number)))'
@@ -727,21 +744,21 @@ spec:
           status:
             default:
               observedGeneration: 0
-            description: What is so, as far as the operator knows.
+            description: The observed state of the cluster.
             nullable: true
             properties:
               authkey:
-                description: 'The authkey, the key that all members share: which one it is, never the key itself.'
+                description: Identifies the authkey that all members share. Never contains the key itself.
                 nullable: true
                 properties:
                   fingerprint:
-                    description: What tells it from others, 16 hexadecimal digits; absent while it is not the same on all members.
+                    description: Fingerprint of the key, 16 hexadecimal digits. Absent while the members have different keys.
                     maxLength: 16
                     minLength: 16
                     nullable: true
                     type: string
                   generation:
-                    description: 'Which one it is, by `spec.totem.keyGeneration`; 0: it was never exchanged.'
+                    description: The key's generation, as in `spec.totem.keyGeneration`. 0 if it was never rotated.
                     format: int32
                     maximum: 2147483647.0
                     minimum: 0.0
@@ -751,7 +768,7 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               change:
-                description: The change that is being carried out.
+                description: The change in progress.
                 nullable: true
                 properties:
                   name:
@@ -760,11 +777,11 @@ spec:
                     minLength: 1
                     type: string
                   sentence:
-                    description: What happens, in one sentence.
+                    description: A message that describes the progress.
                     maxLength: 1024
                     type: string
                   stage:
-                    description: The stage that is released, counted from 1; 0 before the first.
+                    description: The current stage, counted from 1. 0 before the first stage.
                     format: int32
                     maximum: 64.0
                     minimum: 0.0
@@ -788,7 +805,9 @@ spec:
                 nullable: true
                 type: string
               conditions:
-                description: '`Ready`, `Reconciling`, `Stalled`, `Quorate`, `HostsConnected`, `LinksHealthy`, `Drifted`, `Paused`.'
+                description: |-
+                  `Ready`, `Reconciling`, `Stalled`, `Quorate`, `HostsConnected`, `LinksHealthy`, `Drifted`,
+                  `Paused`.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -826,26 +845,26 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               configVersion:
-                description: '`config_version` in force on all hosts.'
+                description: The `config_version` that is active on all hosts.
                 format: int64
                 maximum: 9007199254740991.0
                 minimum: 0.0
                 nullable: true
                 type: integer
               drift:
-                description: What somebody changed beside the operator, key by key.
+                description: Settings that were changed outside the operator, one entry per key.
                 items:
                   description: |-
-                    A setting that was changed without the operator, with its value in the spec, in /etc/pve, on the disk and in the
-                    running daemon. Where a value is absent, the setting is not there.
+                    A setting that was changed outside the operator, with its value in the spec, in /etc/pve, on the
+                    local disk and in the running daemon. An absent value means that it is not set there.
                   properties:
                     disk:
-                      description: In /etc/corosync/corosync.conf.
+                      description: The value in /etc/corosync/corosync.conf.
                       maxLength: 128
                       nullable: true
                       type: string
                     hosts:
-                      description: The hosts on which it looks like this.
+                      description: The hosts that have these values.
                       items:
                         maxLength: 63
                         minLength: 1
@@ -859,17 +878,17 @@ spec:
                       minLength: 1
                       type: string
                     pmxcfs:
-                      description: In /etc/pve/corosync.conf.
+                      description: The value in /etc/pve/corosync.conf.
                       maxLength: 128
                       nullable: true
                       type: string
                     running:
-                      description: In the running daemon.
+                      description: The value in the running daemon.
                       maxLength: 128
                       nullable: true
                       type: string
                     spec:
-                      description: What the spec wants; absent where it does not speak of this key.
+                      description: The value in the spec. Absent if the spec does not manage this key.
                       maxLength: 128
                       nullable: true
                       type: string
@@ -880,15 +899,15 @@ spec:
                 maxItems: 64
                 type: array
               links:
-                description: Links between two nodes that are configured and not connected, or not good.
+                description: Configured links between two nodes that are disconnected, slow or lossy.
                 items:
                   description: A link between two nodes that is not connected, slow or lossy.
                   properties:
                     class:
                       default: Broken
                       description: |-
-                        `Broken`: the link is not connected. `Slow`: round trips take longer than half of what the link's `limits`
-                        allow. `Lossy`: more packets are lost than they allow.
+                        `Broken`: the link is not connected. `Slow`: the round-trip time is above half of the limit
+                        in the link's `limits`. `Lossy`: packet loss is above the limit.
                       enum:
                       - Good
                       - Slow
@@ -896,12 +915,12 @@ spec:
                       - Broken
                       type: string
                     from:
-                      description: The node that sees it so.
+                      description: The node that reports the fault.
                       maxLength: 63
                       minLength: 1
                       type: string
                     message:
-                      description: Why, as far as it was found out, and what to do.
+                      description: The cause, if known, and what to do.
                       maxLength: 1024
                       nullable: true
                       type: string
@@ -925,8 +944,8 @@ spec:
                 type: array
               met:
                 description: |-
-                  The last spec and corosync.conf that matched each other. What differs since then, without a change by the
-                  operator, was edited by somebody.
+                  The last spec and corosync.conf that matched. Any later difference that the operator did not
+                  cause is a manual edit.
                 nullable: true
                 properties:
                   configDigest:
@@ -948,29 +967,29 @@ spec:
               nodes:
                 description: Every node of the cluster or of the spec.
                 items:
-                  description: One node as it is.
+                  description: The state of one node.
                   properties:
                     absence:
-                      description: A person's statement that the machine is powered off, while it may be acted upon.
+                      description: An administrator's declaration that the machine is powered off, unless it has expired.
                       nullable: true
                       properties:
                         because:
-                          description: 'How the person knows, in words: "PDU port 7 off".'
+                          description: How you know that the machine is off, such as "PDU port 7 off".
                           maxLength: 1024
                           minLength: 1
                           type: string
                         kind:
                           description: |-
-                            `Away`: the machine comes back and stays a member. `Dead`: it never comes back as what it was, and is removed
-                            from the cluster.
+                            `Away`: the machine will return and stays a member. `Dead`: it will not return as this node,
+                            and is removed from the cluster.
                           enum:
                           - Away
                           - Dead
                           type: string
                         until:
                           description: |-
-                            When the declaration expires. Left out: it holds until it is withdrawn. A machine that was removed because of it
-                            stays removed, and is still held at boot: its corosync does not start.
+                            When the declaration expires. If unset, it is valid until withdrawn. Expiry does not reverse
+                            a removal: the boot check still blocks corosync on a removed machine.
                           format: date-time
                           nullable: true
                           type: string
@@ -1004,7 +1023,7 @@ spec:
                       - link
                       x-kubernetes-list-type: map
                     message:
-                      description: What is wrong with the host, in one sentence; absent when nothing is.
+                      description: The host's current problem. Absent if it is healthy.
                       maxLength: 1024
                       nullable: true
                       type: string
@@ -1014,7 +1033,7 @@ spec:
                       minLength: 1
                       type: string
                     nodeId:
-                      description: The node's number in corosync.
+                      description: The corosync node ID.
                       format: int64
                       maximum: 4294967295.0
                       minimum: 1.0
@@ -1041,27 +1060,27 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               nodesReady:
-                description: 'Healthy and wanted nodes, for people: `3/3`.'
+                description: Healthy nodes and desired nodes, such as `3/3`.
                 maxLength: 16
                 nullable: true
                 type: string
               observedGeneration:
-                description: '`metadata.generation` that everything here speaks of; 0: the operator has said nothing yet.'
+                description: The `metadata.generation` that this status describes. 0 until the operator first reports.
                 format: int64
                 maximum: 9007199254740991.0
                 minimum: 0.0
                 nullable: true
                 type: integer
               plan:
-                description: What would be done next, and what that waits for.
+                description: The next planned change, and what it waits for.
                 nullable: true
                 properties:
                   sentence:
-                    description: What would be done next, in one sentence.
+                    description: A summary of the next change.
                     maxLength: 1024
                     type: string
                   waiting:
-                    description: What that waits for, one sentence each.
+                    description: The reasons why it has not started, one message each.
                     items:
                       maxLength: 1024
                       type: string
@@ -1072,18 +1091,18 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               quorum:
-                description: Votes and margin.
+                description: Votes, and how many node failures the cluster survives.
                 nullable: true
                 properties:
                   device:
-                    description: Votes of the device that are present; absent without a device.
+                    description: QDevice votes that are present. Absent without a QDevice.
                     format: int64
                     maximum: 4294967295.0
                     minimum: 0.0
                     nullable: true
                     type: integer
                   deviceMissingOn:
-                    description: The members that run with a device and do not count its votes.
+                    description: Members that are configured with a QDevice but do not count its votes.
                     items:
                       maxLength: 63
                       minLength: 1
@@ -1091,7 +1110,7 @@ spec:
                     maxItems: 64
                     type: array
                   expected:
-                    description: Votes that there would be with everybody present.
+                    description: 'Expected votes: the total with all nodes online.'
                     format: int64
                     maximum: 4294967295.0
                     minimum: 0.0
@@ -1103,7 +1122,7 @@ spec:
                     minimum: 0.0
                     type: integer
                   failuresSurvivedWithoutDevice:
-                    description: The same when the device's votes are gone as well; absent without a device.
+                    description: Like `failuresSurvived`, but without the QDevice's votes. Absent without a QDevice.
                     format: int32
                     maximum: 64.0
                     minimum: 0.0
@@ -1136,7 +1155,7 @@ spec:
         x-kubernetes-validations:
         - message: the cluster's name (`spec.clusterName`, else `metadata.name`) is immutable
           rule: '(has(self.spec.clusterName) ? self.spec.clusterName : self.metadata.name) == (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName : oldSelf.metadata.name)'
-        - message: '`spec.clusterName` is needed where `metadata.name` has dots or more than 15 characters, and more than 63 it must not have'
+        - message: '`spec.clusterName` is needed where `metadata.name` has dots or more than 15 characters; `metadata.name` must not have more than 63 characters'
           rule: self.metadata.name.size() <= 63 && (has(self.spec.clusterName) || (self.metadata.name.size() <= 15 && !self.metadata.name.contains('.')))
     served: true
     storage: true

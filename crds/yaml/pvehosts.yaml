@@ -51,31 +51,31 @@ spec:
         description: 'One machine: a member of a Proxmox VE cluster or a witness.'
         properties:
           spec:
-            description: What you decide about one machine.
+            description: The administrator's settings for one machine.
             properties:
               absence:
                 description: |-
-                  Your declaration that this machine is powered off and stays so. `kubectl pvecm host away` and
-                  `kubectl pvecm host dead` set it, and `kubectl pvecm host back` withdraws it.
+                  Declares that this machine is powered off and stays off. Set by `kubectl pvecm host away`
+                  and `kubectl pvecm host dead`, and withdrawn by `kubectl pvecm host back`.
                 nullable: true
                 properties:
                   because:
-                    description: 'How the person knows, in words: "PDU port 7 off".'
+                    description: How you know that the machine is off, such as "PDU port 7 off".
                     maxLength: 1024
                     minLength: 1
                     type: string
                   kind:
                     description: |-
-                      `Away`: the machine comes back and stays a member. `Dead`: it never comes back as what it was, and is removed
-                      from the cluster.
+                      `Away`: the machine will return and stays a member. `Dead`: it will not return as this node,
+                      and is removed from the cluster.
                     enum:
                     - Away
                     - Dead
                     type: string
                   until:
                     description: |-
-                      When the declaration expires. Left out: it holds until it is withdrawn. A machine that was removed because of it
-                      stays removed, and is still held at boot: its corosync does not start.
+                      When the declaration expires. If unset, it is valid until withdrawn. Expiry does not reverse
+                      a removal: the boot check still blocks corosync on a removed machine.
                     format: date-time
                     nullable: true
                     type: string
@@ -86,9 +86,9 @@ spec:
               afterRemoval:
                 default: PutAway
                 description: |-
-                  What the machine does once it is removed from its cluster. `PutAway`: it moves the cluster's files aside and is
-                  an empty host. `LiveAlone`: it keeps its own configuration and its guests, and goes on without the cluster. Set
-                  it before you take the node out of the `PveCluster`.
+                  What the machine does after its removal from the cluster. `PutAway`: it archives the
+                  cluster's files and becomes an empty host. `LiveAlone`: it becomes standalone and keeps its
+                  own configuration and guests. Set this before you remove the node from the `PveCluster`.
                 enum:
                 - PutAway
                 - LiveAlone
@@ -96,8 +96,9 @@ spec:
               measure:
                 default: 0
                 description: |-
-                  Raise it by one, and the agent measures the network to the other members once; `status.measured` has the result.
-                  `kubectl pvecm status CLUSTER --links --measure` does this on all members.
+                  Increment it to make the agent measure the network to the other members once. The result
+                  appears in `status.measured`. `kubectl pvecm status CLUSTER --links --measure` does this on
+                  all members.
                 format: int64
                 maximum: 9007199254740991.0
                 minimum: 0.0
@@ -108,24 +109,25 @@ spec:
               paused:
                 default: false
                 description: |-
-                  If true, the agent starts no work on this host, and a change that needs the host waits. A stage that has begun is
-                  still finished or rolled back. The pause lasts across restarts, except that an agent that cannot read this object
-                  for 30 seconds after its start may bring corosync back.
+                  If true, the agent starts no work on this host, and a change that needs the host waits. A
+                  running stage is still finished or rolled back. The pause lasts across restarts, but an
+                  agent that cannot read this object within 30 seconds of its start may restart corosync.
                 type: boolean
               role:
                 default: Member
                 description: |-
-                  `Member`: the machine is, or is to be, a node of a cluster. `Witness`: it votes from outside, through a QDevice,
-                  and never becomes a member.
+                  `Member`: the machine is or will be a cluster node. `Witness`: it runs corosync-qnetd for a
+                  QDevice, and never becomes a member.
                 enum:
                 - Member
                 - Witness
                 type: string
               sharedStorages:
                 description: |-
-                  Storages that this machine and the other nodes may all go on using after it was separated from them, by
-                  `afterRemoval: LiveAlone` or because the cluster is dissolved. Proxmox VE's locks do not reach from one side to
-                  the other: make sure that the two sides never use the same disk there.
+                  Storages that this machine may keep sharing with the other nodes after it becomes
+                  standalone, through `afterRemoval: LiveAlone` or because the cluster is dissolved. Proxmox
+                  VE's locks do not work between the two sides, so make sure that they never use the same
+                  disk.
                 items:
                   maxLength: 128
                   minLength: 1
@@ -138,14 +140,14 @@ spec:
             default:
               observedGeneration: 0
             description: |-
-              What is so on this machine. `cluster`, `clusters` and the condition `Connected` are the operator's,
-              all else is the agent's.
+              The observed state of this machine. The operator writes `cluster`, `clusters` and the condition
+              `Connected`. The agent writes everything else.
             nullable: true
             properties:
               addresses:
-                description: Addresses on the machine's network cards.
+                description: Addresses of the machine's network interfaces.
                 items:
-                  description: An address on a network card.
+                  description: An address of a network interface.
                   properties:
                     cidr:
                       description: The address with its prefix length.
@@ -153,7 +155,7 @@ spec:
                       minLength: 1
                       type: string
                     interface:
-                      description: The network card.
+                      description: The interface name.
                       maxLength: 15
                       minLength: 1
                       type: string
@@ -179,18 +181,18 @@ spec:
                     minimum: 1.0
                     type: integer
                   changeDigest:
-                    description: 'Digest of the change''s plan: under one number there is only one plan.'
+                    description: Digest of the change's plan, which distinguishes plans with the same number.
                     maxLength: 64
                     minLength: 64
                     type: string
                   message:
-                    description: One sentence for people; empty when there is nothing to say.
+                    description: Details of the result. May be empty.
                     maxLength: 1024
                     type: string
                   result:
                     description: |-
-                      How far the host got with the stage: `Prepared`, `Acting`, `Confirmed`, `RolledBack`, `Refused` or `Failed`, as
-                      in the status of the `PveChange`.
+                      How far the host got with the stage: `Prepared`, `Acting`, `Confirmed`, `RolledBack`,
+                      `Refused` or `Failed`, as in the status of the `PveChange`.
                     enum:
                     - Prepared
                     - Acting
@@ -217,12 +219,12 @@ spec:
                 nullable: true
                 properties:
                   fingerprint:
-                    description: 'What tells it from others: 64 bits of a hash, 16 lower-case hexadecimal digits.'
+                    description: 'Fingerprint of the key: 64 bits of a hash, 16 lower-case hexadecimal digits.'
                     maxLength: 16
                     minLength: 16
                     type: string
                   generation:
-                    description: 'The generation that this host was given last; 0: none by a change.'
+                    description: The generation of the last key that this host received. 0 if no change installed one.
                     format: int32
                     maximum: 2147483647.0
                     minimum: 0.0
@@ -233,26 +235,28 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               bootId:
-                description: 'The kernel''s boot id: another one means that the machine was started again.'
+                description: The kernel's boot ID, which changes with every reboot.
                 maxLength: 64
                 nullable: true
                 type: string
               cluster:
                 description: |-
-                  The `PveCluster` whose changes this host carries out. Written by the operator. The first `PveCluster` that
-                  claims a host keeps it until it lets the host go.
+                  The `PveCluster` that manages this host. Written by the operator. The first `PveCluster` to
+                  claim a host keeps it until it releases the claim.
                 nullable: true
                 properties:
                   configDigest:
-                    description: 'Digest of the corosync.conf whose text the operator has: the agent need not send that one.'
+                    description: |-
+                      Digest of the corosync.conf that the operator already has. The agent omits that file's
+                      contents from its status.
                     maxLength: 64
                     minLength: 64
                     nullable: true
                     type: string
                   limits:
-                    description: What the ways of a link may be like, where the cluster's spec says another thing than the usual.
+                    description: Latency and loss limits for links on which the cluster's spec overrides the defaults.
                     items:
-                      description: What the ways of one link may be like.
+                      description: The latency and loss limits of one link.
                       properties:
                         link:
                           description: The link's number.
@@ -261,13 +265,13 @@ spec:
                           minimum: 0.0
                           type: integer
                         lossPercent:
-                          description: Packets of a hundred that may be lost.
+                          description: Maximum packet loss in percent.
                           format: int32
                           maximum: 100.0
                           minimum: 0.0
                           type: integer
                         roundTripMillis:
-                          description: Milliseconds that half of the round trips may take.
+                          description: Maximum median round-trip time in milliseconds.
                           format: int32
                           maximum: 1000.0
                           minimum: 1.0
@@ -286,11 +290,13 @@ spec:
                     type: string
                   removedAsDead:
                     description: |-
-                      The cluster removed this host as dead. The guests in the host's own database are outdated copies, so the
-                      agent may replace that database.
+                      The cluster removed this host as dead. The guests in the host's own database are outdated
+                      copies, so the agent may replace that database.
                     type: boolean
                   rootKeys:
-                    description: The root keys of the cluster's hosts. The agent uses them to revoke the right key when a node leaves.
+                    description: |-
+                      The root keys of the cluster's hosts. The agent uses them to revoke the right key when a
+                      node leaves.
                     items:
                       description: Root's public SSH key on one node.
                       properties:
@@ -325,12 +331,14 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               clusters:
-                description: 'On a witness: the clusters that it votes for. Written by the operator; a name is of the first that has it.'
+                description: |-
+                  On a witness: the clusters that it votes for. Written by the operator. A cluster name
+                  belongs to the first cluster that registers it.
                 items:
                   description: A cluster that a witness votes for.
                   properties:
                     clusterName:
-                      description: Its name in corosync.conf, by which `QNetd` tells clusters apart.
+                      description: The cluster name in corosync.conf, by which QNetd identifies the cluster.
                       maxLength: 15
                       minLength: 1
                       type: string
@@ -340,7 +348,7 @@ spec:
                       minLength: 1
                       type: string
                     refused:
-                      description: 'With which certificates it lets nobody in any more, in PEM: those of nodes that were taken off the list as dead.'
+                      description: 'Revoked certificates in PEM: those of nodes that were removed as dead.'
                       items:
                         maxLength: 8192
                         minLength: 1
@@ -348,7 +356,7 @@ spec:
                       maxItems: 64
                       type: array
                     requests:
-                      description: What its nodes ask to be signed, in PEM.
+                      description: The signing requests of its nodes, in PEM.
                       items:
                         maxLength: 4096
                         minLength: 1
@@ -419,26 +427,26 @@ spec:
                 nullable: true
                 properties:
                   digest:
-                    description: SHA-256 of the bytes, 64 lower-case hexadecimal digits. A file that is missing is an empty one.
+                    description: SHA-256 of the file, 64 lower-case hexadecimal digits. A missing file counts as empty.
                     maxLength: 64
                     minLength: 64
                     type: string
                   migration:
-                    description: The line `migration`; absent when there is none.
+                    description: The `migration` line. Absent if there is none.
                     nullable: true
                     properties:
                       ignored:
-                        description: Why Proxmox VE takes the line for none.
+                        description: Why Proxmox VE ignores the line.
                         maxLength: 512
                         nullable: true
                         type: string
                       network:
-                        description: 'Over which network; absent: the cluster''s own.'
+                        description: The network. Absent means the cluster's own network.
                         maxLength: 64
                         nullable: true
                         type: string
                       type:
-                        description: Kind of transport for guests.
+                        description: The transport for migration or replication traffic.
                         enum:
                         - Secure
                         - Insecure
@@ -447,21 +455,21 @@ spec:
                         type: string
                     type: object
                   replication:
-                    description: The line `replication`; absent when there is none.
+                    description: The `replication` line. Absent if there is none.
                     nullable: true
                     properties:
                       ignored:
-                        description: Why Proxmox VE takes the line for none.
+                        description: Why Proxmox VE ignores the line.
                         maxLength: 512
                         nullable: true
                         type: string
                       network:
-                        description: 'Over which network; absent: the cluster''s own.'
+                        description: The network. Absent means the cluster's own network.
                         maxLength: 64
                         nullable: true
                         type: string
                       type:
-                        description: Kind of transport for guests.
+                        description: The transport for migration or replication traffic.
                         enum:
                         - Secure
                         - Insecure
@@ -474,28 +482,28 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               device:
-                description: This host's part of the `QDevice`; absent when it has none.
+                description: This host's QDevice state. Absent if it has no QDevice.
                 nullable: true
                 properties:
                   alive:
                     default: false
-                    description: corosync hears from the device.
+                    description: corosync reports the QDevice as alive.
                     type: boolean
                   casts:
                     default: false
-                    description: corosync counts the device's votes.
+                    description: corosync counts the QDevice's votes.
                     type: boolean
                   certificate:
-                    description: The certificate that the daemon starts with; absent when there is none.
+                    description: The certificate that corosync-qdevice starts with. Absent if there is none.
                     nullable: true
                     properties:
                       authority:
-                        description: SHA-256 of the certificate of the witness that issues it, 64 lower-case hexadecimal digits.
+                        description: SHA-256 of the issuing CA certificate, 64 lower-case hexadecimal digits.
                         maxLength: 64
                         minLength: 64
                         type: string
                       generation:
-                        description: 'Which of those that this host was asked to have; 0: none by a change.'
+                        description: The `certificateGeneration` for which it was requested. 0 if no change installed it.
                         format: int32
                         maximum: 2147483647.0
                         minimum: 0.0
@@ -506,25 +514,25 @@ spec:
                     type: object
                   enabled:
                     default: false
-                    description: corosync-qdevice is started with the machine.
+                    description: corosync-qdevice is enabled at boot.
                     type: boolean
                   issued:
-                    description: The certificate in use, in PEM. Once this node is removed from the cluster as dead, the witness refuses it.
+                    description: The certificate in use, in PEM. The witness rejects it once this node is removed as dead.
                     maxLength: 8192
                     minLength: 1
                     nullable: true
                     type: string
                   laid:
-                    description: The next certificate. It is stored beside the one in use until the daemon starts with it.
+                    description: The next certificate. It is staged next to the current one until the daemon starts with it.
                     nullable: true
                     properties:
                       authority:
-                        description: SHA-256 of the certificate of the witness that issues it, 64 lower-case hexadecimal digits.
+                        description: SHA-256 of the issuing CA certificate, 64 lower-case hexadecimal digits.
                         maxLength: 64
                         minLength: 64
                         type: string
                       generation:
-                        description: 'Which of those that this host was asked to have; 0: none by a change.'
+                        description: The `certificateGeneration` for which it was requested. 0 if no change installed it.
                         format: int32
                         maximum: 2147483647.0
                         minimum: 0.0
@@ -534,25 +542,29 @@ spec:
                     - generation
                     type: object
                   request:
-                    description: The request for the next certificate, in PEM, until a witness has signed it.
+                    description: The signing request for the next certificate, in PEM, until the witness has signed it.
                     maxLength: 4096
                     minLength: 1
                     nullable: true
                     type: string
                   unreachable:
-                    description: The agent cannot connect to QNetd. corosync may count the device's votes for some more seconds.
+                    description: |-
+                      The agent cannot connect to QNetd. corosync may count the QDevice's votes for a few more
+                      seconds.
                     type: boolean
                 type: object
                 x-kubernetes-map-type: atomic
               drift:
                 description: |-
-                  Settings that differ between /etc/pve, this host's disk and its running daemon, and have done so for some
-                  seconds outside of a change.
+                  Settings that have differed for several seconds between /etc/pve, the local disk and the
+                  running daemon, outside of a change.
                 items:
-                  description: A key in which the places of this host differ. What is absent is not there.
+                  description: |-
+                    A key that differs between this host's files and its daemon. An absent value means that it is
+                    not set there.
                   properties:
                     disk:
-                      description: In /etc/corosync/corosync.conf.
+                      description: The value in /etc/corosync/corosync.conf.
                       maxLength: 128
                       nullable: true
                       type: string
@@ -562,12 +574,12 @@ spec:
                       minLength: 1
                       type: string
                     pmxcfs:
-                      description: In /etc/pve/corosync.conf.
+                      description: The value in /etc/pve/corosync.conf.
                       maxLength: 128
                       nullable: true
                       type: string
                     running:
-                      description: In the running daemon.
+                      description: The value in the running daemon.
                       maxLength: 128
                       nullable: true
                       type: string
@@ -585,17 +597,17 @@ spec:
                     nullable: true
                     properties:
                       digest:
-                        description: SHA-256 of the bytes, 64 lower-case hexadecimal digits.
+                        description: SHA-256 of the file, 64 lower-case hexadecimal digits.
                         maxLength: 64
                         minLength: 64
                         type: string
                       text:
-                        description: The text; only where its digest differs from `cluster.configDigest`.
+                        description: The file's contents. Only present if its digest differs from `cluster.configDigest`.
                         maxLength: 196608
                         nullable: true
                         type: string
                       version:
-                        description: '`config_version` as corosync reads it; absent: missing or not a number.'
+                        description: '`config_version` as corosync reads it. Absent if it is missing or not a number.'
                         format: int64
                         maximum: 9007199254740991.0
                         minimum: 0.0
@@ -609,17 +621,17 @@ spec:
                     nullable: true
                     properties:
                       digest:
-                        description: SHA-256 of the bytes, 64 lower-case hexadecimal digits.
+                        description: SHA-256 of the file, 64 lower-case hexadecimal digits.
                         maxLength: 64
                         minLength: 64
                         type: string
                       text:
-                        description: The text; only where its digest differs from `cluster.configDigest`.
+                        description: The file's contents. Only present if its digest differs from `cluster.configDigest`.
                         maxLength: 196608
                         nullable: true
                         type: string
                       version:
-                        description: '`config_version` as corosync reads it; absent: missing or not a number.'
+                        description: '`config_version` as corosync reads it. Absent if it is missing or not a number.'
                         format: int64
                         maximum: 9007199254740991.0
                         minimum: 0.0
@@ -631,7 +643,9 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               guests:
-                description: Ids of the guests configured on this machine. A standalone host lists every guest in its database.
+                description: |-
+                  IDs of the guests configured on this machine. A standalone host lists every guest in its
+                  database.
                 items:
                   format: int32
                   maximum: 2147483647.0
@@ -641,8 +655,9 @@ spec:
                 type: array
               guestsUnknown:
                 description: |-
-                  /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references`, `nodeSettings` and
-                  `sharedStorages` are then unknown, as they are while `pmxcfs.mounted` is false.
+                  /etc/pve is mounted, but its list of guests cannot be read. `guests`, `references`,
+                  `nodeSettings` and `sharedStorages` are then unknown, as they are while `pmxcfs.mounted` is
+                  false.
                 type: boolean
               ha:
                 description: Proxmox VE's high availability on this host.
@@ -650,7 +665,7 @@ spec:
                 properties:
                   canDisarm:
                     default: false
-                    description: '`ha-manager` is here and knows `disarm-ha`.'
+                    description: '`ha-manager` is installed and supports `disarm-ha`.'
                     type: boolean
                   disarmObstacle:
                     description: Why high availability cannot be disarmed now.
@@ -661,7 +676,7 @@ spec:
                     nullable: true
                     type: string
                   state:
-                    description: What it does here.
+                    description: The HA state of this host. `Active` means that a watchdog is open or about to be opened.
                     enum:
                     - Absent
                     - Idle
@@ -679,14 +694,14 @@ spec:
                 nullable: true
                 type: string
               lacksSsh:
-                description: Nothing takes connections on port 22, by which nodes reach each other.
+                description: Nothing listens on SSH port 22, which the nodes use to reach each other.
                 type: boolean
               ledger:
-                description: What this host remembers on its own disk.
+                description: Values from the ledger, the agent's persistent state on this host's disk.
                 nullable: true
                 properties:
                   askedBy:
-                    description: Whose spec asked for that change.
+                    description: The spec that requested that change.
                     nullable: true
                     properties:
                       clusterUid:
@@ -695,7 +710,9 @@ spec:
                         minLength: 1
                         type: string
                       generation:
-                        description: '`metadata.generation` of it. An API server whose `PveCluster` has a lower one was restored from a backup.'
+                        description: |-
+                          `metadata.generation` of the `PveCluster`. If the API server has a lower one, it was
+                          restored from a backup.
                         format: int64
                         maximum: 9007199254740991.0
                         minimum: 0.0
@@ -705,7 +722,7 @@ spec:
                     - generation
                     type: object
                   highestChange:
-                    description: 'The highest number of a change that this host ever accepted; 0: none.'
+                    description: The highest change number that this host has accepted, or 0.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 0.0
@@ -715,13 +732,15 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               linkFaults:
-                description: Links to other members that are configured and not connected, or not good.
+                description: Configured links to other members that are disconnected, slow or lossy.
                 items:
-                  description: A link to another member that is configured and not as it should be.
+                  description: A configured link to another member that is disconnected, slow or lossy.
                   properties:
                     class:
                       default: Broken
-                      description: 'What it is like: `Broken` is not connected; of the others corosync''s own pings tell, over minutes.'
+                      description: |-
+                        `Broken`: not connected. `Slow` and `Lossy` are derived from corosync's own pings over
+                        several minutes.
                       enum:
                       - Good
                       - Slow
@@ -735,12 +754,12 @@ spec:
                       minimum: 0.0
                       type: integer
                     message:
-                      description: Why, as far as it was found out, and what to do.
+                      description: The cause, if known, and what to do.
                       maxLength: 1024
                       nullable: true
                       type: string
                     nodeId:
-                      description: Node id of the other end.
+                      description: Node ID of the peer.
                       format: int64
                       maximum: 4294967295.0
                       minimum: 1.0
@@ -757,13 +776,13 @@ spec:
                 nullable: true
                 type: string
               measured:
-                description: What was found when `spec.measure` was counted up last; absent when it never was.
+                description: The result of the last measurement that `spec.measure` requested, if any.
                 nullable: true
                 properties:
                   duplicates:
-                    description: This host's own addresses that another machine has as well, or may have.
+                    description: Addresses of this host that another machine uses too, or that could not be checked.
                     items:
-                      description: An address of this host that another machine has as well.
+                      description: An address of this host that another machine uses too.
                       properties:
                         address:
                           description: The address.
@@ -777,7 +796,7 @@ spec:
                           minimum: 0.0
                           type: integer
                         message:
-                          description: Who has it, or why nobody could be asked.
+                          description: The machine that uses it, or why the check failed.
                           maxLength: 1024
                           type: string
                       required:
@@ -788,18 +807,18 @@ spec:
                     maxItems: 8
                     type: array
                   request:
-                    description: The `spec.measure` that asked for it.
+                    description: The value of `spec.measure` that requested it.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 0.0
                     type: integer
                   ways:
-                    description: The ways to the other members on every link.
+                    description: The network paths to the other members, on every link.
                     items:
-                      description: One way as it was. Figures are absent where nothing came back.
+                      description: The measurements of one network path. They are absent if no ping got a reply.
                       properties:
                         class:
-                          description: All of it in one word.
+                          description: The overall quality of the path.
                           enum:
                           - Good
                           - Slow
@@ -813,46 +832,46 @@ spec:
                           minimum: 0.0
                           type: integer
                         lossPerMille:
-                          description: Packets of a thousand that were lost.
+                          description: Packet loss in thousandths.
                           format: int32
                           maximum: 1000.0
                           minimum: 0.0
                           nullable: true
                           type: integer
                         message:
-                          description: What makes it unfit, in words; absent when nothing does.
+                          description: Why the path is unsuitable for corosync. Absent if it is within all limits.
                           maxLength: 1024
                           nullable: true
                           type: string
                         nodeId:
-                          description: Node id of the other end.
+                          description: Node ID of the peer.
                           format: int64
                           maximum: 4294967295.0
                           minimum: 1.0
                           type: integer
                         p50Micros:
-                          description: Microseconds that half of the round trips took at most.
+                          description: Median round-trip time in microseconds.
                           format: int32
                           maximum: 2147483647.0
                           minimum: 0.0
                           nullable: true
                           type: integer
                         p99Micros:
-                          description: Microseconds that ninety-nine of a hundred round trips took at most.
+                          description: 99th percentile of the round-trip time in microseconds.
                           format: int32
                           maximum: 2147483647.0
                           minimum: 0.0
                           nullable: true
                           type: integer
                         pathMtuBytes:
-                          description: The largest packets in bytes that got through whole, of those that were tried.
+                          description: The largest tested packet size in bytes that got through unfragmented.
                           format: int32
                           maximum: 65535.0
                           minimum: 0.0
                           nullable: true
                           type: integer
                         worstMicros:
-                          description: Microseconds of the longest round trip.
+                          description: Maximum round-trip time in microseconds.
                           format: int32
                           maximum: 2147483647.0
                           minimum: 0.0
@@ -870,17 +889,17 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               membership:
-                description: Who is in the current membership; absent while corosync does not run.
+                description: The current corosync membership. Absent while corosync is not running.
                 nullable: true
                 properties:
                   localNodeId:
-                    description: This host's own node id.
+                    description: This host's node ID.
                     format: int64
                     maximum: 4294967295.0
                     minimum: 1.0
                     type: integer
                   members:
-                    description: Node ids of the members, ascending.
+                    description: Node IDs of the members, in ascending order.
                     items:
                       format: int64
                       maximum: 4294967295.0
@@ -889,7 +908,7 @@ spec:
                     maxItems: 384
                     type: array
                   ringId:
-                    description: 'Representative and number of the ring: equal ids are equal membership.'
+                    description: The ring ID. Hosts with the same ring ID have the same membership.
                     maxLength: 64
                     minLength: 1
                     type: string
@@ -900,12 +919,14 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               missing:
-                description: Members that this machine, which has quorum, does not see. What they told of themselves last may be old.
+                description: |-
+                  Members that are offline as seen from this machine, if it has quorum. Their own status may
+                  be outdated.
                 items:
-                  description: What the cluster's own files have of a member that is not there.
+                  description: The guests and references that /etc/pve has for an offline member.
                   properties:
                     guests:
-                      description: Ids of the guests that are configured on it.
+                      description: IDs of the guests configured on it.
                       items:
                         format: int32
                         maximum: 2147483647.0
@@ -946,12 +967,12 @@ spec:
                       maxItems: 64
                       type: array
                     references:
-                      description: What names it.
+                      description: Entries in /etc/pve that name it.
                       items:
-                        description: A part of a file below /etc/pve that names a node.
+                        description: A section of a file in /etc/pve that names a node.
                         properties:
                           kind:
-                            description: What it is.
+                            description: The kind of section.
                             enum:
                             - ReplicationJob
                             - HaRule
@@ -962,11 +983,11 @@ spec:
                             - CephService
                             type: string
                           name:
-                            description: Its name among those of its kind.
+                            description: The section's name.
                             maxLength: 128
                             type: string
                           namesOthers:
-                            description: 'It names other nodes as well, in the same list: this one can be taken out of it.'
+                            description: The same list also names other nodes, so this node can be removed from it.
                             type: boolean
                         required:
                         - kind
@@ -993,8 +1014,8 @@ spec:
                 x-kubernetes-list-type: map
               nameAddresses:
                 description: |-
-                  The addresses to which the machine's own host name resolves there. Absent: not known yet. Empty: it does not
-                  resolve.
+                  The addresses that the machine resolves its own host name to. Absent if not known yet, and
+                  empty if the name does not resolve.
                 items:
                   maxLength: 45
                   minLength: 2
@@ -1030,7 +1051,7 @@ spec:
                 maxItems: 64
                 type: array
               observedGeneration:
-                description: '`metadata.generation` of the spec that the agent has seen; 0: it has said nothing yet.'
+                description: The `metadata.generation` that the agent has seen. 0 until the agent first reports.
                 format: int64
                 maximum: 9007199254740991.0
                 minimum: 0.0
@@ -1044,12 +1065,12 @@ spec:
                     description: /etc/pve is mounted.
                     type: boolean
                   version:
-                    description: Version of the package.
+                    description: Version of the pve-cluster package.
                     maxLength: 64
                     nullable: true
                     type: string
                   writable:
-                    description: /etc/pve takes writes.
+                    description: /etc/pve is writable.
                     type: boolean
                 required:
                 - mounted
@@ -1057,20 +1078,20 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               quorum:
-                description: Votes; absent while corosync does not run.
+                description: Quorum and votes. Absent while corosync is not running.
                 nullable: true
                 properties:
                   expectedVotes:
-                    description: Votes that there would be with everybody present.
+                    description: 'Expected votes: the total with all nodes online.'
                     format: int64
                     maximum: 4294967295.0
                     minimum: 0.0
                     type: integer
                   quorate:
-                    description: This host is in the quorate part.
+                    description: This host is in the quorate partition.
                     type: boolean
                   quorumVotes:
-                    description: Votes that are needed.
+                    description: Votes that are needed for quorum.
                     format: int64
                     maximum: 4294967295.0
                     minimum: 0.0
@@ -1089,12 +1110,12 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               references:
-                description: What in the cluster's own files names this machine's node.
+                description: Entries in /etc/pve that name this machine's node.
                 items:
-                  description: A part of a file below /etc/pve that names a node.
+                  description: A section of a file in /etc/pve that names a node.
                   properties:
                     kind:
-                      description: What it is.
+                      description: The kind of section.
                       enum:
                       - ReplicationJob
                       - HaRule
@@ -1105,11 +1126,11 @@ spec:
                       - CephService
                       type: string
                     name:
-                      description: Its name among those of its kind.
+                      description: The section's name.
                       maxLength: 128
                       type: string
                     namesOthers:
-                      description: 'It names other nodes as well, in the same list: this one can be taken out of it.'
+                      description: The same list also names other nodes, so this node can be removed from it.
                       type: boolean
                   required:
                   - kind
@@ -1124,24 +1145,24 @@ spec:
                 nullable: true
                 type: string
               running:
-                description: The running daemon; absent while corosync does not run.
+                description: The running corosync daemon. Absent while corosync is not running.
                 nullable: true
                 properties:
                   configVersion:
-                    description: '`totem.config_version` that the daemon holds.'
+                    description: '`totem.config_version` of the running daemon.'
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 0.0
                     type: integer
                   startedWith:
                     description: |-
-                      The values that it was started with of the keys that no reload changes. The file, and what the
-                      daemon shows of it, may say something else by now: then it waits for a restart.
+                      The startup values of the keys that a reload cannot change. If corosync.conf or cmap now has
+                      another value, it takes effect at the next restart.
                     items:
-                      description: What a daemon was started with.
+                      description: A setting that the daemon was started with.
                       properties:
                         key:
-                          description: The key, as corosync's cmap calls it.
+                          description: The cmap key.
                           maxLength: 255
                           minLength: 3
                           type: string
@@ -1163,23 +1184,23 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               sealed:
-                description: Secrets that this host encrypted for other hosts, until those have them.
+                description: Secrets that this host encrypted for other hosts, kept until they are received.
                 items:
-                  description: A secret that only one other host can read.
+                  description: A secret that is encrypted for one other host.
                   properties:
                     change:
-                      description: Number of the change that asked for it.
+                      description: Number of the change that requested it.
                       format: int64
                       maximum: 9007199254740991.0
                       minimum: 1.0
                       type: integer
                     data:
-                      description: The encrypted bytes in armoured form.
+                      description: The encrypted data, ASCII-armoured.
                       maxLength: 16384
                       minLength: 1
                       type: string
                     to:
-                      description: Name of the `PveHost` that can read it.
+                      description: Name of the `PveHost` that can decrypt it.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -1208,17 +1229,17 @@ spec:
                 maxItems: 64
                 type: array
               storageServers:
-                description: The servers of /etc/pve/storage.cfg that this machine reaches at an address.
+                description: The storage servers in /etc/pve/storage.cfg that this machine uses, by IP address.
                 items:
                   description: A storage that is reached over the network.
                   properties:
                     address:
-                      description: The address.
+                      description: The server's IP address.
                       maxLength: 45
                       minLength: 2
                       type: string
                     name:
-                      description: The storage, or one of them.
+                      description: The name of one storage on this server.
                       maxLength: 128
                       type: string
                   required:
@@ -1232,12 +1253,12 @@ spec:
                 - address
                 x-kubernetes-list-type: map
               strayNames:
-                description: Names of other nodes that resolve on this machine to another address than on those nodes.
+                description: Names of other nodes that this machine resolves to a different address than those nodes do.
                 items:
-                  description: A node's name that this machine takes for another address than that node itself.
+                  description: A node name that this machine resolves to a different address than that node does.
                   properties:
                     here:
-                      description: What it resolves to on this machine.
+                      description: The addresses that this machine resolves it to.
                       items:
                         maxLength: 45
                         minLength: 2
@@ -1246,12 +1267,12 @@ spec:
                       minItems: 1
                       type: array
                     name:
-                      description: The name.
+                      description: The node name.
                       maxLength: 64
                       minLength: 1
                       type: string
                     own:
-                      description: What the node itself has for it, as pmxcfs tells.
+                      description: The node's own address for its name, as reported by pmxcfs.
                       maxLength: 45
                       minLength: 2
                       type: string
@@ -1263,27 +1284,31 @@ spec:
                 maxItems: 64
                 type: array
               tokenExpiry:
-                description: When the agent's token ends, unless it is renewed before.
+                description: When the agent's token expires unless it is renewed.
                 format: date-time
                 nullable: true
                 type: string
               tombstones:
-                description: Nodes that have left the cluster, as this host remembers them. Their node IDs are never used again.
+                description: |-
+                  Nodes that have left the cluster, according to this host's ledger. Their node IDs are never
+                  reused.
                 items:
-                  description: Who has left a cluster.
+                  description: A node that has left the cluster.
                   properties:
                     keepsKey:
-                      description: 'The generation of the authkey that its machine still has: the members owe themselves another one.'
+                      description: The generation of the authkey that the machine still has. The members must rotate that key.
                       format: int32
                       maximum: 2147483647.0
                       minimum: 0.0
                       nullable: true
                       type: integer
                     livesAlone:
-                      description: 'It went on alone with its guests: what is configured for them in the cluster is theirs no more.'
+                      description: |-
+                        The node became standalone with its guests, so the cluster's copies of their configuration
+                        are obsolete.
                       type: boolean
                     machineId:
-                      description: /etc/machine-id of its machine, where that is known.
+                      description: /etc/machine-id of its machine, if known.
                       maxLength: 64
                       nullable: true
                       type: string
@@ -1293,7 +1318,7 @@ spec:
                       minLength: 1
                       type: string
                     nodeId:
-                      description: Its number in corosync.
+                      description: Its corosync node ID.
                       format: int64
                       maximum: 4294967295.0
                       minimum: 1.0
@@ -1309,11 +1334,11 @@ spec:
                 - nodeId
                 x-kubernetes-list-type: map
               witness:
-                description: What a witness says of itself; absent on other hosts.
+                description: The state of corosync-qnetd on a witness. Absent on other hosts.
                 nullable: true
                 properties:
                   authority:
-                    description: Its own certificate, in PEM.
+                    description: The CA certificate of the witness, in PEM.
                     maxLength: 8192
                     minLength: 1
                     nullable: true
@@ -1324,12 +1349,12 @@ spec:
                       description: A certificate that a witness issued.
                       properties:
                         certificate:
-                          description: In PEM.
+                          description: The certificate in PEM.
                           maxLength: 8192
                           minLength: 1
                           type: string
                         request:
-                          description: SHA-256 of the request as it was asked, 64 lower-case hexadecimal digits.
+                          description: SHA-256 of the signing request, 64 lower-case hexadecimal digits.
                           maxLength: 64
                           minLength: 64
                           type: string
@@ -1349,7 +1374,7 @@ spec:
                     nullable: true
                     type: string
                   serves:
-                    description: corosync-qnetd runs.
+                    description: corosync-qnetd is running.
                     type: boolean
                   voters:
                     description: The nodes that are connected to its `QNetd`.
@@ -1357,7 +1382,7 @@ spec:
                       description: The nodes of one cluster that are connected to a `QNetd`.
                       properties:
                         addresses:
-                          description: The IP addresses that they come from.
+                          description: The IP addresses that the nodes connect from.
                           items:
                             maxLength: 45
                             minLength: 2
@@ -1365,7 +1390,7 @@ spec:
                           maxItems: 64
                           type: array
                         clusterName:
-                          description: The name of the cluster as they say it.
+                          description: The cluster name that the nodes report.
                           maxLength: 255
                           minLength: 1
                           type: string

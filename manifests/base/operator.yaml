@@ -12,8 +12,8 @@ metadata:
     app.kubernetes.io/managed-by: kustomize
 ---
 # Source: pvecm-operator/templates/aggregate.yaml
-# What the cluster's own roles may do with the three kinds. PveChanges are made by the operator alone, statuses are written by
-# it and by the agents: no role here has `create` on the one or any verb on the other.
+# Extends the built-in roles to the three kinds. None may create a PveChange or write a status,
+# because only the operator and the agents do that.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -54,7 +54,7 @@ rules:
   verbs: [create, update, patch, delete, deletecollection]
 ---
 # Source: pvecm-operator/templates/aggregate.yaml
-# Approval is more than editing: a plan that waits for it interrupts something.
+# Approval needs more than the edit role, because such a change may interrupt service.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -71,7 +71,7 @@ rules:
   verbs: [patch, delete, approve]
 ---
 # Source: pvecm-operator/templates/approval.yaml
-# For people who may approve: bind it in the namespaces of the clusters.
+# The role for approvers. Bind it in the namespaces of the clusters.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -142,7 +142,7 @@ subjects:
   namespace: pvecm-system
 ---
 # Source: pvecm-operator/templates/rbac.yaml
-# The leader's lease, in the operator's own namespace. `create` cannot be tied to a name.
+# The leader lease in the operator's namespace. RBAC cannot restrict `create` to a name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -183,7 +183,7 @@ subjects:
   namespace: pvecm-system
 ---
 # Source: pvecm-operator/templates/service.yaml
-# For those who scrape the metrics.
+# Exposes the metrics for scraping.
 apiVersion: v1
 kind: Service
 metadata:
@@ -237,7 +237,7 @@ spec:
         image: "pvecm-operator:0.1.0"
         imagePullPolicy: IfNotPresent
         args:
-        - --listen=0.0.0.0:8080
+        - --listen=[::]:8080
         - --log-format=json
         - --lease-duration=15
         - --lease-renew-deadline=10
@@ -267,9 +267,10 @@ spec:
             memory: 32Mi
 ---
 # Source: pvecm-operator/templates/agents.yaml
-# The second lock on the accounts of hosts; the first is the Role that enrolment makes. Whatever such an account is
-# given besides, by mistake or by theft, it writes its own host's status, Lease and token, and nothing else.
-# Admission sees no reads, and no object of its own kind: there the Role is the only lock.
+# The second restriction on the accounts of hosts, after the Role that enrolment creates. Whatever
+# else such an account is granted, it can only write its own host's status, Lease and token, and
+# delete the Secret that its bootstrap token is bound to. Admission does not see reads or writes to
+# admission policies, so only the Role restricts those.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -308,12 +309,14 @@ spec:
   - expression: >-
       (variables.what == 'pvecm.io/pvehosts/status' && request.operation == 'UPDATE' && variables.host) ||
       (variables.what == 'coordination.k8s.io/leases' && request.operation in ['CREATE', 'UPDATE'] && variables.host) ||
-      (variables.what == '/serviceaccounts/token' && variables.name == variables.account[3])
+      (variables.what == '/serviceaccounts/token' && variables.name == variables.account[3]) ||
+      (variables.what == '/secrets' && request.operation == 'DELETE' &&
+      variables.name == variables.account[3])
     reason: Forbidden
     messageExpression: >-
-      request.userInfo.username + ' is the account of a host: it writes status, Lease and token of that host, and not ' +
+      request.userInfo.username + ' belongs to a host and may write only its own status, Lease and token, not ' +
       variables.what
-  # These are the operator's words about a host: whose changes it obeys, for whom it votes, and whether it is heard.
+  # The operator owns these fields: the host's claim, its witness entries and its liveness.
   - expression: >-
       variables.what != 'pvecm.io/pvehosts/status' ||
       (object.?status.?cluster == oldObject.?status.?cluster &&
@@ -321,11 +324,11 @@ spec:
       object.?status.?conditions.orValue([]).filter(c, c.type == 'Connected') ==
       oldObject.?status.?conditions.orValue([]).filter(c, c.type == 'Connected'))
     reason: Forbidden
-    message: an agent writes neither `cluster` nor `clusters` nor the condition `Connected` of its host
+    message: an agent may not change `cluster`, `clusters` or the `Connected` condition of its host
 ---
 # Source: pvecm-operator/templates/approval.yaml
-# `spec.approved` is a person's word. Writing it needs the verb `approve` on pvechanges besides `patch`;
-# the operator has `patch` for its finalizer and not the verb, so it can never approve its own plan.
+# Setting `spec.approved` requires the verb `approve` on pvechanges in addition to `patch`. The
+# operator has only `patch`, for its finalizer, so it cannot approve its own plans.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -359,8 +362,7 @@ spec:
       ': that needs the verb approve on pvechanges'
 ---
 # Source: pvecm-operator/templates/finalizer.yaml
-# The operator has `patch` on pveclusters for its finalizer. What a cluster should be stays the user's word. It is known by its
-# account's name in whatever namespace, so that the policy also holds where kustomize puts it into another one.
+# RBAC grants whole objects. This policy limits the operator's account to the fields that it owns.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -377,16 +379,143 @@ spec:
     - apiGroups: [pvecm.io]
       apiVersions: ["*"]
       operations: [CREATE, UPDATE]
-      resources: [pveclusters]
+      resources: [pveclusters, pvehosts/status, pvechanges/status]
   matchConditions:
-  - name: operator
+  - name: has-operator-name
     expression: >-
       request.userInfo.username.startsWith('system:serviceaccount:') &&
       request.userInfo.username.endsWith(':pvecm-operator')
+  - name: writes-status
+    expression: >-
+      authorizer.group('pvecm.io').resource('pveclusters').subresource('status')
+      .namespace(request.namespace).check('patch').allowed()
+  - name: is-not-administrator
+    expression: >-
+      !authorizer.group('admissionregistration.k8s.io').resource('validatingadmissionpolicybindings')
+      .check('delete').allowed()
+  variables:
+  - name: resource
+    expression: request.resource.resource
+  - name: before
+    expression: dyn(oldObject).?status.orValue({})
+  - name: after
+    expression: dyn(object).?status.orValue({})
+  - name: ownFields
+    expression: "['cluster', 'clusters', 'conditions']"
   validations:
-  - expression: oldObject != null && object.spec == oldObject.spec
+  - expression: >-
+      variables.resource != 'pveclusters' || oldObject != null && object.spec == oldObject.spec
     reason: Forbidden
-    message: the operator writes no spec of a PveCluster
+    message: the operator may not write the spec of a PveCluster
+  # The garbage collector deletes an object whose owner does not exist, and with a PveCluster its
+  # approval settings.
+  - expression: >-
+      variables.resource != 'pveclusters' || oldObject != null &&
+      ['ownerReferences', 'labels', 'annotations'].all(field,
+        dyn(object.metadata)[?field] == dyn(oldObject.metadata)[?field])
+    reason: Forbidden
+    message: the operator may change only the finalizers of a PveCluster
+  - expression: >-
+      variables.resource != 'pvehosts' ||
+      [variables.before, variables.after].all(status, status.all(field,
+        field in variables.ownFields || variables.before[?field] == variables.after[?field])) &&
+      variables.before.?conditions.orValue([]).filter(c, c.type != 'Connected') ==
+      variables.after.?conditions.orValue([]).filter(c, c.type != 'Connected')
+    reason: Forbidden
+    message: the operator may change only `cluster`, `clusters` and `Connected` in a host's status
+  # The CRD rejects another outcome, but not its removal, which would revive an approved change.
+  - expression: >-
+      variables.resource != 'pvechanges' ||
+      !has(variables.before.outcome) || has(variables.after.outcome)
+    reason: Forbidden
+    message: the operator may not remove the outcome of a PveChange
+---
+# Source: pvecm-operator/templates/rollout.yaml
+# The API server enforces `rollout.approval` and `rollout.maxRisk`, so that they also hold against
+# the operator's account. Agents start a change when its first stage is released, and this policy
+# checks that write against every PveCluster in the namespace.
+#
+# The policy trusts the declared risk of each stage and the cluster name in its corosync.conf.
+# The agents verify both.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: pvecm-operator-rollout
+  labels:
+    app.kubernetes.io/name: pvecm-operator
+    app.kubernetes.io/instance: pvecm-operator
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: kustomize
+spec:
+  failurePolicy: Fail
+  paramKind:
+    apiVersion: pvecm.io/v1alpha1
+    kind: PveCluster
+  matchConstraints:
+    resourceRules:
+    - apiGroups: [pvecm.io]
+      apiVersions: ["*"]
+      operations: [UPDATE]
+      resources: [pvechanges/status]
+  matchConditions:
+  # Agents ignore a change that has an outcome, so a backup tool may restore its status.
+  - name: starts-without-approval
+    expression: >-
+      oldObject.?status.?releasedStage.orValue(0) == 0 &&
+      object.?status.?releasedStage.orValue(0) > 0 &&
+      !object.?status.?outcome.hasValue() &&
+      !object.spec.?approved.orValue(false)
+  variables:
+  - name: stages
+    expression: object.spec.plan.stages
+  - name: hosts
+    expression: params.spec.nodes.map(n, n.?hostRef.?name.orValue(n.name.lowerAscii()))
+  - name: corosyncName
+    expression: params.spec.?clusterName.orValue(params.metadata.name)
+  # The operator writes `clusterRef` and the hosts' `status.cluster`, so it could invent a cluster
+  # in both. The next two variables recognise a change by what it does.
+  - name: enlistsHost
+    expression: >-
+      variables.stages.exists(s,
+        s.course == 'Start' && s.?joining.orValue([]).exists(m, m.host in variables.hosts) ||
+        s.course == 'Local' && s.?actions.orValue([]).exists(h,
+          h.host in variables.hosts &&
+          h.actions.exists(a, has(a.formCluster) || has(a.receiveAuthkey) || has(a.join))))
+  - name: configuresCluster
+    expression: >-
+      variables.stages.exists(s,
+        s.config.text.contains(variables.corosyncName) &&
+        s.config.text.matches('cluster_name\\W*' + variables.corosyncName + '([^\\w-]|$)'))
+  - name: applies
+    expression: >-
+      object.spec.clusterRef.name == params.metadata.name ||
+      variables.enlistsHost || variables.configuresCluster
+  - name: maxRisk
+    expression: params.spec.?rollout.?maxRisk.orValue('Live')
+  - name: allowedRisks
+    expression: >-
+      {'Live': ['Live'],
+       'NodeRestart': ['Live', 'NodeRestart'],
+       'Outage': ['Live', 'NodeRestart', 'Outage']}[variables.maxRisk]
+  - name: needsApproval
+    expression: >-
+      object.metadata.name + ' needs approval (kubectl pvecm approve ' + object.metadata.name +
+      '), because PveCluster ' + params.metadata.name
+  validations:
+  - expression: >-
+      !variables.applies || params.spec.?rollout.?approval.orValue('Automatic') == 'Automatic'
+    reason: Forbidden
+    messageExpression: variables.needsApproval + ' has rollout.approval Manual'
+  - expression: >-
+      !variables.applies || variables.stages.all(s, s.risk in variables.allowedRisks)
+    reason: Forbidden
+    messageExpression: variables.needsApproval + ' has rollout.maxRisk ' + variables.maxRisk
+  - expression: >-
+      !variables.applies ||
+      variables.stages.all(s, s.?actions.orValue([]).all(h, h.actions.all(a,
+        !has(a.sealAuthkey) || a.sealAuthkey.to in variables.hosts)))
+    reason: Forbidden
+    messageExpression: variables.needsApproval + ' does not list the receiver of the authkey'
 ---
 # Source: pvecm-operator/templates/agents.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -429,3 +558,21 @@ metadata:
 spec:
   policyName: pvecm-operator-finalizer
   validationActions: [Deny]
+---
+# Source: pvecm-operator/templates/rollout.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: pvecm-operator-rollout
+  labels:
+    app.kubernetes.io/name: pvecm-operator
+    app.kubernetes.io/instance: pvecm-operator
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: kustomize
+spec:
+  policyName: pvecm-operator-rollout
+  validationActions: [Deny]
+  paramRef:
+    selector: {}
+    # The operator must still be able to finish the changes of a deleted PveCluster.
+    parameterNotFoundAction: Allow

@@ -1,6 +1,7 @@
 ---
 # Source: pvecm-operator/templates/pdb.yaml
-# A lone operator has none: it would only keep nodes from being drained, and the hosts do without it.
+# A single replica gets no budget. It would only block node drains, and the hosts keep running
+# without the operator.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -41,7 +41,7 @@ data:
       {
        "id": 1,
        "title": "Ready",
-       "description": "Clusters that are what their spec says.",
+       "description": "Clusters that match their spec and are healthy.",
        "type": "stat",
        "datasource": {
         "type": "prometheus",
@@ -67,7 +67,7 @@ data:
       {
        "id": 2,
        "title": "Not ready",
-       "description": "Clusters that are not, or of which it is not known.",
+       "description": "Clusters whose Ready condition is False or Unknown.",
        "type": "stat",
        "datasource": {
         "type": "prometheus",
@@ -171,7 +171,7 @@ data:
       {
        "id": 4,
        "title": "Stalled",
-       "description": "Clusters that need a person.",
+       "description": "Clusters that need an administrator.",
        "type": "stat",
        "datasource": {
         "type": "prometheus",
@@ -223,7 +223,7 @@ data:
       {
        "id": 5,
        "title": "Leaders",
-       "description": "Operators that hold the lease: one.",
+       "description": "Operators that hold the leader lease. This should be 1.",
        "type": "stat",
        "datasource": {
         "type": "prometheus",
@@ -306,8 +306,8 @@ data:
       },
       {
        "id": 7,
-       "title": "Passes",
-       "description": "Looks of the operator at clusters, by how they ended.",
+       "title": "Reconciles",
+       "description": "Cluster reconciles by outcome.",
        "type": "timeseries",
        "datasource": {
         "type": "prometheus",
@@ -361,7 +361,7 @@ data:
       {
        "id": 9,
        "title": "Nodes that may still fail",
-       "description": "The worst first, before quorum is lost.",
+       "description": "Node failures tolerated in the worst case without losing quorum.",
        "type": "timeseries",
        "datasource": {
         "type": "prometheus",
@@ -441,8 +441,8 @@ data:
       },
       {
        "id": 12,
-       "title": "Slowest ways between hosts",
-       "description": "Round trips of corosync's own pings. From the agents' files, where hosts have them served: operator/docs/metrics.md.",
+       "title": "Highest link latency",
+       "description": "Round-trip time of corosync's pings. Requires the agents' node_exporter metrics: see operator/docs/metrics.md.",
        "type": "timeseries",
        "datasource": {
         "type": "prometheus",
@@ -474,8 +474,8 @@ data:
       },
       {
        "id": 13,
-       "title": "Ways that lose most",
-       "description": "Part of corosync's own pings that was not answered. From the agents' files, where hosts have them served: operator/docs/metrics.md.",
+       "title": "Highest packet loss",
+       "description": "Share of corosync's pings that were lost. Requires the agents' node_exporter metrics: see operator/docs/metrics.md.",
        "type": "timeseries",
        "datasource": {
         "type": "prometheus",
@@ -528,7 +528,7 @@ spec:
       for: 1m
       labels: {severity: critical}
       annotations:
-        summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} has no quorum: /etc/pve takes no writes, and HA may fence nodes.'
+        summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} has no quorum: /etc/pve is read-only, and HA may fence nodes.'
         runbook_url: operator/docs/runbooks/PvecmClusterNotQuorate.md
     - alert: PvecmClusterNoMargin
       expr: |-
@@ -537,21 +537,21 @@ spec:
       for: 5m
       labels: {severity: warning}
       annotations:
-        summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} misses a node and loses quorum with the next one.'
+        summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} has a node offline and will lose quorum if another one fails.'
         runbook_url: operator/docs/runbooks/PvecmClusterNoMargin.md
     - alert: PvecmClusterStalled
       expr: max by (namespace, name) (pvecm_operator_cluster_condition{condition="Stalled"}) == 1
       for: 5m
       labels: {severity: warning}
       annotations:
-        summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} needs a person before anything more is changed.'
+        summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} is stalled and needs an administrator. See its Stalled condition.'
         runbook_url: operator/docs/runbooks/PvecmClusterStalled.md
     - alert: PvecmClusterNotReady
       expr: min by (namespace, name) (pvecm_operator_cluster_condition{condition="Ready"}) < 1
       for: 15m
       labels: {severity: warning}
       annotations:
-        summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} has not been what its spec says for a quarter of an hour.'
+        summary: 'PveCluster {{ $labels.namespace }}/{{ $labels.name }} has not been ready for 15 minutes. See its Ready condition.'
         runbook_url: operator/docs/runbooks/PvecmClusterNotReady.md
     - alert: PvecmNodeKeysNotShared
       expr: max by (namespace, name, node, message) (pvecm_operator_cluster_keys_not_shared) == 1
@@ -560,12 +560,19 @@ spec:
       annotations:
         summary: 'Node {{ $labels.node }} of PveCluster {{ $labels.namespace }}/{{ $labels.name }} has not completed its join: {{ $labels.message }}'
         runbook_url: operator/docs/runbooks/PvecmNodeKeysNotShared.md
+    - alert: PvecmHostTokenExpiring
+      expr: max by (namespace, name, host) (pvecm_operator_cluster_token_expiry_timestamp_seconds) - time() < 12 * 3600
+      for: 15m
+      labels: {severity: warning}
+      annotations:
+        summary: 'The token of PveHost {{ $labels.namespace }}/{{ $labels.host }} expires within 12 hours or has expired.'
+        runbook_url: operator/docs/runbooks/PvecmHostTokenExpiring.md
     - alert: PvecmOperatorNoLeader
       expr: absent(pvecm_operator_leader == 1)
       for: 5m
       labels: {severity: warning}
       annotations:
-        summary: No operator holds the lease. The Proxmox VE clusters run on as they are; nothing is changed or reported.
+        summary: No operator is the leader. The Proxmox VE clusters keep running, but no change is applied and no status is updated.
         runbook_url: operator/docs/runbooks/PvecmOperatorNoLeader.md
     - alert: PvecmOperatorErrors
       expr: |-
@@ -574,7 +581,7 @@ spec:
       for: 15m
       labels: {severity: warning}
       annotations:
-        summary: '{{ $value | humanizePercentage }} of the operator''s passes fail.'
+        summary: '{{ $value | humanizePercentage }} of the operator''s reconciles fail.'
         runbook_url: operator/docs/runbooks/PvecmOperatorErrors.md
 ---
 # Source: pvecm-operator/templates/monitoring.yaml
@@ -594,5 +601,5 @@ spec:
       app.kubernetes.io/name: pvecm-operator
       app.kubernetes.io/instance: pvecm-operator
   endpoints:
-  # Namespace and name are those of the PveCluster, not of the pod that tells of it.
+  # Keep the PveCluster's namespace and name as labels, instead of those of the operator's pod.
   - {port: http, path: /metrics, interval: 30s, honorLabels: true}

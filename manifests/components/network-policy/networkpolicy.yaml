@@ -1,6 +1,6 @@
 ---
 # Source: pvecm-operator/templates/networkpolicy.yaml
-# Name servers are reached because some clusters name their API server by a host name.
+# DNS is allowed because some clusters address their API server by host name.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
