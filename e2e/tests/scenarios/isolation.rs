@@ -102,7 +102,7 @@ fn status_of_an_odd_host_is_accepted(lab: &Lab) -> Result<()> {
     )
 }
 
-/// A GitOps tool may run under a ServiceAccount that is named after the release.
+/// A deployment tool may run under a ServiceAccount that is named after the release.
 fn only_the_operator_is_kept_from_specs(lab: &Lab) -> Result<()> {
     let run = |line: &str| kubectl(lab, &line.split(' ').collect::<Vec<_>>());
     run("create role editor --verb=get,patch --resource=pveclusters.pvecm.io")?;
