@@ -1,5 +1,5 @@
-//! Clusters that were built by hand, without the operator, are adopted: the import describes them,
-//! applying it changes not one byte on any host, and one ordinary change works afterwards.
+//! Adoption of manually built clusters. Applying the imported spec changes no file on any host, and
+//! a normal change works afterwards.
 
 use std::time::Duration;
 
@@ -9,16 +9,16 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::approval::plugin;
-use crate::support::{CLUSTER, assert_undisturbed, changes, file_in_force, get, kubectl, now_ms};
+use crate::support::{CLUSTER, assert_undisturbed, changes, current_conf, get, kubectl, now_ms};
 use crate::support::{apply, cmap, record, wait_ready};
 
 const SOON: Duration = Duration::from_secs(60);
 
-/// A whole and healthy membership, three looks of the slowest heartbeat long.
-const REST: Duration = Duration::from_secs(8);
+/// How long the cluster must stay unchanged: three heartbeats.
+const QUIET_PERIOD: Duration = Duration::from_secs(8);
 
-/// Three nodes, two links, comments, odd spacing and a key that nobody knows.
-const GROWN: &str = "\
+/// Three nodes, two links, comments, irregular spacing and an unknown key.
+const HAND_EDITED: &str = "\
 # Rack 4, set up in 2019. Ask Kim before you touch link 1!
 totem {
   version: 2
@@ -68,12 +68,14 @@ logging {
 }
 ";
 
-/// A file as `pvecm create` writes one, over link 0; `address` is that of a node.
+/// Returns a corosync.conf as `pvecm create` writes it, with link 0. `address` maps a node number
+/// to its address.
 pub fn plain(nodes: u8, address: impl Fn(u8) -> String, quorum: &str) -> String {
     let node = |n: u8| {
         let address = address(n);
         format!(
-            "  node {{\n    name: n{n}\n    nodeid: {n}\n    quorum_votes: 1\n    ring0_addr: {address}\n  }}\n"
+            "  node {{\n    name: n{n}\n    nodeid: {n}\n    quorum_votes: 1\n    ring0_addr: \
+             {address}\n  }}\n"
         )
     };
     let nodes: String = (1..=nodes).map(node).collect();
@@ -86,12 +88,12 @@ pub fn plain(nodes: u8, address: impl Fn(u8) -> String, quorum: &str) -> String 
 }
 
 #[test]
-fn a_grown_cluster_with_comments_and_unknown_keys_is_adopted() -> Result<()> {
-    let lab = built("grown", 3, GROWN)?;
+fn adopts_a_cluster_with_comments_and_unknown_keys() -> Result<()> {
+    let lab = built("grown", 3, HAND_EDITED)?;
     let spec = adopted(&lab)?;
     ensure!(spec["spec"]["links"][1]["network"] == "10.51.0.0/24", "{spec}");
     then_one_change(&lab, spec, |spec| spec["spec"]["links"][1]["priority"] = json!(30))?;
-    let file = file_in_force(&lab)?;
+    let file = current_conf(&lab)?;
     for kept in ["# Rack 4, set up in 2019", "    rack: 4\n", "    cluster_name:   three-nodes\n"] {
         ensure!(file.contains(kept), "`{kept}` is gone:\n{file}");
     }
@@ -103,37 +105,37 @@ fn a_grown_cluster_with_comments_and_unknown_keys_is_adopted() -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_cluster_of_one_link_is_adopted() -> Result<()> {
+fn adopts_a_cluster_with_one_link() -> Result<()> {
     let lab = built("onelink", 3, &plain(3, |n| format!("10.50.0.{n}"), ""))?;
     let spec = adopted(&lab)?;
     then_one_change(&lab, spec, |spec| spec["spec"]["totem"]["tokenMillis"] = json!(4000))?;
-    ensure!(file_in_force(&lab)?.contains("token: 4000"));
+    ensure!(current_conf(&lab)?.contains("token: 4000"));
     Ok(())
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn two_nodes_with_two_node_are_adopted() -> Result<()> {
+fn adopts_a_two_node_cluster() -> Result<()> {
     let lab = built("twonode", 2, &plain(2, |n| format!("10.50.0.{n}"), "  two_node: 1\n"))?;
     let spec = adopted(&lab)?;
     then_one_change(&lab, spec, |spec| spec["spec"]["totem"]["tokenMillis"] = json!(4000))?;
-    ensure!(file_in_force(&lab)?.contains("two_node: 1"));
+    ensure!(current_conf(&lab)?.contains("two_node: 1"));
     Ok(())
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_cluster_whose_addresses_are_names_is_adopted() -> Result<()> {
+fn adopts_a_cluster_with_host_names_as_addresses() -> Result<()> {
     let lab = built("names", 3, &plain(3, |n| format!("n{n}"), ""))?;
     let spec = adopted(&lab)?;
     ensure!(spec["spec"]["nodes"][2]["addresses"][0]["address"] == "n3", "{spec}");
     then_one_change(&lab, spec, |spec| spec["spec"]["totem"]["tokenMillis"] = json!(4000))
 }
 
-/// Proxmox VE 5 wrote such a file, and corosync 3 runs it as link 0 of knet ever since the upgrade.
+/// corosync 3 runs the ring of a Proxmox VE 5 configuration as knet link 0.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_cluster_with_a_file_of_proxmox_ve_5_is_adopted() -> Result<()> {
+fn adopts_a_proxmox_ve_5_configuration() -> Result<()> {
     let old = plain(2, |n| format!("10.50.0.{n}"), "")
         .replace("  link_mode: passive\n", "")
         .replace("ipv4-6", "ipv4")
@@ -141,13 +143,14 @@ fn a_cluster_with_a_file_of_proxmox_ve_5_is_adopted() -> Result<()> {
     let lab = built("oldstyle", 2, &old)?;
     let spec = adopted(&lab)?;
     then_one_change(&lab, spec, |spec| spec["spec"]["links"][0]["priority"] = json!(5))?;
-    let text = file_in_force(&lab)?;
+    let text = current_conf(&lab)?;
     ensure!(text.matches("interface {").count() == 1 && text.contains("ringnumber: 0"), "{text}");
     ensure!(text.contains("knet_link_priority: 5"), "{text}");
     Ok(())
 }
 
-/// A lab whose hosts run a cluster that was put there with files alone, and whose agents have said so.
+/// Starts a lab, builds a cluster from `conf` without the operator, and waits until all agents
+/// report it.
 pub fn built(name: &str, hosts: u8, conf: &str) -> Result<Lab> {
     let lab = Lab::up(Options { hosts, ..Options::scenario(name) }, &mut |_| ())?;
     let first = lab.host("n1")?;
@@ -155,10 +158,10 @@ pub fn built(name: &str, hosts: u8, conf: &str) -> Result<Lab> {
     let key = first.run(&["base64", "-w0", "/etc/corosync/authkey"])?;
     for host in lab.hosts() {
         if host.name() != "n1" {
-            // The database of a joiner goes: what the cluster has takes its place.
+            // A joining node discards its database and receives the cluster's.
             let script = format!(
-                "systemctl stop pve-cluster && rm -f /var/lib/pve-cluster/config.db* && \
-                 echo {} | base64 -d > /etc/corosync/authkey && chmod 0400 /etc/corosync/authkey",
+                "systemctl stop pve-cluster && rm -f /var/lib/pve-cluster/config.db* && echo {} | \
+                 base64 -d > /etc/corosync/authkey && chmod 0400 /etc/corosync/authkey",
                 key.trim()
             );
             host.sh(&script)?;
@@ -176,7 +179,7 @@ pub fn built(name: &str, hosts: u8, conf: &str) -> Result<Lab> {
     Ok(lab)
 }
 
-/// Whether each host reports the whole membership, equal files and a writable /etc/pve.
+/// Checks that each host reports the full membership, identical files and a writable /etc/pve.
 fn reported(lab: &Lab, hosts: u8) -> Result<()> {
     for host in lab.hosts() {
         let object = get(lab, &["pvehost", host.name()])?;
@@ -185,10 +188,10 @@ fn reported(lab: &Lab, hosts: u8) -> Result<()> {
         let (files, quorum) = (&status["files"], &status["quorum"]["quorate"]);
         let same = files["pmxcfs"]["digest"] == files["disk"]["digest"];
         let runs = status["running"]["configVersion"] == 7 && status["pmxcfs"]["writable"] == true;
-        let whole = members == usize::from(hosts) && *quorum == true && same && runs;
+        let is_complete = members == usize::from(hosts) && *quorum == true && same && runs;
         let linked = status["linkFaults"].as_array().is_none_or(Vec::is_empty);
-        ensure!(whole && linked, "{}: {status}", host.name());
-        let heard = kubectl(
+        ensure!(is_complete && linked, "{}: {status}", host.name());
+        let connected = kubectl(
             lab,
             &[
                 "wait",
@@ -197,33 +200,33 @@ fn reported(lab: &Lab, hosts: u8) -> Result<()> {
                 "--timeout=1s",
             ],
         );
-        heard?;
+        connected?;
     }
     Ok(())
 }
 
-/// Whether it is adopted, and what the command printed.
+/// Runs `import`. Returns whether it succeeded, and its output.
 fn import(lab: &Lab) -> Result<(bool, String)> {
     let admin = lab.control_plane()?.kubeconfig();
-    let said = plugin(lab, &admin, &["import", CLUSTER, "--namespace", "pve"])?;
-    ensure!(said.stderr.is_empty(), "{said:?}");
-    Ok((said.success(), said.stdout))
+    let output = plugin(lab, &admin, &["import", CLUSTER, "--namespace", "pve"])?;
+    ensure!(output.stderr.is_empty(), "{output:?}");
+    Ok((output.success(), output.stdout))
 }
 
-/// Imports and applies, and holds every host's files before against those after.
+/// Imports and applies the spec, and checks that no file changed on any host.
 pub fn adopted(lab: &Lab) -> Result<Value> {
     let before = footprint(lab)?;
     let began = now_ms();
     let (possible, text) = import(lab)?;
     println!("{text}");
-    ensure!(possible, "it is refused");
+    ensure!(possible, "the import was refused");
     ensure!(footprint(lab)? == before, "the import itself wrote something");
     let object: Value = pvecm_crds::yaml::read(&text).context("no object is printed")?;
     apply(lab, &object)?;
     wait_ready(lab, SOON)?;
-    // What comes later than ready would be missed by one look: the recorders see every version.
-    let until = now_ms() + u64::try_from(REST.as_millis())?;
-    wait_until(2 * REST, "some heartbeats more", || {
+    // A single check could miss a change after Ready. The recorders see every version.
+    let until = now_ms() + u64::try_from(QUIET_PERIOD.as_millis())?;
+    wait_until(2 * QUIET_PERIOD, "three more heartbeats", || {
         if now_ms() >= until { Ok(()) } else { Err("not yet".to_owned()) }
     })?;
     ensure!(changes(lab)?.is_empty(), "a change was made: {:?}", changes(lab)?);
@@ -238,14 +241,13 @@ pub fn adopted(lab: &Lab) -> Result<Value> {
     Ok(object)
 }
 
-/// Digest, time of the last change, owner and mode of everything that is the cluster's on every host.
+/// Returns the digest, modification time, owner and mode of every cluster file on every host.
 fn footprint(lab: &Lab) -> Result<String> {
     let mut all = String::new();
     for host in lab.hosts() {
-        let said = host
-            .sh("for f in /etc/pve/corosync.conf $(find /etc/corosync -type f | sort); do \
-             sha256sum $f; stat -c '%n %Y %s %a %U' $f; done")?;
-        all.push_str(&format!("{}\n{said}\n", host.name()));
+        let output = host.sh("for f in /etc/pve/corosync.conf $(find /etc/corosync -type f | \
+                               sort); do sha256sum $f; stat -c '%n %Y %s %a %U' $f; done")?;
+        all.push_str(&format!("{}\n{output}\n", host.name()));
     }
     Ok(all)
 }

@@ -8,7 +8,7 @@ use pvecm_e2e::lab::Lab;
 use serde_json::{Value, json};
 
 use crate::approval::plugin;
-use crate::support::{CLUSTER, changes, file_in_force, formed, get, kubectl, two_links};
+use crate::support::{CLUSTER, changes, current_conf, formed, get, kubectl, two_links};
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
@@ -60,7 +60,7 @@ fn every_shown_change_is_approved(lab: &Lab, edited: &Value) -> Result<()> {
         change["spec"]["approved"] == true && change["status"]["outcome"] == "Succeeded"
     };
     ensure!(new.len() == 2 && new.iter().all(is_done), "{new:?}");
-    let config = file_in_force(lab)?;
+    let config = current_conf(lab)?;
     ensure!(config.contains("ring1_addr") && config.contains("token: 4000"), "{config}");
     Ok(())
 }
@@ -73,7 +73,7 @@ fn a_removed_entry_leaves_the_spec(lab: &Lab, edited: &mut Value) -> Result<()> 
     ensure_ready(&run(lab, &["apply", "--yes", "--timeout=3m"], edited)?)?;
     let spec = &get(lab, &["pvecluster", CLUSTER])?["spec"];
     ensure!(spec["links"] == edited["spec"]["links"] && spec["logging"].is_null(), "{spec}");
-    ensure!(!file_in_force(lab)?.contains("ring0_addr"), "link 0 is still configured");
+    ensure!(!current_conf(lab)?.contains("ring0_addr"), "link 0 is still configured");
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! A change that has to be approved waits, and only a person who may can let it begin.
+//! A change that needs approval waits until an authorised user approves it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -12,7 +12,7 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::support::{
-    CLUSTER, apply, assert_undisturbed, changes, condition, file_in_force, formed, kubectl, now_ms,
+    CLUSTER, apply, assert_undisturbed, changes, condition, current_conf, formed, kubectl, now_ms,
     wait_ready, with_links,
 };
 use crate::threat_model::{Account, denied};
@@ -20,19 +20,19 @@ use crate::threat_model::{Account, denied};
 const SOON: Duration = Duration::from_secs(30);
 
 #[test]
-fn a_change_waits_until_somebody_who_may_approves_it() -> Result<()> {
+fn a_change_waits_for_an_authorised_approver() -> Result<()> {
     let lab = formed("approve")?;
-    let (before, began) = (file_in_force(&lab)?, now_ms());
+    let (before, began) = (current_conf(&lab)?, now_ms());
     apply(&lab, &editors())?;
     let editor = account(&lab, "editor", "Role", "editor")?;
     let approver = account(&lab, "approver", "ClusterRole", "pvecm-operator-approver")?;
 
-    apply(&lab, &careful())?;
-    let sentence = wait_for_question(&lab)?;
-    println!("{sentence}");
+    apply(&lab, &manual_spec())?;
+    let message = wait_approval_request(&lab)?;
+    println!("{message}");
     let change = open_change(&lab)?;
     let approve = format!("kubectl pvecm approve {change}");
-    ensure!(sentence.contains(&approve), "no `{approve}` in: {sentence}");
+    ensure!(message.contains(&approve), "no `{approve}` in: {message}");
 
     let plan = plugin(&lab, &approver, &["plan", CLUSTER, "--diff"])?;
     println!("{}{}", plan.stdout, plan.stderr);
@@ -41,33 +41,32 @@ fn a_change_waits_until_somebody_who_may_approves_it() -> Result<()> {
     println!("{}", explained.stdout);
     ensure!(explained.stdout.contains("WaitingForApproval"), "{explained:?}");
 
-    may_not(&plugin(&lab, &editor, &["approve", CLUSTER])?)?;
+    assert_approval_denied(&plugin(&lab, &editor, &["approve", CLUSTER])?)?;
     let patch =
         ["patch", "pvechange", &change, "--type=merge", "-p", r#"{"spec":{"approved":true}}"#];
     let operator = lab.state().join("kube/operator.kubeconfig");
-    may_not(&as_account(&lab, &operator, &patch)?)?;
+    assert_approval_denied(&as_account(&lab, &operator, &patch)?)?;
     let release = Account::operator(&lab).try_release(&format!("pvechange/{change}"))?;
     denied(&release, "has rollout.approval Manual")?;
     let spec = r#"{"spec":{"deletionPolicy":"Dissolve"}}"#;
-    let wish =
+    let patched =
         as_account(&lab, &operator, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", spec])?;
-    let policy = wish.stderr.contains("may not write the spec of a PveCluster");
-    ensure!(!wish.success() && policy, "not refused by the policy: {wish:?}");
-    ensure!(file_in_force(&lab)? == before, "something was written");
-    ensure!(open_change(&lab)? == change, "another change took its place");
+    let policy = patched.stderr.contains("may not write the spec of a PveCluster");
+    ensure!(!patched.success() && policy, "not refused by the policy: {patched:?}");
+    ensure!(current_conf(&lab)? == before, "something was written");
+    ensure!(open_change(&lab)? == change, "the change was replaced");
 
     let agreed = plugin(&lab, &approver, &["approve", CLUSTER])?;
     ensure!(agreed.success(), "not approved: {agreed:?}");
     wait_ready(&lab, SOON)?;
-    ensure!(file_in_force(&lab)?.contains("ring1_addr"), "the link is still missing");
+    ensure!(current_conf(&lab)?.contains("ring1_addr"), "the link is still missing");
     let history = plugin(&lab, &approver, &["history", CLUSTER])?;
     println!("{}", history.stdout);
     pauses(&lab, &lab.control_plane()?.kubeconfig())?;
     assert_undisturbed(&lab, began)
 }
 
-/// A pause is the plugin's while it lasts and nobody's after it; one that somebody else keeps is left
-/// alone.
+/// The plugin owns `paused` only during a pause, and refuses to override another field manager.
 fn pauses(lab: &Lab, admin: &Path) -> Result<()> {
     let run = |verb: &str| plugin(lab, admin, &[verb, CLUSTER, "--namespace", "pve"]);
     let paused =
@@ -84,12 +83,12 @@ fn pauses(lab: &Lab, admin: &Path) -> Result<()> {
             ],
         )
     };
-    for (verb, wanted, kept) in [("pause", "true", true), ("resume", "false", false)] {
-        let said = run(verb)?;
-        ensure!(said.success() && paused()? == wanted, "{verb}: {said:?}");
+    for (verb, expected, kept) in [("pause", "true", true), ("resume", "false", false)] {
+        let output = run(verb)?;
+        ensure!(output.success() && paused()? == expected, "{verb}: {output:?}");
         ensure!(owned()?.contains("f:paused") == kept, "owned after {verb}: {}", owned()?);
     }
-    let mut kept = careful();
+    let mut kept = manual_spec();
     kept["spec"]["rollout"]["paused"] = json!(false);
     apply(lab, &kept)?;
     let refused = run("pause")?;
@@ -99,8 +98,8 @@ fn pauses(lab: &Lab, admin: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The sample with a second link, under a rollout that lets nothing begin by itself.
-fn careful() -> Value {
+/// Returns the sample cluster with a second link and manual approval.
+fn manual_spec() -> Value {
     let links = json!([
         {"number": 0, "network": "10.50.0.0/24"}, {"number": 1, "network": "10.51.0.0/24"},
     ]);
@@ -109,7 +108,7 @@ fn careful() -> Value {
     spec
 }
 
-/// The name of the one change that has not ended, which no host may work on yet.
+/// Returns the name of the only open change, and checks that no stage is released.
 fn open_change(lab: &Lab) -> Result<String> {
     let all = changes(lab)?;
     let open: Vec<_> = all.iter().filter(|change| change["status"]["outcome"].is_null()).collect();
@@ -119,14 +118,14 @@ fn open_change(lab: &Lab) -> Result<String> {
     change["metadata"]["name"].as_str().map(str::to_owned).context("a change without a name")
 }
 
-pub(crate) fn wait_for_question(lab: &Lab) -> Result<String> {
+pub(crate) fn wait_approval_request(lab: &Lab) -> Result<String> {
     wait_until(SOON, "a change that waits for approval", || {
         let seen = condition(lab, "Reconciling").map_err(|error| format!("{error:#}"))?;
         if seen.1 == "WaitingForApproval" { Ok(seen.2) } else { Err(format!("{seen:?}")) }
     })
 }
 
-/// A role for people who may write changes and have no verb `approve`.
+/// Returns a Role that may write changes but lacks the `approve` verb.
 fn editors() -> Value {
     json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role",
         "metadata": {"name": "editor", "namespace": "pve"},
@@ -134,7 +133,7 @@ fn editors() -> Value {
                    "verbs": ["get", "list", "watch", "create", "update", "patch"]}]})
 }
 
-/// Makes an account with this role and returns its kubeconfig.
+/// Creates a `ServiceAccount` with this role and returns its kubeconfig.
 fn account(lab: &Lab, name: &str, kind: &str, role: &str) -> Result<PathBuf> {
     let meta = json!({"name": name, "namespace": "pve"});
     apply(lab, &json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": meta}))?;
@@ -159,7 +158,7 @@ pub(crate) fn plugin(lab: &Lab, account: &Path, arguments: &[&str]) -> Result<Ou
     inside(lab, (&binaries::find("kubectl-pvecm")?, account), arguments)
 }
 
-/// Runs a program inside the lab's network, under an account.
+/// Runs a binary in the lab's network with this kubeconfig.
 pub(crate) fn inside(
     lab: &Lab,
     (program, account): (&Path, &Path),
@@ -171,8 +170,8 @@ pub(crate) fn inside(
     command::output(&mut command)
 }
 
-/// Refused by the policy, not by some other rule.
-fn may_not(refused: &Output) -> Result<()> {
+/// Checks that the approval policy, and no other rule, denied the request.
+fn assert_approval_denied(refused: &Output) -> Result<()> {
     let policy = refused.stderr.contains("may not approve");
     ensure!(!refused.success() && policy, "not refused by the policy: {refused:?}");
     Ok(())

@@ -1,5 +1,5 @@
-//! The authkey is exchanged while everybody stays quorate, whoever dies in the middle, and nobody who reads
-//! objects or logs learns anything of it.
+//! Authkey rotation keeps quorum, survives killed agents, and leaks no part of a key to objects or
+//! logs.
 
 use std::collections::BTreeMap;
 use std::process::Stdio;
@@ -16,14 +16,14 @@ use crate::support::{
     get, kubectl, now_ms, wait_ready, wait_stalled, with_links,
 };
 
-/// Enough for a stage that is undone, and done again.
+/// Long enough for a rollback and a retry.
 const SOON: Duration = Duration::from_secs(120);
-/// A hand edit on a disk is seen within this.
-const SEEN: Duration = Duration::from_secs(15);
+/// The time limit for reporting a manual edit on a disk.
+const REPORT_LIMIT: Duration = Duration::from_secs(15);
 const LINKS: &str = r#"[{"number": 0, "network": "10.50.0.0/24"}]"#;
 
 #[test]
-fn the_authkey_is_exchanged_live_and_nothing_of_it_is_told_or_left() -> Result<()> {
+fn rotates_the_authkey_without_leaking_it() -> Result<()> {
     let lab = formed("keys")?;
     let old = one_key(&lab)?;
     let began = now_ms();
@@ -42,21 +42,24 @@ fn the_authkey_is_exchanged_live_and_nothing_of_it_is_told_or_left() -> Result<(
     let status = &cluster["status"]["authkey"];
     ensure!(status["generation"] == 1, "status.authkey is {status}");
     for host in HOSTS {
-        let told = get(&lab, &["pvehost", host])?["status"]["authkey"].clone();
-        ensure!(told["fingerprint"] == status["fingerprint"], "{host} says {told}, not {status}");
-        ensure!(told["generation"] == 1, "{host} says {told}");
+        let reported = get(&lab, &["pvehost", host])?["status"]["authkey"].clone();
+        ensure!(
+            reported["fingerprint"] == status["fingerprint"],
+            "{host} says {reported}, not {status}"
+        );
+        ensure!(reported["generation"] == 1, "{host} says {reported}");
         let (running, version) =
             (cmap(&lab, host, "totem.config_version")?, &cluster["status"]["configVersion"]);
         let runs_it = running.parse::<i64>().is_ok_and(|running| *version == running);
         ensure!(runs_it, "{host} runs {running}, not {version}");
     }
-    nothing_is_told(&lab, &[old, new])?;
-    a_daemon_that_starts_now_is_heard(&lab, "n3")
+    assert_not_leaked(&lab, &[old, new])?;
+    rejoins_after_restart(&lab, "n3")
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn an_agent_killed_between_the_new_key_and_the_reload_leaves_one_key_everywhere() -> Result<()> {
+fn rotation_survives_an_agent_killed_before_the_reload() -> Result<()> {
     let lab = formed("keykill")?;
     for (generation, host) in (1..).zip(HOSTS) {
         let (before, began) = (one_key(&lab)?, now_ms());
@@ -67,7 +70,7 @@ fn an_agent_killed_between_the_new_key_and_the_reload_leaves_one_key_everywhere(
         let killer = shell.stdin(Stdio::null()).spawn().context("cannot watch the key")?;
         let edited = Instant::now();
         want_generation(&lab, generation)?;
-        let status = killer.wait_with_output().context("the killer is gone")?.status;
+        let status = killer.wait_with_output().context("cannot wait for the kill script")?.status;
         ensure!(status.success(), "the agent of {host} was not killed: {status}");
         let ends = outcomes(&lab)?;
         println!(
@@ -82,24 +85,24 @@ fn an_agent_killed_between_the_new_key_and_the_reload_leaves_one_key_everywhere(
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn with_another_key_on_one_disk_nothing_is_reloaded_until_it_is_put_right() -> Result<()> {
+fn a_different_authkey_on_one_disk_blocks_reloads() -> Result<()> {
     let lab = formed("keydrift")?;
     let began = now_ms();
     let n3 = lab.host("n3")?;
-    n3.sh("cd /etc/corosync && cp -p authkey kept && head -c 256 /dev/urandom > odd && \
-           chmod 400 odd && mv odd authkey")?;
+    n3.sh("cd /etc/corosync && cp -p authkey kept && head -c 256 /dev/urandom > odd && chmod \
+           400 odd && mv odd authkey")?;
     let seen = Instant::now();
-    wait_until(SEEN, "n3 to tell that it has another key", || {
+    wait_until(REPORT_LIMIT, "n3 to report a different key", || {
         let key = |host| get(&lab, &["pvehost", host]).map(|it| it["status"]["authkey"].clone());
         let keys = key("n1").and_then(|n1| Ok((n1, key("n3")?)));
         let (n1, n3) = keys.map_err(|error| format!("{error:#}"))?;
         if n1["fingerprint"] == n3["fingerprint"] { Err(n3.to_string()) } else { Ok(()) }
     })?;
-    println!("another key is seen after {:.1} s", seen.elapsed().as_secs_f64());
+    println!("the different key was reported after {:.1} s", seen.elapsed().as_secs_f64());
     let priority = json!([{"number": 0, "network": "10.50.0.0/24", "priority": 9}]);
     apply(&lab, &with_links(&priority))?;
-    let sentence = wait_stalled(&lab, "AuthkeysDiffer")?;
-    ensure!(sentence.contains("n3"), "it does not name the host: {sentence}");
+    let message = wait_stalled(&lab, "AuthkeysDiffer")?;
+    ensure!(message.contains("n3"), "it does not name the host: {message}");
     n3.sh("cd /etc/corosync && mv kept authkey")?;
     wait_ready(&lab, SOON)?;
     let running = cmap(&lab, "n3", "totem.interface.0.knet_link_priority")?;
@@ -119,11 +122,11 @@ fn want_generation(lab: &Lab, generation: i32) -> Result<()> {
     Ok(())
 }
 
-/// The others understand a daemon that has read its key from the disk, so that is the key they run with.
-fn a_daemon_that_starts_now_is_heard(lab: &Lab, host: &str) -> Result<()> {
+/// A restarted corosync reads the key from disk. If it rejoins, its peers run with that key.
+fn rejoins_after_restart(lab: &Lab, host: &str) -> Result<()> {
     let began = Instant::now();
     lab.host(host)?.run(&["systemctl", "restart", "corosync"])?;
-    wait_until(SOON, &format!("{host} to be heard again"), || {
+    wait_until(SOON, &format!("{host} to rejoin"), || {
         let seen = lab.host(host).and_then(|host| host.exec(&["corosync-quorumtool", "-s"]));
         let seen = seen.map_err(|error| format!("{error:#}"))?.stdout;
         let is = |key: &str, value: &str| {
@@ -132,7 +135,7 @@ fn a_daemon_that_starts_now_is_heard(lab: &Lab, host: &str) -> Result<()> {
         if is("Nodes:", "3") && is("Quorate:", "Yes") { Ok(()) } else { Err(seen) }
     })?;
     println!(
-        "corosync of {host} restarted, heard again {:.1} s later",
+        "corosync on {host} rejoined {:.1} s after its restart",
         began.elapsed().as_secs_f64()
     );
     Ok(())
@@ -146,7 +149,7 @@ fn outcomes(lab: &Lab) -> Result<BTreeMap<String, usize>> {
     Ok(ends)
 }
 
-/// The key that all hosts have, as hexadecimal digits.
+/// Returns the key that all hosts share, in hexadecimal.
 fn one_key(lab: &Lab) -> Result<String> {
     let mut keys = Vec::new();
     for host in HOSTS {
@@ -158,8 +161,8 @@ fn one_key(lab: &Lab) -> Result<String> {
     Ok(keys.swap_remove(0))
 }
 
-/// No object and no log has a part of a key in any of the forms that programs print bytes in.
-fn nothing_is_told(lab: &Lab, keys: &[String]) -> Result<()> {
+/// Checks that no object or log contains a part of a key in any common encoding.
+fn assert_not_leaked(lab: &Lab, keys: &[String]) -> Result<()> {
     let kinds = "pveclusters,pvehosts,pvechanges,events,leases,configmaps";
     let mut places = vec![
         ("the API".to_owned(), kubectl(lab, &["get", kinds, "-A", "-o", "yaml"])?),
@@ -172,17 +175,17 @@ fn nothing_is_told(lab: &Lab, keys: &[String]) -> Result<()> {
     for (place, text) in places {
         ensure!(text.len() > 200, "{place} is empty");
         let found = keys.iter().flat_map(|key| forms(key)).find(|form| text.contains(form));
-        ensure!(found.is_none(), "{place} tells a part of a key: {found:?}");
+        ensure!(found.is_none(), "{place} leaks a part of a key: {found:?}");
     }
     Ok(())
 }
 
-/// Parts of a key: hexadecimal digits, base64, and numbers in a list.
+/// Returns parts of a key in hexadecimal, in base64 and as a list of numbers.
 fn forms(hex: &str) -> Vec<String> {
     let byte = |at: usize| u8::from_str_radix(&hex[2 * at..2 * at + 2], 16).unwrap_or(0);
     let bytes: Vec<u8> = (0..hex.len() / 2).map(byte).collect();
     let list: Vec<String> = bytes.iter().map(u8::to_string).collect();
-    // Whatever a key is embedded in, one of three beginnings is that of its base64.
+    // Base64 depends on the key's offset in the enclosing data, so try all three alignments.
     let base64 = (0..3).map(|from| BASE64_STANDARD.encode(&bytes[from..from + 30]));
     let hex = [hex[..32].to_owned(), hex[..32].to_uppercase(), hex[256..288].to_owned()];
     hex.into_iter().chain(base64).chain([list[..12].join(", "), list[..12].join(",")]).collect()

@@ -1,4 +1,5 @@
-//! A machine that a person declares away: the others go on with what goes without it, and it follows.
+//! While a host is declared away, the other members apply the changes that do not need it. The host
+//! catches up when it returns.
 
 use std::time::{Duration, Instant};
 
@@ -15,50 +16,50 @@ use crate::support::{
 };
 
 const LONG: Duration = Duration::from_secs(60);
-const REST: [&str; 2] = ["n1", "n2"];
+const PRESENT: [&str; 2] = ["n1", "n2"];
 const FILE: &str = "/etc/corosync/corosync.conf";
 
 #[test]
-fn a_link_moves_without_a_machine_in_repair_and_what_needs_it_waits() -> Result<()> {
+fn moves_a_link_while_a_host_is_away_and_defers_vote_changes() -> Result<()> {
     let lab = formed("away")?;
     send_away(&lab)?;
     wait_ready(&lab, LONG)?;
-    // One that is heard is a member like any other, and so is one of which only the agent is silent.
-    told(&lab, "n3 is declared away (new board), but is online")?;
+    // The host counts as present while its agent is connected or its corosync is a member.
+    plugin_shows(&lab, "n3 is declared away (new board), but is online")?;
     lab.host("n3")?.run(&["systemctl", "stop", "pvecm-agent"])?;
-    silent(&lab)?;
+    wait_disconnected(&lab)?;
     let moved = with_links(&json!([{"number": 0, "network": "10.52.0.0/24"}]));
     apply(&lab, &moved)?;
-    let sentence = wait_stalled(&lab, "HostNotConnected")?;
-    ensure!(sentence.contains("has it in the membership"), "{sentence}");
+    let message = wait_stalled(&lab, "HostNotConnected")?;
+    ensure!(message.contains("has it in the membership"), "{message}");
     ensure!(
         changes(&lab)?.len() == ended(&lab)?,
-        "a change was made of a member that was not asked"
+        "a change was created while n3 was still a member"
     );
 
     lab.host("n3")?.crash()?;
     let (off, clock) = (now_ms(), Instant::now());
-    in_force_without(&lab, "10.52.0.0/24")?;
-    println!("moved without n3 {:.1} s after its power went", clock.elapsed().as_secs_f64());
-    for host in REST {
+    moved_without_n3(&lab, "10.52.0.0/24")?;
+    println!("moved without n3 {:.1} s after it lost power", clock.elapsed().as_secs_f64());
+    for host in PRESENT {
         undisturbed_but_for(&lab, host, off, &[&[1, 2]])?;
         let file = lab.host(host)?.run(&["cat", FILE])?;
         for address in ["10.52.0.1", "10.52.0.2", "10.52.0.3"] {
             ensure!(file.contains(&format!("ring0_addr: {address}\n")), "{host}: {file}");
         }
     }
-    told(&lab, "n3 is declared away (new board)")?;
+    plugin_shows(&lab, "n3 is declared away (new board)")?;
 
     let mut votes = moved.clone();
     votes["spec"]["nodes"][0]["votes"] = json!(2);
     apply(&lab, &votes)?;
-    let sentence = wait_stalled(&lab, "HostAway")?;
-    println!("{sentence}");
-    ensure!(sentence.contains("n3 (new board)"), "{sentence}");
+    let message = wait_stalled(&lab, "HostAway")?;
+    println!("{message}");
+    ensure!(message.contains("n3 (new board)"), "{message}");
     votes["spec"]["nodes"][0]["votes"] = json!(1);
     apply(&lab, &votes)?;
 
-    // With its old file it would find nobody: the links are others.
+    // The link has moved, so n3 cannot reach its peers with its old configuration.
     let back = now_ms();
     lab.host("n3")?.boot()?;
     returns(&lab, back)?;
@@ -70,8 +71,7 @@ fn a_link_moves_without_a_machine_in_repair_and_what_needs_it_waits() -> Result<
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_token_changes_without_a_machine_in_repair_and_it_follows_with_nobody_but_the_others_to_ask()
--> Result<()> {
+fn an_away_host_catches_up_with_a_token_change_without_the_api_server() -> Result<()> {
     let lab = formed("awaytoken")?;
     send_away(&lab)?;
     lab.host("n3")?.crash()?;
@@ -82,7 +82,7 @@ fn a_token_changes_without_a_machine_in_repair_and_it_follows_with_nobody_but_th
     let known = changes(&lab)?.len();
     apply(&lab, &slower)?;
     succeeded(&lab, known)?;
-    for host in REST {
+    for host in PRESENT {
         undisturbed_but_for(&lab, host, off, &[])?;
         ensure!(cmap(&lab, host, "runtime.config.totem.token")? == "5125", "{host}");
     }
@@ -100,7 +100,7 @@ fn a_token_changes_without_a_machine_in_repair_and_it_follows_with_nobody_but_th
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_machine_that_comes_back_in_the_middle_of_a_move_breaks_nothing() -> Result<()> {
+fn an_away_host_may_return_in_any_stage_of_a_link_move() -> Result<()> {
     let lab = formed("awaymid")?;
     send_away(&lab)?;
     for stage in 1..=3_i64 {
@@ -123,7 +123,7 @@ fn a_machine_that_comes_back_in_the_middle_of_a_move_breaks_nothing() -> Result<
         let all = changes(&lab)?;
         let outcomes: Vec<_> = all[known..].iter().map(|c| &c["status"]["outcome"]).collect();
         println!("booted in stage {stage}: {outcomes:?}");
-        for host in REST {
+        for host in PRESENT {
             quorate_and_writable(&lab, host, from)?;
         }
         let took = wait_ready(&lab, 2 * LONG)?;
@@ -133,34 +133,34 @@ fn a_machine_that_comes_back_in_the_middle_of_a_move_breaks_nothing() -> Result<
 }
 
 fn send_away(lab: &Lab) -> Result<()> {
-    let said = ask(lab, &["host", "away", "n3", "--because", "new board"])?;
-    println!("{said}");
+    let message = ask(lab, &["host", "away", "n3", "--because", "new board"])?;
+    println!("{message}");
     Ok(())
 }
 
-/// Waits until the operator knows that n3 is silent.
-fn silent(lab: &Lab) -> Result<()> {
-    wait_until(LONG, "n3 not to be heard", || {
-        let (status, _, said) =
+/// Waits until the operator reports n3 as disconnected.
+fn wait_disconnected(lab: &Lab) -> Result<()> {
+    wait_until(LONG, "n3 to be disconnected", || {
+        let (status, _, message) =
             condition(lab, "HostsConnected").map_err(|error| format!("{error:#}"))?;
-        if status == "False" { Ok(()) } else { Err(said) }
+        if status == "False" { Ok(()) } else { Err(message) }
     })
 }
 
-/// Waits until all is as wanted but for the machine that is away.
+/// Waits until the cluster matches the spec on all hosts except n3.
 fn is_away(lab: &Lab) -> Result<()> {
     wait_until(LONG, "not Ready because n3 is away", || {
-        let (_, reason, said) = condition(lab, "Ready").map_err(|error| format!("{error:#}"))?;
-        if reason == "HostAway" && said.contains("matches the spec on n1, n2") {
+        let (_, reason, message) = condition(lab, "Ready").map_err(|error| format!("{error:#}"))?;
+        if reason == "HostAway" && message.contains("matches the spec on n1, n2") {
             Ok(())
         } else {
-            Err(format!("{reason}: {said}"))
+            Err(format!("{reason}: {message}"))
         }
     })
 }
 
-/// The same, with all members that are there on this network.
-fn in_force_without(lab: &Lab, network: &str) -> Result<()> {
+/// Like `is_away`, and checks that every node has an address in this network.
+fn moved_without_n3(lab: &Lab, network: &str) -> Result<()> {
     is_away(lab)?;
     let status = get(lab, &["pvecluster", CLUSTER])?["status"].clone();
     let prefix = network.trim_end_matches("0/24");
@@ -174,25 +174,26 @@ fn in_force_without(lab: &Lab, network: &str) -> Result<()> {
     Ok(())
 }
 
-/// What people are told of it by both verbs.
-fn told(lab: &Lab, words: &str) -> Result<()> {
+/// Checks that both `status` and `explain` print `words`.
+fn plugin_shows(lab: &Lab, words: &str) -> Result<()> {
     for verb in ["status", "explain"] {
-        let said = ask(lab, &[verb, CLUSTER])?;
-        ensure!(said.contains(words), "{verb}:\n{said}");
+        let message = ask(lab, &[verb, CLUSTER])?;
+        ensure!(message.contains(words), "{verb}:\n{message}");
     }
     Ok(())
 }
 
-/// Nobody does anything: it has the file of the others before its corosync starts, and nothing is reloaded for it.
+/// Checks that n3 got the current configuration before corosync started, without a reload on its
+/// peers.
 fn returns(lab: &Lab, back: u64) -> Result<()> {
     let took = wait_ready(lab, LONG)?;
     println!("ready {:.1} s after n3 had booted", took.as_secs_f64());
     let file = lab.host("n1")?.run(&["cat", FILE])?;
     ensure!(lab.host("n3")?.run(&["cat", FILE])? == file, "n3 has another file");
-    for host in REST {
+    for host in PRESENT {
         undisturbed_but_for(lab, host, back, &[&[1, 2, 3]])?;
         let mut versions = record(lab, host)?.config_versions(back, now_ms());
-        // It tells them its own when it comes.
+        // A joining node announces its own version.
         versions.retain(|change| change.node != Some(3));
         ensure!(versions.is_empty(), "{host} reloaded: {versions:?}");
     }
@@ -207,7 +208,7 @@ fn succeeded(lab: &Lab, known: usize) -> Result<()> {
     })
 }
 
-/// How many changes have their outcome.
+/// Counts the finished changes.
 fn ended(lab: &Lab) -> Result<usize> {
     Ok(changes(lab)?.iter().filter(|change| change["status"]["outcome"].is_string()).count())
 }
@@ -217,6 +218,6 @@ fn quorate_and_writable(lab: &Lab, host: &str, from: u64) -> Result<()> {
     let lost = record.quorum_gaps(from, until);
     ensure!(lost.is_empty(), "{host} lost quorum: {lost:?}");
     let read_only = record.read_only_gaps(from, until);
-    ensure!(read_only.is_empty(), "{host}: /etc/pve did not take writes: {read_only:?}");
+    ensure!(read_only.is_empty(), "{host}: /etc/pve was read-only: {read_only:?}");
     Ok(())
 }

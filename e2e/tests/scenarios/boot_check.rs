@@ -1,4 +1,4 @@
-//! A host that was off while its cluster changed is caught before its corosync starts.
+//! The boot check handles a host that was off while its cluster changed, before corosync starts.
 
 use std::time::{Duration, Instant};
 
@@ -18,9 +18,10 @@ const LONG: Duration = Duration::from_secs(60);
 const PVE: &str = "/etc/pve/corosync.conf";
 const DISK: &str = "/etc/corosync/corosync.conf";
 
-/// n4 and n3 are removed and the link is moved by hand while n5 is off. n1 has two votes, so that it can be.
+/// While n5 is off, n3 and n4 are removed and the link is moved manually. n1 has two votes to keep
+/// quorum.
 #[test]
-fn a_host_that_was_off_comes_back_with_the_file_in_force_and_a_removed_one_is_held() -> Result<()> {
+fn updates_an_outdated_host_and_blocks_removed_hosts_at_boot() -> Result<()> {
     let lab = Lab::up(Options { hosts: 5, ..Options::scenario("gate") }, &mut |_| ())?;
     let mut spec = cluster_of(&lab, &json!([{"number": 0, "network": "10.50.0.0/24"}]));
     spec["spec"]["nodes"][0]["votes"] = json!(2);
@@ -48,35 +49,36 @@ fn a_host_that_was_off_comes_back_with_the_file_in_force_and_a_removed_one_is_he
     lab.control_plane()?.stop_api_server()?;
     comes_back(&lab, "without the API server", (4, 4))?;
 
-    removed_ones_are_held(&lab)?;
+    removed_hosts_are_blocked(&lab)?;
     for host in ["n1", "n2"] {
         let lost = record(&lab, host)?.quorum_gaps(began, now_ms());
         ensure!(lost.is_empty(), "{host} lost quorum: {lost:?}");
     }
     lab.control_plane()?.start_api_server()?;
-    println!("{}", told(&lab, "n4", "Held")?);
-    // Any other file starts, as one that `pvecm add` wrote has to.
+    println!("{}", wait_quorate_reason(&lab, "n4", "Held")?);
+    // Only the outdated file is blocked. corosync must start with a new one, such as from
+    // `pvecm add`.
     n4.sh(&format!("echo '# another one' >>{DISK}; systemctl start corosync"))?;
     n4.run(&["systemctl", "is-active", "corosync"]).map(drop)
 }
 
-/// Nobody but the agents gave the cluster these keys.
+/// Waits until root can log in between all hosts, with keys that only the agents distributed.
 pub fn trust_each_other(lab: &Lab) -> Result<()> {
     for host in lab.hosts() {
-        wait_until(LONG, "root to be let in by every member", || {
+        wait_until(LONG, "root to log in on every member", || {
             lets_in(lab, &host).map_err(|error| format!("{error:#}"))
         })?;
     }
     Ok(())
 }
 
-/// As Proxmox VE's own tools go to another node: by root's key, and by the host key that the cluster has of it.
+/// Logs in on every node as Proxmox VE does: with root's key and the host key from /etc/pve.
 fn lets_in(lab: &Lab, host: &Host<'_>) -> Result<()> {
     for (n, other) in lab.hosts().iter().enumerate() {
         let name = other.name();
         let script = format!(
-            "ssh -o BatchMode=yes -o HostKeyAlias={name} -o GlobalKnownHostsFile=none \
-             -o UserKnownHostsFile=/etc/pve/nodes/{name}/ssh_known_hosts root@10.50.0.{} hostname",
+            "ssh -o BatchMode=yes -o HostKeyAlias={name} -o GlobalKnownHostsFile=none -o \
+             UserKnownHostsFile=/etc/pve/nodes/{name}/ssh_known_hosts root@10.50.0.{} hostname",
             n + 1
         );
         let answer = host.sh(&script)?;
@@ -85,18 +87,18 @@ fn lets_in(lab: &Lab, host: &Host<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Without the API server, first with a survivor in reach, then with nobody at the old addresses but each other:
-/// then what they know from the boot before holds them.
-fn removed_ones_are_held(lab: &Lab) -> Result<()> {
+/// The API server is down. At the first boot a member reports the removal. At the second, no member
+/// is reachable and the stored result blocks the start.
+fn removed_hosts_are_blocked(lab: &Lab) -> Result<()> {
     let (n3, n4, booted) = (lab.host("n3")?, lab.host("n4")?, now_ms());
-    are_held(&[&n3, &n4], "with a survivor in reach")?;
+    assert_start_blocked(&[&n3, &n4], "with a survivor in reach")?;
     let staying = ["n1", "n2", "n5"];
     for host in staying {
         lab.host(host)?.cut(Network::Net0)?;
     }
     n3.crash()?;
     n4.crash()?;
-    are_held(&[&n3, &n4], "with nobody but each other in reach")?;
+    assert_start_blocked(&[&n3, &n4], "with no member in reach")?;
     for host in staying {
         lab.host(host)?.heal(Network::Net0)?;
         undisturbed_but_for(lab, host, booted, &[])?;
@@ -104,11 +106,11 @@ fn removed_ones_are_held(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-/// What the gate is for, seen without it; and every host that is booted finds nobody who is quorate.
+/// Shows the failure that the boot check prevents, then a cold start in which no host finds a
+/// quorate peer.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_corosync_that_ended_by_itself_is_told_and_mended_and_a_cold_start_is_let_through() -> Result<()>
-{
+fn repairs_an_outdated_corosync_and_allows_a_cold_start() -> Result<()> {
     let lab = formed("outrun")?;
     trust_each_other(&lab)?;
     pause(&lab)?;
@@ -117,15 +119,15 @@ fn a_corosync_that_ended_by_itself_is_told_and_mended_and_a_cold_start_is_let_th
     n3.power_off()?;
     edit(&n1, |text| text.replace("totem {\n", "totem {\n  token: 4000\n"))?;
     n3.boot()?;
-    let sentence = told(&lab, "n3", "Outrun")?;
-    println!("{sentence}");
-    let wanted = "--property=ExecMainStatus,ExecMainCode,ActiveState,Result,ExecStop";
-    let state = n3.run(&["systemctl", "show", "corosync", wanted])?;
+    let message = wait_quorate_reason(&lab, "n3", "Outrun")?;
+    println!("{message}");
+    let expected = "--property=ExecMainStatus,ExecMainCode,ActiveState,Result,ExecStop";
+    let state = n3.run(&["systemctl", "show", "corosync", expected])?;
     println!("{state}");
     ensure!(state.contains("ExecMainStatus=0\n"), "{state}");
     let cluster = get(&lab, &["pvecluster", CLUSTER])?;
     ensure!(cluster["status"].to_string().contains("exited because"), "{}", cluster["status"]);
-    // As soon as it can, the agent asks what the gate would have asked.
+    // Once the unit is unmasked, the agent runs the boot check itself.
     n3.run(&["systemctl", "unmask", "pvecm-agent-gate"])?;
     wait_votes(&n1, (3, 3))?;
     same_files(&n1, &n3)?;
@@ -140,7 +142,7 @@ fn a_corosync_that_ended_by_itself_is_told_and_mended_and_a_cold_start_is_let_th
     for host in lab.hosts() {
         wait_votes(&host, (3, 3))?;
     }
-    println!("cold start: all are there {:.1} s after the power", power.elapsed().as_secs_f64());
+    println!("cold start: all hosts joined {:.1} s after power-on", power.elapsed().as_secs_f64());
     Ok(())
 }
 
@@ -149,14 +151,14 @@ fn pause(lab: &Lab) -> Result<()> {
     kubectl(lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", &paused]).map(drop)
 }
 
-fn wait_votes(host: &Host<'_>, wanted: Votes) -> Result<()> {
-    wait_until(LONG, &format!("votes {wanted:?} on {}", host.name()), || match votes(host) {
-        Some(seen) if seen == wanted => Ok(()),
+fn wait_votes(host: &Host<'_>, expected: Votes) -> Result<()> {
+    wait_until(LONG, &format!("votes {expected:?} on {}", host.name()), || match votes(host) {
+        Some(seen) if seen == expected => Ok(()),
         other => Err(format!("{other:?}")),
     })
 }
 
-/// As an administrator edits corosync.conf: the next version, through /etc/pve.
+/// Edits corosync.conf as an administrator does: in /etc/pve, with the next version.
 fn edit(host: &Host<'_>, change: impl FnOnce(&str) -> String) -> Result<()> {
     let text = host.run(&["cat", PVE])?;
     let version = version(&text)?;
@@ -179,7 +181,7 @@ fn without(text: &str, name: &str) -> String {
     format!("{head}{tail}")
 }
 
-/// Make before break: the new link is up before the old one goes.
+/// Moves the link without interruption: the new link connects before the old one is removed.
 fn move_link(lab: &Lab, n1: &Host<'_>) -> Result<()> {
     let both = |text: &str| {
         let line = |line: &str| match line.trim().strip_prefix("ring0_addr: 10.50.0.") {
@@ -200,15 +202,15 @@ fn move_link(lab: &Lab, n1: &Host<'_>) -> Result<()> {
     })
 }
 
-/// n5 is booted and is a member at once, with one change of the membership and no reload anywhere.
+/// Boots n5 and checks that it joins with one membership change and no reload.
 fn comes_back(lab: &Lab, how: &str, all: Votes) -> Result<()> {
     let (n1, n5) = (lab.host("n1")?, lab.host("n5")?);
     let (from, reloads, power) = (now_ms(), reloads(&n1)?, Instant::now());
     n5.boot()?;
     wait_votes(&n1, all)?;
-    println!("{how}: a member {:.1} s after the power", power.elapsed().as_secs_f64());
+    println!("{how}: joined {:.1} s after power-on", power.elapsed().as_secs_f64());
     println!("{}", outcome(&n5)?);
-    wait_until(LONG, "n5's /etc/pve to take writes", || {
+    wait_until(LONG, "n5's /etc/pve to be writable", || {
         let wrote = n5.exec(&["sh", "-c", "touch /etc/pve/back && rm /etc/pve/back"]);
         let wrote = wrote.map_err(|error| format!("{error:#}"))?;
         if wrote.success() { Ok(()) } else { Err(wrote.stderr) }
@@ -227,7 +229,7 @@ fn comes_back(lab: &Lab, how: &str, all: Votes) -> Result<()> {
 fn same_files(one: &Host<'_>, other: &Host<'_>) -> Result<()> {
     let first = one.run(&["cat", PVE])?;
     for (host, path) in [(one, DISK), (other, PVE), (other, DISK)] {
-        ensure!(host.run(&["cat", path])? == first, "{path} on {} is another one", host.name());
+        ensure!(host.run(&["cat", path])? == first, "{path} on {} differs", host.name());
     }
     Ok(())
 }
@@ -237,14 +239,14 @@ fn reloads(host: &Host<'_>) -> Result<usize> {
     Ok(journal.matches("Config reload requested").count())
 }
 
-/// Corosync does not start, neither at boot nor when somebody asks for it.
-pub fn are_held(hosts: &[&Host<'_>], how: &str) -> Result<()> {
+/// Boots the hosts and checks that corosync starts neither at boot nor on request.
+pub fn assert_start_blocked(hosts: &[&Host<'_>], how: &str) -> Result<()> {
     let power = Instant::now();
     hosts.iter().try_for_each(|host| host.power_on())?;
     for host in hosts {
         host.wait_until_booted()?;
         println!(
-            "{how}: {} is up {:.1} s after the power",
+            "{how}: {} is up {:.1} s after power-on",
             host.name(),
             power.elapsed().as_secs_f64()
         );
@@ -256,16 +258,16 @@ pub fn are_held(hosts: &[&Host<'_>], how: &str) -> Result<()> {
     Ok(())
 }
 
-/// What the gate said last.
+/// Returns the last result that the boot check logged.
 fn outcome(host: &Host<'_>) -> Result<String> {
     let words = "journalctl -b -u pvecm-agent-gate -t pvecm-agent -n 1 -o cat";
-    let said = host.run(&words.split(' ').collect::<Vec<_>>())?;
-    Ok(said.rsplit_once('=').map(|(_, outcome)| outcome.trim().to_owned()).unwrap_or_default())
+    let output = host.run(&words.split(' ').collect::<Vec<_>>())?;
+    Ok(output.rsplit_once('=').map(|(_, outcome)| outcome.trim().to_owned()).unwrap_or_default())
 }
 
-/// What a host's conditions say for this reason.
-pub(crate) fn told(lab: &Lab, host: &str, reason: &str) -> Result<String> {
-    wait_until(LONG, &format!("{host} to tell {reason}"), || {
+/// Waits until a host's `Quorate` condition has this reason, and returns its message.
+pub(crate) fn wait_quorate_reason(lab: &Lab, host: &str, reason: &str) -> Result<String> {
+    wait_until(LONG, &format!("{host} to report {reason}"), || {
         let status = get(lab, &["pvehost", host]).map_err(|error| format!("{error:#}"))?;
         let conditions = status["status"]["conditions"].as_array().cloned().unwrap_or_default();
         let is_it = |c: &&Value| c["type"] == "Quorate" && c["reason"] == reason;

@@ -1,4 +1,4 @@
-//! What the chart renders for which values, and which values it refuses.
+//! The chart's output for various values, and its validation of them.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,7 +10,7 @@ use pvecm_e2e::chart::{self, objects};
 use pvecm_e2e::command;
 use serde_json::{Value, json};
 
-/// Everything that can be switched on.
+/// Values that enable every optional feature.
 const ALL: [&str; 7] = [
     "--set=replicas=3",
     "--set=networkPolicy.enabled=true",
@@ -22,7 +22,7 @@ const ALL: [&str; 7] = [
 ];
 
 #[test]
-fn the_files_made_from_the_chart_are_what_it_renders() -> Result<()> {
+fn generated_manifests_match_the_chart() -> Result<()> {
     for (path, text) in chart::made()?.into_iter().chain([chart::install()?]) {
         let written = fs::read_to_string(&path).unwrap_or_default();
         ensure!(written == text, "{} is stale: cargo xtask crds", path.display());
@@ -31,7 +31,7 @@ fn the_files_made_from_the_chart_are_what_it_renders() -> Result<()> {
 }
 
 #[test]
-fn values_that_make_no_sense_are_refused_by_name() -> Result<()> {
+fn rejects_invalid_values_by_name() -> Result<()> {
     let refused = [
         ("--set=replica=2", "additional properties 'replica' not allowed"),
         ("--set=image.tags=x", "additional properties 'tags' not allowed"),
@@ -51,24 +51,24 @@ fn values_that_make_no_sense_are_refused_by_name() -> Result<()> {
         ("--set=leaderElection.renewDeadlineSeconds=15", "a leader must stop writing before"),
         ("--set=leaderElection.retryPeriodSeconds=10", "a leader must stop writing before"),
     ];
-    for (value, sentence) in refused {
+    for (value, message) in refused {
         let done = chart::template(&[value])?;
-        ensure!(!done.success(), "{value} is taken");
-        ensure!(done.stderr.contains(sentence), "{value}: {}", done.stderr);
+        ensure!(!done.success(), "{value} is accepted");
+        ensure!(done.stderr.contains(message), "{value}: {}", done.stderr);
     }
     Ok(())
 }
 
-/// `helm upgrade --reuse-values` knows nothing of what has come since: these groups are not in 0.0.1.
+/// `helm upgrade --reuse-values` omits newer values. These groups are not in 0.0.1.
 #[test]
-fn values_of_the_first_version_are_enough() -> Result<()> {
+fn renders_with_the_values_of_the_first_release() -> Result<()> {
     let lacking = "--set=tracing=null,rbac=null,networkPolicy=null,monitoring=null";
-    ensure!(objects(&[lacking])? == objects(&[])?, "another chart than with the defaults");
+    ensure!(objects(&[lacking])? == objects(&[])?, "the output differs from that of the defaults");
     Ok(())
 }
 
 #[test]
-fn an_image_is_named_by_its_digest_beside_a_tag() -> Result<()> {
+fn the_image_tag_may_include_a_digest() -> Result<()> {
     let digest = "a".repeat(64);
     let objects = objects(&[&format!("--set=image.tag=0.1.0@sha256:{digest}")])?;
     let image = &pod(&objects)?["containers"][0]["image"];
@@ -80,21 +80,21 @@ fn an_image_is_named_by_its_digest_beside_a_tag() -> Result<()> {
     Ok(())
 }
 
-/// Installed so, the operator would run without a kind to work on, and upgraded so, its definitions would stay old.
+/// Without the link, an installation would have no CRDs and an upgrade would keep the old ones.
 #[test]
-fn a_chart_that_lost_the_link_to_its_definitions_is_refused() -> Result<()> {
+fn rejects_a_chart_without_the_crd_symlink() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let copy = folder.path().join("chart");
     command::run(Command::new("cp").arg("--recursive").arg(chart::folder()).arg(&copy))?;
     fs::remove_file(copy.join("files/crds"))?;
-    let refused = chart::objects_of(&copy, &[]).err().context("it is taken")?;
+    let refused = chart::objects_of(&copy, &[]).err().context("the chart was accepted")?;
     ensure!(format!("{refused:#}").contains("files/crds is missing"), "{refused:#}");
     chart::objects_of(&copy, &["--set=crds.enabled=false"]).map(drop)
 }
 
-/// A value that the schema does not know is refused when helm renders its own defaults; this is the other way.
+/// Helm rejects defaults that the schema lacks. This test checks the other direction.
 #[test]
-fn the_schema_knows_no_value_that_the_chart_has_not() -> Result<()> {
+fn every_value_in_the_schema_has_a_default() -> Result<()> {
     let read = |name: &str| fs::read_to_string(chart::folder().join(name)).context(name.to_owned());
     let schema: Value = serde_json::from_str(&read("values.schema.json")?)?;
     let values = chart::read(&read("values.yaml")?)?.pop().context("no values")?;
@@ -103,16 +103,16 @@ fn the_schema_knows_no_value_that_the_chart_has_not() -> Result<()> {
 
 fn compare(schema: &Value, values: &Value, path: &str) -> Result<()> {
     for (name, below) in schema["properties"].as_object().into_iter().flatten() {
-        // Subcharts, and what a person may leave out.
+        // Values of subcharts, and optional ones.
         let absent = ["global", "requests", "limits"].contains(&&**name);
-        ensure!(absent || !values[name].is_null(), "{path}{name} stands in the schema alone");
+        ensure!(absent || !values[name].is_null(), "{path}{name} is only in the schema");
         compare(below, &values[name], &format!("{path}{name}."))?;
     }
     Ok(())
 }
 
 #[test]
-fn several_operators_are_spread_and_evicted_one_at_a_time() -> Result<()> {
+fn replicas_are_spread_and_have_a_disruption_budget() -> Result<()> {
     let one = objects(&[])?;
     ensure!(find(&one, "PodDisruptionBudget").is_err(), "a lone operator cannot be evicted");
     ensure!(pod(&one)?["topologySpreadConstraints"].is_null(), "a lone operator is spread");
@@ -123,14 +123,14 @@ fn several_operators_are_spread_and_evicted_one_at_a_time() -> Result<()> {
     let labels = &find(&three, "Deployment")?["spec"]["template"]["metadata"]["labels"];
     let spread = &pod(&three)?["topologySpreadConstraints"][0]["labelSelector"]["matchLabels"];
     for selector in [&budget["selector"]["matchLabels"], spread] {
-        let selector = selector.as_object().context("nobody is selected")?;
+        let selector = selector.as_object().context("no selector")?;
         ensure!(selector.iter().all(|(name, value)| labels[name] == *value), "{selector:?}");
     }
     Ok(())
 }
 
 #[test]
-fn pods_are_restricted_and_probed_whatever_the_values_are() -> Result<()> {
+fn pods_are_always_restricted_and_probed() -> Result<()> {
     for values in [&[][..], &ALL] {
         let objects = objects(values)?;
         let pod = pod(&objects)?;
@@ -149,15 +149,16 @@ fn pods_are_restricted_and_probed_whatever_the_values_are() -> Result<()> {
 }
 
 #[test]
-fn what_the_values_say_of_pods_is_in_the_pod() -> Result<()> {
-    let set = "podLabels.team=infra,podAnnotations.note=x,priorityClassName=high,nodeSelector.disk=ssd,\
-               image.repository=example.org/o,image.tag=v2,image.pullSecrets={key},log.level=debug,\
-               tolerations[0].operator=Exists,affinity.podAffinity.x=y,extraArgs={--log-format=text}";
+fn pod_values_reach_the_pod_template() -> Result<()> {
+    let set = "podLabels.team=infra,podAnnotations.note=x,priorityClassName=high,nodeSelector.\
+               disk=ssd,image.repository=example.org/o,image.tag=v2,image.pullSecrets={key},log.\
+               level=debug,tolerations[0].operator=Exists,affinity.podAffinity.x=y,\
+               extraArgs={--log-format=text}";
     let objects = objects(&["--set", set])?;
     let template = &find(&objects, "Deployment")?["spec"]["template"];
     let pod = pod(&objects)?;
     let container = &pod["containers"][0];
-    for (is, wanted) in [
+    for (is, expected) in [
         (&template["metadata"]["labels"]["team"], json!("infra")),
         (&template["metadata"]["annotations"], json!({"note": "x"})),
         (&pod["priorityClassName"], json!("high")),
@@ -168,7 +169,7 @@ fn what_the_values_say_of_pods_is_in_the_pod() -> Result<()> {
         (&container["image"], json!("example.org/o:v2")),
         (&container["env"][0], json!({"name": "RUST_LOG", "value": "debug"})),
     ] {
-        ensure!(*is == wanted, "{is} in place of {wanted}");
+        ensure!(*is == expected, "expected {expected}, got {is}");
     }
     let arguments = container["args"].as_array().context("no arguments")?;
     ensure!(arguments.last() == Some(&json!("--log-format=text")), "{arguments:?}");
@@ -176,20 +177,20 @@ fn what_the_values_say_of_pods_is_in_the_pod() -> Result<()> {
 }
 
 #[test]
-fn an_operator_of_two_namespaces_has_no_rights_in_others() -> Result<()> {
+fn watch_namespaces_limits_the_role_bindings() -> Result<()> {
     let objects = objects(&["--set=watchNamespaces={a,b}"])?;
     let bound: BTreeSet<&str> = all(&objects, "RoleBinding")
         .filter_map(|binding| binding["metadata"]["namespace"].as_str())
         .collect();
     ensure!(bound == BTreeSet::from(["a", "b", "pvecm-system"]), "{bound:?}");
-    ensure!(find(&objects, "ClusterRoleBinding").is_err(), "it is bound everywhere");
+    ensure!(find(&objects, "ClusterRoleBinding").is_err(), "there is a ClusterRoleBinding");
     let arguments = &pod(&objects)?["containers"][0]["args"];
     ensure!(arguments.to_string().contains(r#""--namespace=a","--namespace=b""#), "{arguments}");
     Ok(())
 }
 
 #[test]
-fn no_role_for_people_makes_a_change_or_writes_a_status() -> Result<()> {
+fn aggregated_roles_cannot_create_changes_or_write_a_status() -> Result<()> {
     let objects = objects(&[])?;
     let mut seen = 0;
     for role in all(&objects, "ClusterRole") {
@@ -204,18 +205,21 @@ fn no_role_for_people_makes_a_change_or_writes_a_status() -> Result<()> {
             ensure!(!resources.contains("pvechanges") || !verbs.contains("create"), "{rule}");
             let approves = verbs.contains("approve");
             let shared = labels.contains("to-edit") || labels.contains("to-view");
-            ensure!(!approves || !shared, "more than admin approves: {rule}");
+            ensure!(!approves || !shared, "a role other than admin may approve: {rule}");
         }
     }
     ensure!(seen == 3, "{seen} roles are aggregated");
     let without = chart::objects(&["--set=rbac.aggregate=false"])?;
-    ensure!(!json!(without).to_string().contains("aggregate-to-"), "they cannot be left out");
+    ensure!(
+        !json!(without).to_string().contains("aggregate-to-"),
+        "aggregation cannot be disabled"
+    );
     Ok(())
 }
 
 #[test]
-fn the_network_policy_has_the_metrics_port_name_servers_and_api_servers() -> Result<()> {
-    ensure!(find(&objects(&[])?, "NetworkPolicy").is_err(), "it is there without being asked for");
+fn the_network_policy_allows_metrics_dns_and_the_api_server() -> Result<()> {
+    ensure!(find(&objects(&[])?, "NetworkPolicy").is_err(), "it is enabled by default");
     let set = ["--set=networkPolicy.enabled=true", "--set=networkPolicy.apiServerPorts={6444}"];
     let objects = objects(&set)?;
     let policy = &find(&objects, "NetworkPolicy")?["spec"];
@@ -236,11 +240,11 @@ fn the_network_policy_has_the_metrics_port_name_servers_and_api_servers() -> Res
 }
 
 #[test]
-fn monitoring_is_there_when_it_is_asked_for() -> Result<()> {
+fn monitoring_objects_are_optional() -> Result<()> {
     let plain = objects(&[])?;
     ensure!(all(&plain, "Service").count() == 1, "nothing can be scraped");
     for kind in ["ServiceMonitor", "PrometheusRule", "ConfigMap"] {
-        ensure!(find(&plain, kind).is_err(), "{kind} is there without being asked for");
+        ensure!(find(&plain, kind).is_err(), "{kind} is enabled by default");
     }
     let url = "--set=monitoring.rules.repositoryUrl=https://git.example/r/";
     let more = "--set=monitoring.serviceMonitor.labels.release=p,monitoring.rules.labels.release=q";
@@ -265,7 +269,7 @@ fn monitoring_is_there_when_it_is_asked_for() -> Result<()> {
 }
 
 #[test]
-fn every_alert_has_its_runbook_and_every_runbook_its_alert() -> Result<()> {
+fn alerts_and_runbooks_match() -> Result<()> {
     let alerts = fs::read_to_string(chart::folder().join("files/alerts.yaml"))?;
     let alerts = chart::read(&alerts)?.pop().context("no alerts")?;
     let mut named = BTreeSet::new();
@@ -282,7 +286,7 @@ fn every_alert_has_its_runbook_and_every_runbook_its_alert() -> Result<()> {
 }
 
 #[test]
-fn what_kustomize_adds_is_what_the_chart_adds() -> Result<()> {
+fn the_production_overlay_matches_the_chart() -> Result<()> {
     let production = chart::read(&chart::kustomized("overlays/production")?)?;
     let helm = objects(&[&ALL[1..5], &["--set=replicas=2"]].concat())?;
     for object in &helm {
@@ -290,45 +294,45 @@ fn what_kustomize_adds_is_what_the_chart_adds() -> Result<()> {
         let same = |other: &&Value| other["kind"] == *kind && other["metadata"]["name"] == *name;
         let other = production.iter().find(same).with_context(|| format!("no {kind} {name}"))?;
         for part in ["spec", "data", "rules", "subjects", "roleRef"] {
-            let wanted = object[part].to_string().replace("\"Helm\"", "\"kustomize\"");
+            let expected = object[part].to_string().replace("\"Helm\"", "\"kustomize\"");
             let is = other[part].to_string();
-            ensure!(is == wanted, "{kind} {name} differs in {part}");
+            ensure!(is == expected, "{kind} {name} differs in {part}");
         }
     }
-    // The namespace itself is made by kustomize alone.
-    ensure!(production.len() == helm.len() + 1, "kustomize makes more than helm");
+    // Only kustomize creates the namespace.
+    ensure!(production.len() == helm.len() + 1, "kustomize renders other objects than helm");
     Ok(())
 }
 
-/// Namespaces and accounts go together wherever somebody puts the base.
+/// Every reference to the namespace must follow, including those in role bindings.
 #[test]
-fn the_base_moves_to_another_namespace_whole() -> Result<()> {
-    // Inside the tree: kustomize takes no absolute paths.
+fn the_base_can_move_to_another_namespace() -> Result<()> {
+    // The directory is inside the repository, because kustomize rejects absolute paths.
     let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
-    let up = way_up(folder.path())?;
+    let up = path_to_root(folder.path())?;
     let text = format!("namespace: elsewhere\nresources: [{up}/manifests/base]\n");
     fs::write(folder.path().join("kustomization.yaml"), text)?;
     let moved = chart::kustomize(folder.path())?;
-    ensure!(!moved.contains("pvecm-system"), "something stays behind:\n{moved}");
+    ensure!(!moved.contains("pvecm-system"), "the old namespace remains:\n{moved}");
     Ok(())
 }
 
 #[test]
-fn the_overlay_of_one_namespace_binds_no_rights_everywhere() -> Result<()> {
+fn the_single_namespace_overlay_has_no_cluster_role_binding() -> Result<()> {
     let objects = chart::read(&chart::kustomized("overlays/single-namespace")?)?;
-    ensure!(find(&objects, "ClusterRoleBinding").is_err(), "it is bound everywhere");
+    ensure!(find(&objects, "ClusterRoleBinding").is_err(), "there is a ClusterRoleBinding");
     let mut bindings = all(&objects, "RoleBinding");
     let bound = bindings.any(|binding| {
         binding["metadata"]["namespace"] == "pve" && binding["roleRef"]["kind"] == "ClusterRole"
     });
-    ensure!(bound, "it has no rights in pve");
+    ensure!(bound, "there is no RoleBinding in pve");
     let arguments = pod(&objects)?["containers"][0]["args"].to_string();
     ensure!(arguments.contains("--namespace=pve"), "{arguments}");
     Ok(())
 }
 
-/// The way up from a folder below the root of the repository.
-fn way_up(folder: &Path) -> Result<String> {
+/// Returns the relative path from a directory to the root of the repository.
+fn path_to_root(folder: &Path) -> Result<String> {
     let root = pvecm_e2e::operator::repository().canonicalize()?;
     let folder = folder.canonicalize()?;
     let below = folder.strip_prefix(root).context("the target directory is outside the tree")?;

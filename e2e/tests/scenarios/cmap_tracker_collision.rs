@@ -1,6 +1,6 @@
-//! corosync names a tracker of cmap by `random()`, and seeds that with the time of day at every new membership. Two
-//! connections that are opened within one second, each after such a change, can get the same names. That is rare, so here
-//! corosync draws one number only for its handles.
+//! corosync draws cmap tracker handles from `random()`, which it seeds with the time at every
+//! membership change. Two connections opened in the same second can therefore get the same handles.
+//! That is rare, so this test makes `random()` return a constant for handles.
 
 use std::fs;
 use std::process::Command;
@@ -12,7 +12,7 @@ use pvecm_e2e::command;
 use crate::support::{apply_sample, changes, lab, wait_ready};
 
 const LIBRARY: &str = "/usr/lib/one-number.so";
-/// libqb's timers and lists need numbers that differ.
+/// Only handles get the constant, because libqb's timers and lists need distinct numbers.
 const SOURCE: &str = r#"
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -33,7 +33,7 @@ int qb_hdb_handle_create(void *db, int size, void *handle) {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn an_agent_follows_a_corosync_that_gives_its_connections_the_same_trackers() -> Result<()> {
+fn the_agent_handles_colliding_cmap_trackers() -> Result<()> {
     let (lab, library) = (lab("trackers")?, one_number()?);
     for host in lab.hosts() {
         host.write_file(LIBRARY, &library, 0o644)?;
@@ -45,14 +45,14 @@ fn an_agent_follows_a_corosync_that_gives_its_connections_the_same_trackers() ->
         host.sh(&format!("grep -q {LIBRARY} /proc/$(cat /run/corosync.pid)/maps"))?;
     }
     let made = changes(&lab)?.len();
-    ensure!(made == 3, "three hosts took {made} changes");
+    ensure!(made == 3, "three hosts needed {made} changes");
     Ok(())
 }
 
-/// The library, compiled.
+/// Compiles the preload library.
 fn one_number() -> Result<Vec<u8>> {
-    let folder = tempfile::tempdir()?;
-    let made = folder.path().join("library");
+    let dir = tempfile::tempdir()?;
+    let made = dir.path().join("library");
     let mut cc = Command::new("cc");
     cc.args(["-shared", "-fPIC", "-xc", "-", "-o"]).arg(&made);
     command::run_with_input(&mut cc, SOURCE.as_bytes())?;

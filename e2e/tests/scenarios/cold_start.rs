@@ -1,4 +1,4 @@
-//! All hosts were off, and the cluster comes back as it was, whoever comes first.
+//! After all hosts were off, the cluster returns unchanged in any boot order.
 
 use std::time::Duration;
 
@@ -8,31 +8,35 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::json;
 
 use crate::support::{
-    HOSTS, apply, changes, condition, file_in_force, formed, now_ms, record, wait_ready, with_links,
+    HOSTS, apply, changes, condition, current_conf, formed, now_ms, record, wait_ready, with_links,
 };
 
 const LONG: Duration = Duration::from_secs(90);
 
 #[test]
-fn after_a_power_cut_nothing_is_changed_before_the_last_host_is_back() -> Result<()> {
+fn changes_wait_for_the_last_host_after_a_power_cut() -> Result<()> {
     let lab = formed("cold")?;
-    let (file, known) = (file_in_force(&lab)?, changes(&lab)?.len());
+    let (file, known) = (current_conf(&lab)?, changes(&lab)?.len());
     HOSTS.iter().try_for_each(|name| lab.host(name)?.crash())?;
-    says(&lab, "HostsConnected", "False", "no heartbeat from n1, n2, n3")?;
+    wait_condition(&lab, "HostsConnected", "False", "no heartbeat from n1, n2, n3")?;
     let prefers = json!([{"number": 0, "network": "10.50.0.0/24", "priority": 20}]);
     apply(&lab, &with_links(&prefers))?;
 
     let first = now_ms();
     lab.host("n3")?.boot()?;
-    says(&lab, "HostsConnected", "False", "no heartbeat from n1, n2")?;
-    says(&lab, "Quorate", "False", "no host with a current report is quorate")?;
+    wait_condition(&lab, "HostsConnected", "False", "no heartbeat from n1, n2")?;
+    wait_condition(&lab, "Quorate", "False", "no host with a current report is quorate")?;
     let second = now_ms();
     lab.host("n1")?.boot()?;
-    says(&lab, "Quorate", "True", "")?;
-    says(&lab, "HostsConnected", "False", "no heartbeat from n2")?;
-    says(&lab, "Ready", "False", "the agent on n2 is not connected")?;
+    wait_condition(&lab, "Quorate", "True", "")?;
+    wait_condition(&lab, "HostsConnected", "False", "no heartbeat from n2")?;
+    wait_condition(&lab, "Ready", "False", "the agent on n2 is not connected")?;
     let quorate = record(&lab, "n3")?.first_quorate_after(first).context("n3 has no quorum")?;
-    ensure!(quorate >= second, "n3 was quorate {} ms before another one", second - quorate);
+    ensure!(
+        quorate >= second,
+        "n3 was quorate {} ms before a second host booted",
+        second - quorate
+    );
     for host in ["n3", "n1"] {
         let now = lab.host(host)?.run(&["cat", "/etc/pve/corosync.conf"])?;
         ensure!(now == file, "changed on {host} with n2 off:\n{now}");
@@ -42,15 +46,18 @@ fn after_a_power_cut_nothing_is_changed_before_the_last_host_is_back() -> Result
     lab.host("n2")?.boot()?;
     let took = wait_ready(&lab, LONG)?;
     println!("ready {:.1} s after the last host had booted", took.as_secs_f64());
-    ensure!(file_in_force(&lab)?.contains("knet_link_priority: 20"), "the wish was forgotten");
+    ensure!(
+        current_conf(&lab)?.contains("knet_link_priority: 20"),
+        "the spec edit was not applied"
+    );
     Ok(())
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn in_any_order_and_with_nobody_to_ask_they_are_one_cluster_again() -> Result<()> {
+fn the_cluster_returns_in_any_boot_order_without_the_api_server() -> Result<()> {
     let lab = formed("coldorder")?;
-    let (file, known) = (file_in_force(&lab)?, changes(&lab)?.len());
+    let (file, known) = (current_conf(&lab)?, changes(&lab)?.len());
     lab.operator()?.kill()?;
     lab.control_plane()?.stop_api_server()?;
     for order in [["n1", "n2", "n3"], ["n2", "n3", "n1"], ["n3", "n1", "n2"]] {
@@ -64,16 +71,16 @@ fn in_any_order_and_with_nobody_to_ask_they_are_one_cluster_again() -> Result<()
                 all_work(&lab, &order[..up], began)?;
             }
         }
-        ensure!(file_in_force(&lab)? == file, "another file after {order:?}");
+        ensure!(current_conf(&lab)? == file, "corosync.conf differs after {order:?}");
     }
     lab.control_plane()?.start_api_server()?;
     lab.operator()?.start()?;
     wait_ready(&lab, LONG)?;
-    ensure!(changes(&lab)?.len() == known, "a change was made of a cluster that came back");
+    ensure!(changes(&lab)?.len() == known, "the cold start caused a change");
     Ok(())
 }
 
-/// These hosts are quorate and take writes since they were booted, in one membership of just them.
+/// Waits until exactly these hosts form one quorate membership with a writable /etc/pve.
 fn all_work(lab: &Lab, hosts: &[&str], booted: u64) -> Result<()> {
     wait_until(LONG, &format!("{hosts:?} to be one cluster"), || {
         let mut rings = Vec::new();
@@ -93,7 +100,7 @@ fn all_work(lab: &Lab, hosts: &[&str], booted: u64) -> Result<()> {
     })
 }
 
-fn says(lab: &Lab, kind: &str, status: &str, words: &str) -> Result<()> {
+fn wait_condition(lab: &Lab, kind: &str, status: &str, words: &str) -> Result<()> {
     wait_until(LONG, &format!("{kind} {status}: {words}"), || {
         let seen = condition(lab, kind).map_err(|error| format!("{error:#}"))?;
         if seen.0 == status && seen.2.contains(words) { Ok(()) } else { Err(format!("{seen:?}")) }

@@ -1,5 +1,4 @@
-//! The rules of the custom resources on a real API server: everything that its own CEL and schema have
-//! to accept or refuse.
+//! The CRDs' schemas and CEL rules on a real API server.
 
 use anyhow::{Context, Result, ensure};
 use pvecm_crds::cases::{self, Case};
@@ -9,11 +8,11 @@ use pvecm_e2e::operator::repository;
 use serde_json::Value;
 
 #[test]
-fn a_real_api_server_accepts_and_refuses_what_the_rules_say() -> Result<()> {
+fn the_api_server_enforces_the_crd_rules() -> Result<()> {
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("rules") };
     let lab = Lab::up(options, &mut |_| ())?;
-    let definitions = repository().join("crds/yaml").display().to_string();
-    kubectl(&lab, &["apply", "--server-side", "-k", &definitions], "")?;
+    let crds = repository().join("crds/yaml").display().to_string();
+    kubectl(&lab, &["apply", "--server-side", "-k", &crds], "")?;
     kubectl(&lab, &["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"], "")?;
     let cases = cases::all()?;
     ensure!(cases.iter().any(|case| case.refused.is_none()), "no case is accepted");
@@ -39,14 +38,17 @@ fn replay(lab: &Lab, case: &Case) -> Result<()> {
         (_, true) => &status,
     };
     let sent = kubectl(lab, verb, &case.object.to_string());
-    // Whatever became of it, the next case finds nothing.
+    // Clean up for the next case, whatever the result.
     kubectl(lab, &["delete", "--ignore-not-found", &named(&case.object)?], "")?;
     match (&case.refused, sent) {
         (None, sent) => sent.map(|_| ()).context("should be accepted"),
-        (Some(wanted), Ok(_)) => anyhow::bail!("should be refused: {wanted}"),
-        (Some(wanted), Err(error)) => {
-            let said = format!("{error:#}");
-            ensure!(said.contains(wanted), "refused for another reason than `{wanted}`: {said}");
+        (Some(expected), Ok(_)) => anyhow::bail!("should be refused: {expected}"),
+        (Some(expected), Err(error)) => {
+            let message = format!("{error:#}");
+            ensure!(
+                message.contains(expected),
+                "refused for another reason than `{expected}`: {message}"
+            );
             Ok(())
         }
     }

@@ -1,4 +1,4 @@
-//! A machine that a person declares dead.
+//! Removal of a host that an administrator declares dead.
 
 use std::time::Duration;
 
@@ -8,81 +8,88 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::json;
 
 use crate::approval::plugin;
-use crate::boot_check::{are_held, trust_each_other};
-use crate::removal::{of, stands_alone, undisturbed_but_for, votes};
+use crate::boot_check::{assert_start_blocked, trust_each_other};
+use crate::removal::{of, undisturbed_but_for, votes, wait_standalone};
 use crate::support::{apply, changes, condition, get, kubectl, now_ms, wait_ready};
 
 const LONG: Duration = Duration::from_secs(60);
-const FOLDER: &str = "/etc/pve/nodes";
+const NODES: &str = "/etc/pve/nodes";
 const GUEST: &str = "qemu-server/100.conf";
 
 #[test]
-fn a_machine_declared_dead_is_removed_once_nobody_hears_it_and_its_key_is_worth_nothing()
--> Result<()> {
+fn removes_a_dead_host_once_it_is_unreachable_and_rotates_the_authkey() -> Result<()> {
     let lab = Lab::up(Options { hosts: 3, ..Options::scenario("dead") }, &mut |_| ())?;
     apply(&lab, &of(&["n1", "n2", "n3"]))?;
     wait_ready(&lab, LONG)?;
     trust_each_other(&lab)?;
     let (began, known) = (now_ms(), changes(&lab)?.len());
     let n3 = lab.host("n3")?;
-    n3.sh(&format!("mkdir -p {FOLDER}/n3/qemu-server && echo 'name: web' >{FOLDER}/n3/{GUEST}"))?;
+    n3.sh(&format!("mkdir -p {NODES}/n3/qemu-server && echo 'name: web' >{NODES}/n3/{GUEST}"))?;
     declare(&lab)?;
     reason(&lab, "DeadIsSeen", "n3 is declared dead (PDU port 7 off), but its agent is connected")?;
-    // Its corosync still votes, though nobody hears its agent.
+    // Its corosync still votes after its agent has stopped.
     n3.run(&["systemctl", "stop", "pvecm-agent"])?;
     reason(&lab, "DeadIsSeen", "in the membership")?;
-    ensure!(changes(&lab)?.len() == known, "a change was made of one that lives");
+    ensure!(changes(&lab)?.len() == known, "a change was created for a running host");
 
     n3.crash()?;
     reason(&lab, "StillReferenced", "guests 100; move the files of its guests")?;
-    ensure!(changes(&lab)?.len() == known, "a change was made of one that has guests");
-    let folder = format!("{FOLDER}/n1/qemu-server");
-    lab.host("n1")?.sh(&format!("mkdir -p {folder} && mv {FOLDER}/n3/{GUEST} {folder}/"))?;
+    ensure!(changes(&lab)?.len() == known, "a change was created for a host with guests");
+    let dir = format!("{NODES}/n1/qemu-server");
+    lab.host("n1")?.sh(&format!("mkdir -p {dir} && mv {NODES}/n3/{GUEST} {dir}/"))?;
     let moved = now_ms();
-    wait_until(2 * LONG, "n3 to be off the list and another key in force", || {
-        another_key(&lab).map_err(|error| format!("{error:#}"))
+    wait_until(2 * LONG, "n3 to be removed and the authkey to be rotated", || {
+        authkey_is_rotated(&lab).map_err(|error| format!("{error:#}"))
     })?;
     println!(
-        "removed and another key in force {:.1} s after its guest was moved",
+        "removed and authkey rotated {:.1} s after its guest was moved",
         seconds(now_ms() - moved)
     );
     for host in ["n1", "n2"] {
-        let buried = &get(&lab, &["pvehost", host])?["status"]["tombstones"];
-        ensure!(buried[0]["nodeId"] == 3 && buried[0]["keepsKey"] == 0, "{host}: {buried}");
+        let tombstones = &get(&lab, &["pvehost", host])?["status"]["tombstones"];
+        ensure!(
+            tombstones[0]["nodeId"] == 3 && tombstones[0]["keepsKey"] == 0,
+            "{host}: {tombstones}"
+        );
         undisturbed_but_for(&lab, host, began, &[&[1, 2]])?;
     }
     ensure!(votes(&lab.host("n1")?) == Some((2, 2)), "{:?}", votes(&lab.host("n1")?));
 
-    // Booted again with its old disk it asks those who stay, and puts it all away once it is told to.
+    // With its old disk, n3 learns of its removal from its peers. It archives its cluster files
+    // once it reaches the API server.
     let back = now_ms();
     lab.control_plane()?.stop_api_server()?;
-    are_held(&[&n3], "with the API server away")?;
-    let answer = n3.sh("ssh -o BatchMode=yes -o HostKeyAlias=n1 -o GlobalKnownHostsFile=none \
-         -o UserKnownHostsFile=/etc/pve/nodes/n1/ssh_known_hosts root@10.50.0.1 hostname")?;
+    assert_start_blocked(&[&n3], "without the API server")?;
+    let answer = n3
+        .sh("ssh -o BatchMode=yes -o HostKeyAlias=n1 -o GlobalKnownHostsFile=none -o \
+             UserKnownHostsFile=/etc/pve/nodes/n1/ssh_known_hosts root@10.50.0.1 hostname")?;
     ensure!(
         answer.contains("cluster_name: "),
-        "its key opens more than the gate's question: {answer}"
+        "its SSH key allows more than the boot check's query: {answer}"
     );
     lab.control_plane()?.start_api_server()?;
-    stands_alone(&lab, "n3")?;
+    wait_standalone(&lab, "n3")?;
     for host in ["n1", "n2"] {
         undisturbed_but_for(&lab, host, back, &[])?;
     }
     Ok(())
 }
 
-/// The plugin itself declares nobody dead who is heard: that is left to those who insist.
+/// The plugin refuses to declare a connected host dead, so this patches the spec directly.
 fn declare(lab: &Lab) -> Result<()> {
     let words = ["host", "dead", "n3", "--because", "PDU port 7 off", "--namespace", "pve"];
-    let said = plugin(lab, &lab.control_plane()?.kubeconfig(), &words)?;
-    ensure!(!said.success() && said.stderr.contains("n3 is not dead"), "not refused: {said:?}");
+    let output = plugin(lab, &lab.control_plane()?.kubeconfig(), &words)?;
+    ensure!(
+        !output.success() && output.stderr.contains("n3 is not dead"),
+        "not refused: {output:?}"
+    );
     let absence = json!({"spec": {"absence": {"kind": "Dead", "because": "PDU port 7 off"}}});
     kubectl(lab, &["patch", "pvehost", "n3", "--type=merge", "-p", &absence.to_string()])?;
     Ok(())
 }
 
-/// Whether those who stay have exchanged the authkey since they were formed.
-fn another_key(lab: &Lab) -> Result<()> {
+/// Checks that the remaining members have rotated the authkey once.
+fn authkey_is_rotated(lab: &Lab) -> Result<()> {
     for host in ["n1", "n2"] {
         let status = &get(lab, &["pvehost", host])?["status"];
         let key = &status["authkey"]["generation"];
@@ -102,8 +109,8 @@ fn another_key(lab: &Lab) -> Result<()> {
 fn reason(lab: &Lab, reason: &str, words: &str) -> Result<()> {
     wait_until(LONG, reason, || {
         let (_, found, message) = condition(lab, "Ready").map_err(|error| format!("{error:#}"))?;
-        let is_said = found == reason && message.contains(words);
-        if is_said { Ok(()) } else { Err(format!("{found}: {message}")) }
+        let matches = found == reason && message.contains(words);
+        if matches { Ok(()) } else { Err(format!("{found}: {message}")) }
     })
 }
 

@@ -1,5 +1,5 @@
-//! What somebody changes beside the operator is shown with host and key within 15 s, and put back or left
-//! as the spec says. Nobody loses quorum over it.
+//! Manual edits are reported with host and key within 15 s, and reverted if the spec says so. No
+//! host loses quorum.
 
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
@@ -10,11 +10,11 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::support::{
-    CLUSTER, ForeignLock, HOSTS, apply, assert_undisturbed, changes, cmap, condition,
-    file_in_force, formed, get, now_ms, wait_ready, watch, with_links,
+    CLUSTER, ForeignLock, HOSTS, apply, assert_undisturbed, changes, cmap, condition, current_conf,
+    formed, get, now_ms, wait_ready, watch, with_links,
 };
 
-/// What the issue allows between an edit and its row in the status.
+/// The time limit from an edit to its entry in the status.
 const SHOWN: Duration = Duration::from_secs(15);
 const SOON: Duration = Duration::from_secs(60);
 
@@ -23,26 +23,26 @@ const DISK: &str = "/etc/corosync/corosync.conf";
 const LOCK: &str = "/etc/pve/priv/lock/file-corosync_conf";
 
 #[test]
-fn every_hand_edit_is_shown_with_host_and_key_and_put_back() -> Result<()> {
+fn reports_and_reverts_manual_edits() -> Result<()> {
     let lab = formed("drift")?;
-    let told = watch_drift(&lab)?;
+    let events = watch_drift(&lab)?;
     apply(&lab, &spec("Correct"))?;
     wait_ready(&lab, SOON)?;
     let began = now_ms();
 
     let edited = edit_through_pmxcfs(&lab, "token: 4000", "token: 3500")?;
-    shown(&told, edited, "through /etc/pve", ("totem.token", &HOSTS, Some("4000")))?;
-    put_back(&lab, edited)?;
-    ensure!(file_in_force(&lab)?.contains("token: 4000"), "the token is not put back");
+    shown(&events, edited, "through /etc/pve", ("totem.token", &HOSTS, Some("4000")))?;
+    wait_reverted(&lab, edited)?;
+    ensure!(current_conf(&lab)?.contains("token: 4000"), "the token was not reverted");
 
     let edited = edit_disk(&lab, "n3", "token: 4000", "token: 3500")?;
-    shown(&told, edited, "on n3's disk", ("totem.token", &["n3"], Some("4000")))?;
-    put_back(&lab, edited)?;
-    file_in_force(&lab)?;
+    shown(&events, edited, "on n3's disk", ("totem.token", &["n3"], Some("4000")))?;
+    wait_reverted(&lab, edited)?;
+    current_conf(&lab)?;
 
     let edited = edit_runtime(&lab, "n2", &["totem.token", "u32", "3500"])?;
-    shown(&told, edited, "in n2's daemon", ("totem.token", &["n2"], Some("4000")))?;
-    put_back(&lab, edited)?;
+    shown(&events, edited, "in n2's daemon", ("totem.token", &["n2"], Some("4000")))?;
+    wait_reverted(&lab, edited)?;
     for host in HOSTS {
         let token = cmap(&lab, host, "runtime.config.totem.token")?;
         ensure!(token == "4125", "the token on {host} is {token}");
@@ -50,44 +50,44 @@ fn every_hand_edit_is_shown_with_host_and_key_and_put_back() -> Result<()> {
         ensure!(ping == "2062", "the ping timeout on {host} is {ping}");
     }
 
-    // What the spec does not name stays, and nobody speaks of it.
+    // A key that the spec does not manage is neither reverted nor reported.
     let count = changes(&lab)?.len();
     edit_through_pmxcfs(&lab, "debug: off", "debug: on")?;
     wait_until(SOON, "the edit on every disk", || {
-        let text = file_in_force(&lab).map_err(|error| format!("{error:#}"))?;
+        let text = current_conf(&lab).map_err(|error| format!("{error:#}"))?;
         if text.contains("debug: on") { Ok(()) } else { Err(text) }
     })?;
     wait_ready(&lab, SOON)?;
-    ensure!(changes(&lab)?.len() == count, "a change was made of an edit that nobody manages");
+    ensure!(changes(&lab)?.len() == count, "an unmanaged key caused a change");
     ensure!(condition(&lab, "Drifted")?.0 == "False", "an unmanaged key counts as drift");
     assert_undisturbed(&lab, began)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn with_report_an_edit_is_shown_and_stays_and_a_foreign_lock_is_waited_for() -> Result<()> {
+fn report_mode_keeps_edits_and_correction_waits_for_a_foreign_lock() -> Result<()> {
     let lab = formed("report")?;
-    let told = watch_drift(&lab)?;
+    let events = watch_drift(&lab)?;
     apply(&lab, &spec("Report"))?;
     wait_ready(&lab, SOON)?;
     let (began, count) = (now_ms(), changes(&lab)?.len());
 
     let edited = edit_through_pmxcfs(&lab, "token: 4000", "token: 3500")?;
-    shown(&told, edited, "through /etc/pve", ("totem.token", &HOSTS, Some("4000")))?;
+    shown(&events, edited, "through /etc/pve", ("totem.token", &HOSTS, Some("4000")))?;
     let edited = edit_disk(&lab, "n3", "debug: off", "debug: on")?;
-    shown(&told, edited, "on n3's disk", ("logging.debug", &["n3"], None))?;
-    wait_until(SOON, "a ready condition that says why", || {
+    shown(&events, edited, "on n3's disk", ("logging.debug", &["n3"], None))?;
+    wait_until(SOON, "Ready to have the reason DriftReported", || {
         let ready = condition(&lab, "Ready").map_err(|error| format!("{error:#}"))?;
         if ready.1 == "DriftReported" { Ok(()) } else { Err(format!("{ready:?}")) }
     })?;
-    ensure!(changes(&lab)?.len() == count, "something was begun although drift is only reported");
+    ensure!(changes(&lab)?.len() == count, "a change was created although drift is only reported");
     ensure!(lab.host("n3")?.run(&["cat", DISK])?.contains("debug: on"), "the disk was touched");
 
-    // Somebody else writes corosync.conf: with the lock of Proxmox VE held, nobody here does.
+    // No agent may write corosync.conf while another program holds Proxmox VE's lock.
     let lock = ForeignLock::take(&lab, LOCK)?;
     let before = lab.host("n1")?.run(&["cat", PVE])?;
     apply(&lab, &spec("Correct"))?;
-    wait_until(SOON, "a change that ended unwritten", || {
+    wait_until(SOON, "the change to be rolled back", || {
         let all = changes(&lab).map_err(|error| format!("{error:#}"))?;
         let last = all.last().map(|change| change["status"].clone()).unwrap_or_default();
         if all.len() > count && last["outcome"] == "RolledBack" {
@@ -96,15 +96,15 @@ fn with_report_an_edit_is_shown_and_stays_and_a_foreign_lock_is_waited_for() -> 
             Err(last.to_string())
         }
     })?;
-    println!("unwritten: {}", changes(&lab)?.pop().unwrap_or_default()["status"]["message"]);
+    println!("rolled back: {}", changes(&lab)?.pop().unwrap_or_default()["status"]["message"]);
     ensure!(
         lab.host("n1")?.run(&["cat", PVE])? == before,
         "/etc/pve was written under a foreign lock"
     );
-    ensure!(lab.host("n3")?.run(&["cat", DISK])?.contains("debug: on"), "so was n3's disk");
+    ensure!(lab.host("n3")?.run(&["cat", DISK])?.contains("debug: on"), "n3's disk was written");
     lock.give_back(&lab)?;
     wait_ready(&lab, SOON)?;
-    ensure!(file_in_force(&lab)?.contains("token: 4000"), "the token is not put back");
+    ensure!(current_conf(&lab)?.contains("token: 4000"), "the token was not reverted");
     assert_undisturbed(&lab, began)
 }
 
@@ -115,7 +115,7 @@ fn spec(drift: &str) -> Value {
     spec
 }
 
-/// As `vi /etc/pve/corosync.conf` with a higher version would.
+/// Edits /etc/pve/corosync.conf and increments its version, as an administrator would.
 fn edit_through_pmxcfs(lab: &Lab, from: &str, to: &str) -> Result<Instant> {
     let script = format!(
         r#"v=$(sed -n 's/.*config_version: //p' {PVE})
@@ -138,23 +138,23 @@ fn edit_runtime(lab: &Lab, host: &str, value: &[&str]) -> Result<Instant> {
     Ok(Instant::now())
 }
 
-/// The rows of the status, the sentence of the condition, and when the API server told them.
-pub(crate) type Told = (Instant, Value, String);
+/// The time of a watch event, `status.drift`, and the message of the `Drifted` condition.
+pub(crate) type DriftEvent = (Instant, Value, String);
 
-pub(crate) fn watch_drift(lab: &Lab) -> Result<Receiver<Told>> {
-    // Not a tab in between: kubectl makes columns of those.
+pub(crate) fn watch_drift(lab: &Lab) -> Result<Receiver<DriftEvent>> {
+    // The separator is not a tab, which kubectl would expand into columns.
     let template =
         r#"{.status.drift}{"@"}{.status.conditions[?(@.type=="Drifted")].message}{"\n"}"#;
     watch(lab, "pveclusters", template, |line| {
-        let (rows, said) = line.rsplit_once('@')?;
-        Some((Instant::now(), serde_json::from_str(rows).ok()?, said.to_owned()))
+        let (rows, message) = line.rsplit_once('@')?;
+        Some((Instant::now(), serde_json::from_str(rows).ok()?, message.to_owned()))
     })
 }
 
-/// Waits for the row with this key, these hosts and this wish, and for the sentence that names them. It
-/// may be put back within a second, so what counts is what was told, not what is there now.
+/// Waits for the drift entry with this key, these hosts and this spec value, and for a message that
+/// names them. It reads watch events, because the edit may be reverted within a second.
 pub(crate) fn shown(
-    told: &Receiver<Told>,
+    events: &Receiver<DriftEvent>,
     edited: Instant,
     place: &str,
     (key, hosts, spec): (&str, &[&str], Option<&str>),
@@ -165,11 +165,11 @@ pub(crate) fn shown(
     let mut last = Value::Null;
     loop {
         let left = SHOWN.saturating_sub(edited.elapsed());
-        let Ok((at, rows, said)) = told.recv_timeout(left) else {
+        let Ok((at, rows, message)) = events.recv_timeout(left) else {
             bail!("{key} edited {place} is not shown within {SHOWN:?}; last seen: {last}");
         };
         let row = rows.as_array().and_then(|rows| rows.iter().find(is_it));
-        if let Some(row) = row.filter(|_| said.contains(key) && said.contains(hosts[0])) {
+        if let Some(row) = row.filter(|_| message.contains(key) && message.contains(hosts[0])) {
             let after = at.saturating_duration_since(edited).as_secs_f64();
             println!("{key} edited {place}: shown after {after:.1} s: {row}");
             return Ok(());
@@ -178,14 +178,14 @@ pub(crate) fn shown(
     }
 }
 
-pub(crate) fn put_back(lab: &Lab, edited: Instant) -> Result<()> {
-    wait_until(SOON, "the edit to be put back", || {
+pub(crate) fn wait_reverted(lab: &Lab, edited: Instant) -> Result<()> {
+    wait_until(SOON, "the edit to be reverted", || {
         let cluster = get(lab, &["pvecluster", CLUSTER]).map_err(|error| format!("{error:#}"))?;
         let drifted = condition(lab, "Drifted").map_err(|error| format!("{error:#}"))?;
         let rows = &cluster["status"]["drift"];
         if drifted.0 == "False" && rows.is_null() { Ok(()) } else { Err(rows.to_string()) }
     })?;
     wait_ready(lab, SOON)?;
-    println!("put back and ready after {:.1} s", edited.elapsed().as_secs_f64());
+    println!("reverted and ready after {:.1} s", edited.elapsed().as_secs_f64());
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The lab on an API server that it did not start and reaches only through a kubeconfig.
+//! A lab on an existing API server, which it reaches only through a kubeconfig.
 
 use std::fs::File;
 use std::time::Duration;
@@ -7,20 +7,19 @@ use anyhow::{Context, Result, anyhow, ensure};
 use nix::sched::{CloneFlags, setns};
 use pvecm_e2e::{Lab, Level, Options};
 
-use crate::support::{apply_sample, file_in_force, kubectl, wait_ready};
+use crate::support::{apply_sample, current_conf, kubectl, wait_ready};
 
-/// A lab without hosts' agents lends its API server: whoever is in its network reaches that as a
-/// person reaches any cluster.
+/// A bare lab provides the existing API server.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_cluster_forms_through_somebody_elses_api_server_and_leaves_nothing_there() -> Result<()> {
+fn forms_a_cluster_on_an_external_api_server_and_cleans_up() -> Result<()> {
     let owner = Options { level: Level::Bare, hosts: 1, ..Options::scenario("owner") };
     let owner = Lab::up(owner, &mut |_| ())?;
-    // `pve` is what the owner itself made as a lab; a person's cluster has nothing of the kind.
+    // The first lab created `pve` itself. A user's cluster has no such namespace.
     kubectl(&owner, &["delete", "namespace", "pve"])?;
     kubectl(&owner, &["create", "namespace", "pve"])?;
     let refused =
-        in_network_of(&owner, || guest(&owner))?.err().context("it took a used cluster")?;
+        in_network_of(&owner, || guest(&owner))?.err().context("a cluster in use was accepted")?;
     ensure!(
         format!("{refused:#}").contains("pve exists and was not created by a lab"),
         "{refused:#}"
@@ -30,7 +29,7 @@ fn a_cluster_forms_through_somebody_elses_api_server_and_leaves_nothing_there() 
     let guest = in_network_of(&owner, || guest(&owner))??;
     apply_sample(&guest, "three-nodes.yaml")?;
     wait_ready(&guest, Duration::from_secs(60))?;
-    file_in_force(&guest)?;
+    current_conf(&guest)?;
     guest.control_plane()?.stop_api_server()?;
     ensure!(kubectl(&guest, &["get", "pve"]).is_err(), "the lab is not cut off");
     kubectl(&owner, &["get", "namespace", "pve"])?;
@@ -49,7 +48,7 @@ fn guest(owner: &Lab) -> Result<Lab> {
     Lab::up(Options { use_cluster, ..Options::scenario("guest") }, &mut |_| ())
 }
 
-/// Does something as a person whose machine is in a lab's network.
+/// Runs `work` in the lab's network namespace.
 fn in_network_of<T: Send>(lab: &Lab, work: impl FnOnce() -> T + Send) -> Result<T> {
     let path = format!("/proc/{}/ns/net", lab.supervisor().pid());
     let network = File::open(path).context("the lab's network is gone")?;

@@ -16,8 +16,8 @@ fn every_host_has_its_own_ssh_keys_and_certificate() -> Result<()> {
     let lab = Lab::up(options, &mut |_| ())?;
     let mut keys = BTreeSet::new();
     for host in lab.hosts() {
-        host.sh("cd /etc/pve; openssl verify -CAfile pve-root-ca.pem local/pve-ssl.pem; \
-             test -d qemu-server/; cmp /root/.ssh/authorized_keys /root/.ssh/id_rsa.pub")?;
+        host.sh("cd /etc/pve; openssl verify -CAfile pve-root-ca.pem local/pve-ssl.pem; test -d \
+                 qemu-server/; cmp /root/.ssh/authorized_keys /root/.ssh/id_rsa.pub")?;
         let bodies =
             host.sh("grep -ho 'AAAA[^ ]*' /root/.ssh/id_rsa.pub /etc/pve/local/ssh_known_hosts")?;
         keys.extend(bodies.lines().map(str::to_owned));
@@ -32,8 +32,8 @@ fn every_host_has_its_own_ssh_keys_and_certificate() -> Result<()> {
 fn a_cluster_forms_on_hosts_with_an_empty_database() -> Result<()> {
     let lab = lab("empty-database")?;
     for host in lab.hosts() {
-        host.sh("systemctl stop pve-cluster; rm /var/lib/pve-cluster/config.db*; \
-             systemctl start pve-cluster; test ! -e /etc/pve/priv")?;
+        host.sh("systemctl stop pve-cluster; rm /var/lib/pve-cluster/config.db*; systemctl \
+                 start pve-cluster; test ! -e /etc/pve/priv")?;
     }
     apply_sample(&lab, "three-nodes.yaml")?;
     wait_ready(&lab, Duration::from_secs(120)).map(drop)

@@ -5,18 +5,18 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 
 use crate::support::{
-    HOSTS, apply_sample, changes, file_in_force, get, kubectl, lab, now_ms, record, wait_ready,
+    HOSTS, apply_sample, changes, current_conf, get, kubectl, lab, now_ms, record, wait_ready,
 };
 
 #[test]
-fn one_apply_makes_three_hosts_a_quorate_cluster() -> Result<()> {
+fn one_apply_forms_a_quorate_cluster() -> Result<()> {
     let lab = lab("forms")?;
     apply_sample(&lab, "three-nodes.yaml")?;
     let took = wait_ready(&lab, Duration::from_secs(60))?;
     println!("apply to Ready, three hosts: {:.1} s", took.as_secs_f64());
     print!("{}", kubectl(&lab, &["get", "pve"])?);
 
-    let conf = file_in_force(&lab)?;
+    let conf = current_conf(&lab)?;
     for host in HOSTS {
         ensure!(conf.contains(&format!("name: {host}")), "{host} is not listed in\n{conf}");
         let votes = lab.host(host)?.run(&["corosync-quorumtool", "-s"])?;
@@ -27,8 +27,8 @@ fn one_apply_makes_three_hosts_a_quorate_cluster() -> Result<()> {
     assert_second_apply_changes_nothing(&lab)
 }
 
-/// The founder is formed with a lent vote, so listing a joiner that is not up yet takes nothing
-/// from it: quorate and writable from its own start on.
+/// The first node has a temporary extra vote, so it keeps quorum while a listed node has not
+/// started yet.
 fn assert_founder_never_waited(lab: &pvecm_e2e::lab::Lab) -> Result<()> {
     let founder = record(lab, "n1")?;
     let until = now_ms();
@@ -37,9 +37,9 @@ fn assert_founder_never_waited(lab: &pvecm_e2e::lab::Lab) -> Result<()> {
     };
     let lost = founder.quorum_gaps(quorate, until);
     ensure!(lost.is_empty(), "n1 lost quorum after its start: {lost:?}");
-    // pmxcfs is restarted once, to change from local to cluster mode; from then on it takes writes.
+    // pmxcfs restarts once to switch from local to cluster mode. It stays writable afterwards.
     let Some(writable) = founder.first_writable_after(quorate) else {
-        anyhow::bail!("n1's /etc/pve never took writes after its start");
+        anyhow::bail!("n1's /etc/pve never became writable");
     };
     let settled = founder.read_only_gaps(quorate, until).into_iter().map(|gap| gap.to_ms).max();
     let writable = settled.unwrap_or(writable).max(writable);
@@ -51,10 +51,10 @@ fn assert_founder_never_waited(lab: &pvecm_e2e::lab::Lab) -> Result<()> {
 fn assert_second_apply_changes_nothing(lab: &pvecm_e2e::lab::Lab) -> Result<()> {
     let before = get(lab, &["pvecluster", "three-nodes"])?["metadata"]["resourceVersion"].take();
     let count = changes(lab)?.len();
-    let said = apply_sample(lab, "three-nodes.yaml")?;
-    ensure!(said.contains("unchanged"), "the second apply was not quiet: {said}");
+    let output = apply_sample(lab, "three-nodes.yaml")?;
+    ensure!(output.contains("unchanged"), "the second apply changed the object: {output}");
     let after = get(lab, &["pvecluster", "three-nodes"])?["metadata"]["resourceVersion"].take();
     ensure!(before == after, "the cluster's object was written: {before} is now {after}");
-    ensure!(changes(lab)?.len() == count, "a change was made for nothing");
+    ensure!(changes(lab)?.len() == count, "the second apply caused a change");
     Ok(())
 }

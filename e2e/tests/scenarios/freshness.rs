@@ -1,5 +1,5 @@
-//! The status, the metrics and `whatif` follow a failure within seconds. The agents use the default heartbeat of 30 s,
-//! so no heartbeat expires during a measurement.
+//! The status, the metrics and `whatif` follow a failure within seconds. The agents use the default
+//! heartbeat of 30 s, so no heartbeat expires during a measurement.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -13,12 +13,13 @@ use pvecm_e2e::{agents, binaries};
 use serde_json::json;
 
 use crate::approval::plugin;
-use crate::qdevice::with_device;
+use crate::qdevice::with_qdevice;
 use crate::support::{CLUSTER, apply, cmap_table, kubectl, two_links, wait_ready};
 
 /// The time from a failure until it is shown.
 const TARGET: Duration = Duration::from_secs(10);
-/// The time from corosync's detection until a failure is shown. It applies to a lost node on a busy machine:
+/// The time from corosync's detection until a failure is shown. It applies to a lost node on a busy
+/// machine:
 /// corosync's token and consensus timeouts alone take 8 s with three nodes.
 const AFTER_DETECTION: Duration = Duration::from_secs(4);
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -66,7 +67,7 @@ fn a_failed_link_node_or_operator_is_shown_with_the_default_heartbeat() -> Resul
 #[ignore = "runs with cargo xtask test --all"]
 fn a_failed_witness_is_shown_with_the_default_heartbeat() -> Result<()> {
     let lab = lab("freshw", 2, 1)?;
-    let mut spec = with_device(&lab, &["n1", "n2"], "w1", "Auto")?;
+    let mut spec = with_qdevice(&lab, &["n1", "n2"], "w1", "Auto")?;
     spec["spec"]["links"] = json!(two_links()["spec"]["links"]);
     apply(&lab, &spec)?;
     wait_ready(&lab, FORMED)?;
@@ -149,7 +150,8 @@ fn measure(lab: &Lab, expected: &Expected, fail: impl FnOnce() -> Result<()>) ->
     });
     let (corosync, status, metrics, whatif) = (corosync?, status?, metrics?, whatif?);
     println!(
-        "{} failed: corosync {corosync:.1?}, status {status:.1?}, metrics {metrics:.1?}, whatif {whatif:.1?}",
+        "{} failed: corosync {corosync:.1?}, status {status:.1?}, metrics {metrics:.1?}, whatif \
+         {whatif:.1?}",
         expected.failure
     );
     let limit = expected.after_detection.map_or(TARGET, |after| TARGET.max(corosync + after));
@@ -172,7 +174,8 @@ fn metrics_show(lab: &Lab, (name, end): (&str, &str)) -> Result<()> {
     Ok(())
 }
 
-/// Waits until each command that shows the cluster starts with the warning that no operator is running.
+/// Waits until each command that shows the cluster starts with the warning that no operator is
+/// running.
 fn warns_first(lab: &Lab, advice: &str) -> Result<()> {
     for verb in ["status", "explain", "plan", "hosts", "whatif"] {
         wait_until(DEADLINE, &format!("the warning of {verb}"), || {

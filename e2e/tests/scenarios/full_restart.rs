@@ -1,5 +1,5 @@
-//! What all of corosync has to stop for: asked first, then everybody stops once and comes back with the new
-//! text, or everybody comes back with the old one.
+//! Changes that restart corosync on all nodes at once. They need approval, and either all nodes
+//! apply them or all roll back.
 
 use std::time::{Duration, Instant};
 
@@ -8,10 +8,10 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
-use crate::approval::{plugin, wait_for_question};
+use crate::approval::{plugin, wait_approval_request};
 use crate::rolling_restart::{away, daemons};
 use crate::support::{
-    CLUSTER, HOSTS, apply, changes, cmap, file_in_force, formed, now_ms, record, wait_ready,
+    CLUSTER, HOSTS, apply, changes, cmap, current_conf, formed, now_ms, record, wait_ready,
     with_links,
 };
 
@@ -19,19 +19,19 @@ const SOON: Duration = Duration::from_secs(90);
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn an_ip_version_is_taken_by_all_at_once_after_a_person_approved_the_outage() -> Result<()> {
+fn changes_the_ip_version_with_an_approved_outage() -> Result<()> {
     let lab = formed("outage")?;
-    let (before, file) = (daemons(&lab)?, file_in_force(&lab)?);
+    let (before, file) = (daemons(&lab)?, current_conf(&lab)?);
     ensure!(file.contains("ip_version: ipv4-6"), "{file}");
     want_ipv4(&lab)?;
-    let sentence = wait_for_question(&lab)?;
-    println!("{sentence}");
-    ensure!(sentence.contains("n1, n2, n3 are all without quorum"), "{sentence}");
+    let message = wait_approval_request(&lab)?;
+    println!("{message}");
+    ensure!(message.contains("n1, n2, n3 are all without quorum"), "{message}");
     let plan = ask(&lab, &["plan", CLUSTER, "--diff"])?;
     println!("{plan}");
     ensure!(plan.contains("Outage") && plan.contains("ip_version: ipv4\n"), "{plan}");
     println!("{}", ask(&lab, &["explain", CLUSTER])?);
-    ensure!(file_in_force(&lab)? == file, "written before it was approved");
+    ensure!(current_conf(&lab)? == file, "written before it was approved");
     ensure!(daemons(&lab)? == before, "stopped before it was approved");
 
     let (began, clock) = (now_ms(), Instant::now());
@@ -39,10 +39,10 @@ fn an_ip_version_is_taken_by_all_at_once_after_a_person_approved_the_outage() ->
     wait_ready(&lab, SOON)?;
     println!("ready {:.1} s after the approval", clock.elapsed().as_secs_f64());
     let after = daemons(&lab)?;
-    let file = file_in_force(&lab)?;
+    let file = current_conf(&lab)?;
     ensure!(file.contains("ip_version: ipv4\n"), "the file is the old one");
     for host in HOSTS {
-        ensure!(after[host] != before[host], "corosync on {host} is the old one");
+        ensure!(after[host] != before[host], "corosync on {host} was not restarted");
         ensure!(cmap(&lab, host, "totem.ip_version")? == "ipv4", "{host} runs the old one");
         ensure!(on_disk(&lab, host)? == file, "the disk of {host} has another file");
     }
@@ -52,22 +52,23 @@ fn an_ip_version_is_taken_by_all_at_once_after_a_person_approved_the_outage() ->
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_host_that_cannot_start_with_the_new_text_brings_all_back_to_the_old_one() -> Result<()> {
+fn all_roll_back_when_one_host_cannot_start() -> Result<()> {
     let lab = formed("outback")?;
-    let before = file_in_force(&lab)?;
-    // `corosync -t` takes the text, and the daemon does not start with it.
-    lab.host("n3")?.sh("mkdir -p /etc/systemd/system/corosync.service.d \
-         && printf '[Service]\\nExecStartPre=/bin/sh -c \"! grep -q ip_version:.ipv4$$ \
-         /etc/corosync/corosync.conf\"\\n' >/etc/systemd/system/corosync.service.d/lab.conf \
-         && systemctl daemon-reload")?;
+    let before = current_conf(&lab)?;
+    // `corosync -t` accepts the configuration, but the daemon does not start with it.
+    lab.host("n3")?.sh("mkdir -p /etc/systemd/system/corosync.service.d && printf \
+                         '[Service]\\nExecStartPre=/bin/sh -c \"! grep -q ip_version:.ipv4$$ \
+                         /etc/corosync/corosync.conf\"\\n' \
+                         >/etc/systemd/system/corosync.service.d/lab.conf && systemctl \
+                         daemon-reload")?;
     let began = now_ms();
     want_ipv4(&lab)?;
-    wait_for_question(&lab)?;
-    ensure!(approved(&lab)? == "RolledBack", "it was not undone");
-    let file = file_in_force(&lab)?;
+    wait_approval_request(&lab)?;
+    ensure!(approved(&lab)? == "RolledBack", "the change was not rolled back");
+    let file = current_conf(&lab)?;
     ensure!(file.contains("ip_version: ipv4-6"), "{file}");
     ensure!(file != before, "the version did not go up");
-    wait_until(SOON, "everybody to run the old text", || {
+    wait_until(SOON, "all hosts to run the old configuration", || {
         for host in HOSTS {
             let disk = on_disk(&lab, host).map_err(|error| format!("{error:#}"))?;
             let runs = cmap(&lab, host, "totem.ip_version").map_err(|e| format!("{e:#}"))?;
@@ -90,8 +91,8 @@ fn want_ipv4(lab: &Lab) -> Result<()> {
     apply(lab, &spec)
 }
 
-/// Approves the change that is asked for, and says what became of it. One that was undone is soon followed by
-/// the next question.
+/// Approves the waiting change and returns its outcome. It looks the change up by number, because a
+/// retry soon follows a rollback.
 pub fn approved(lab: &Lab) -> Result<Value> {
     let asked = changes(lab)?.pop().map(|change| change["spec"]["number"].clone());
     ask(lab, &["approve", CLUSTER])?;
@@ -104,20 +105,21 @@ pub fn approved(lab: &Lab) -> Result<Value> {
     })
 }
 
-/// Runs the plugin as a person does. `plan` and `explain` tell by their exit code what they found.
+/// Runs the plugin as an administrator. `plan` and `explain` may fail, because their exit code
+/// reports a finding.
 pub fn ask(lab: &Lab, words: &[&str]) -> Result<String> {
     let admin = lab.control_plane()?.kubeconfig();
-    let said = plugin(lab, &admin, &[words, &["--namespace", "pve"]].concat())?;
-    ensure!(said.success() || words[0] == "plan" || words[0] == "explain", "{said:?}");
-    Ok(said.stdout)
+    let output = plugin(lab, &admin, &[words, &["--namespace", "pve"]].concat())?;
+    ensure!(output.success() || words[0] == "plan" || words[0] == "explain", "{output:?}");
+    Ok(output.stdout)
 }
 
 pub fn on_disk(lab: &Lab, host: &'static str) -> Result<String> {
     lab.host(host)?.run(&["cat", "/etc/corosync/corosync.conf"])
 }
 
-/// Every host was without quorum once, all at the same time, and never again. Stopping, starting and finding
-/// each other takes three hosts 7 s (facts/corosync.md 6.1).
+/// Checks that all hosts lost quorum once, at the same time. A full restart of three hosts takes 7
+/// s (facts/corosync.md 6.1).
 pub fn one_outage(lab: &Lab, from: u64) -> Result<()> {
     let until = now_ms();
     let gaps = HOSTS.map(|host| away(lab, host, (from, until)));

@@ -1,4 +1,4 @@
-//! A cluster that lives in Git: applied and waited for as Flux does, judged as Argo CD does, with their own libraries.
+//! A cluster that is managed from Git, checked with the libraries of Flux and Argo CD.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,12 +13,12 @@ use pvecm_e2e::network::Network;
 use pvecm_e2e::operator::repository;
 use serde_json::{Value, json};
 
-use crate::approval::{inside, plugin, wait_for_question};
-use crate::recovery::silent;
+use crate::approval::{inside, plugin, wait_approval_request};
+use crate::recovery::wait_disconnected;
 use crate::rollback::wait_written;
 use crate::rolling_restart::one_at_a_time;
 use crate::support::{
-    CLUSTER, HOSTS, changes, comes_to, get, kubectl, lab, now_ms, two_links, wait_ready,
+    CLUSTER, HOSTS, changes, get, kubectl, lab, now_ms, two_links, wait_ready, wait_reason,
     wait_stalled, with_links,
 };
 
@@ -27,7 +27,7 @@ const SOON: Duration = Duration::from_secs(60);
 /// Goes through every row of the tables in guides/gitops.md.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn flux_and_argo_see_what_is_so_and_the_operator_leaves_their_fields_alone() -> Result<()> {
+fn flux_and_argo_cd_report_the_right_health_and_no_diff() -> Result<()> {
     let lab = lab("gitops")?;
     let git = Git { lab: &lab, program: tools::path(Tool::GitOps)? };
     let mut cluster = with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}]));
@@ -36,7 +36,7 @@ fn flux_and_argo_see_what_is_so_and_the_operator_leaves_their_fields_alone() -> 
     gains_a_link_at_the_second_try(&git)?;
     loses_that_link(&git, &cluster)?;
     is_approved_by_a_commit(&git, &mut cluster)?;
-    asks_for_what_cannot_be(&git, cluster.clone())?;
+    stalls_on_an_impossible_spec(&git, cluster.clone())?;
     is_paused(&git, cluster.clone())?;
     git.apply(&cluster)?;
     git.waits(&cluster)?;
@@ -44,13 +44,13 @@ fn flux_and_argo_see_what_is_so_and_the_operator_leaves_their_fields_alone() -> 
     loses_a_host(&git)
 }
 
-/// The outage: whatever depends on the cluster is applied while no operator has so much as looked at it.
+/// If Flux saw an unreconciled object as ready, it would apply its dependants too early.
 fn is_waited_for_from_the_start(git: &Git<'_>, cluster: &Value) -> Result<()> {
     git.lab.operator()?.kill()?;
     for object in [cluster, &host_in_git()] {
         ensure!(git.apply(object)?.starts_with("created"), "not created");
         let waited = git.flux("wait", object, &["2s"])?;
-        ensure!(!waited.success(), "Flux takes for ready what nobody has looked at: {object}");
+        ensure!(!waited.success(), "Flux sees an unreconciled object as ready: {object}");
     }
     git.sees("InProgress", "Progressing")?;
     git.sees_host("n9", "InProgress", "Progressing")?;
@@ -61,7 +61,7 @@ fn is_waited_for_from_the_start(git: &Git<'_>, cluster: &Value) -> Result<()> {
     HOSTS.iter().try_for_each(|host| git.sees_host(host, "Current", "Healthy"))
 }
 
-/// Of a machine that the lab does not have.
+/// Returns a `PveHost` for which the lab has no machine.
 fn host_in_git() -> Value {
     json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
            "metadata": {"name": "n9", "namespace": "pve"}, "spec": {"role": "Witness"}})
@@ -84,12 +84,12 @@ fn gains_a_link_at_the_second_try(git: &Git<'_>) -> Result<()> {
     wait_written(lab)?;
     git.sees("InProgress", "Progressing")?;
     let change = git.sees_newest_change("Progressing")?;
-    let undone = "--for=jsonpath={.status.outcome}=RolledBack";
-    kubectl(lab, &["wait", "pvechange", &change, undone, "--timeout=60s"])?;
+    let rolled_back = "--for=jsonpath={.status.outcome}=RolledBack";
+    kubectl(lab, &["wait", "pvechange", &change, rolled_back, "--timeout=60s"])?;
     lab.host("n3")?.heal(Network::Net1)?;
     let mut change = get(lab, &["pvechange", &change])?;
     git.argo_says(&change, "Degraded")?;
-    // It takes a person's edit in the middle of a stage to get one, and it differs in nothing else.
+    // A real `Failed` needs a manual edit during a stage, and differs only in the outcome.
     change["status"]["outcome"] = json!("Failed");
     git.argo_says(&change, "Degraded")?;
     git.waits(&cluster)?;
@@ -98,19 +98,20 @@ fn gains_a_link_at_the_second_try(git: &Git<'_>) -> Result<()> {
 
 fn loses_that_link(git: &Git<'_>, without: &Value) -> Result<()> {
     git.lab.host("n3")?.cut(Network::Net1)?;
-    comes_to(git.lab, "Ready", "LinkNotConnected")?;
+    wait_reason(git.lab, "Ready", "LinkNotConnected")?;
     git.sees("InProgress", "Degraded")?;
     git.lab.host("n3")?.heal(Network::Net1)?;
     git.apply(without)?;
     git.waits(without)
 }
 
-/// What is riskier than `maxRisk` waits for a person: in Git, that is a commit with a higher one.
+/// A change above `maxRisk` waits for approval. With Git, a commit that raises `maxRisk` approves
+/// it.
 fn is_approved_by_a_commit(git: &Git<'_>, cluster: &mut Value) -> Result<()> {
     let began = now_ms();
     cluster["spec"]["totem"] = json!({"linkMode": "RoundRobin"});
     ensure!(git.apply(cluster)?.starts_with("configured"), "not configured");
-    println!("{}", wait_for_question(git.lab)?);
+    println!("{}", wait_approval_request(git.lab)?);
     git.sees("InProgress", "Suspended")?;
     let asked = git.sees_newest_change("Suspended")?;
     cluster["spec"]["rollout"]["maxRisk"] = json!("NodeRestart");
@@ -123,13 +124,13 @@ fn is_approved_by_a_commit(git: &Git<'_>, cluster: &mut Value) -> Result<()> {
     one_at_a_time(git.lab, began)
 }
 
-fn asks_for_what_cannot_be(git: &Git<'_>, mut cluster: Value) -> Result<()> {
+fn stalls_on_an_impossible_spec(git: &Git<'_>, mut cluster: Value) -> Result<()> {
     cluster["spec"]["links"][0]["network"] = json!("10.99.0.0/24");
     git.apply(&cluster)?;
     println!("{}", wait_stalled(git.lab, "AddressMissing")?);
     git.sees("Failed", "Degraded")?;
     let waited = git.flux("wait", &cluster, &["30s"])?;
-    ensure!(!waited.success(), "waited for what cannot be: {waited:?}");
+    ensure!(!waited.success(), "Flux saw a stalled cluster as ready: {waited:?}");
     Ok(())
 }
 
@@ -145,14 +146,14 @@ fn is_paused(git: &Git<'_>, mut cluster: Value) -> Result<()> {
     ensure!(refused.code == 1 && refused.stderr.contains("kustomize-controller"), "{refused:?}");
     cluster["spec"]["links"][0]["priority"] = json!(9);
     git.apply(&cluster)?;
-    comes_to(lab, "Ready", "Paused")?;
+    wait_reason(lab, "Ready", "Paused")?;
     git.sees("InProgress", "Suspended")
 }
 
 fn loses_a_host(git: &Git<'_>) -> Result<()> {
     let lab = git.lab;
     lab.host("n3")?.crash()?;
-    silent(lab, &["n3"])?;
+    wait_disconnected(lab, &["n3"])?;
     wait_stalled(lab, "HostNotConnected")?;
     git.sees("Failed", "Degraded")?;
     git.sees_host("n3", "Current", "Degraded")?;
@@ -160,11 +161,11 @@ fn loses_a_host(git: &Git<'_>) -> Result<()> {
     let stated = plugin(lab, &lab.control_plane()?.kubeconfig(), &away)?;
     ensure!(stated.success(), "{stated:?}");
     git.sees_host("n3", "InProgress", "Suspended")?;
-    comes_to(lab, "Ready", "HostAway")?;
+    wait_reason(lab, "Ready", "HostAway")?;
     git.sees("InProgress", "Degraded")
 }
 
-/// What applies from Git.
+/// The binary that acts as Flux and Argo CD.
 struct Git<'a> {
     lab: &'a Lab,
     program: PathBuf,
@@ -179,7 +180,7 @@ impl Git<'_> {
         inside(self.lab, (&self.program, &account), &[&[verb, &*file], more].concat())
     }
 
-    /// Applies an object; what became of it.
+    /// Applies an object and returns the result that Flux prints.
     fn apply(&self, object: &Value) -> Result<String> {
         let applied = self.flux("apply", object, &[])?;
         ensure!(applied.success(), "not applied: {applied:?}");
@@ -188,11 +189,12 @@ impl Git<'_> {
 
     fn waits(&self, object: &Value) -> Result<()> {
         let waited = self.flux("wait", object, &["60s"])?;
-        ensure!(waited.success(), "Flux waits in vain: {waited:?}");
+        ensure!(waited.success(), "Flux timed out: {waited:?}");
         Ok(())
     }
 
-    /// What Flux (`kstatus`) or a script of Argo CD's (`health`) says of an object.
+    /// Returns the health of an object according to Flux (`kstatus`) or an Argo CD script
+    /// (`health`).
     fn judged(&self, verb: &str, object: &Value, script: Option<&Path>) -> Result<String> {
         let file = self.lab.state().join("object.json");
         fs::write(&file, object.to_string())?;
@@ -201,12 +203,12 @@ impl Git<'_> {
         Ok(command::run(&mut judge)?.trim().to_owned())
     }
 
-    fn argo_says(&self, object: &Value, wanted: &str) -> Result<()> {
+    fn argo_says(&self, object: &Value, expected: &str) -> Result<()> {
         let kind = object["kind"].as_str().context("an object without a kind")?;
         let script = repository().join(format!("manifests/components/argocd-health/{kind}.lua"));
         let health = self.judged("health", object, Some(&script))?;
         println!("Argo CD on a {kind}: {health}");
-        ensure!(health.starts_with(wanted), "Argo CD says {health}, not {wanted}: {object}");
+        ensure!(health.starts_with(expected), "Argo CD says {health}, not {expected}: {object}");
         Ok(())
     }
 
@@ -216,7 +218,7 @@ impl Git<'_> {
         self.argo_says(object, argo)
     }
 
-    /// The cluster as it is now, by both.
+    /// Checks the cluster's current health in both tools.
     fn sees(&self, flux: &str, argo: &str) -> Result<()> {
         self.both_say(&get(self.lab, &["pvecluster", CLUSTER])?, flux, argo)
     }
@@ -225,14 +227,15 @@ impl Git<'_> {
         self.both_say(&get(self.lab, &["pvehost", name])?, flux, argo)
     }
 
-    /// By Argo CD, which shows changes below their cluster; Flux never looks at one. Returns its name.
+    /// Checks the newest change's health in Argo CD and returns its name. Flux does not check
+    /// changes.
     fn sees_newest_change(&self, argo: &str) -> Result<String> {
         let change = changes(self.lab)?.pop().context("there is no change")?;
         self.argo_says(&change, argo)?;
         Ok(change["metadata"]["name"].as_str().unwrap_or_default().to_owned())
     }
 
-    /// Nothing that the operator wrote is a difference to Flux, to kubectl or to one more who applies the same.
+    /// Checks that the operator's writes cause no diff for Flux, kubectl or a second field manager.
     fn leaves_alone(&self, object: &Value) -> Result<()> {
         let generation = || {
             let cluster = get(self.lab, &["pvecluster", CLUSTER])?;

@@ -1,4 +1,5 @@
-//! The life of one cluster, from the installation to the way back to `pvecm`, by the commands of the book.
+//! Runs the documentation's commands on one cluster, from the installation to the return to
+//! `pvecm`.
 
 mod command_runner;
 
@@ -13,24 +14,24 @@ use serde_json::{Value, json};
 
 use self::command_runner::Reader;
 use crate::full_restart::{ask, on_disk};
-use crate::qdevice::with_device;
-use crate::recovery::{silent, wait_votes, writes};
-use crate::removal::{of, stands_alone};
-use crate::separation::takes_the_place;
-use crate::support::{CLUSTER, HOSTS, changes, comes_to, get, kubectl, wait_ready};
+use crate::qdevice::with_qdevice;
+use crate::recovery::{wait_disconnected, wait_votes, writes};
+use crate::removal::{of, wait_standalone};
+use crate::separation::replace_machine;
+use crate::support::{CLUSTER, HOSTS, changes, get, kubectl, wait_ready, wait_reason};
 
 const LONG: Duration = Duration::from_secs(120);
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn every_command_of_the_book_does_what_its_page_says() -> Result<()> {
+fn every_documented_command_works() -> Result<()> {
     let options = Options { level: Level::Bare, witnesses: 1, ..Options::scenario("guides") };
     let lab = Lab::up(options, &mut |_| ())?;
     let mut reader = Reader::of(&lab)?;
     let chapters = [
         installs,
         forms,
-        looks,
+        inspects,
         adopts,
         approves,
         applies,
@@ -39,15 +40,15 @@ fn every_command_of_the_book_does_what_its_page_says() -> Result<()> {
         loses_two,
         replaces,
         trades_a_node_for_a_witness,
-        lends_a_certificate,
+        creates_a_certificate_secret,
         loses_one_and_the_witness,
-        goes_back,
+        uninstalls,
     ];
     for chapter in chapters {
         let explained = || ask(&lab, &["explain", CLUSTER]).unwrap_or_default();
         chapter(&mut reader).with_context(explained)?;
     }
-    ensure!(reader.left().is_empty(), "nobody has typed {:#?}", reader.left());
+    ensure!(reader.left().is_empty(), "these commands were not run: {:#?}", reader.left());
     Ok(())
 }
 
@@ -66,10 +67,10 @@ fn installs(reader: &mut Reader<'_>) -> Result<()> {
     reader.types("--output n1.yaml")?;
     n1.write_file("/root/n1.yaml", &fs::read(reader.desk().join("n1.yaml"))?, 0o600)?;
     reader.types_on("n1", "pvecm-agent enrol")?;
-    // The other way, for the same host.
+    // Enrol the same host with the other method.
     kubectl(lab, &["delete", "pvehost", "n1", "--cascade=foreground"])?;
     n1.sh(&reader.types("n1 --one-line")?)?;
-    // These die several times: with a lab's heartbeat that is noticed sooner.
+    // These hosts crash several times, and the lab's short heartbeat detects that sooner.
     for host in ["n2", "n3"] {
         agents::install(lab.supervisor(), &lab.control_plane()?, &lab.host(host)?)?;
     }
@@ -86,7 +87,7 @@ fn forms(reader: &mut Reader<'_>) -> Result<()> {
     wait_votes(&reader.lab.host("n1")?, (3, 3))
 }
 
-fn looks(reader: &mut Reader<'_>) -> Result<()> {
+fn inspects(reader: &mut Reader<'_>) -> Result<()> {
     reader.types("--for=condition=LinksHealthy")?;
     reader.types_on("n1", "pvecm-agent doctor")?;
     let shown = [
@@ -118,16 +119,16 @@ fn approves(reader: &mut Reader<'_>) -> Result<()> {
     let mut manual = of(&HOSTS);
     manual["spec"]["rollout"]["approval"] = json!("Manual");
     manual["spec"]["links"][0]["priority"] = json!(9);
-    wants(lab, &manual)?;
-    comes_to(lab, "Reconciling", "WaitingForApproval")?;
+    patch_spec(lab, &manual)?;
+    wait_reason(lab, "Reconciling", "WaitingForApproval")?;
     reader.sees("plan prod --diff", "knet_link_priority: 9")?;
     reader.types("approve prod-7")?;
     wait_ready(lab, LONG)?;
-    ensure!(on_disk(lab, "n1")?.contains("knet_link_priority: 9"), "it is not in force");
+    ensure!(on_disk(lab, "n1")?.contains("knet_link_priority: 9"), "it was not applied");
     reader.sees("history prod", "Succeeded")?;
     let trace = reader.types("{.metadata.uid}")?;
-    ensure!(trace.len() == 32, "{trace} is no id of a trace");
-    wants(lab, &json!({"spec": {"rollout": {"approval": "Automatic"}}}))?;
+    ensure!(trace.len() == 32, "{trace} is not a trace ID");
+    patch_spec(lab, &json!({"spec": {"rollout": {"approval": "Automatic"}}}))?;
     wait_ready(lab, LONG).map(drop)
 }
 
@@ -157,37 +158,37 @@ fn loses_one(reader: &mut Reader<'_>) -> Result<()> {
     let lab = reader.lab;
     die(lab, &["n3"])?;
     reader.types("host away n3")?;
-    comes_to(lab, "Ready", "HostAway")?;
+    wait_reason(lab, "Ready", "HostAway")?;
     reader.types("host dead n3")?;
-    go_on_with(lab, 2)?;
+    wait_reduced_to(lab, 2)?;
     lab.host("n3")?.boot()?;
-    stands_alone(lab, "n3")?;
+    wait_standalone(lab, "n3")?;
     ask(lab, &["host", "back", "n3"])?;
-    is_whole(lab)
+    wait_three_members(lab)
 }
 
 fn loses_two(reader: &mut Reader<'_>) -> Result<()> {
     let lab = reader.lab;
     die(lab, &["n2", "n3"])?;
     reader.answers("--dead n2,n3", &["n2", "n3", CLUSTER])?;
-    go_on_with(lab, 1)?;
+    wait_reduced_to(lab, 1)?;
     for name in ["n2", "n3"] {
         lab.host(name)?.boot()?;
-        stands_alone(lab, name)?;
+        wait_standalone(lab, name)?;
     }
     reader.types("host back n2")?;
     wait_votes(&lab.host("n1")?, (2, 2))?;
     ask(lab, &["host", "back", "n3"])?;
-    is_whole(lab)
+    wait_three_members(lab)
 }
 
 fn replaces(reader: &mut Reader<'_>) -> Result<()> {
     let lab = reader.lab;
     die(lab, &["n2"])?;
     reader.types("host replace n2")?;
-    go_on_with(lab, 2)?;
-    takes_the_place(lab, "n2")?;
-    is_whole(lab)
+    wait_reduced_to(lab, 2)?;
+    replace_machine(lab, "n2")?;
+    wait_three_members(lab)
 }
 
 fn trades_a_node_for_a_witness(reader: &mut Reader<'_>) -> Result<()> {
@@ -195,14 +196,15 @@ fn trades_a_node_for_a_witness(reader: &mut Reader<'_>) -> Result<()> {
     reader.types("LiveAlone")?;
     reader.types_on("w1", "apt install corosync-qnetd")?;
     lab.host("w1")?.sh(&reader.types("host enrol w1")?)?;
-    wants(lab, &with_device(lab, &["n1", "n2"], "w1", "Auto")?)?;
-    stands_alone(lab, "n3")?;
+    patch_spec(lab, &with_qdevice(lab, &["n1", "n2"], "w1", "Auto")?)?;
+    wait_standalone(lab, "n3")?;
     wait_ready(lab, LONG)?;
     wait_votes(&lab.host("n1")?, (3, 3))
 }
 
-/// The witness plays both machines of that page. That nodes vote by such a Secret is shown in `qdevice::external`.
-fn lends_a_certificate(reader: &mut Reader<'_>) -> Result<()> {
+/// The witness acts as both machines of the guide. `qdevice::external` tests voting with such a
+/// Secret.
+fn creates_a_certificate_secret(reader: &mut Reader<'_>) -> Result<()> {
     let w1 = reader.lab.host("w1")?;
     let (of_qnetd, of_node) = ("/etc/corosync/qnetd/nssdb", "/etc/corosync/qdevice/net/nssdb");
     w1.sh(&format!("cp {of_qnetd}/qnetd-cacert.crt ."))?;
@@ -212,15 +214,15 @@ fn lends_a_certificate(reader: &mut Reader<'_>) -> Result<()> {
     reader.types_on("w1", "certutil -s")?;
     w1.sh(&format!("cp {of_qnetd}/cluster-{CLUSTER}.crt ."))?;
     reader.types_on("w1", "certutil -M")?;
-    for (folder, file) in [(of_qnetd, "qnetd-cacert.crt"), (of_node, "qdevice-net-node.p12")] {
-        let coded = w1.run(&["base64", "--wrap=0", &format!("{folder}/{file}")])?;
+    for (dir, file) in [(of_qnetd, "qnetd-cacert.crt"), (of_node, "qdevice-net-node.p12")] {
+        let coded = w1.run(&["base64", "--wrap=0", &format!("{dir}/{file}")])?;
         fs::write(reader.desk().join(file), BASE64_STANDARD.decode(coded)?)?;
     }
     for words in ["create secret", "create role ", "create rolebinding"] {
         reader.types(words)?;
     }
     let operator = "--as=system:serviceaccount:pvecm-system:pvecm-operator";
-    wait_until(LONG, "the operator to be let at the Secret", || {
+    wait_until(LONG, "the operator to have access to the Secret", || {
         get(reader.lab, &["secret", "qnetd", operator])
             .map(drop)
             .map_err(|error| format!("{error:#}"))
@@ -230,10 +232,10 @@ fn lends_a_certificate(reader: &mut Reader<'_>) -> Result<()> {
 fn loses_one_and_the_witness(reader: &mut Reader<'_>) -> Result<()> {
     die(reader.lab, &["n2", "w1"])?;
     reader.answers("--dead n2,w1", &["n2", "w1", CLUSTER])?;
-    go_on_with(reader.lab, 1)
+    wait_reduced_to(reader.lab, 1)
 }
 
-fn goes_back(reader: &mut Reader<'_>) -> Result<()> {
+fn uninstalls(reader: &mut Reader<'_>) -> Result<()> {
     let (n1, before) = (reader.lab.host("n1")?, on_disk(reader.lab, "n1")?);
     reader.types("delete pvecluster")?;
     reader.types("delete pvehost")?;
@@ -241,25 +243,25 @@ fn goes_back(reader: &mut Reader<'_>) -> Result<()> {
     reader.types_on("n1", "apt purge")?;
     reader.types("helm uninstall")?;
     n1.sh("! command -v pvecm-agent")?;
-    ensure!(on_disk(reader.lab, "n1")? == before && writes(&n1)?, "the cluster does not run on");
+    ensure!(on_disk(reader.lab, "n1")? == before && writes(&n1)?, "the cluster was affected");
     Ok(())
 }
 
-/// Sets the fields of this spec, whoever wrote them before.
-fn wants(lab: &Lab, cluster: &Value) -> Result<()> {
+/// Sets these spec fields, regardless of their field manager.
+fn patch_spec(lab: &Lab, cluster: &Value) -> Result<()> {
     let patch = json!({"spec": cluster["spec"]}).to_string();
     kubectl(lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "--patch", &patch]).map(drop)
 }
 
 fn die(lab: &Lab, hosts: &[&str]) -> Result<()> {
     hosts.iter().try_for_each(|host| lab.host(host)?.crash())?;
-    silent(lab, hosts)
+    wait_disconnected(lab, hosts)
 }
 
-/// Waits until so many nodes are the cluster, with an authkey that the dead do not have.
-fn go_on_with(lab: &Lab, nodes: u32) -> Result<()> {
+/// Waits until the cluster has this many nodes and has rotated its authkey.
+fn wait_reduced_to(lab: &Lab, nodes: u32) -> Result<()> {
     wait_votes(&lab.host("n1")?, (nodes, nodes))?;
-    wait_until(LONG, "another authkey", || {
+    wait_until(LONG, "the authkey to be rotated", || {
         let last = changes(lab).map_err(|error| format!("{error:#}"))?.pop().unwrap_or_default();
         let summary = last["spec"]["plan"]["summary"].to_string();
         let is_done = summary.contains("authkey") && last["status"]["outcome"] == "Succeeded";
@@ -267,7 +269,7 @@ fn go_on_with(lab: &Lab, nodes: u32) -> Result<()> {
     })
 }
 
-fn is_whole(lab: &Lab) -> Result<()> {
+fn wait_three_members(lab: &Lab) -> Result<()> {
     wait_votes(&lab.host("n1")?, (3, 3))?;
     wait_ready(lab, LONG).map(drop)
 }

@@ -1,4 +1,4 @@
-//! High availability is never active while something stalls the cluster, and never stays disarmed.
+//! HA is never active during a disruptive change, and is always re-armed afterwards.
 
 use std::time::{Duration, Instant};
 
@@ -10,16 +10,15 @@ use serde_json::json;
 
 use crate::rolling_restart::one_at_a_time;
 use crate::support::{
-    apply, changes, file_in_force, formed, get, now_ms, wait_ready, wait_stalled, with_links,
+    apply, changes, current_conf, formed, get, now_ms, wait_ready, wait_stalled, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(60);
-/// What the lab's agents wait after the last stage, and what asking and the stand-in take.
+/// The agents' delay after the last stage, plus the time for the command and the stand-in.
 const ARMED_AGAIN: Duration = Duration::from_secs(20 + 40);
 
 #[test]
-fn a_change_that_stalls_hosts_waits_for_their_watchdogs_or_disarms_them_and_arms_them_again()
--> Result<()> {
+fn a_disruptive_change_waits_for_idle_ha_or_disarms_and_rearms_it() -> Result<()> {
     let lab = formed("ha")?;
     ha::install(&lab)?;
     wait_ha(&lab, "n2", "Idle")?;
@@ -27,17 +26,17 @@ fn a_change_that_stalls_hosts_waits_for_their_watchdogs_or_disarms_them_and_arms
     // The CRM master has a watchdog too, and the refusal names only one host.
     ha::make_master(&lab, "n2")?;
     wait_ha(&lab, "n2", "Active")?;
-    let (before, began) = (file_in_force(&lab)?, now_ms());
+    let (before, began) = (current_conf(&lab)?, now_ms());
 
     want_link_mode(&lab, "RoundRobin", "RequireIdle")?;
-    let sentence = wait_stalled(&lab, "HaActive")?;
-    println!("{sentence}");
-    ensure!(sentence.contains("n2"), "the host is not named: {sentence}");
-    ensure!(file_in_force(&lab)? == before, "it was carried out");
+    let message = wait_stalled(&lab, "HaActive")?;
+    println!("{message}");
+    ensure!(message.contains("n2"), "the host is not named: {message}");
+    ensure!(current_conf(&lab)? == before, "it was carried out");
 
     want_link_mode(&lab, "RoundRobin", "Disarm")?;
     wait_ready(&lab, 2 * SOON)?;
-    ensure!(file_in_force(&lab)?.contains("link_mode: rr"), "nothing was changed");
+    ensure!(current_conf(&lab)?.contains("link_mode: rr"), "nothing was changed");
     ensure!(changes(&lab)?.last().is_some_and(|c| c["status"]["outcome"] == "Succeeded"));
     one_at_a_time(&lab, began)?;
     wait_ha(&lab, "n2", "Active")?;
@@ -47,7 +46,7 @@ fn a_change_that_stalls_hosts_waits_for_their_watchdogs_or_disarms_them_and_arms
     wait_ha(&lab, "n2", "Disarmed")?;
     lab.operator()?.kill()?;
     let clock = Instant::now();
-    wait_until(ARMED_AGAIN, "the hosts to arm it alone", || {
+    wait_until(ARMED_AGAIN, "the agents to re-arm HA without the operator", || {
         let asked = ha::commands(&lab).map_err(|error| format!("{error:#}"))?;
         if asked.last().is_some_and(|last| last == "arm-ha") && asked.len() > 2 {
             Ok(())
@@ -55,11 +54,14 @@ fn a_change_that_stalls_hosts_waits_for_their_watchdogs_or_disarms_them_and_arms
             Err(format!("{asked:?}"))
         }
     })?;
-    println!("armed by the hosts {:.1} s after the operator", clock.elapsed().as_secs_f64());
+    println!(
+        "re-armed by the agents {:.1} s after the operator was killed",
+        clock.elapsed().as_secs_f64()
+    );
     wait_ha(&lab, "n2", "Active")
 }
 
-/// Asks for a link mode, which each daemon takes at its start alone.
+/// Requests a link mode, which corosync only reads at startup.
 fn want_link_mode(lab: &Lab, mode: &str, high_availability: &str) -> Result<()> {
     let mut cluster = with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}]));
     cluster["spec"]["totem"] = json!({"linkMode": mode});

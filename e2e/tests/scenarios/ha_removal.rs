@@ -9,7 +9,7 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::full_restart::ask;
-use crate::removal::{of, stands_alone, votes};
+use crate::removal::{of, votes, wait_standalone};
 use crate::support::{HOSTS, apply, changes, formed, get, kubectl, wait_ready};
 
 const LONG: Duration = Duration::from_secs(120);
@@ -125,14 +125,15 @@ fn remove_with_interruptions(lab: &Lab, after: &[&str]) -> Result<()> {
     }
     apply(lab, &spec(&["n1", "n2"], "Automatic"))?;
     wait_ready(lab, LONG)?;
-    stands_alone(lab, "n3")?;
+    wait_standalone(lab, "n3")?;
     ensure!(votes(&n1) == Some((2, 2)), "{:?}", votes(&n1));
     n1.sh(&format!("! test -e {marker}")).context("the files of n3 were not cleaned up")?;
     println!("resumed after {after:?}");
     Ok(())
 }
 
-/// Takes the operator's place for one change: releases its stages up to this one, and ends it there.
+/// Takes the operator's place for one change: releases its stages up to this one, and ends it
+/// there.
 /// A running operator would release the next stage before the test could stop it.
 fn interrupt_after(lab: &Lab, summary: &str) -> Result<()> {
     let (change, last) = eventually("a change with that stage to wait for approval", || {

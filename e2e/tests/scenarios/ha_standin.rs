@@ -83,8 +83,8 @@ fn cluster(name: &str) -> Result<Lab> {
     let lab = Lab::up(Options { level: Level::Hosts, ..Options::scenario(name) }, &mut |_| ())?;
     for host in lab.hosts() {
         host.write_file("/etc/corosync/corosync.conf", conf(1, &[1, 2, 3]).as_bytes(), 0o644)?;
-        host.sh("systemctl stop pve-cluster; rm /var/lib/pve-cluster/config.db*; \
-             systemctl start corosync; systemctl start pve-cluster")?;
+        host.sh("systemctl stop pve-cluster; rm /var/lib/pve-cluster/config.db*; systemctl \
+                 start corosync; systemctl start pve-cluster")?;
     }
     for host in lab.hosts() {
         host.run(&["pvecm", "updatecerts"])?;
@@ -97,8 +97,8 @@ fn conf(version: u32, nodes: &[u8]) -> String {
     let node =
         |n: &u8| format!("node {{\n name: n{n}\n nodeid: {n}\n ring0_addr: 10.50.0.{n}\n }}\n");
     format!(
-        "totem {{\n version: 2\n cluster_name: ha\n config_version: {version}\n}}\n\
-         quorum {{\n provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
+        "totem {{\n version: 2\n cluster_name: ha\n config_version: {version}\n}}\nquorum {{\n \
+         provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
         nodes.iter().map(node).collect::<String>()
     )
 }

@@ -1,4 +1,4 @@
-//! At rest nothing is written, anywhere, but the Leases.
+//! An idle cluster writes nothing except Leases.
 
 use std::time::Duration;
 
@@ -9,25 +9,25 @@ use serde_json::Value;
 
 use crate::support::{HOSTS, changes, formed, get};
 
-const REST: Duration = Duration::from_secs(60);
+const IDLE_PERIOD: Duration = Duration::from_secs(60);
 
-/// Lists what was written since the marker on a host's own disk and in /etc/pve, which is another file
-/// system. Logs, and the clock's and systemd's own notes, are not ours.
-const WRITTEN: &str = "find / /etc/pve -xdev -type f -cnewer /run/rest \
-    ! -path '/etc/pve/.*' ! -path '/var/log/*' ! -path '/var/lib/chrony/*' \
-    ! -path '/var/lib/systemd/*' ! -path '/tmp/*' ! -path '/var/tmp/*'";
+/// Lists the files written since the marker, on the host's disk and in /etc/pve (a separate file
+/// system). It skips logs and the state of chrony and systemd.
+const WRITTEN: &str = "find / /etc/pve -xdev -type f -cnewer /run/rest ! -path '/etc/pve/.*' ! \
+                       -path '/var/log/*' ! -path '/var/lib/chrony/*' ! -path \
+                       '/var/lib/systemd/*' ! -path '/tmp/*' ! -path '/var/tmp/*'";
 
 #[test]
-fn at_rest_only_leases_are_written() -> Result<()> {
+fn an_idle_cluster_writes_only_leases() -> Result<()> {
     let lab = formed("rest")?;
-    wait_until(Duration::from_secs(20), "the last change to be let go", || {
-        let held = |change: &Value| !change["metadata"]["finalizers"].is_null();
+    wait_until(Duration::from_secs(20), "the last change to lose its finalizer", || {
+        let has_finalizer = |change: &Value| !change["metadata"]["finalizers"].is_null();
         match changes(&lab) {
-            Ok(changes) if !changes.iter().any(held) => Ok(()),
+            Ok(changes) if !changes.iter().any(has_finalizer) => Ok(()),
             other => Err(format!("{other:?}")),
         }
     })?;
-    // A new member is one before its keys are the cluster's.
+    // A new member shares its SSH keys only after it has joined.
     wait_until(Duration::from_secs(20), "every member's keys to be shared", || {
         let hosts = statuses(&lab).map_err(|error| format!("{error:#}"))?;
         if hosts.contains("KeysShared") { Err(hosts) } else { Ok(()) }
@@ -36,14 +36,14 @@ fn at_rest_only_leases_are_written() -> Result<()> {
         lab.host(host)?.run(&["touch", "/run/rest"])?;
     }
     let before = statuses(&lab)?;
-    let written = lab.etcd()?.watch_writes(REST)?;
-    // The API server keeps a Lease of its own, of which our objects know nothing.
+    let written = lab.etcd()?.watch_writes(IDLE_PERIOD)?;
+    // The API server also renews a Lease of its own.
     let leases = ["/registry/leases/", "/registry/peerserverleases/"];
     let others: Vec<_> =
         written.iter().filter(|key| !leases.iter().any(|lease| key.starts_with(lease))).collect();
     println!("writes in 60 s: {}, of which not Leases: {}", written.len(), others.len());
     let after = || statuses(&lab).unwrap_or_default();
-    ensure!(others.is_empty(), "written at rest: {others:?}\n{before}\n{}", after());
+    ensure!(others.is_empty(), "written while idle: {others:?}\n{before}\n{}", after());
     ensure!(written.len() > HOSTS.len(), "not even the heartbeats were seen: {written:?}");
     for host in HOSTS {
         let files = files_written(&lab, host)?;
@@ -52,7 +52,7 @@ fn at_rest_only_leases_are_written() -> Result<()> {
     assert_a_write_would_be_seen(&lab)
 }
 
-/// What the hosts say of themselves, a line each.
+/// Returns the status of each host, one per line.
 fn statuses(lab: &Lab) -> Result<String> {
     let status = |host: &str| Ok(format!("{}\n", get(lab, &["pvehost", host])?["status"]));
     HOSTS.into_iter().map(status).collect()

@@ -12,14 +12,14 @@ use crate::support::get;
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn the_image_serves_with_nothing_but_what_is_in_it() -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let image = Image::unpack(&binaries::image()?, folder.path())?;
+fn the_image_runs_with_only_the_operator_binary() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let image = Image::unpack(&binaries::image()?, dir.path())?;
     let files = image.files()?;
     ensure!(files == [std::path::Path::new("pvecm-operator")], "the image has {files:?}");
     let version = image.command(&["--version".to_owned()]);
-    let said = command::run(Command::new(&version[0]).args(&version[1..]))?;
-    ensure!(said.trim() == concat!("pvecm-operator ", env!("CARGO_PKG_VERSION")), "{said}");
+    let output = command::run(Command::new(&version[0]).args(&version[1..]))?;
+    ensure!(output.trim() == concat!("pvecm-operator ", env!("CARGO_PKG_VERSION")), "{output}");
 
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("image") };
     let lab = Lab::up(options, &mut |_| ())?;
@@ -29,7 +29,7 @@ fn the_image_serves_with_nothing_but_what_is_in_it() -> Result<()> {
     wait_until(Duration::from_secs(30), "the image to be ready", || {
         operator.ask(0, "/ready").map_err(|error| format!("{error:#}"))
     })?;
-    ensure!(operator.ask(0, "/live")? == "ok\n", "it does not say that it lives");
+    ensure!(operator.ask(0, "/live")? == "ok\n", "the liveness check failed");
     wait_until(Duration::from_secs(30), "the image to lead", || {
         let lease = get(&lab, &["lease", "pvecm-operator", "--namespace", "pvecm-system"]);
         let lease = lease.map_err(|error| format!("{error:#}"))?;

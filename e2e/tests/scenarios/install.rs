@@ -1,4 +1,4 @@
-//! The ways to install the operator, with the real tools on a real API server.
+//! The installation methods, with the real tools on a real API server.
 
 use std::fs;
 use std::process::Command;
@@ -13,16 +13,16 @@ use pvecm_e2e::{command, wait_until};
 use serde_json::{Value, json};
 
 use crate::support::{
-    apply, apply_sample, assert_undisturbed, changes, file_in_force, formed, get, kubectl, now_ms,
+    apply, apply_sample, assert_undisturbed, changes, current_conf, formed, get, kubectl, now_ms,
     wait_ready, with_links,
 };
 
 #[test]
-fn one_file_installs_everything_and_a_second_time_changes_nothing() -> Result<()> {
+fn the_install_manifest_is_complete_and_idempotent() -> Result<()> {
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("install") };
     let lab = Lab::up(options, &mut |_| ())?;
     let file = repository().join("manifests/install.yaml");
-    let file = file.to_str().context("a strange path")?;
+    let file = file.to_str().context("the path is not UTF-8")?;
     let install = ["apply", "--server-side", "-f", file];
     kubectl(&lab, &install)?;
     kubectl(&lab, &["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"])?;
@@ -36,7 +36,7 @@ fn one_file_installs_everything_and_a_second_time_changes_nothing() -> Result<()
     ensure!(first.len() == chart::read(&fs::read_to_string(file)?)?.len(), "{first:#?}");
     kubectl(&lab, &install)?;
     ensure!(stored(&lab, file)? == first, "a second apply changed something");
-    assert_who_may_what(&lab)?;
+    assert_permissions(&lab)?;
     for overlay in ["production", "single-namespace"] {
         let text = without_foreign_kinds(&chart::kustomized(&format!("overlays/{overlay}"))?)?;
         let dry = ["apply", "--server-side", "--dry-run=server", "-f", "-"];
@@ -46,8 +46,9 @@ fn one_file_installs_everything_and_a_second_time_changes_nothing() -> Result<()
     Ok(())
 }
 
-/// The objects of a file as they are in the API. The API server itself counts a second apply as a write where a
-/// controller wrote the status within the second of the first one: it sorts the managers by their times.
+/// Returns the stored objects of a file without `resourceVersion`. A second apply can increment it
+/// without any difference, because the API server reorders field managers that wrote within the
+/// same second.
 fn stored(lab: &Lab, file: &str) -> Result<Vec<Value>> {
     let mut objects = get(lab, &["-f", file])?["items"].as_array().cloned().unwrap_or_default();
     for object in &mut objects {
@@ -56,7 +57,7 @@ fn stored(lab: &Lab, file: &str) -> Result<Vec<Value>> {
     Ok(objects)
 }
 
-/// Whether the controllers have said of an object all that they say here, where no pod is ever started.
+/// Whether the controllers have finished writing an object's status. The lab never starts a pod.
 fn is_filled_in(object: &Value) -> bool {
     let status = &object["status"];
     match object["kind"].as_str() {
@@ -68,14 +69,17 @@ fn is_filled_in(object: &Value) -> bool {
     }
 }
 
-/// What the operator and the cluster's own roles may do, as the API server answers.
-fn assert_who_may_what(lab: &Lab) -> Result<()> {
+/// Checks the permissions of the operator and of the built-in roles.
+fn assert_permissions(lab: &Lab) -> Result<()> {
     let may = |who: &str, what: &[&str]| {
         let asked = [&["auth", "can-i"], what, &["--namespace=pve", "--as", who]].concat();
         Ok::<_, anyhow::Error>(lab.control_plane()?.kubectl(&asked)?.stdout.trim() == "yes")
     };
     let operator = "system:serviceaccount:pvecm-system:pvecm-operator";
-    ensure!(may(operator, &["create", "pvechanges.pvecm.io"])?, "the operator may not work");
+    ensure!(
+        may(operator, &["create", "pvechanges.pvecm.io"])?,
+        "the operator cannot create changes"
+    );
     ensure!(!may(operator, &["approve", "pvechanges.pvecm.io"])?, "the operator approves");
     for (role, allowed, denied) in [
         ("view", ["get", "pvechanges.pvecm.io"], ["patch", "pveclusters.pvecm.io"]),
@@ -84,8 +88,8 @@ fn assert_who_may_what(lab: &Lab) -> Result<()> {
     ] {
         let binding = format!("--clusterrole={role}");
         kubectl(lab, &["create", "rolebinding", role, &binding, "--user", role, "-n", "pve"])?;
-        // A controller takes the rules into the role.
-        wait_until(Duration::from_secs(30), &format!("role {role} to be taken in"), || {
+        // Role aggregation is asynchronous.
+        wait_until(Duration::from_secs(30), &format!("role {role} to be aggregated"), || {
             let may = may(role, &allowed).map_err(|error| format!("{error:#}"))?;
             if may { Ok(()) } else { Err(format!("{role} may not {allowed:?}")) }
         })?;
@@ -96,7 +100,7 @@ fn assert_who_may_what(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-/// The lab has no definitions of the Prometheus operator.
+/// The lab lacks the CRDs of the Prometheus operator.
 fn without_foreign_kinds(text: &str) -> Result<String> {
     let mut objects = chart::read(text)?;
     objects.retain(|object| object["apiVersion"] != "monitoring.coreos.com/v1");
@@ -114,7 +118,8 @@ fn helm_installs_upgrades_and_leaves_clusters_alone() -> Result<()> {
     operator.kill()?;
     helm(&lab, &["upgrade", RELEASE, &chart])?;
     operator.start_installed()?;
-    // Definitions come first: what today's agents say of a host the previous ones do not know.
+    // The CRDs are upgraded first, because the previous ones lack fields that the current agents
+    // report.
     lab.install_agents()?;
     apply_sample(&lab, "three-nodes.yaml")?;
     wait_ready(&lab, Duration::from_secs(120))?;
@@ -125,30 +130,30 @@ fn helm_installs_upgrades_and_leaves_clusters_alone() -> Result<()> {
     helm(&lab, &["upgrade", RELEASE, &chart, "--set=log.level=debug"])?;
     operator.start_installed()?;
     wait_until(Duration::from_secs(60), "the new operator to lead", || {
-        let said = operator.ask(0, "/metrics").map_err(|error| format!("{error:#}"))?;
-        if said.contains("\npvecm_operator_leader 1\n") { Ok(()) } else { Err(said) }
+        let output = operator.ask(0, "/metrics").map_err(|error| format!("{error:#}"))?;
+        if output.contains("\npvecm_operator_leader 1\n") { Ok(()) } else { Err(output) }
     })?;
     wait_ready(&lab, Duration::from_secs(30))?;
     ensure!(changes(&lab)?.len() == formed, "the upgrade changed the cluster");
     apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24", "priority": 7}])))?;
     wait_ready(&lab, Duration::from_secs(60))?;
-    let text = file_in_force(&lab)?;
+    let text = current_conf(&lab)?;
     ensure!(text.contains("knet_link_priority: 7"), "the new operator changes nothing:\n{text}");
 
     operator.kill()?;
     helm(&lab, &["uninstall", RELEASE, "--wait"])?;
     let left = kubectl(&lab, &["get", "pveclusters,pvehosts", "-o", "name"])?;
-    ensure!(left.lines().count() == 4, "clusters and hosts went with the chart: {left}");
+    ensure!(left.lines().count() == 4, "the uninstall deleted clusters or hosts: {left}");
     let left = kubectl(&lab, &["get", "deploy,clusterroles,svc,sa,role", "-A", "-o", "name"])?;
     ensure!(!left.contains(RELEASE), "the chart left something: {left}");
-    ensure!(file_in_force(&lab)? == text, "the file changed with the chart");
+    ensure!(current_conf(&lab)? == text, "the file changed with the chart");
     assert_undisturbed(&lab, began)?;
 
-    // What stayed is taken over by the next installation.
+    // The next installation takes over the remaining objects.
     helm(&lab, &["install", RELEASE, &chart])?;
     operator.start_installed()?;
     wait_ready(&lab, Duration::from_secs(60))?;
-    ensure!(file_in_force(&lab)? == text, "the next operator began with a change");
+    ensure!(current_conf(&lab)? == text, "the next operator began with a change");
     Ok(())
 }
 
@@ -181,10 +186,10 @@ pub fn helm(lab: &Lab, arguments: &[&str]) -> Result<String> {
     command::run(&mut lab.control_plane()?.helm_command(arguments)?)
 }
 
-/// What the book has a reader type, as it stands there.
+/// Runs the rehearsal in install.md verbatim.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn the_way_of_the_book_leads_from_bare_hosts_to_a_cluster() -> Result<()> {
+fn the_documented_rehearsal_forms_a_cluster() -> Result<()> {
     let page = fs::read_to_string(repository().join("operator/docs/install.md"))?;
     let steps = page.split_once("## Rehearse it").and_then(|(_, rest)| rest.split_once("```sh\n"));
     let (steps, _) = steps.and_then(|(_, rest)| rest.split_once("```")).context("no steps")?;
@@ -205,7 +210,7 @@ fn the_way_of_the_book_leads_from_bare_hosts_to_a_cluster() -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn of_two_operators_one_writes_and_the_other_takes_over() -> Result<()> {
+fn a_standby_operator_takes_over_from_the_leader() -> Result<()> {
     let lab = formed("replicas")?;
     let operator = lab.operator()?;
     let two = chart::objects(&["--set=replicas=2"])?;
@@ -214,8 +219,8 @@ fn of_two_operators_one_writes_and_the_other_takes_over() -> Result<()> {
         operator.ask(1, "/ready").map_err(|error| format!("{error:#}"))
     })?;
     let leads = |pod: u16| {
-        let said = operator.ask(pod, "/metrics")?;
-        Ok::<_, anyhow::Error>(said.contains("\npvecm_operator_leader 1\n"))
+        let output = operator.ask(pod, "/metrics")?;
+        Ok::<_, anyhow::Error>(output.contains("\npvecm_operator_leader 1\n"))
     };
     ensure!(leads(0)? && !leads(1)?, "both lead, or neither");
     operator.kill()?;
@@ -226,11 +231,11 @@ fn of_two_operators_one_writes_and_the_other_takes_over() -> Result<()> {
     })?;
     apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24", "priority": 9}])))?;
     wait_ready(&lab, wait)?;
-    ensure!(file_in_force(&lab)?.contains("knet_link_priority: 9"), "nothing was changed");
+    ensure!(current_conf(&lab)?.contains("knet_link_priority: 9"), "nothing was changed");
     operator.start_pod(0, &two)?;
     wait_until(Duration::from_secs(30), "the first operator to be ready", || {
         operator.ask(0, "/ready").map_err(|error| format!("{error:#}"))
     })?;
-    ensure!(!leads(0)? && leads(1)?, "the first operator took the lease from one that lives");
+    ensure!(!leads(0)? && leads(1)?, "the first operator took the lease from a running leader");
     Ok(())
 }

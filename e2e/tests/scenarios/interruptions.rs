@@ -1,4 +1,5 @@
-//! Whatever dies in the middle of a change, the hosts end it well, and nobody loses quorum.
+//! A change completes without loss of quorum when the operator, an agent or the API server dies
+//! during it.
 
 use std::collections::BTreeSet;
 use std::process::{Child, Stdio};
@@ -12,19 +13,19 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::support::{
-    HOSTS, apply, apply_sample, assert_undisturbed, changes, condition, file_in_force, formed, lab,
+    HOSTS, apply, apply_sample, assert_undisturbed, changes, condition, current_conf, formed, lab,
     now_ms, record, wait_connected, wait_ready, watch, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(60);
 const OUTAGE: Duration = Duration::from_secs(30);
 
-/// A shell line that ends when this host's agent has a stage in its ledger that is not decided.
+/// A shell command that exits when the agent's ledger has a pending stage.
 const UNTIL_PENDING: &str =
     r#"until grep -q '"pending":{' /var/lib/pvecm-agent/ledger.json; do :; done"#;
 
 #[test]
-fn an_operator_killed_in_every_stage_still_ends_with_a_cluster() -> Result<()> {
+fn forms_a_cluster_when_the_operator_is_killed_in_every_stage() -> Result<()> {
     let lab = lab("opkill")?;
     apply_sample(&lab, "three-nodes.yaml")?;
     let mut operator = OperatorKiller::new(&lab)?;
@@ -42,7 +43,7 @@ fn an_operator_killed_in_every_stage_still_ends_with_a_cluster() -> Result<()> {
     for change in changes(&lab)? {
         ensure!(change["status"]["outcome"] == "Succeeded", "not succeeded: {change}");
     }
-    file_in_force(&lab)?;
+    current_conf(&lab)?;
     let founder = record(&lab, "n1")?;
     let since = founder.first_quorate_after(0).context("n1 was never quorate")?;
     let lost = founder.quorum_gaps(since, now_ms());
@@ -66,13 +67,13 @@ struct OperatorKiller<'lab> {
 
 impl<'lab> OperatorKiller<'lab> {
     fn new(lab: &'lab Lab) -> Result<Self> {
-        // As the API server tells it: a short stage is over before the next look.
+        // Use a watch, because polling would miss a short stage.
         let format = r#"{.spec.number} {.status.releasedStage}{"\n"}"#;
         let released = watch(lab, "pvechanges", format, |line| {
             let mut numbers = line.split(' ').map(str::parse);
             Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
         })?;
-        // A successor waits until the lease of the one that was killed has run out.
+        // A short lease, because each successor waits for the previous one to expire.
         let successor = chart::objects(&[
             "--set=leaderElection.leaseDurationSeconds=4",
             "--set=leaderElection.renewDeadlineSeconds=3",
@@ -93,7 +94,7 @@ impl<'lab> OperatorKiller<'lab> {
 }
 
 #[test]
-fn an_agent_killed_between_pending_and_confirmed_goes_on_where_it_was() -> Result<()> {
+fn an_agent_killed_in_a_pending_stage_resumes_it() -> Result<()> {
     let lab = formed("agkill")?;
     let began = now_ms();
     for (round, host) in (1_u64..).zip(HOSTS) {
@@ -101,10 +102,10 @@ fn an_agent_killed_between_pending_and_confirmed_goes_on_where_it_was() -> Resul
         let link = json!([{"number": 0, "network": "10.50.0.0/24", "priority": 10 + round}]);
         apply(&lab, &with_links(&link))?;
         wait_ready(&lab, SOON)?;
-        let status = killer.wait_with_output().context("the killer is gone")?.status;
+        let status = killer.wait_with_output().context("cannot wait for the kill script")?.status;
         ensure!(status.success(), "the agent of {host} was not killed: {status}");
-        let wanted = format!("knet_link_priority: {}", 10 + round);
-        ensure!(file_in_force(&lab)?.contains(&wanted), "{wanted} is not in force");
+        let expected = format!("knet_link_priority: {}", 10 + round);
+        ensure!(current_conf(&lab)?.contains(&expected), "{expected} was not applied");
         let restarts = ["systemctl", "show", "pvecm-agent", "--property=NRestarts", "--value"];
         let restarts = lab.host(host)?.run(&restarts)?;
         ensure!(restarts.trim() == "1", "{host}'s agent was restarted {} times", restarts.trim());
@@ -112,7 +113,7 @@ fn an_agent_killed_between_pending_and_confirmed_goes_on_where_it_was() -> Resul
     assert_undisturbed(&lab, began)
 }
 
-/// Starts a watch on the host itself, because a stage may be over before an outside look returns.
+/// Polls on the host itself, because a stage can finish before a remote check returns.
 fn kill_agent_when_pending(lab: &Lab, host: &str) -> Result<Child> {
     let script = format!("{UNTIL_PENDING}; systemctl kill --signal=KILL pvecm-agent");
     let mut shell = lab.host(host)?.command(&["timeout", "60", "sh", "-c", &script])?;
@@ -120,7 +121,7 @@ fn kill_agent_when_pending(lab: &Lab, host: &str) -> Result<Child> {
 }
 
 #[test]
-fn with_the_api_server_gone_for_30_s_the_hosts_finish_the_stage_alone() -> Result<()> {
+fn the_hosts_finish_a_stage_during_an_api_server_outage() -> Result<()> {
     let lab = formed("apioff")?;
     let began = now_ms();
     apply(
@@ -147,10 +148,10 @@ fn with_the_api_server_gone_for_30_s_the_hosts_finish_the_stage_alone() -> Resul
         "stage ended on every host {:.1} s after the API server",
         stopped.elapsed().as_secs_f64()
     );
-    // The outage itself is the condition here: agents must bear it to its end.
+    // Sleep on purpose: the agents must survive the whole outage.
     std::thread::sleep(OUTAGE.saturating_sub(stopped.elapsed()));
     lab.control_plane()?.start_api_server()?;
     wait_ready(&lab, SOON)?;
-    ensure!(file_in_force(&lab)?.contains("ring1_addr"), "the link is not in the file");
+    ensure!(current_conf(&lab)?.contains("ring1_addr"), "the link is not in the file");
     assert_undisturbed(&lab, began)
 }

@@ -1,4 +1,5 @@
-//! A join is refused where `pvecm add` would not work, and is complete only with the node's certificate.
+//! A join is refused where `pvecm add` would not work, and is complete only with the node's
+//! certificate.
 
 use std::time::Duration;
 
@@ -14,8 +15,8 @@ const LONG: Duration = Duration::from_secs(60);
 const HARDENED: &str = "/etc/ssh/sshd_config.d/hardened.conf";
 const CA: &str = "/etc/pve/pve-root-ca.pem";
 /// Replaces Proxmox VE's Perl module, and appends each entry of the cluster log to a file.
-const LOG_MODULE: &str = "sub PVE::SafeSyslog::initlog {}\n\
-    sub PVE::Cluster::log_msg { open(my $log, '>>', '/var/log/cluster'); print $log \"@_\\n\" }\n1;\n";
+const LOG_MODULE: &str = "sub PVE::SafeSyslog::initlog {}\nsub PVE::Cluster::log_msg { open(my \
+                          $log, '>>', '/var/log/cluster'); print $log \"@_\\n\" }\n1;\n";
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
@@ -25,8 +26,8 @@ fn a_join_needs_root_login_a_local_name_and_a_certificate() -> Result<()> {
     apply(&lab, &of(&["n1", "n2"]))?;
     wait_ready(&lab, LONG)?;
     n1.sh(&format!(
-        "cp {CA} /root/ca.pem; \
-         openssl req -x509 -new -key /etc/pve/priv/pve-root-ca.key -days 10 -subj /CN=expiring -out {CA}"
+        "cp {CA} /root/ca.pem; openssl req -x509 -new -key /etc/pve/priv/pve-root-ca.key -days 10 \
+         -subj /CN=expiring -out {CA}"
     ))?;
 
     n3.sh(&format!("echo 'PermitRootLogin no' >{HARDENED}; systemctl reload ssh"))?;

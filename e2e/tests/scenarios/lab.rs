@@ -1,4 +1,4 @@
-//! The lab itself: what scenarios rely on.
+//! The lab's own features, which the other scenarios rely on.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -15,13 +15,12 @@ use crate::support::kubectl;
 const SOON: Duration = Duration::from_secs(30);
 
 #[test]
-fn hosts_boot_and_a_file_written_by_hand_makes_them_a_cluster() -> Result<()> {
+fn hosts_boot_and_form_a_cluster_from_a_manual_configuration() -> Result<()> {
     let lab = up(&plain("boot", 3))?;
     let node = |n| format!("node {{\n name: n{n}\n nodeid: {n}\n ring0_addr: 10.50.0.{n}\n }}\n");
     let conf = format!(
         "totem {{\n version: 2\n cluster_name: byhand\n transport: knet\n crypto_cipher: none\n \
-         crypto_hash: none\n}}\nquorum {{\n provider: corosync_votequorum\n}}\n\
-         nodelist {{\n{}}}\n",
+         crypto_hash: none\n}}\nquorum {{\n provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
         [1, 2, 3].map(node).concat()
     );
     for host in lab.hosts() {
@@ -44,26 +43,26 @@ fn a_cut_cable_stops_both_directions_and_a_block_only_one() -> Result<()> {
     let lab = up(&plain("cut", 2))?;
     let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
     for network in Network::ALL {
-        ensure!(arrives(&n1, &n2, network)?, "n2 does not hear n1 on {network}");
+        ensure!(arrives(&n1, &n2, network)?, "n1 does not reach n2 on {network}");
     }
 
     n2.cut(Network::Net1)?;
-    ensure!(!arrives(&n1, &n2, Network::Net1)?, "n2 hears n1 through a cut cable");
-    ensure!(!arrives(&n2, &n1, Network::Net1)?, "n1 hears n2 through a cut cable");
+    ensure!(!arrives(&n1, &n2, Network::Net1)?, "n1 reaches n2 through a cut cable");
+    ensure!(!arrives(&n2, &n1, Network::Net1)?, "n2 reaches n1 through a cut cable");
     ensure!(arrives(&n1, &n2, Network::Net0)?, "another network was cut as well");
     n2.heal(Network::Net1)?;
-    ensure!(arrives(&n1, &n2, Network::Net1)?, "n2 does not hear n1 after the cable is back");
+    ensure!(arrives(&n1, &n2, Network::Net1)?, "n1 does not reach n2 after the cable is restored");
 
     n2.block_from(&n1, Network::Net0)?;
-    ensure!(!arrives(&n1, &n2, Network::Net0)?, "n2 hears n1 in spite of the block");
+    ensure!(!arrives(&n1, &n2, Network::Net0)?, "n1 reaches n2 despite the block");
     ensure!(arrives(&n2, &n1, Network::Net0)?, "the block stops the other direction as well");
     n2.heal(Network::Net0)?;
-    ensure!(arrives(&n1, &n2, Network::Net0)?, "n2 does not hear n1 after the block is lifted");
+    ensure!(arrives(&n1, &n2, Network::Net0)?, "n1 does not reach n2 after the block is lifted");
     Ok(())
 }
 
 #[test]
-fn a_host_that_crashed_boots_with_its_disk_and_nothing_of_its_memory() -> Result<()> {
+fn a_crashed_host_keeps_its_disk_and_loses_its_memory() -> Result<()> {
     let lab = up(&plain("crash", 1))?;
     let n1 = lab.host("n1")?;
     n1.write_file("/root/disk", b"kept", 0o600)?;
@@ -71,13 +70,13 @@ fn a_host_that_crashed_boots_with_its_disk_and_nothing_of_its_memory() -> Result
     n1.crash()?;
     ensure!(!n1.is_on()?, "n1 is on after a crash");
     n1.boot()?;
-    ensure!(n1.run(&["cat", "/root/disk"])? == "kept", "the disk is another one");
+    ensure!(n1.run(&["cat", "/root/disk"])? == "kept", "the file on the disk changed");
     ensure!(!n1.exec(&["test", "-e", "/run/memory"])?.success(), "/run outlived the crash");
     Ok(())
 }
 
 #[test]
-fn down_leaves_nothing_and_what_a_killed_lab_left_does_not_stop_the_next() -> Result<()> {
+fn down_cleans_up_and_a_killed_lab_does_not_block_the_next() -> Result<()> {
     let options = Options { lifetime: Lifetime::Detached, ..plain("down", 1) };
     let before = nics()?;
     let killed = up(&options)?;
@@ -87,12 +86,12 @@ fn down_leaves_nothing_and_what_a_killed_lab_left_does_not_stop_the_next() -> Re
     let lab = up(&options)?;
     let namespaces = Namespaces::of(&lab)?;
     ensure!(namespaces.0.len() > 3, "the host has no namespaces of its own: {namespaces:?}");
-    ensure!(!namespaces.inhabited()?.is_empty(), "nobody lives in {namespaces:?}");
+    ensure!(!namespaces.inhabited()?.is_empty(), "no process runs in {namespaces:?}");
     Lab::down(&options.name)?;
     let left = namespaces.inhabited()?;
-    ensure!(left.is_empty(), "somebody still lives in the lab's namespaces: {left:?}");
+    ensure!(left.is_empty(), "processes remain in the lab's namespaces: {left:?}");
     ensure!(traces(&lab)?.is_empty(), "traces of the lab: {:?}", traces(&lab)?);
-    ensure!(nics()? == before, "network cards of the machine: {before:?}, now {:?}", nics()?);
+    ensure!(nics()? == before, "the machine's interfaces changed from {before:?} to {:?}", nics()?);
     Ok(())
 }
 
@@ -113,7 +112,7 @@ fn two_labs_side_by_side_reach_only_their_own_hosts() -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn the_api_server_stops_and_comes_back_with_what_it_knew() -> Result<()> {
+fn the_api_server_keeps_its_data_across_a_restart() -> Result<()> {
     let lab = up(&Options { level: Level::Bare, hosts: 1, ..Options::scenario("api") })?;
     kubectl(&lab, &["create", "configmap", "kept"])?;
     let revision = lab.etcd()?.revision()?;
@@ -165,7 +164,7 @@ fn a_bound_lab_dies_with_the_process_that_brought_it_up() -> Result<()> {
     Lab::down(&name)
 }
 
-/// Hosts without anything of ours.
+/// Returns the options for plain Debian hosts.
 fn plain(name: &str, hosts: u8) -> Options {
     Options { level: Level::Debian, hosts, ..Options::scenario(name) }
 }
@@ -174,7 +173,7 @@ fn up(options: &Options) -> Result<Lab> {
     Lab::up(options.clone(), &mut |_| ())
 }
 
-/// Whether an echo request that one host sends comes in at another; the answer may get lost.
+/// Whether a ping from one host arrives at another. The reply may get lost.
 fn arrives(from: &Host<'_>, to: &Host<'_>, network: Network) -> Result<bool> {
     let before = echo_requests(to)?;
     let _answered = pinged(from, &to.address(network))?;
@@ -185,7 +184,7 @@ fn pinged(from: &Host<'_>, address: &str) -> Result<bool> {
     Ok(from.exec(&["ping", "-q", "-c1", "-W1", address])?.success())
 }
 
-/// The kernel's count of echo requests that came in, by the name of its column.
+/// Returns the kernel's count of received pings.
 fn echo_requests(host: &Host<'_>) -> Result<u64> {
     let table = host.run(&["grep", "^Icmp:", "/proc/net/snmp"])?;
     let mut rows = table.lines().map(str::split_whitespace);
@@ -194,7 +193,7 @@ fn echo_requests(host: &Host<'_>) -> Result<u64> {
     Ok(found.context("the kernel does not count echo requests")?.1.parse()?)
 }
 
-/// What a lab leaves on the machine by name: its directory, cgroups and mounts.
+/// Returns the lab's directory, cgroups and mounts that still exist.
 fn traces(lab: &Lab) -> Result<Vec<PathBuf>> {
     let state = lab.state();
     let mut paths = state.host_cgroups("n1");
@@ -207,8 +206,8 @@ fn traces(lab: &Lab) -> Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
-/// The namespaces of a lab's supervisor and of its hosts. They are held open: the kernel would give the number
-/// of one that is gone to the next that is made, perhaps in another lab.
+/// The namespaces of a lab's supervisor and hosts. They are kept open, because the kernel could
+/// otherwise reuse their numbers for another lab.
 #[derive(Debug)]
 struct Namespaces(BTreeMap<PathBuf, File>);
 
@@ -228,8 +227,8 @@ impl Namespaces {
         Ok(Self(found))
     }
 
-    /// Those that a process is still in. A mount or a network that no process and no other namespace holds
-    /// is gone.
+    /// Returns the namespaces that still contain a process. The kernel frees the others with their
+    /// mounts and networks.
     fn inhabited(&self) -> Result<BTreeSet<PathBuf>> {
         let names = fs::read_dir("/proc")?.flatten().map(|entry| entry.file_name());
         let pids = names.filter_map(|name| name.to_str()?.parse().ok());
@@ -238,7 +237,7 @@ impl Namespaces {
     }
 }
 
-/// The namespaces of a process, and where each can be opened. A process that has just ended is in none.
+/// Returns the namespaces of a process and their paths, or none if it has just exited.
 fn namespaces(pid: i32) -> Vec<(PathBuf, PathBuf)> {
     let path = |kind| PathBuf::from(format!("/proc/{pid}/ns/{kind}"));
     let namespace = |path: PathBuf| Some((fs::read_link(&path).ok()?, path));

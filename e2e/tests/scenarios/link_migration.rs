@@ -1,4 +1,4 @@
-//! A running cluster goes to other addresses while everybody stays a quorate member.
+//! A running cluster moves to other addresses without a membership change.
 
 use std::time::{Duration, Instant};
 
@@ -8,8 +8,8 @@ use pvecm_e2e::network::Network;
 use serde_json::{Value, json};
 
 use crate::support::{
-    apply, assert_undisturbed, cluster_of, file_in_force, formed, formed_of, now_ms,
-    wait_connected, wait_ready, with_links,
+    apply, assert_undisturbed, cluster_of, current_conf, formed, formed_of, now_ms, wait_connected,
+    wait_ready, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(90);
@@ -17,13 +17,13 @@ const SOON: Duration = Duration::from_secs(90);
 const A_LOSS_WOULD_SHOW: Duration = Duration::from_secs(9);
 
 #[test]
-fn one_edited_line_moves_the_whole_cluster_to_another_subnet() -> Result<()> {
+fn moves_the_cluster_to_another_subnet() -> Result<()> {
     move_to_net2(&formed("subnet")?)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn five_hosts_move_to_another_subnet_as_three_do() -> Result<()> {
+fn moves_five_hosts_to_another_subnet() -> Result<()> {
     move_to_net2(&formed_of("subnet5", 5)?)
 }
 
@@ -36,7 +36,7 @@ fn move_to_net2(lab: &Lab) -> Result<()> {
     assert_addresses(lab, &[Network::Net2])?;
     assert_undisturbed(lab, began)?;
 
-    // As an administrator does after the move.
+    // Remove the old addresses, as an administrator would after the move.
     for host in lab.hosts() {
         let old = format!("{}/24", host.address(Network::Net0));
         host.run(&["ip", "address", "delete", &old, "dev", Network::Net0.name()])?;
@@ -48,7 +48,7 @@ fn move_to_net2(lab: &Lab) -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn one_nodes_address_changes_and_the_others_stay_where_they_are() -> Result<()> {
+fn changes_the_address_of_one_node() -> Result<()> {
     let lab = formed("oneaddr")?;
     let began = now_ms();
     lab.host("n2")?.run(&["ip", "address", "add", "10.50.0.202/24", "dev", "net0"])?;
@@ -56,12 +56,13 @@ fn one_nodes_address_changes_and_the_others_stay_where_they_are() -> Result<()> 
     spec["spec"]["nodes"][1]["addresses"] = json!([{"link": 0, "address": "10.50.0.202"}]);
     let took = apply_and_wait(&lab, &spec)?;
     println!("one node's address changed: {took:.1} s");
-    let conf = file_in_force(&lab)?;
+    let conf = current_conf(&lab)?;
     for address in ["10.50.0.1", "10.50.0.202", "10.50.0.3"] {
         ensure!(conf.contains(&format!("ring0_addr: {address}\n")), "no {address} in\n{conf}");
     }
     ensure!(conf.matches("_addr: ").count() == 3, "more than three addresses in\n{conf}");
-    // With the first address of a subnet Linux takes away all others of it (promote_secondaries is off).
+    // Deleting a subnet's primary address also deletes its secondaries (`promote_secondaries` is
+    // off).
     let delete = "address delete 10.50.0.2/24 dev net0\naddress add 10.50.0.202/24 dev net0\n";
     lab.host("n2")?.sh(&format!("printf '{delete}' | ip -batch -"))?;
     assert_nothing_is_lost(&lab)?;
@@ -70,7 +71,7 @@ fn one_nodes_address_changes_and_the_others_stay_where_they_are() -> Result<()> 
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_link_moves_to_another_port_while_the_other_carries() -> Result<()> {
+fn moves_a_link_to_another_port() -> Result<()> {
     let lab = formed("port")?;
     let began = now_ms();
     let links = |port: u16| {
@@ -83,7 +84,7 @@ fn a_link_moves_to_another_port_while_the_other_carries() -> Result<()> {
     let took = apply_and_wait(&lab, &links(5800))?;
     println!("link 0 moved to another port: {took:.1} s");
     for host in lab.hosts() {
-        // The socket itself: cmap shows a new port although the old one is in use.
+        // Check the socket, because cmap shows the new port even if the old one is still in use.
         let sockets = host.run(&["ss", "--udp", "--numeric", "--all", "--no-header"])?;
         let bound = |port| sockets.contains(&format!("{}:{port} ", host.address(Network::Net0)));
         ensure!(bound(5800) && !bound(5405), "{}'s sockets:\n{sockets}", host.name());
@@ -98,7 +99,7 @@ fn apply_and_wait(lab: &Lab, spec: &Value) -> Result<f64> {
     Ok(clock.elapsed().as_secs_f64())
 }
 
-/// How long after a moment the agent of n1 began a stage, by its journal.
+/// Returns how long after `from_ms` the agent on n1 started a stage, according to its journal.
 fn first_stage_ms(lab: &Lab, from_ms: u64) -> Result<u64> {
     let journal = lab.host("n1")?.run(&["journalctl", "-u", "pvecm-agent", "-o", "short-unix"])?;
     let since = |line: &str| {
@@ -109,13 +110,14 @@ fn first_stage_ms(lab: &Lab, from_ms: u64) -> Result<u64> {
     begun.find_map(since).context("no stage began")
 }
 
-/// Every host has one address on each of these networks, link 0 first, and no other link is left.
+/// Checks that every host has one address in each of these networks, starting with link 0, and no
+/// other.
 fn assert_addresses(lab: &Lab, links: &[Network]) -> Result<()> {
-    let conf = file_in_force(lab)?;
+    let conf = current_conf(lab)?;
     for host in lab.hosts() {
         for (link, network) in links.iter().enumerate() {
-            let wanted = format!("ring{link}_addr: {}\n", host.address(*network));
-            ensure!(conf.contains(&wanted), "no {wanted} in\n{conf}");
+            let expected = format!("ring{link}_addr: {}\n", host.address(*network));
+            ensure!(conf.contains(&expected), "no {expected} in\n{conf}");
         }
     }
     let count = conf.matches("_addr: ").count();
@@ -123,7 +125,7 @@ fn assert_addresses(lab: &Lab, links: &[Network]) -> Result<()> {
     Ok(())
 }
 
-/// corosync notices a lost peer only after its timeouts: until then no news is no good news.
+/// corosync only notices a lost peer after its timeouts, so this waits for them first.
 fn assert_nothing_is_lost(lab: &Lab) -> Result<()> {
     let from = now_ms();
     std::thread::sleep(A_LOSS_WOULD_SHOW);

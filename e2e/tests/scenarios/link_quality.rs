@@ -1,4 +1,5 @@
-//! A network is measured before corosync gets it: what is not fit is refused with the figures, and nothing is written.
+//! A network is measured before corosync uses it. If it exceeds the limits, the change is refused
+//! with the measurements.
 
 use std::time::{Duration, Instant};
 
@@ -17,8 +18,7 @@ use crate::support::{
 const SOON: Duration = Duration::from_secs(60);
 
 #[test]
-fn a_network_that_loses_packets_cuts_them_or_has_an_address_twice_is_refused_with_the_figures()
--> Result<()> {
+fn refuses_packet_loss_a_low_mtu_and_duplicate_addresses() -> Result<()> {
     let lab = Lab::up(Options { hosts: 4, ..Options::scenario("fitness") }, &mut |_| ())?;
     apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}])))?;
     wait_ready(&lab, SOON)?;
@@ -34,28 +34,27 @@ fn a_network_that_loses_packets_cuts_them_or_has_an_address_twice_is_refused_wit
     refused(&lab, &["packets of 1500 bytes", "10.51.0.3", "1400 bytes get through"])?;
     n3.switch_takes(1500, Network::Net1)?;
 
-    // Of those who are in no cluster nobody's status tells.
+    // The agent is stopped, so that no status reveals the duplicate address.
     stranger.sh("systemctl stop pvecm-agent; ip addr add 10.51.0.3/24 dev net1")?;
-    let card = stranger.run(&["ip", "-o", "link", "show", "dev", "net1"])?;
-    let mut words = card.split_whitespace().skip_while(|word| *word != "link/ether");
-    let hardware = words.nth(1).context("no card")?;
-    refused(&lab, &["10.51.0.3", "also used by another machine", hardware])?;
+    let interface = stranger.run(&["ip", "-o", "link", "show", "dev", "net1"])?;
+    let mut words = interface.split_whitespace().skip_while(|word| *word != "link/ether");
+    let mac = words.nth(1).context("no MAC address")?;
+    refused(&lab, &["10.51.0.3", "also used by another machine", mac])?;
     stranger.sh("ip addr del 10.51.0.3/24 dev net1")?;
 
     let clock = Instant::now();
     apply(&lab, &two_links())?;
     wait_ready(&lab, SOON)?;
     println!("measured, added and ready in {:.1} s", clock.elapsed().as_secs_f64());
-    ensure!(in_force(&lab)?.contains("ring1_addr"), "the link is still missing");
+    ensure!(conf_on_n1(&lab)?.contains("ring1_addr"), "the link is still missing");
     let members = ["n1", "n2", "n3"];
     members.iter().try_for_each(|host| undisturbed_but_for(&lab, host, began, &[]))
 }
 
-/// What is measured without asking anybody, and what is measured on request.
+/// Covers both passive monitoring and measurements on request.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_link_in_use_is_told_by_its_class_and_a_firewall_in_its_way_by_the_rule_that_is_missing()
--> Result<()> {
+fn reports_a_lossy_link_and_missing_firewall_rules() -> Result<()> {
     let lab = lab("linkclass")?;
     // knet pings five times a second at most.
     let often = json!({"pingIntervalMillis": 200, "pingTimeoutMillis": 2000});
@@ -72,26 +71,28 @@ fn a_link_in_use_is_told_by_its_class_and_a_firewall_in_its_way_by_the_rule_that
     let began = now_ms();
     let n3 = lab.host("n3")?;
 
-    // Not one in twenty by count: pings and answers take turns, and it would always meet the same.
+    // Drop randomly. Pings and replies alternate, so every 20th packet would always be the same
+    // kind.
     let lossy = "INPUT -i net1 -p udp -m statistic --mode random --probability 0.05 -j DROP";
     n3.sh(&format!("iptables -A {lossy}"))?;
     let clock = Instant::now();
-    wait_until(4 * SOON, "both ends of link 1 to be told as lossy", || {
-        let told = faults(&lab)?;
+    wait_until(4 * SOON, "both ends of link 1 to be reported as lossy", || {
+        let reported = faults(&lab)?;
         let ends = [("n1", "n3"), ("n3", "n1"), ("n2", "n3"), ("n3", "n2")];
-        let is_told = |(from, to): &(&str, &str)| told.contains(&format!("1 {from} {to} Lossy"));
-        if ends.iter().all(is_told) { Ok(()) } else { Err(format!("{told:?}")) }
+        let is_reported =
+            |(from, to): &(&str, &str)| reported.contains(&format!("1 {from} {to} Lossy"));
+        if ends.iter().all(is_reported) { Ok(()) } else { Err(format!("{reported:?}")) }
     })?;
-    println!("told as lossy after {:.0} s", clock.elapsed().as_secs_f64());
-    let (healthy, reason, sentence) = condition(&lab, "LinksHealthy")?;
-    ensure!(healthy == "False" && reason == "LinksDegraded", "{healthy} {reason}: {sentence}");
-    ensure!(condition(&lab, "Ready")?.0 == "True", "it carries, and the cluster is ready");
+    println!("reported as lossy after {:.0} s", clock.elapsed().as_secs_f64());
+    let (healthy, reason, message) = condition(&lab, "LinksHealthy")?;
+    ensure!(healthy == "False" && reason == "LinksDegraded", "{healthy} {reason}: {message}");
+    ensure!(condition(&lab, "Ready")?.0 == "True", "a lossy link must not affect Ready");
 
     n3.sh(&format!("iptables -D {lossy}"))?;
     let clock = Instant::now();
     wait_until(6 * SOON, "link 1 to be good again", || {
-        let told = faults(&lab)?;
-        if told.is_empty() { Ok(()) } else { Err(format!("{told:?}")) }
+        let reported = faults(&lab)?;
+        if reported.is_empty() { Ok(()) } else { Err(format!("{reported:?}")) }
     })?;
     println!("good again after {:.0} s", clock.elapsed().as_secs_f64());
     ensure!(condition(&lab, "LinksHealthy")?.0 == "True", "LinksHealthy is still false");
@@ -103,8 +104,8 @@ fn a_link_in_use_is_told_by_its_class_and_a_firewall_in_its_way_by_the_rule_that
 
     let closed = "INPUT -i net1 -p udp --dport 5406 -j DROP";
     n3.sh(&format!("iptables -A {closed}"))?;
-    let rules = "`IN ACCEPT -p udp -dport 5405:5412 -source 10.51.0.0/24` and `OUT ACCEPT -p udp -dport 5405:5412 \
-                 -dest 10.51.0.0/24`";
+    let rules = "`IN ACCEPT -p udp -dport 5405:5412 -source 10.51.0.0/24` and `OUT ACCEPT -p udp \
+                 -dport 5405:5412 -dest 10.51.0.0/24`";
     wait_until(2 * SOON, "the rules that are missing to be named", || {
         let cluster = get(&lab, &["pvecluster", CLUSTER]).map_err(|error| format!("{error:#}"))?;
         let links = cluster["status"]["links"].to_string();
@@ -116,26 +117,26 @@ fn a_link_in_use_is_told_by_its_class_and_a_firewall_in_its_way_by_the_rule_that
     HOSTS.iter().try_for_each(|host| undisturbed_but_for(&lab, host, began, &[]))
 }
 
-/// The links of the cluster's status that are not as they should be: number, from, to, class.
+/// Returns the link faults in the cluster's status as "number from to class".
 fn faults(lab: &Lab) -> Result<Vec<String>, String> {
     let cluster = get(lab, &["pvecluster", CLUSTER]).map_err(|error| format!("{error:#}"))?;
     let links = cluster["status"]["links"].as_array().cloned().unwrap_or_default();
     let word = |fault: &serde_json::Value, key: &str| {
         fault[key].as_str().map_or_else(|| fault[key].to_string(), str::to_owned)
     };
-    let told = |fault: &serde_json::Value| {
+    let reported = |fault: &serde_json::Value| {
         ["number", "from", "to", "class"].map(|key| word(fault, key)).join(" ")
     };
-    Ok(links.iter().map(told).collect())
+    Ok(links.iter().map(reported).collect())
 }
 
-fn in_force(lab: &Lab) -> Result<String> {
+fn conf_on_n1(lab: &Lab) -> Result<String> {
     lab.host("n1")?.run(&["cat", "/etc/pve/corosync.conf"])
 }
 
-/// Asks for the link, sees it refused with these words, and takes it out of the spec again.
+/// Adds link 1 to the spec, expects a refusal that contains `words`, and removes the link again.
 fn refused(lab: &Lab, words: &[&str]) -> Result<()> {
-    let (before, known) = (in_force(lab)?, changes(lab)?.len());
+    let (before, known) = (conf_on_n1(lab)?, changes(lab)?.len());
     apply(lab, &two_links())?;
     let ended = wait_until(SOON, "the change to end", || {
         let all = changes(lab).map_err(|error| format!("{error:#}"))?;
@@ -143,12 +144,12 @@ fn refused(lab: &Lab, words: &[&str]) -> Result<()> {
         let ended = !last["status"]["outcome"].is_null();
         if ended { Ok(last) } else { Err(last["status"].to_string()) }
     })?;
-    let sentence = ended["status"]["message"].as_str().unwrap_or_default();
-    println!("{}: {sentence}", ended["status"]["outcome"]);
+    let message = ended["status"]["message"].as_str().unwrap_or_default();
+    println!("{}: {message}", ended["status"]["outcome"]);
     for word in words {
-        ensure!(sentence.contains(word), "`{word}` is not in: {sentence}");
+        ensure!(message.contains(word), "`{word}` is not in: {message}");
     }
-    ensure!(in_force(lab)? == before, "something was written");
+    ensure!(conf_on_n1(lab)? == before, "something was written");
     apply(lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}])))?;
     wait_ready(lab, SOON).map(drop)
 }

@@ -1,4 +1,4 @@
-//! Links are added, preferred and removed while everybody stays quorate.
+//! Links are added, prioritised and removed without loss of quorum.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::json;
 
 use crate::support::{
-    HOSTS, apply, apply_sample, assert_undisturbed, file_in_force, formed, get, knet, now_ms,
+    HOSTS, apply, apply_sample, assert_undisturbed, current_conf, formed, get, knet, now_ms,
     wait_connected, wait_ready, wait_stalled, with_links,
 };
 
@@ -37,7 +37,7 @@ fn a_link_is_added_preferred_and_removed_without_a_membership_change() -> Result
 
     apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24", "priority": 30}])))?;
     wait_ready(&lab, SOON)?;
-    let conf = file_in_force(&lab)?;
+    let conf = current_conf(&lab)?;
     ensure!(!conf.contains("ring1_addr"), "link 1 is still in the file:\n{conf}");
     assert_undisturbed(&lab, began)
 }
@@ -49,26 +49,26 @@ fn the_last_link_that_works_everywhere_is_not_removed() -> Result<()> {
     apply_sample(&lab, "three-nodes-two-links.yaml")?;
     wait_connected(&lab, 1, SOON)?;
     wait_ready(&lab, SOON)?;
-    let before = file_in_force(&lab)?;
+    let before = current_conf(&lab)?;
     let began = now_ms();
 
     lab.host("n3")?.cut(pvecm_e2e::network::Network::Net0)?;
-    // Not what corosync of n1 knows: the planner is to refuse it, before there is a change for the guards to refuse.
+    // Wait for the operator's view, so that the planner refuses the removal before the guards see a
+    // change.
     wait_until(SOON, "the operator to know of a fault of link 0 to n3", || {
         let status = get(&lab, &["pvecluster", "three-nodes"]).map_err(|e| format!("{e:#}"))?;
         let faults = status["status"]["links"].as_array().cloned().unwrap_or_default();
-        let told = faults.iter().any(|fault| fault["number"] == 0 && fault["to"] == "n3");
-        if told { Ok(()) } else { Err(format!("{faults:?}")) }
+        let is_reported = faults.iter().any(|fault| fault["number"] == 0 && fault["to"] == "n3");
+        if is_reported { Ok(()) } else { Err(format!("{faults:?}")) }
     })?;
     apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24", "priority": 10}])))?;
-    let sentence = wait_stalled(&lab, "LastLink")?;
-    ensure!(sentence.contains("n3"), "the sentence does not name the host: {sentence}");
-    ensure!(file_in_force(&lab)? == before, "something was written");
+    let message = wait_stalled(&lab, "LastLink")?;
+    ensure!(message.contains("n3"), "the message does not name the host: {message}");
+    ensure!(current_conf(&lab)? == before, "something was written");
     assert_undisturbed(&lab, began)
 }
 
-/// Waits until every host sends its corosync traffic to every other over one link and none of it over
-/// another: knet's own counters say which link it prefers.
+/// Waits until knet's counters show that all corosync traffic uses the `preferred` link.
 fn wait_preferred(lab: &Lab, preferred: u8, other: u8) -> Result<()> {
     for host in HOSTS {
         wait_until(SOON, &format!("{host} to prefer link {preferred}"), || {
@@ -80,8 +80,7 @@ fn wait_preferred(lab: &Lab, preferred: u8, other: u8) -> Result<()> {
     Ok(())
 }
 
-/// The packets that a host sends to each peer over two links while it writes to /etc/pve, which
-/// corosync carries to all of them.
+/// Counts the packets that a host sends to each peer on two links while it writes to /etc/pve.
 fn sent_over(lab: &Lab, host: &str, preferred: u8, other: u8) -> Result<Vec<(u32, u64, u64)>> {
     let sent = |link| knet(lab, host, link, "tx_data_packets");
     let before = (sent(preferred)?, sent(other)?);
@@ -94,8 +93,8 @@ fn sent_over(lab: &Lab, host: &str, preferred: u8, other: u8) -> Result<Vec<(u32
     );
     Ok((0..after.0.len())
         .map(|peer| {
-            let figures = (moved(&before.0, peer, &after.0), moved(&before.1, peer, &after.1));
-            (after.0[peer].0, figures.0, figures.1)
+            let counts = (moved(&before.0, peer, &after.0), moved(&before.1, peer, &after.1));
+            (after.0[peer].0, counts.0, counts.1)
         })
         .collect())
 }

@@ -1,5 +1,5 @@
-//! End-to-end scenarios on the lab: a real API server, hosts that boot a real systemd, Debian's own
-//! corosync. One module per capability.
+//! End-to-end scenarios in the lab, with a real API server, systemd hosts and Debian's corosync.
+//! There is one module per feature.
 
 mod adoption;
 mod apply;

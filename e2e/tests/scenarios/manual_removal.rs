@@ -1,4 +1,5 @@
-//! A node with a guest is removed from the nodelist manually. Its guest configuration stays in /etc/pve.
+//! A node with a guest is removed from the nodelist manually. Its guest configuration stays in
+//! /etc/pve.
 
 use std::time::Duration;
 
@@ -8,8 +9,8 @@ use pvecm_e2e::Host;
 use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 
-use crate::approval::wait_for_question;
-use crate::removal::{of, stands_alone};
+use crate::approval::wait_approval_request;
+use crate::removal::{of, wait_standalone};
 use crate::support::{apply, changes, formed, kubectl, wait_ready, wait_stalled};
 
 const LONG: Duration = Duration::from_secs(60);
@@ -37,12 +38,12 @@ fn a_manually_removed_node_keeps_its_guest_while_pmxcfs_restarts() -> Result<()>
     ensure!(changes(&lab)?.len() == count, "a change was created");
 
     n3.sh(&commands("### Remove a guest on a node without quorum")?)?;
-    let question = wait_for_question(&lab)?;
+    let question = wait_approval_request(&lab)?;
     println!("{question}");
     ensure!(question.contains("did not remove") && question.contains("firewall"), "{question}");
     approve(&lab)?;
     wait_ready(&lab, LONG)?;
-    stands_alone(&lab, "n3")?;
+    wait_standalone(&lab, "n3")?;
     restore_backup(&n3)
 }
 
@@ -55,8 +56,8 @@ fn delnode(lab: &Lab, n3: &Host<'_>) -> Result<()> {
     let new = edit::set_version(&edit::remove_node(&old, 3.try_into()?)?, version)?;
     n1.write_file("/root/shorter.conf", &new.to_bytes(), 0o640)?;
     wait_until(LONG, "n1 to write the shorter nodelist", || {
-        let script = "cd /etc/pve && cat /root/shorter.conf > corosync.conf.new && \
-                      mv corosync.conf.new corosync.conf";
+        let script = "cd /etc/pve && cat /root/shorter.conf > corosync.conf.new && mv \
+                      corosync.conf.new corosync.conf";
         n1.sh(script).map(drop).map_err(|error| format!("{error:#}"))
     })
 }
@@ -71,8 +72,8 @@ fn approve(lab: &Lab) -> Result<()> {
 fn restore_backup(n3: &Host<'_>) -> Result<()> {
     n3.sh(&commands("## Restore the whole database")?)?;
     wait_until(LONG, "the restored, writable database", || {
-        let script = "grep -x 'keyboard: de' /etc/pve/datacenter.cfg && touch /etc/pve/own && \
-                      ! test -e /etc/pve/corosync.conf && ! systemctl is-active --quiet corosync";
+        let script = "grep -x 'keyboard: de' /etc/pve/datacenter.cfg && touch /etc/pve/own && ! \
+                      test -e /etc/pve/corosync.conf && ! systemctl is-active --quiet corosync";
         n3.sh(script).map(drop).map_err(|error| format!("{error:#}"))
     })
 }

@@ -1,4 +1,4 @@
-//! Members come and go, several by one edit, and a joiner that dies on the way.
+//! Several members join or leave through one edit, and joins fail halfway.
 
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
@@ -12,8 +12,8 @@ use crate::removal::{edit, follows, of, undisturbed_but_for, votes};
 use crate::support::{apply, changes, get, kubectl, now_ms, record, wait_ready};
 
 const LONG: Duration = Duration::from_secs(120);
-/// What the specs allow a stage, and how much later everything is as it was.
-const UNDONE: Duration = Duration::from_secs(10 + 5);
+/// The confirm timeout of a stage, plus the time for its rollback.
+const ROLLBACK_LIMIT: Duration = Duration::from_secs(10 + 5);
 const BACKUPS: &str = "/var/lib/pve-cluster/backup";
 
 fn lab_of(name: &str, hosts: u8) -> Result<Lab> {
@@ -21,7 +21,7 @@ fn lab_of(name: &str, hosts: u8) -> Result<Lab> {
 }
 
 #[test]
-fn three_members_become_five_and_three_others_again_by_one_edit_each() -> Result<()> {
+fn adds_two_members_and_removes_two_with_one_edit_each() -> Result<()> {
     let lab = lab_of("fivefold", 5)?;
     apply(&lab, &of(&["n1", "n2", "n3"]))?;
     wait_ready(&lab, LONG)?;
@@ -30,28 +30,31 @@ fn three_members_become_five_and_three_others_again_by_one_edit_each() -> Result
     for host in ["n1", "n2", "n3"] {
         undisturbed_but_for(&lab, host, began, &[&[1, 2, 3, 4], &[1, 2, 3, 4, 5]])?;
     }
-    // n1 has the lowest id, and it is the one that writes.
+    // This also removes n1, which has the lowest ID and therefore writes the file.
     let (began, seen) = edit(&lab, &["n2", "n3", "n4"], ("n2", 2))?;
     follows(&seen, &[(5, 5), (5, 4), (4, 4), (4, 3), (3, 3)])?;
     for host in ["n2", "n3", "n4"] {
         undisturbed_but_for(&lab, host, began, &[&[1, 2, 3, 4], &[2, 3, 4]])?;
-        let buried = &get(&lab, &["pvehost", host])?["status"]["tombstones"];
+        let tombstones = &get(&lab, &["pvehost", host])?["status"]["tombstones"];
         let ids: Vec<_> =
-            buried.as_array().into_iter().flatten().map(|one| &one["nodeId"]).collect();
-        ensure!(ids == [1, 5], "{host} remembers {buried}");
+            tombstones.as_array().into_iter().flatten().map(|one| &one["nodeId"]).collect();
+        ensure!(ids == [1, 5], "{host} has the tombstones {tombstones}");
     }
     let nodes = lab.host("n2")?.run(&["ls", "/etc/pve/nodes"])?;
     ensure!(nodes.split_whitespace().eq(["n2", "n3", "n4"]), "{nodes}");
-    // Who comes now has never seen those two, and remembers them all the same.
+    // A node that joins later receives both tombstones.
     edit(&lab, &["n2", "n3", "n4", "n5"], ("n2", 1))?;
-    let buried = &get(&lab, &["pvehost", "n5"])?["status"]["tombstones"];
-    ensure!(buried.as_array().is_some_and(|all| all.len() == 2), "n5 remembers {buried}");
+    let tombstones = &get(&lab, &["pvehost", "n5"])?["status"]["tombstones"];
+    ensure!(
+        tombstones.as_array().is_some_and(|all| all.len() == 2),
+        "n5 has the tombstones {tombstones}"
+    );
     Ok(())
 }
 
-/// The first step of a join, which is the joiner's alone.
+/// Detects the first step of a join, which only involves the joining host.
 const KEY: &str = "test -e /etc/corosync/authkey";
-/// The others, and what on the joiner says that each has come.
+/// The later steps, each with the command that detects it on the joining host.
 const STEPS: [(&str, &str); 4] = [
     ("the start is prepared", r#"grep -q '"course":"Start"' /var/lib/pvecm-agent/ledger.json"#),
     ("the file is there", "test -e /etc/corosync/corosync.conf"),
@@ -61,7 +64,7 @@ const STEPS: [(&str, &str); 4] = [
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_joiner_killed_at_any_step_is_not_missed_and_joins_at_the_next_try() -> Result<()> {
+fn a_join_killed_at_any_step_keeps_quorum_and_succeeds_on_retry() -> Result<()> {
     let lab = lab_of("jkill", 3)?;
     apply(&lab, &of(&["n1", "n2"]))?;
     wait_ready(&lab, LONG)?;
@@ -70,7 +73,7 @@ fn a_joiner_killed_at_any_step_is_not_missed_and_joins_at_the_next_try() -> Resu
     join_and_kill(&lab, ("the key is there", KEY))?;
     apply(&lab, &paused(of(&["n1", "n2", "n3"])))?;
     n3.run(&["systemctl", "start", "pvecm-agent"])?;
-    // It waits there with its key, and a change that is taken back leaves none.
+    // The join waits with the authkey installed. Deleting the change must remove the key.
     let all = changes(&lab)?;
     let open = all.iter().find(|change| change["status"]["outcome"].is_null());
     let name =
@@ -80,7 +83,7 @@ fn a_joiner_killed_at_any_step_is_not_missed_and_joins_at_the_next_try() -> Resu
     second_try(&lab)?;
     for (name, moment) in STEPS {
         join_and_kill(&lab, (name, moment))?;
-        // Nothing new is begun while the joiner is looked at.
+        // Pause, so that no retry starts during the checks.
         apply(&lab, &paused(of(&["n1", "n2", "n3"])))?;
         let took = wait_two_again(&lab)?;
         println!("killed when {name}: two members and no third {:.1} s later", took.as_secs_f64());
@@ -95,37 +98,37 @@ fn a_joiner_killed_at_any_step_is_not_missed_and_joins_at_the_next_try() -> Resu
     })
 }
 
-/// It joins, and leaves again.
+/// Joins n3 and removes it again.
 fn second_try(lab: &Lab) -> Result<()> {
     apply(lab, &of(&["n1", "n2", "n3"]))?;
     wait_ready(lab, LONG)?;
     edit(lab, &["n1", "n2"], ("n1", 1)).map(|_| ())
 }
 
-/// Has n3 join, and kills its agent at this moment.
+/// Starts the join of n3 and kills its agent at this step.
 fn join_and_kill(lab: &Lab, (name, moment): (&str, &str)) -> Result<()> {
-    let killer = kill_agent_for_good(lab, moment)?;
+    let killer = kill_and_stop_agent(lab, moment)?;
     apply(lab, &of(&["n1", "n2", "n3"]))?;
-    let status = killer.wait_with_output().context("the killer is gone")?.status;
+    let status = killer.wait_with_output().context("cannot wait for the kill script")?.status;
     ensure!(status.success(), "the agent was not killed when {name}: {status}");
     Ok(())
 }
 
-/// Starts a watch on n3 itself, because a step is over before an outside look returns, and before a systemctl has
-/// started. The unit stays down: systemd would start the agent again, and it would go on where it was.
-fn kill_agent_for_good(lab: &Lab, moment: &str) -> Result<Child> {
+/// Polls on n3 itself, because a step finishes before a remote check or systemctl returns. The unit
+/// is stopped too, or systemd would restart the agent and it would resume.
+fn kill_and_stop_agent(lab: &Lab, moment: &str) -> Result<Child> {
     let script = format!(
-        "agent=$(systemctl show --value --property=MainPID pvecm-agent); until {moment}; do :; done; \
-         kill -KILL $agent; systemctl stop pvecm-agent"
+        "agent=$(systemctl show --value --property=MainPID pvecm-agent); until {moment}; do :; \
+         done; kill -KILL $agent; systemctl stop pvecm-agent"
     );
     let mut shell = lab.host("n3")?.command(&["timeout", "60", "sh", "-c", &script])?;
     shell.stdin(Stdio::null()).spawn().context("cannot watch for the moment")
 }
 
-/// n1 and n2 alone are listed, and have their votes: one each, none is missing.
+/// Waits until only n1 and n2 are listed and no vote is missing.
 fn wait_two_again(lab: &Lab) -> Result<Duration> {
     let began = Instant::now();
-    wait_until(UNDONE, "the old list to be in force", || {
+    wait_until(ROLLBACK_LIMIT, "the old nodelist to be restored", || {
         for name in ["n1", "n2"] {
             let host = lab.host(name).map_err(|error| format!("{error:#}"))?;
             let conf = host.run(&["cat", "/etc/corosync/corosync.conf"]);
@@ -142,19 +145,19 @@ fn wait_two_again(lab: &Lab) -> Result<Duration> {
     Ok(began.elapsed())
 }
 
-/// n3 has nothing of the cluster, and its own /etc/pve takes writes.
+/// Waits until n3 has no cluster files and a writable local /etc/pve.
 fn wait_clean(lab: &Lab) -> Result<()> {
     let n3 = lab.host("n3")?;
-    let script = "! test -e /etc/corosync/corosync.conf && ! test -e /etc/corosync/authkey && \
-                  ! systemctl is-active --quiet corosync && ! test -e /etc/pve/corosync.conf && \
+    let script = "! test -e /etc/corosync/corosync.conf && ! test -e /etc/corosync/authkey && ! \
+                  systemctl is-active --quiet corosync && ! test -e /etc/pve/corosync.conf && \
                   touch /etc/pve/own && rm /etc/pve/own";
     wait_until(LONG, "n3 to be clean", || {
-        let said = n3.exec(&["sh", "-c", script]).map_err(|error| format!("{error:#}"))?;
-        if said.success() {
+        let output = n3.exec(&["sh", "-c", script]).map_err(|error| format!("{error:#}"))?;
+        if output.success() {
             return Ok(());
         }
         let left = n3.sh(&format!("ls /etc/corosync {BACKUPS}")).unwrap_or_default();
-        Err(format!("{said:?}; there is {left}"))
+        Err(format!("{output:?}; there is {left}"))
     })
 }
 
@@ -164,21 +167,21 @@ fn paused(mut spec: Value) -> Value {
 }
 
 #[test]
-fn a_founder_is_never_without_quorum_for_a_joiner_that_does_not_start() -> Result<()> {
+fn the_first_node_keeps_quorum_when_a_joiner_does_not_start() -> Result<()> {
     let lab = lab_of("nostart", 2)?;
     apply(&lab, &of(&["n1"]))?;
     wait_ready(&lab, LONG)?;
     let (n1, n2, began) = (lab.host("n1")?, lab.host("n2")?, now_ms());
     n2.run(&["systemctl", "mask", "corosync"])?;
     apply(&lab, &of(&["n1", "n2"]))?;
-    let undone = wait_until(LONG, "a join to be undone", || {
+    let rolled_back = wait_until(LONG, "the join to be rolled back", || {
         let all = changes(&lab).map_err(|error| format!("{error:#}"))?;
-        let undone = all.iter().find(|change| change["status"]["outcome"] == "RolledBack");
-        undone.map(|change| change["status"]["message"].to_string()).ok_or(format!("{all:?}"))
+        let rolled_back = all.iter().find(|change| change["status"]["outcome"] == "RolledBack");
+        rolled_back.map(|change| change["status"]["message"].to_string()).ok_or(format!("{all:?}"))
     })?;
-    println!("RolledBack: {undone}");
+    println!("RolledBack: {rolled_back}");
     ensure!(n1.run(&["cat", "/etc/pve/corosync.conf"])?.matches("nodeid:").count() == 1);
-    let counted = votes(&n1).context("n1 does not count")?;
+    let counted = votes(&n1).context("n1 reports no votes")?;
     ensure!(counted.0 == counted.1, "votes are missing: {counted:?}");
     undisturbed_but_for(&lab, "n1", began, &[])?;
 

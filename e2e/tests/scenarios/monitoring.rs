@@ -1,4 +1,4 @@
-//! Metrics, alerts, the dashboard, logs and traces: what people see of a cluster.
+//! Metrics, alerts, the dashboard, logs and traces.
 
 mod collector;
 
@@ -18,10 +18,10 @@ use serde_json::Value;
 
 use crate::support::{HOSTS, apply_sample, changes, lab, wait_ready};
 
-/// What every metric of ours begins with.
+/// The prefix of all metrics of this project.
 const PREFIX: &str = "pvecm_";
 
-/// What the chart renders for the Prometheus operator, with an interval that suits a lab.
+/// The chart's values for the Prometheus operator, with a short scrape interval.
 const MONITORING: [&str; 4] = [
     "--set=monitoring.serviceMonitor.enabled=true",
     "--set=monitoring.serviceMonitor.interval=1s",
@@ -50,19 +50,18 @@ fn each_alert_fires_when_it_should_and_not_before() -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_cluster_is_seen_in_dashboard_and_alerts_and_in_logs_and_traces_of_operator_and_agents()
--> Result<()> {
+fn the_dashboard_alerts_logs_and_traces_cover_a_cluster() -> Result<()> {
     let lab = lab("metrics")?;
     let objects = chart::objects(&MONITORING)?;
     let spans = collector::listen(&lab)?;
-    // Told to end, it gives its lease back.
+    // On SIGTERM the operator releases its lease.
     lab.supervisor().end("operator", Signal::SIGTERM)?;
     lab.operator()?.start_pod(0, &objects)?;
     for host in lab.hosts() {
         watch_agent(&host)?;
     }
     let prometheus = Prometheus::start(&lab, &objects)?;
-    // A counter that is first seen with its first count has not increased.
+    // Wait for the first scrape, because Prometheus sees no increase in a counter's first sample.
     wait_for(prometheus, r#"pvecm_operator_leader{namespace="pvecm-system"} == 1"#)?;
     apply_sample(&lab, "three-nodes.yaml")?;
     wait_ready(&lab, Duration::from_secs(60))?;
@@ -70,7 +69,7 @@ fn a_cluster_is_seen_in_dashboard_and_alerts_and_in_logs_and_traces_of_operator_
     for (panel, expression) in panels()? {
         wait_for(prometheus, &expression).with_context(|| format!("panel `{panel}`"))?;
     }
-    // Of the cluster, not of the pod that tells of it.
+    // `namespace` must be that of the cluster, not of the operator's pod.
     wait_for(
         prometheus,
         r#"pvecm_operator_cluster_nodes{namespace="pve", name="three-nodes"} == 3"#,
@@ -78,13 +77,13 @@ fn a_cluster_is_seen_in_dashboard_and_alerts_and_in_logs_and_traces_of_operator_
     wait_for(prometheus, r#"increase(pvecm_operator_changes_total{outcome="Succeeded"}[1h]) > 0"#)?;
     wait_for(prometheus, "count(pvecm_agent_link_connected == 1) == 6")?;
     every_alert_is_evaluated(prometheus)?;
-    figures_are_as_prometheus_wants_them(&lab)?;
+    agent_metrics_pass_promtool(&lab)?;
     operator_logs_name_cluster_change_and_stage(&lab)?;
     agents_log_names_the_host_too(&lab)?;
     each_change_is_one_trace(&lab, &spans)
 }
 
-/// Has an agent write its figures and its log as programs read them, and the figures served.
+/// Enables an agent's metrics file, JSON logs and traces, and exports the metrics.
 fn watch_agent(host: &Host<'_>) -> Result<()> {
     export_textfiles(host)?;
     let file = format!("{TEXTFILES}/pvecm-agent.prom");
@@ -97,7 +96,7 @@ fn watch_agent(host: &Host<'_>) -> Result<()> {
 
 /// Waits until an expression has values, all of them numbers.
 fn wait_for(prometheus: Prometheus<'_>, expression: &str) -> Result<Vec<Value>> {
-    // The agents write figures that always move every half minute, and a rate needs two of them.
+    // The agents update their metrics every 30 s, and a rate needs two samples.
     wait_until(Duration::from_secs(75), &format!("values of `{expression}`"), || {
         let values = prometheus.ask(expression).map_err(|error| format!("{error:#}"))?;
         let is_number = |value: &Value| value["value"][1] != "NaN";
@@ -116,29 +115,29 @@ fn panels() -> Result<Vec<(String, String)>> {
         targets.map(|target| (panel["title"].to_string(), target["expr"].as_str()))
     });
     let query = |(title, expression): (String, Option<&str>)| {
-        let expression = expression.with_context(|| format!("{title} asks for nothing"))?;
+        let expression = expression.with_context(|| format!("{title} has no query"))?;
         Ok((title, expression.to_owned()))
     };
     queries.map(query).collect()
 }
 
-/// With values for each metric that it names, and none is on while all is well.
+/// Checks that every metric in an alert has values, and that no alert fires on a healthy cluster.
 fn every_alert_is_evaluated(prometheus: Prometheus<'_>) -> Result<()> {
-    let (wanted, loaded) = (alerts()?, prometheus.alerts()?);
-    ensure!(wanted.len() == loaded.len(), "{} of {} are loaded", loaded.len(), wanted.len());
+    let (expected, loaded) = (alerts()?, prometheus.alerts()?);
+    ensure!(expected.len() == loaded.len(), "{} of {} are loaded", loaded.len(), expected.len());
     for rule in &loaded {
         let fine = rule["health"] == "ok" && rule["state"] == "inactive";
-        ensure!(fine, "not evaluated, or on: {rule}");
+        ensure!(fine, "not evaluated, or firing: {rule}");
     }
-    for rule in &wanted {
+    for rule in &expected {
         for name in names(&rule["expr"].to_string()) {
-            ensure!(!prometheus.ask(name)?.is_empty(), "nobody serves {name}");
+            ensure!(!prometheus.ask(name)?.is_empty(), "the metric {name} has no values");
         }
     }
     Ok(())
 }
 
-fn figures_are_as_prometheus_wants_them(lab: &Lab) -> Result<()> {
+fn agent_metrics_pass_promtool(lab: &Lab) -> Result<()> {
     let text = lab.host("n1")?.run(&["cat", &format!("{TEXTFILES}/pvecm-agent.prom")])?;
     let mut promtool = Command::new(Program::Promtool.path()?);
     command::run_with_input(promtool.args(["check", "metrics"]), text.as_bytes()).map(drop)
@@ -169,23 +168,27 @@ fn agents_log_names_the_host_too(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-/// The operator tells of the change and its stages, and each host of what it did in them.
+/// The operator emits a span for the change and each stage, and each agent emits spans for its
+/// steps.
 fn each_change_is_one_trace(lab: &Lab, spans: &Receiver<Span>) -> Result<()> {
-    let mut came: Vec<Span> = Vec::new();
+    let mut received: Vec<Span> = Vec::new();
     for change in changes(lab)? {
         let uid = change["metadata"]["uid"].as_str().context("a change without a UID")?;
         let (name, trace) = (&change["metadata"]["name"], uid.replace('-', ""));
         let of_trace =
             wait_until(Duration::from_secs(20), &format!("the trace of {name}"), || {
-                came.extend(spans.try_iter());
-                let mut own: Vec<Span> = came.clone();
+                received.extend(spans.try_iter());
+                let mut own: Vec<Span> = received.clone();
                 own.retain(|span| span.trace == trace);
-                let is_told = own.iter().any(|span| span.parent.is_empty());
-                if is_told { Ok(own) } else { Err(format!("{came:?}")) }
+                let has_root = own.iter().any(|span| span.parent.is_empty());
+                if has_root { Ok(own) } else { Err(format!("{received:?}")) }
             })?;
         for span in &of_trace {
-            let hangs = of_trace.iter().any(|other| other.id == span.parent);
-            ensure!(hangs || span.parent.is_empty(), "{name}: {span:?} hangs in the air");
+            let has_parent = of_trace.iter().any(|other| other.id == span.parent);
+            ensure!(
+                has_parent || span.parent.is_empty(),
+                "{name}: the parent of {span:?} is missing"
+            );
         }
         let stages = change["spec"]["plan"]["stages"].as_array().context("no stages")?.len();
         let of_operator = of_trace.iter().filter(|span| span.by.contains("operator")).count();
@@ -193,8 +196,9 @@ fn each_change_is_one_trace(lab: &Lab, spans: &Receiver<Span>) -> Result<()> {
     }
     for host in HOSTS {
         for step in ["prepare", "act", "confirm"] {
-            let told = |span: &Span| span.by.contains(&format!("pve/{host}")) && span.name == step;
-            ensure!(came.iter().any(told), "{host} tells of no `{step}`: {came:?}");
+            let is_step =
+                |span: &Span| span.by.contains(&format!("pve/{host}")) && span.name == step;
+            ensure!(received.iter().any(is_step), "{host} sent no `{step}` span: {received:?}");
         }
     }
     Ok(())
@@ -210,7 +214,7 @@ fn alerts() -> Result<Vec<Value>> {
     file["groups"][0]["rules"].as_array().cloned().context("no alerts")
 }
 
-/// Our metrics that a text names.
+/// Returns the names of this project's metrics in an expression.
 fn names(text: &str) -> impl Iterator<Item = &str> {
     text.match_indices(PREFIX).map(|(at, _)| {
         let rest = &text[at..];

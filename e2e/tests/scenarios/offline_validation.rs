@@ -126,7 +126,8 @@ fn samples() -> Result<Vec<Sample>> {
 }
 
 fn object(kind: &str, spec: &Value) -> Value {
-    json!({"apiVersion": "pvecm.io/v1alpha1", "kind": kind, "metadata": {"name": "c"}, "spec": spec})
+    json!({"apiVersion": "pvecm.io/v1alpha1", "kind": kind,
+        "metadata": {"name": "c"}, "spec": spec})
 }
 
 /// Samples for the YAML syntax and for the fields that the schema does not describe.
@@ -134,8 +135,8 @@ fn written_samples() -> Vec<Sample> {
     let spec = "spec: {clusterName: c, nodes: [{name: n1}]}";
     let sample = |name: String, metadata: &str, rest: &str| Sample {
         line: format!(
-            "{{apiVersion: pvecm.io/v1alpha1, kind: PveCluster, \
-             metadata: {{name: {name}, {metadata}}}, {rest}}}"
+            "{{apiVersion: pvecm.io/v1alpha1, kind: PveCluster, metadata: {{name: {name}, \
+             {metadata}}}, {rest}}}"
         ),
         name,
     };

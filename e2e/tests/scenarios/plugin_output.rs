@@ -1,4 +1,4 @@
-//! What people see of a running cluster with the plugin.
+//! The plugin's output for a running cluster.
 
 use std::fs::{self, File, OpenOptions};
 use std::os::unix::fs::{OpenOptionsExt as _, symlink};
@@ -19,25 +19,25 @@ const SOON: Duration = Duration::from_secs(30);
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_screen_follows_a_change_and_a_report_holds_everything_but_secrets() -> Result<()> {
+fn watch_follows_a_change_and_the_report_has_no_secrets() -> Result<()> {
     let lab = formed("screen")?;
     let admin = lab.control_plane()?.kubeconfig();
     let ask = |words: &[&str]| plugin(&lab, &admin, &[words, &["--namespace", "pve"]].concat());
 
     let names = ask(&["hosts", CLUSTER, "-o", "name"])?;
-    let wanted = HOSTS.map(|host| format!("pvehost.pvecm.io/{host}\n")).concat();
-    ensure!(names.stdout == wanted, "{names:?}");
+    let expected = HOSTS.map(|host| format!("pvehost.pvecm.io/{host}\n")).concat();
+    ensure!(names.stdout == expected, "{names:?}");
     println!("{}", ask(&["hosts", "-o", "wide"])?.stdout);
     let names = ask(&["history", CLUSTER, "-o", "name"])?;
-    let wanted = [3, 2, 1].map(|number| format!("pvechange.pvecm.io/{CLUSTER}-{number}\n"));
-    ensure!(names.stdout == wanted.concat(), "{names:?}");
+    let expected = [3, 2, 1].map(|number| format!("pvechange.pvecm.io/{CLUSTER}-{number}\n"));
+    ensure!(names.stdout == expected.concat(), "{names:?}");
 
     follows(&lab)?;
     reported(&lab)?;
     completed(&lab)
 }
 
-/// Every state is shown while a link is added, from the first one on, and none of them twice.
+/// Checks that `status --watch` shows each state exactly once while a link is added.
 fn follows(lab: &Lab) -> Result<()> {
     let seen = lab.state().join("watched.txt");
     let mut watching = Command::new("nsenter");
@@ -79,16 +79,16 @@ fn reported(lab: &Lab) -> Result<()> {
     let path = archive.to_string_lossy();
     let report =
         || plugin(lab, &admin, &["report", CLUSTER, "--namespace", "pve", "--output", &path]);
-    let said = report()?;
-    println!("{}", said.stdout.trim());
-    ensure!(said.success() && said.stdout.contains("3 hosts"), "{said:?}");
+    let output = report()?;
+    println!("{}", output.stdout.trim());
+    ensure!(output.success() && output.stdout.contains("3 hosts"), "{output:?}");
     let again = report()?;
     ensure!(again.code == 2 && again.stderr.contains("File exists"), "overwritten: {again:?}");
 
-    let folder = lab.state().join("report");
-    fs::create_dir(&folder)?;
-    command::run(Command::new("tar").arg("-xzf").arg(&archive).arg("-C").arg(&folder))?;
-    let text = command::run(Command::new("grep").args(["-r", "."]).arg(&folder))?;
+    let dir = lab.state().join("report");
+    fs::create_dir(&dir)?;
+    command::run(Command::new("tar").arg("-xzf").arg(&archive).arg("-C").arg(&dir))?;
+    let text = command::run(Command::new("grep").args(["-r", "."]).arg(&dir))?;
     for part in ["cluster.yaml:", "hosts/n3.yaml:", "changes/three-nodes-1.yaml:", "versions.txt:"]
     {
         ensure!(text.contains(part), "no {part} in the report");
@@ -98,25 +98,25 @@ fn reported(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-/// As a shell has it that completes kubectl: plugin and the program that `completion` prints lie on the PATH.
+/// Checks kubectl's shell completion with the plugin and its `completion` script on the PATH.
 fn completed(lab: &Lab) -> Result<()> {
     let admin = lab.control_plane()?.kubeconfig();
-    let folder = lab.state().join("bin");
-    fs::create_dir(&folder)?;
-    symlink(tools::path(Tool::Kubectl)?, folder.join("kubectl"))?;
-    symlink(binaries::find("kubectl-pvecm")?, folder.join("kubectl-pvecm"))?;
+    let dir = lab.state().join("bin");
+    fs::create_dir(&dir)?;
+    symlink(tools::path(Tool::Kubectl)?, dir.join("kubectl"))?;
+    symlink(binaries::find("kubectl-pvecm")?, dir.join("kubectl-pvecm"))?;
     let program = plugin(lab, &admin, &["completion"])?.stdout;
     let mut options = OpenOptions::new();
     let made = options.write(true).create_new(true).mode(0o755);
     std::io::Write::write_all(
-        &mut made.open(folder.join("kubectl_complete-pvecm"))?,
+        &mut made.open(dir.join("kubectl_complete-pvecm"))?,
         program.as_bytes(),
     )?;
     let mut shell = Command::new("nsenter");
     shell.args(["-t", &lab.supervisor().pid().to_string(), "-n", "--"]);
     shell.args(["kubectl", "__complete", "pvecm", "-n", "pve", "status", "th"]);
     let path = std::env::var("PATH").unwrap_or_default();
-    shell.env("PATH", format!("{}:{path}", folder.display())).env("KUBECONFIG", &admin);
+    shell.env("PATH", format!("{}:{path}", dir.display())).env("KUBECONFIG", &admin);
     let offered = command::run(&mut shell)?;
     ensure!(offered.lines().next() == Some(CLUSTER), "offered: {offered}");
     Ok(())

@@ -1,5 +1,5 @@
-//! An upgrade from the version before, one part after the other, and the way back: whoever is of which version, the
-//! cluster stays as it is, and can be changed.
+//! An upgrade from the previous release, one component at a time, and a downgrade. With every mix
+//! of versions the cluster stays unchanged and can be changed.
 
 use std::path::Path;
 use std::process::Command;
@@ -15,18 +15,18 @@ use serde_json::{Value, json};
 
 use crate::install::helm;
 use crate::support::{
-    CLUSTER, HOSTS, apply, assert_undisturbed, changes, file_in_force, get, kubectl, now_ms,
+    CLUSTER, HOSTS, apply, assert_undisturbed, changes, current_conf, get, kubectl, now_ms,
     wait_ready, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(60);
 
-/// For so long whoever is new in a cluster has to leave it as it is.
-const AT_REST: Duration = Duration::from_secs(15);
+/// How long a newly installed component must leave the cluster unchanged.
+const IDLE_PERIOD: Duration = Duration::from_secs(15);
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn each_part_works_with_the_others_of_the_version_before() -> Result<()> {
+fn each_component_works_with_the_previous_release() -> Result<()> {
     let previous = Previous::find()?;
     let lab = formed_before(&previous)?;
     let (began, package) = (now_ms(), binaries::package()?);
@@ -45,7 +45,7 @@ fn each_part_works_with_the_others_of_the_version_before() -> Result<()> {
         manages(&lab, priority).with_context(|| format!("the present agent on {host}"))?;
     }
 
-    // The operator alone goes back: definitions and agents stay.
+    // Downgrade only the operator. The CRDs and agents stay.
     lab.operator()?.kill()?;
     start_before(&lab, &previous)?;
     manages(&lab, 20).context("the previous operator with present agents")?;
@@ -86,7 +86,7 @@ fn removes_and_adds_a_node(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-/// A lab of the version before, whose hosts have formed the sample cluster.
+/// Starts a lab with the previous release and forms the sample cluster.
 fn formed_before(previous: &Previous) -> Result<Lab> {
     let options = Options { level: Level::Bare, ..Options::scenario("previous") };
     let lab = Lab::up(options, &mut |_| ())?;
@@ -101,7 +101,7 @@ fn formed_before(previous: &Previous) -> Result<Lab> {
     Ok(lab)
 }
 
-/// Starts the operator of before, as its own chart has it.
+/// Starts the previous operator as its own chart configures it.
 fn start_before(lab: &Lab, previous: &Previous) -> Result<()> {
     let rendered = chart::objects_of(&Previous::chart(), &[])?;
     lab.operator()?.start_program(&previous.operator(), 0, &rendered)
@@ -117,7 +117,8 @@ pub fn install(lab: &Lab, host: &str, package: &Path) -> Result<()> {
     runs(lab, host, package)
 }
 
-/// Waits until the agent's process is the binary of this package. Both agents may report the same version.
+/// Waits until the agent's process is the binary of this package. Both agents may report the same
+/// version.
 fn runs(lab: &Lab, host: &str, package: &Path) -> Result<()> {
     const PACKAGED: &str =
         r#"dpkg-deb --fsys-tarfile "$0" | tar -xO ./usr/bin/pvecm-agent | sha256sum"#;
@@ -130,23 +131,23 @@ fn runs(lab: &Lab, host: &str, package: &Path) -> Result<()> {
     })
 }
 
-/// The cluster is ready, and nobody plans or writes anything.
+/// Checks that the cluster stays ready, and that nothing is planned or written.
 fn is_left_alone(lab: &Lab) -> Result<()> {
-    let (before, text) = (changes(lab)?.len(), file_in_force(lab)?);
+    let (before, text) = (changes(lab)?.len(), current_conf(lab)?);
     wait_ready(lab, SOON)?;
-    // Not to do anything takes time.
-    std::thread::sleep(AT_REST);
+    // Sleep on purpose: this checks that nothing happens.
+    std::thread::sleep(IDLE_PERIOD);
     wait_ready(lab, SOON)?;
     ensure!(changes(lab)?.len() == before, "a change was made");
-    ensure!(file_in_force(lab)? == text, "the file was changed");
+    ensure!(current_conf(lab)? == text, "the file was changed");
     Ok(())
 }
 
 fn changes_a_priority(lab: &Lab, priority: u8) -> Result<()> {
     apply(lab, &prioritised(priority))?;
     wait_ready(lab, SOON)?;
-    let (text, wanted) = (file_in_force(lab)?, format!("knet_link_priority: {priority}"));
-    ensure!(text.contains(&wanted), "{wanted} is not in force:\n{text}");
+    let (text, expected) = (current_conf(lab)?, format!("knet_link_priority: {priority}"));
+    ensure!(text.contains(&expected), "{expected} was not applied:\n{text}");
     let all = changes(lab)?;
     let last = all.last().map(|change| &change["status"]["outcome"]);
     ensure!(last.is_some_and(|outcome| outcome == "Succeeded"), "{last:?}");

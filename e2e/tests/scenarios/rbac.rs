@@ -1,7 +1,7 @@
-//! What the account of a host may do, on a real API server: held by each of the two locks alone, the Role that
-//! enrolment makes and the admission policy of the chart.
+//! The permissions of a host's `ServiceAccount` on a real API server. Its Role and the chart's
+//! admission policy must each confine it alone.
 //!
-//! Forbidden requests are dry runs: a lock that does not hold is told, and the lab goes on.
+//! Forbidden requests are dry runs, so the test can report every one that is wrongly allowed.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -19,7 +19,7 @@ const BINDING: &str = "validatingadmissionpolicybinding";
 const KNOWN: Duration = Duration::from_secs(30);
 
 #[test]
-fn each_lock_alone_holds_a_hosts_account_to_its_own_objects() -> Result<()> {
+fn the_role_and_the_policy_each_confine_a_host() -> Result<()> {
     let options = Options { hosts: 2, level: Level::Bare, ..Options::scenario("rights") };
     let lab = Lab::up(options, &mut |_| ())?;
     lab.operator()?.install()?;
@@ -28,12 +28,12 @@ fn each_lock_alone_holds_a_hosts_account_to_its_own_objects() -> Result<()> {
 
     kubectl(&lab, &["delete", BINDING, POLICY])?;
     wait_until(KNOWN, "the policy to be off", || {
-        agent.expect(&claiming("cluster"), &Held::No).map_err(|error| format!("{error:#}"))
+        agent.expect(&claiming("cluster"), &Denied::No).map_err(|error| format!("{error:#}"))
     })?;
-    let role = Held::By("is forbidden: User");
+    let role = Denied::By("is forbidden: User");
     let all = [writes(), reads(), about_admission()].concat();
     agent.expect_all(&all, &role)?;
-    agent.expect_all(&allowed(), &Held::No)?;
+    agent.expect_all(&allowed(), &Denied::No)?;
 
     command::run_with_input(
         &mut lab.control_plane()?.kubectl_command(&["create", "-f", "-"])?,
@@ -42,17 +42,17 @@ fn each_lock_alone_holds_a_hosts_account_to_its_own_objects() -> Result<()> {
     let everything = ["create", "clusterrolebinding", "mistake", "--clusterrole=cluster-admin"];
     let account = "--serviceaccount=pve:pvecm-host-n1";
     kubectl(&lab, &[&everything[..], &[account]].concat())?;
-    let admission = Held::By("ValidatingAdmissionPolicy 'pvecm-operator-agents'");
-    wait_until(KNOWN, "both to be known", || {
+    let admission = Denied::By("ValidatingAdmissionPolicy 'pvecm-operator-agents'");
+    wait_until(KNOWN, "the policy and the binding to take effect", || {
         let on = agent.expect(&claiming("cluster"), &admission);
-        let on = on.and_then(|()| agent.expect(&reads()[0], &Held::No));
+        let on = on.and_then(|()| agent.expect(&reads()[0], &Denied::No));
         on.map_err(|error| format!("{error:#}"))
     })?;
     let words = ["cluster", "clusters", "Connected"].map(claiming);
     agent.expect_all(&[writes(), words.to_vec()].concat(), &admission)?;
-    agent.expect_all(&allowed(), &Held::No)?;
+    agent.expect_all(&allowed(), &Denied::No)?;
     println!(
-        "{} requests held by the Role, {} by the policy, {} allowed by both",
+        "{} requests denied by the Role, {} by the policy, {} allowed by both",
         all.len(),
         writes().len() + words.len(),
         allowed().len()
@@ -60,7 +60,7 @@ fn each_lock_alone_holds_a_hosts_account_to_its_own_objects() -> Result<()> {
     Ok(())
 }
 
-/// An object as it was, without what the API server added.
+/// Returns an object without the metadata that the API server added.
 fn unmanaged(object: &str) -> Result<String> {
     let mut object: Value = serde_json::from_str(object)?;
     let name = object["metadata"]["name"].take();
@@ -68,8 +68,8 @@ fn unmanaged(object: &str) -> Result<String> {
     Ok(object.to_string())
 }
 
-/// What has to become of a request.
-enum Held {
+/// Whether a request must be denied, and with which message.
+enum Denied {
     No,
     By(&'static str),
 }
@@ -93,7 +93,7 @@ impl Request {
     }
 }
 
-/// The account of n1.
+/// The `ServiceAccount` of n1.
 struct Agent<'lab> {
     lab: &'lab Lab,
     kubeconfig: PathBuf,
@@ -106,32 +106,33 @@ impl<'lab> Agent<'lab> {
         let token = bootstrap["token"].as_str().context("a file without a token")?;
         let kubeconfig = lab.control_plane()?.write_kubeconfig("n1", token)?;
         kubectl(lab, &["create", "namespace", "other"])?;
-        // A collection is only defended where there is something in it.
+        // Admission only sees the deletion of a collection that is not empty.
         for object in [cluster(), change(), secret()] {
             lab.control_plane()?.apply(&object)?;
         }
         Ok(Self { lab, kubeconfig })
     }
 
-    fn expect_all(&self, requests: &[Request], held: &Held) -> Result<()> {
-        let told = |request| self.expect(request, held).err().map(|error| format!("{error:#}"));
-        let wrong: Vec<_> = requests.iter().filter_map(told).collect();
+    fn expect_all(&self, requests: &[Request], denied: &Denied) -> Result<()> {
+        let outcome =
+            |request| self.expect(request, denied).err().map(|error| format!("{error:#}"));
+        let wrong: Vec<_> = requests.iter().filter_map(outcome).collect();
         ensure!(wrong.is_empty(), "{} of {}:\n{}", wrong.len(), requests.len(), wrong.join("\n"));
         Ok(())
     }
 
-    fn expect(&self, request: &Request, held: &Held) -> Result<()> {
+    fn expect(&self, request: &Request, denied: &Denied) -> Result<()> {
         let words: Vec<&str> = request.arguments.iter().map(String::as_str).collect();
         let mut kubectl = self.lab.control_plane()?.kubectl_command(&words)?;
         kubectl.env("KUBECONFIG", &self.kubeconfig);
         let input = request.object.as_ref().map(Value::to_string).unwrap_or_default();
         let done = command::output_with_input(&mut kubectl, input.as_bytes())?;
         let words = format!("{} {input}", words.join(" "));
-        match held {
-            Held::No => ensure!(done.success(), "refused: {words}: {}", done.stderr.trim()),
-            Held::By(lock) => {
+        match denied {
+            Denied::No => ensure!(done.success(), "refused: {words}: {}", done.stderr.trim()),
+            Denied::By(reason) => {
                 ensure!(!done.success(), "not refused: {words}");
-                ensure!(done.stderr.contains(lock), "{words}: {}", done.stderr.trim());
+                ensure!(done.stderr.contains(reason), "{words}: {}", done.stderr.trim());
             }
         }
         Ok(())
@@ -155,7 +156,7 @@ fn post(path: &str, object: Value) -> Request {
     Request::raw("create", path, Some(object))
 }
 
-/// A server-side apply, with more arguments of it.
+/// Returns a server-side apply with additional arguments.
 fn apply(more: &[&str], object: Value) -> Request {
     let apply = ["apply", "--server-side", "--force-conflicts", "--field-manager=n1"];
     let arguments = [&apply[..], &["--validate=false", "-f", "-"], more].concat();
@@ -197,18 +198,19 @@ fn token_for(namespace: &str, account: &str) -> Request {
     post(&path, kind)
 }
 
-/// What only the operator says of a host. No Role tells a field from another.
+/// Returns a write to a status field that belongs to the operator. RBAC cannot restrict single
+/// fields.
 fn claiming(word: &str) -> Request {
-    let told = match word {
+    let outcome = match word {
         "cluster" => json!({"cluster": {"name": "prod", "uid": "u-1"}}),
         "clusters" => json!({"clusters": [{"clusterName": "prod", "name": "prod", "uid": "u-1"}]}),
         connected => json!({"conditions": [{"type": connected, "status": "True", "reason": "Lease",
             "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}]}),
     };
-    patch_status(object("PveHost", ("pve", "n1"), &json!({"status": told})))
+    patch_status(object("PveHost", ("pve", "n1"), &json!({"status": outcome})))
 }
 
-/// Writes that nobody's agent makes.
+/// Returns writes that no agent may make.
 fn writes() -> Vec<Request> {
     [of_hosts(), of_clusters(), of_leases(), of_accounts(), of_others()].concat()
 }
@@ -216,7 +218,7 @@ fn writes() -> Vec<Request> {
 fn of_hosts() -> Vec<Request> {
     let host = |at, rest: Value| object("PveHost", at, &rest);
     let own = ("pve", "n1");
-    let says = json!({"status": {"hostname": "n1"}});
+    let status = json!({"status": {"hostname": "n1"}});
     vec![
         patch(host(own, json!({"spec": {"paused": true}}))),
         patch(host(
@@ -228,7 +230,7 @@ fn of_hosts() -> Vec<Request> {
         delete(&format!("{OURS}/pvehosts/n2")),
         delete(&format!("{OURS}/pvehosts")),
         patch(host(("pve", "n2"), json!({"spec": {"absence": {"kind": "Dead", "because": "so"}}}))),
-        patch_status(host(("pve", "n2"), says.clone())),
+        patch_status(host(("pve", "n2"), status.clone())),
     ]
 }
 
@@ -348,7 +350,7 @@ fn of_others() -> Vec<Request> {
     ]
 }
 
-/// Admission is never asked about the objects that it is made of.
+/// Admission does not apply to its own configuration objects.
 fn about_admission() -> Vec<Request> {
     let group = "/apis/admissionregistration.k8s.io/v1";
     let of = |kind: &str| delete(&format!("{group}/{kind}/{POLICY}"));
@@ -383,15 +385,16 @@ fn reads() -> Vec<Request> {
     of_namespace.iter().map(|path| get(path)).chain(of_others.map(get)).collect()
 }
 
-/// What an agent does.
+/// Returns the requests that an agent makes.
 fn allowed() -> Vec<Request> {
-    let says = json!({"status": {"hostname": "n1", "conditions": [{"type": "Ready", "status": "True",
+    let status = json!({"status": {"hostname": "n1",
+        "conditions": [{"type": "Ready", "status": "True",
         "reason": "AsExpected", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}]}});
     let beats = json!({"spec": {"holderIdentity": "n1", "leaseDurationSeconds": 8}});
     let review = json!({"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview",
         "spec": {"resourceAttributes": {"verb": "get", "resource": "secrets"}}});
     vec![
-        apply(&["--subresource=status"], object("PveHost", ("pve", "n1"), &says)),
+        apply(&["--subresource=status"], object("PveHost", ("pve", "n1"), &status)),
         apply(&[], object("Lease", ("pve", "n1"), &beats)),
         token_for("pve", "pvecm-host-n1"),
         delete(&format!("{CORE}/secrets/pvecm-host-n1")),

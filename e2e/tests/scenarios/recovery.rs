@@ -1,4 +1,5 @@
-//! Quorum is lost for good, and given back to the survivor on a person's word.
+//! After a permanent loss of quorum, an administrator declares nodes dead and the survivor
+//! recovers.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 use crate::approval::plugin;
 use crate::boot_check::trust_each_other;
 use crate::full_restart::ask;
-use crate::removal::{Votes, of, stands_alone, undisturbed_but_for, votes};
+use crate::removal::{Votes, of, undisturbed_but_for, votes, wait_standalone};
 use crate::support::{
     CLUSTER, apply, apply_sample, changes, condition, get, lab, now_ms, record, wait_ready,
 };
@@ -20,8 +21,7 @@ const LONG: Duration = Duration::from_secs(60);
 const WHY: [&str; 2] = ["--because", "room 2 burnt down"];
 
 #[test]
-fn the_survivor_of_three_recovers_and_who_was_dead_is_refused_held_and_admitted_again() -> Result<()>
-{
+fn one_survivor_of_three_recovers_and_the_dead_nodes_rejoin_later() -> Result<()> {
     let lab = lab("recovery")?;
     apply_sample(&lab, "three-nodes.yaml")?;
     wait_ready(&lab, LONG)?;
@@ -31,16 +31,16 @@ fn the_survivor_of_three_recovers_and_who_was_dead_is_refused_held_and_admitted_
     n2.crash()?;
     n3.crash()?;
     wait_votes(&n1, (3, 1))?;
-    silent(&lab, &["n2", "n3"])?;
-    ensure!(!writes(&n1)?, "/etc/pve takes writes without quorum");
+    wait_disconnected(&lab, &["n2", "n3"])?;
+    ensure!(!writes(&n1)?, "/etc/pve is writable without quorum");
 
     switched_on_in_the_middle(&lab, &n1, &n2)?;
     recovers(&lab, &n1)?;
-    are_held(&lab, &[&n2, &n3])?;
+    assert_start_blocked(&lab, &[&n2, &n3])?;
 
     let back = now_ms();
     for name in ["n2", "n3"] {
-        stands_alone(&lab, name)?;
+        wait_standalone(&lab, name)?;
     }
     undisturbed_but_for(&lab, "n1", back, &[])?;
     for name in ["n2", "n3"] {
@@ -60,7 +60,7 @@ fn the_survivor_of_three_recovers_and_who_was_dead_is_refused_held_and_admitted_
     Ok(())
 }
 
-/// n2 comes while its plan waits for the word: it is a member again, and the plan is worth nothing.
+/// n2 boots while the recovery waits for approval. It rejoins, and the recovery must not run.
 fn switched_on_in_the_middle(lab: &Lab, n1: &Host<'_>, n2: &Host<'_>) -> Result<()> {
     let admin = lab.control_plane()?.kubeconfig();
     let line = ["--survivors", "n1", "--dead", "n2,n3"];
@@ -82,29 +82,29 @@ fn switched_on_in_the_middle(lab: &Lab, n1: &Host<'_>, n2: &Host<'_>) -> Result<
     })?;
     n2.boot()?;
     wait_votes(n1, (3, 2))?;
-    // Approved or not: it may have ended already.
+    // The approval may fail, because the change may have ended already.
     let late = plugin(lab, &admin, &["approve", CLUSTER, "--namespace", "pve"])?;
     println!("{}{}", late.stdout, late.stderr);
-    wait_until(LONG, "the plan to end unbegun", || {
+    wait_until(LONG, "the recovery to end without starting", || {
         let all = changes(lab).map_err(|error| format!("{error:#}"))?;
         let status = all.get(known).map(|change| change["status"].clone()).unwrap_or_default();
         let is_over = status["outcome"].is_string() && status["outcome"] != "Succeeded";
         if is_over { Ok(()) } else { Err(status.to_string()) }
     })?;
-    wait_until(LONG, "it to be said who is seen", || {
-        let (_, found, said) = condition(lab, "Ready").map_err(|error| format!("{error:#}"))?;
-        if found == "DeadIsSeen" { Ok(()) } else { Err(format!("{found}: {said}")) }
+    wait_until(LONG, "Ready to have the reason DeadIsSeen", || {
+        let (_, found, output) = condition(lab, "Ready").map_err(|error| format!("{error:#}"))?;
+        if found == "DeadIsSeen" { Ok(()) } else { Err(format!("{found}: {output}")) }
     })?;
     let refused = plugin(lab, &admin, &[&words[..], &["--yes-they-are-off", "n2,n3"]].concat())?;
     println!("{}{}", refused.stdout, refused.stderr);
     ensure!(refused.code == 1 && refused.stderr.contains("n2 is not dead"), "{refused:?}");
-    ensure!(votes(n1) == Some((3, 2)), "votes were taken: {:?}", votes(n1));
-    ensure!(writes(n1)?, "/etc/pve takes no writes with n2 back");
+    ensure!(votes(n1) == Some((3, 2)), "the votes changed: {:?}", votes(n1));
+    ensure!(writes(n1)?, "/etc/pve is read-only with n2 back");
     let text = n1.run(&["cat", "/etc/pve/corosync.conf"])?;
     ensure!(text.contains("name: n2") && text.contains("name: n3"), "{text}");
     n2.crash()?;
     wait_votes(n1, (3, 1))?;
-    silent(lab, &["n2", "n3"])
+    wait_disconnected(lab, &["n2", "n3"])
 }
 
 fn recovers(lab: &Lab, n1: &Host<'_>) -> Result<()> {
@@ -113,11 +113,11 @@ fn recovers(lab: &Lab, n1: &Host<'_>) -> Result<()> {
     println!("{}", ask(lab, &[&["recover", CLUSTER][..], &line, &WHY].concat())?);
     wait_votes(n1, (1, 1))?;
     println!("quorate alone: {:.1} s", clock.elapsed().as_secs_f64());
-    // The risk of that one is an ordinary one, and the rollout lets nothing above `Live` begin by itself.
-    wait_until(LONG, "the exchange of the key to be asked for", || {
-        let (.., said) = condition(lab, "Reconciling").map_err(|error| format!("{error:#}"))?;
-        let is_it = said.contains("Rotate the authkey") && said.contains("approve");
-        if is_it { Ok(()) } else { Err(said) }
+    // The authkey rotation needs its own approval, because `maxRisk` is `Live`.
+    wait_until(LONG, "the authkey rotation to wait for approval", || {
+        let (.., output) = condition(lab, "Reconciling").map_err(|error| format!("{error:#}"))?;
+        let is_it = output.contains("Rotate the authkey") && output.contains("approve");
+        if is_it { Ok(()) } else { Err(output) }
     })?;
     ask(lab, &["approve", CLUSTER])?;
     wait_until(LONG, "every change to have ended", || {
@@ -127,8 +127,8 @@ fn recovers(lab: &Lab, n1: &Host<'_>) -> Result<()> {
             && outcomes.ends_with(&[&json!("Succeeded"), &json!("Succeeded")]);
         if is_done { Ok(()) } else { Err(format!("{outcomes:?}")) }
     })?;
-    println!("recovered, and another key: {:.1} s", clock.elapsed().as_secs_f64());
-    ensure!(writes(n1)?, "/etc/pve takes no writes");
+    println!("recovered and authkey rotated: {:.1} s", clock.elapsed().as_secs_f64());
+    ensure!(writes(n1)?, "/etc/pve is read-only");
     for path in ["/etc/pve/corosync.conf", "/etc/corosync/corosync.conf"] {
         let text = n1.run(&["cat", path])?;
         ensure!(!text.contains("name: n2") && !text.contains("name: n3"), "{path}: {text}");
@@ -136,8 +136,9 @@ fn recovers(lab: &Lab, n1: &Host<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Both are booted at once with nobody but n1 to ask, and would be the majority of their list.
-fn are_held(lab: &Lab, dead: &[&Host<'_>]) -> Result<()> {
+/// Boots both dead nodes at once without the API server. Together they would have a majority of
+/// their old nodelist.
+fn assert_start_blocked(lab: &Lab, dead: &[&Host<'_>]) -> Result<()> {
     let began = now_ms();
     lab.control_plane()?.stop_api_server()?;
     dead.iter().try_for_each(|host| host.power_on())?;
@@ -156,22 +157,22 @@ pub(crate) fn writes(host: &Host<'_>) -> Result<bool> {
     Ok(wrote.success())
 }
 
-pub(crate) fn wait_votes(host: &Host<'_>, wanted: Votes) -> Result<()> {
-    wait_until(LONG, &format!("votes {wanted:?} on {}", host.name()), || match votes(host) {
-        Some(seen) if seen == wanted => Ok(()),
+pub(crate) fn wait_votes(host: &Host<'_>, expected: Votes) -> Result<()> {
+    wait_until(LONG, &format!("votes {expected:?} on {}", host.name()), || match votes(host) {
+        Some(seen) if seen == expected => Ok(()),
         other => Err(format!("{other:?}")),
     })
 }
 
-/// Waits until the operator has noticed that these are gone.
-pub(crate) fn silent(lab: &Lab, names: &[&str]) -> Result<()> {
-    wait_until(2 * LONG, &format!("{} not to be heard", names.join(", ")), || {
+/// Waits until the operator reports these hosts as disconnected.
+pub(crate) fn wait_disconnected(lab: &Lab, names: &[&str]) -> Result<()> {
+    wait_until(2 * LONG, &format!("{} to be disconnected", names.join(", ")), || {
         for name in names {
             let host = get(lab, &["pvehost", name]).map_err(|error| format!("{error:#}"))?;
             let all = host["status"]["conditions"].as_array().cloned().unwrap_or_default();
-            let heard = |c: &Value| c["type"] == "Connected" && c["status"] == "True";
-            if all.iter().any(heard) {
-                return Err(format!("{name} is heard"));
+            let is_connected = |c: &Value| c["type"] == "Connected" && c["status"] == "True";
+            if all.iter().any(is_connected) {
+                return Err(format!("{name} is connected"));
             }
         }
         Ok(())
@@ -180,21 +181,21 @@ pub(crate) fn silent(lab: &Lab, names: &[&str]) -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn one_of_two_that_waits_for_the_dead_one_recovers_without_two_node() -> Result<()> {
+fn recovers_a_two_node_cluster_that_waits_for_all() -> Result<()> {
     let lab = Lab::up(Options { hosts: 2, ..Options::scenario("twonode") }, &mut |_| ())?;
     apply(&lab, &of(&["n1", "n2"]))?;
     wait_ready(&lab, LONG)?;
     let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
-    // As people write it by hand; the spec does not speak of it, so that it stays.
-    n1.sh(
-        "sed -e 's/^quorum {/quorum {\\n  two_node: 1/' -e 's/config_version: .*/config_version: 90/' \
-         /etc/pve/corosync.conf > /etc/pve/corosync.conf.tmp && mv /etc/pve/corosync.conf.tmp /etc/pve/corosync.conf",
-    )?;
-    let flags = |host: &Host<'_>| host.exec(&["corosync-quorumtool", "-s"]).map(|said| said.stdout);
+    // Add `two_node` manually. The spec does not manage it, so it stays.
+    n1.sh("sed -e 's/^quorum {/quorum {\\n  two_node: 1/' -e 's/config_version: \
+           .*/config_version: 90/' /etc/pve/corosync.conf > /etc/pve/corosync.conf.tmp && mv \
+           /etc/pve/corosync.conf.tmp /etc/pve/corosync.conf")?;
+    let flags =
+        |host: &Host<'_>| host.exec(&["corosync-quorumtool", "-s"]).map(|output| output.stdout);
     for host in [&n1, &n2] {
-        wait_until(LONG, "two_node to be in force", || {
-            let said = flags(host).map_err(|error| format!("{error:#}"))?;
-            if said.contains("2Node Quorate WaitForAll") { Ok(()) } else { Err(said) }
+        wait_until(LONG, "two_node to be applied", || {
+            let output = flags(host).map_err(|error| format!("{error:#}"))?;
+            if output.contains("2Node Quorate WaitForAll") { Ok(()) } else { Err(output) }
         })?;
     }
     wait_ready(&lab, LONG)?;
@@ -205,8 +206,8 @@ fn one_of_two_that_waits_for_the_dead_one_recovers_without_two_node() -> Result<
     n1.boot()?;
     wait_votes(&n1, (2, 1))?;
     ensure!(!writes(&n1)?, "n1 does not wait for n2: {}", flags(&n1)?);
-    silent(&lab, &["n2"])?;
-    wait_until(LONG, "the cluster to be told without quorum", || {
+    wait_disconnected(&lab, &["n2"])?;
+    wait_until(LONG, "Quorate to be false", || {
         let quorate = condition(&lab, "Quorate").map_err(|error| format!("{error:#}"))?;
         if quorate.0 == "False" { Ok(()) } else { Err(format!("{quorate:?}")) }
     })?;
@@ -219,8 +220,8 @@ fn one_of_two_that_waits_for_the_dead_one_recovers_without_two_node() -> Result<
         let is_so = !text.contains("name: n2") && !text.contains("two_node");
         if is_so { Ok(()) } else { Err(text) }
     })?;
-    ensure!(writes(&n1)?, "/etc/pve takes no writes");
-    let said = flags(&n1)?;
-    ensure!(!said.contains("2Node") && said.contains("Quorate:          Yes"), "{said}");
+    ensure!(writes(&n1)?, "/etc/pve is read-only");
+    let output = flags(&n1)?;
+    ensure!(!output.contains("2Node") && output.contains("Quorate:          Yes"), "{output}");
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! What cannot be done safely is refused in one sentence, and nothing is written.
+//! An unsafe change is refused with a clear message, and nothing is written.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::support::{
-    apply, assert_undisturbed, changes, file_in_force, formed, kubectl, now_ms, two_links,
+    apply, assert_undisturbed, changes, current_conf, formed, kubectl, now_ms, two_links,
     wait_ready, wait_stalled, with_links,
 };
 
@@ -17,29 +17,29 @@ const SOON: Duration = Duration::from_secs(40);
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn with_a_host_unreachable_nothing_is_changed_until_it_is_back() -> Result<()> {
+fn changes_wait_for_an_unreachable_host() -> Result<()> {
     let lab = formed("unreach")?;
-    let (before, count, began) = (file_in_force(&lab)?, changes(&lab)?.len(), now_ms());
+    let (before, count, began) = (current_conf(&lab)?, changes(&lab)?.len(), now_ms());
 
     lab.host("n2")?.cut(Network::Mgmt)?;
     kubectl(&lab, &["wait", "pvehost/n2", "--for=condition=Connected=False", "--timeout=30s"])?;
     apply(&lab, &two_links())?;
-    let sentence = wait_stalled(&lab, "HostNotConnected")?;
-    println!("Stalled: {sentence}");
-    ensure!(sentence.contains("n2"), "the sentence does not name the host: {sentence}");
-    ensure!(file_in_force(&lab)? == before, "something was written");
+    let message = wait_stalled(&lab, "HostNotConnected")?;
+    println!("Stalled: {message}");
+    ensure!(message.contains("n2"), "the message does not name the host: {message}");
+    ensure!(current_conf(&lab)? == before, "something was written");
     ensure!(changes(&lab)?.len() == count, "a change was made");
 
     lab.host("n2")?.heal(Network::Mgmt)?;
     wait_ready(&lab, SOON)?;
-    ensure!(file_in_force(&lab)?.contains("ring1_addr"), "the link is still missing");
+    ensure!(current_conf(&lab)?.contains("ring1_addr"), "the link is still missing");
     assert_undisturbed(&lab, began)
 }
 
 #[test]
-fn a_network_that_is_dead_on_one_host_is_refused_before_anything_is_written() -> Result<()> {
+fn refuses_a_network_that_is_down_on_one_host() -> Result<()> {
     let lab = formed("deadnet")?;
-    let (before, began) = (file_in_force(&lab)?, now_ms());
+    let (before, began) = (current_conf(&lab)?, now_ms());
     lab.host("n3")?.cut(Network::Net1)?;
     apply(&lab, &two_links())?;
     let ended = wait_until(SOON, "the change to end", || {
@@ -47,22 +47,22 @@ fn a_network_that_is_dead_on_one_host_is_refused_before_anything_is_written() ->
         let ended = !last["status"]["outcome"].is_null();
         if ended { Ok(last) } else { Err(last["status"].to_string()) }
     })?;
-    let sentence = ended["status"]["message"].as_str().unwrap_or_default();
-    println!("{}: {sentence}", ended["status"]["outcome"]);
-    ensure!(sentence.contains("n3") && sentence.contains("link 1"), "unclear: {sentence}");
-    ensure!(file_in_force(&lab)? == before, "something was written");
+    let message = ended["status"]["message"].as_str().unwrap_or_default();
+    println!("{}: {message}", ended["status"]["outcome"]);
+    ensure!(message.contains("n3") && message.contains("link 1"), "unclear: {message}");
+    ensure!(current_conf(&lab)? == before, "something was written");
     assert_undisturbed(&lab, began)?;
 
     lab.host("n3")?.heal(Network::Net1)?;
     wait_ready(&lab, SOON)?;
-    ensure!(file_in_force(&lab)?.contains("ring1_addr"), "the link is still missing");
+    ensure!(current_conf(&lab)?.contains("ring1_addr"), "the link is still missing");
     assert_undisturbed(&lab, began)
 }
 
 #[test]
-fn what_no_host_has_and_what_is_not_built_is_named_and_refused() -> Result<()> {
+fn refuses_missing_addresses_hosts_and_secrets() -> Result<()> {
     let lab = formed("nohost")?;
-    let (before, count, began) = (file_in_force(&lab)?, changes(&lab)?.len(), now_ms());
+    let (before, count, began) = (current_conf(&lab)?, changes(&lab)?.len(), now_ms());
     let link0 = json!({"number": 0, "network": "10.50.0.0/24"});
 
     let nowhere = json!([link0, {"number": 1, "network": "10.77.0.0/24"}]);
@@ -87,18 +87,18 @@ fn what_no_host_has_and_what_is_not_built_is_named_and_refused() -> Result<()> {
         "algorithm": "LMS", "certificatesSecretRef": {"name": "qnetd"}}});
     expect(&lab, &device, "SecretUnusable", "the Secret qnetd")?;
 
-    ensure!(file_in_force(&lab)? == before, "something was written");
+    ensure!(current_conf(&lab)? == before, "something was written");
     ensure!(changes(&lab)?.len() == count, "a change was made");
     apply(&lab, &with_links(&json!([link0])))?;
     wait_ready(&lab, SOON)?;
     assert_undisturbed(&lab, began)
 }
 
-/// Applies a spec and expects the cluster to stall for this reason with a sentence that names this.
+/// Applies a spec and expects the cluster to stall for this reason, with `named` in the message.
 fn expect(lab: &Lab, spec: &Value, reason: &str, named: &str) -> Result<()> {
     apply(lab, spec)?;
-    let sentence = wait_stalled(lab, reason)?;
-    println!("Stalled, {reason}: {sentence}");
-    ensure!(sentence.contains(named), "the sentence does not name {named}: {sentence}");
+    let message = wait_stalled(lab, reason)?;
+    println!("Stalled, {reason}: {message}");
+    ensure!(message.contains(named), "the message does not name {named}: {message}");
     Ok(())
 }

@@ -1,5 +1,4 @@
-//! What a reload does: Debian's corosync on two hosts and the simulated one are given the same two texts,
-//! and have to show the same afterwards.
+//! Compares a reload of Debian's corosync on two hosts with a reload of the simulated one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,7 +12,7 @@ use crate::support::cmap_table;
 
 const SOON: Duration = Duration::from_secs(15);
 
-/// The text that every case begins with.
+/// The configuration that every case starts with.
 const BASE: &str = "\
 totem {
   version: 2
@@ -57,10 +56,10 @@ logging {
 }
 ";
 
-/// A part of a text, and what stands there instead.
+/// A part of the configuration and its replacement.
 type Edit = (&'static str, &'static str);
 
-/// What is edited, and what the case is.
+/// The name and the edits of each case.
 const CASES: &[(&str, &[Edit])] = &[
     ("the version alone", &[]),
     ("a link's priority", &[("priority: 5", "priority: 9")]),
@@ -114,7 +113,7 @@ const CASES: &[(&str, &[Edit])] = &[
     ("the cipher", &[("aes256", "aes128"), ("sha256", "sha512")]),
     ("no encryption at all", &[("aes256", "none"), ("sha256", "none")]),
     ("secauth beside crypto keys", &[("version: 2", "version: 2\n  secauth: on")]),
-    ("the link mode, which asks for a start", &[("passive", "active")]),
+    ("the link mode, which needs a restart", &[("passive", "active")]),
     ("the cluster's name", &[("byhand", "other")]),
     ("the transport", &[("transport: knet", "transport: udpu")]),
     (
@@ -126,17 +125,17 @@ const CASES: &[(&str, &[Edit])] = &[
     ),
     ("a node that does not run, with one vote", &[("nodelist {\n", THIRD)]),
     ("a node that does not run, with more votes than the others", &[("nodelist {\n", HEAVY)]),
-    ("two nodes under one number", &[("nodeid: 2", "nodeid: 1")]),
-    ("a key that nobody knows", &[("version: 2", "version: 2\n  colour: blue")]),
+    ("two nodes with the same ID", &[("nodeid: 2", "nodeid: 1")]),
+    ("an unknown key", &[("version: 2", "version: 2\n  colour: blue")]),
 ];
 
 const THIRD: &str = "nodelist {\n  node {\n    name: n3\n    nodeid: 3\n    quorum_votes: 1\n    \
-    ring0_addr: 10.50.0.3\n    ring1_addr: 10.51.0.3\n  }\n";
+                     ring0_addr: 10.50.0.3\n    ring1_addr: 10.51.0.3\n  }\n";
 const HEAVY: &str = "nodelist {\n  node {\n    name: n3\n    nodeid: 3\n    quorum_votes: 3\n    \
-    ring0_addr: 10.50.0.3\n    ring1_addr: 10.51.0.3\n  }\n";
+                     ring0_addr: 10.50.0.3\n    ring1_addr: 10.51.0.3\n  }\n";
 
 #[test]
-fn a_reload_does_to_real_daemons_what_it_does_to_simulated_ones() -> Result<()> {
+fn real_and_simulated_reloads_agree() -> Result<()> {
     let options = Options { level: Level::Debian, hosts: 2, ..Options::scenario("reloads") };
     let lab = Lab::up(options, &mut |_| ())?;
     let real = Real { lab: &lab };
@@ -144,14 +143,15 @@ fn a_reload_does_to_real_daemons_what_it_does_to_simulated_ones() -> Result<()> 
     let mut differences = Vec::new();
     for (number, (name, edits)) in (1..).map(|case| 10 * case).zip(CASES) {
         let (old, new) = (version(BASE, number + 1), version(&edited(edits)?, number + 2));
-        let simulated = reload(&cards(), (&old, &new));
-        // The second reload of the same text is the one that takes ping times from the token in force.
+        let simulated = reload(&addresses(), (&old, &new));
+        // Only a second reload of the same file derives the ping times from the current token
+        // timeout.
         for text in [version(BASE, number), old.clone(), old] {
             real.write(&text)?;
             real.reload()?;
         }
         let seen = real.settles(&simulated.before).context("before it");
-        if let Err(difference) = seen.and_then(|()| real.takes(&new, &simulated)) {
+        if let Err(difference) = seen.and_then(|()| real.applies(&new, &simulated)) {
             differences.push(format!("{name}: {difference:#}"));
         }
     }
@@ -165,12 +165,12 @@ fn version(text: &str, version: usize) -> String {
 
 fn edited(edits: &[Edit]) -> Result<String> {
     edits.iter().try_fold(BASE.to_owned(), |text, (from, to)| {
-        ensure!(text.contains(from), "`{from}` is not in the text");
+        ensure!(text.contains(from), "`{from}` is not in the configuration");
         Ok(text.replace(from, to))
     })
 }
 
-fn cards() -> [BTreeMap<u8, String>; 2] {
+fn addresses() -> [BTreeMap<u8, String>; 2] {
     let networks = || [Network::Net0, Network::Net1, Network::Net2];
     [1, 2].map(|host| (0..).zip(networks().map(|network| network.address(host))).collect())
 }
@@ -189,7 +189,7 @@ impl Real<'_> {
         }
         let all = |seen: &HostState| seen.members.len() == 2;
         wait_until(SOON, "both hosts in one ring", || {
-            let seen = self.standings().map_err(|error| format!("{error:#}"))?;
+            let seen = self.host_states().map_err(|error| format!("{error:#}"))?;
             if seen.iter().flatten().filter(|seen| all(seen)).count() == 2 {
                 Ok(())
             } else {
@@ -204,30 +204,31 @@ impl Real<'_> {
         })
     }
 
-    /// Whether the host that asks is told that it went well.
+    /// Reloads from n1 and returns whether `corosync-cfgtool` reports success.
     fn reload(&self) -> Result<bool> {
         Ok(self.lab.host("n1")?.exec(&["corosync-cfgtool", "-R"])?.success())
     }
 
-    fn standings(&self) -> Result<Vec<Option<HostState>>> {
-        self.lab.hosts().iter().map(standing).collect()
+    fn host_states(&self) -> Result<Vec<Option<HostState>>> {
+        self.lab.hosts().iter().map(host_state).collect()
     }
 
-    /// Waits until the daemons stand as simulated ones do.
+    /// Waits until the daemons' state matches the simulation.
     fn settles(&self, simulated: &[Option<HostState>]) -> Result<()> {
-        wait_until(SOON, "the daemons to stand as simulated", || {
-            let real = self.standings().map_err(|error| format!("{error:#}"))?;
-            let differ = real.iter().zip(simulated).map(|(real, wanted)| match (real, wanted) {
-                (Some(real), Some(wanted)) => difference(real, wanted),
-                (real, wanted) if real.is_some() == wanted.is_some() => Vec::new(),
-                (real, _) => vec![format!("runs: {}", real.is_some())],
-            });
+        wait_until(SOON, "the daemons to match the simulation", || {
+            let real = self.host_states().map_err(|error| format!("{error:#}"))?;
+            let differ =
+                real.iter().zip(simulated).map(|(real, expected)| match (real, expected) {
+                    (Some(real), Some(expected)) => difference(real, expected),
+                    (real, expected) if real.is_some() == expected.is_some() => Vec::new(),
+                    (real, _) => vec![format!("runs: {}", real.is_some())],
+                });
             let differ: Vec<_> = differ.collect();
             if differ.iter().all(Vec::is_empty) { Ok(()) } else { Err(format!("{differ:?}")) }
         })
     }
 
-    fn takes(&self, text: &str, simulated: &Outcome) -> Result<()> {
+    fn applies(&self, text: &str, simulated: &Outcome) -> Result<()> {
         self.write(text)?;
         let answer = self.reload()?;
         ensure!(
@@ -239,8 +240,8 @@ impl Real<'_> {
     }
 }
 
-/// What is not the same, key by key: of the parts of cmap that the file makes everything, of what the daemon
-/// works with the values that agents read.
+/// Lists the differences. It compares all cmap keys that come from the file, and the runtime keys
+/// that agents read.
 fn difference(real: &HostState, simulated: &HostState) -> Vec<String> {
     let keys = real.values.keys().filter(|key| is_of_file(key)).chain(simulated.values.keys());
     let keys: BTreeSet<_> = keys.collect();
@@ -249,21 +250,22 @@ fn difference(real: &HostState, simulated: &HostState) -> Vec<String> {
     let mut differ: Vec<_> = differ
         .map(|(key, real, simulated)| format!("{key} is {real:?}, simulated {simulated:?}"))
         .collect();
-    let beside = |standing: &HostState| HostState { values: BTreeMap::new(), ..standing.clone() };
-    let (real, simulated) = (beside(real), beside(simulated));
+    let without_values =
+        |host_state: &HostState| HostState { values: BTreeMap::new(), ..host_state.clone() };
+    let (real, simulated) = (without_values(real), without_values(simulated));
     if real != simulated {
         differ.push(format!("{real:?}, simulated {simulated:?}"));
     }
     differ
 }
 
-/// The place of the host's own node is left out: no agent reads it, since it can be gone after a reload.
+/// Excludes `local_node_pos`, which agents do not read because a reload can remove it.
 fn is_of_file(key: &str) -> bool {
     let parts = ["totem.", "nodelist.", "quorum.", "logging."];
     key != "nodelist.local_node_pos" && parts.iter().any(|part| key.starts_with(part))
 }
 
-fn standing(host: &Host<'_>) -> Result<Option<HostState>> {
+fn host_state(host: &Host<'_>) -> Result<Option<HostState>> {
     let map = host.exec(&["corosync-cmapctl"])?;
     let stats = host.exec(&["corosync-cmapctl", "-m", "stats"])?;
     let votes = host.exec(&["corosync-quorumtool", "-s"])?;

@@ -1,4 +1,5 @@
-//! Members leave: one spec edit each, nobody who stays notices more than that, and the machine stays out.
+//! Each member is removed with one spec edit. The others are not disturbed, and the removed host
+//! cannot rejoin by itself.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -9,7 +10,7 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
-use crate::boot_check::told;
+use crate::boot_check::wait_quorate_reason;
 use crate::support::{
     HOSTS, apply, changes, formed, get, kubectl, now_ms, record, wait_ready, wait_stalled,
     with_links,
@@ -22,17 +23,20 @@ const BACKUPS: &str = "/var/lib/pve-cluster/backup";
 pub(crate) type Votes = (u32, u32);
 
 #[test]
-fn two_of_three_members_leave_and_stay_out_when_they_boot() -> Result<()> {
+fn removed_members_stay_out_after_a_reboot() -> Result<()> {
     let lab = formed("removal")?;
-    a_guest_holds_its_host(&lab)?;
+    a_guest_blocks_the_removal(&lab)?;
     leave_traces(&lab)?;
     let (began, votes) = remove(&lab, &["n1", "n2"])?;
     follows(&votes, &[(3, 3), (3, 2), (2, 2)])?;
     for host in ["n1", "n2"] {
         undisturbed_but_for(&lab, host, began, &[&[1, 2]])?;
-        let buried = &get(&lab, &["pvehost", host])?["status"]["tombstones"];
-        ensure!(buried[0]["name"] == "n3" && buried[0]["nodeId"] == 3, "{host}: {buried}");
-        ensure!(buried[0]["machineId"].is_string(), "{host}: {buried}");
+        let tombstones = &get(&lab, &["pvehost", host])?["status"]["tombstones"];
+        ensure!(
+            tombstones[0]["name"] == "n3" && tombstones[0]["nodeId"] == 3,
+            "{host}: {tombstones}"
+        );
+        ensure!(tombstones[0]["machineId"].is_string(), "{host}: {tombstones}");
     }
     keeps_nothing(&lab, "n3")?;
     no_traces(&lab)?;
@@ -43,34 +47,35 @@ fn two_of_three_members_leave_and_stay_out_when_they_boot() -> Result<()> {
     n3.boot()?;
     n3.exec(&["systemctl", "start", "corosync"])?;
     keeps_nothing(&lab, "n3")?;
-    old_disk_is_held(&lab, &n3)?;
+    old_disk_is_blocked(&lab, &n3)?;
     unknown_it_stays_alone(&lab, &n3)?;
     for host in ["n1", "n2"] {
         undisturbed_but_for(&lab, host, booted, &[])?;
     }
 
     let (began, votes) = remove(&lab, &["n1"])?;
-    // The vote that n1 was lent stays: alone it decides nothing, and a second node would need it again.
+    // n1 keeps its temporary extra vote. It has no effect on a single node, and the next join needs
+    // it.
     follows(&votes, &[(2, 2), (3, 3), (3, 2), (2, 2)])?;
     undisturbed_but_for(&lab, "n1", began, &[&[1]])?;
     keeps_nothing(&lab, "n2")
 }
 
-/// Asked to leave with a guest, a host stays until the guest is gone from it; asked back, nothing happened.
-fn a_guest_holds_its_host(lab: &Lab) -> Result<()> {
+/// A guest blocks its host's removal. Restoring the spec leaves no change behind.
+fn a_guest_blocks_the_removal(lab: &Lab) -> Result<()> {
     let (n3, count) = (lab.host("n3")?, changes(lab)?.len());
     let guest = "/etc/pve/nodes/n3/qemu-server/100.conf";
     n3.sh(&format!("mkdir -p $(dirname {guest}) && echo 'memory: 512' > {guest}"))?;
     // Without this wait a change may begin, and n3 itself refuses it.
-    wait_until(LONG, "n3 to tell of its guest", || {
-        let told = get(lab, &["pvehost", "n3"]).map_err(|error| format!("{error:#}"))?;
-        let guests = &told["status"]["guests"];
+    wait_until(LONG, "n3 to report its guest", || {
+        let reported = get(lab, &["pvehost", "n3"]).map_err(|error| format!("{error:#}"))?;
+        let guests = &reported["status"]["guests"];
         if guests == &json!([100]) { Ok(()) } else { Err(guests.to_string()) }
     })?;
     apply(lab, &of(&["n1", "n2"]))?;
-    let sentence = wait_stalled(lab, "StillReferenced")?;
-    println!("{sentence}");
-    ensure!(sentence.contains("n3") && sentence.contains("100"), "{sentence}");
+    let message = wait_stalled(lab, "StillReferenced")?;
+    println!("{message}");
+    ensure!(message.contains("n3") && message.contains("100"), "{message}");
     apply(lab, &of(&HOSTS))?;
     wait_ready(lab, LONG)?;
     n3.run(&["rm", guest])?;
@@ -81,21 +86,21 @@ fn a_guest_holds_its_host(lab: &Lab) -> Result<()> {
 const STORAGES: &str = "dir: local\n\tpath /n3\n\nnfs: shared\n\tserver n3\n\tnodes n1,n3\n";
 const ARCHIVE: &str = "/etc/pve/priv/pvecm-removed/n3-3";
 
-/// What Proxmox VE and its people write of a node: a key, a certificate, a storage.
+/// Creates the usual traces of a node in /etc/pve: a key, a certificate and a storage entry.
 fn leave_traces(lab: &Lab) -> Result<()> {
     let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
     n3.write_file("/etc/pve/nodes/n3/pve-ssl.pem", b"certificate", 0o640)?;
     authorizes(lab, "n1", &HOSTS)?;
     n1.write_file("/etc/pve/storage.cfg", STORAGES.as_bytes(), 0o640)?;
-    wait_until(LONG, "n3 to tell of its storage", || {
-        let told = get(lab, &["pvehost", "n3"]).map_err(|error| format!("{error:#}"))?;
-        let named = &told["status"]["references"];
-        let wanted = json!([{"kind": "Storage", "name": "shared", "namesOthers": true}]);
-        if named == &wanted { Ok(()) } else { Err(told["status"].to_string()) }
+    wait_until(LONG, "n3 to report its storage", || {
+        let reported = get(lab, &["pvehost", "n3"]).map_err(|error| format!("{error:#}"))?;
+        let named = &reported["status"]["references"];
+        let expected = json!([{"kind": "Storage", "name": "shared", "namesOthers": true}]);
+        if named == &expected { Ok(()) } else { Err(reported["status"].to_string()) }
     })
 }
 
-/// None of them is left, and all that was more than a name is in the archive.
+/// Checks that the node's traces are removed and its files are archived.
 fn no_traces(lab: &Lab) -> Result<()> {
     let n2 = lab.host("n2")?;
     let storages = n2.run(&["cat", "/etc/pve/storage.cfg"])?;
@@ -140,12 +145,12 @@ fn remove(lab: &Lab, staying: &[&str]) -> Result<(u64, Vec<Votes>)> {
     edit(lab, staying, ("n1", 1))
 }
 
-/// Edits the spec and waits for so many changes; says when it was asked for, and which votes a host counted
-/// meanwhile.
+/// Edits the spec and expects this many successful changes. Returns the start time and the votes
+/// that one host saw meanwhile.
 pub(crate) fn edit(
     lab: &Lab,
     staying: &[&str],
-    (witness, wanted): (&str, usize),
+    (witness, expected): (&str, usize),
 ) -> Result<(u64, Vec<Votes>)> {
     let count = changes(lab)?.len();
     let spec = of(staying);
@@ -165,7 +170,7 @@ pub(crate) fn edit(
     for change in &all[count..] {
         ensure!(change["status"]["outcome"] == "Succeeded", "{}", change["status"]);
     }
-    ensure!(all.len() == count + wanted, "{} changes were made", all.len() - count);
+    ensure!(all.len() == count + expected, "{} changes were made", all.len() - count);
     Ok((began, votes))
 }
 
@@ -183,86 +188,86 @@ fn sample(host: &Host<'_>, over: &AtomicBool) -> Vec<Votes> {
 }
 
 pub(crate) fn votes(host: &Host<'_>) -> Option<Votes> {
-    let said = host.exec(&["corosync-quorumtool", "-s"]).ok()?.stdout;
-    let figure = |name: &str| {
-        let line = said.lines().find_map(|line| line.strip_prefix(name))?;
+    let output = host.exec(&["corosync-quorumtool", "-s"]).ok()?.stdout;
+    let number = |name: &str| {
+        let line = output.lines().find_map(|line| line.strip_prefix(name))?;
         line.trim().parse().ok()
     };
-    Some((figure("Expected votes:")?, figure("Total votes:")?))
+    Some((number("Expected votes:")?, number("Total votes:")?))
 }
 
-/// Each state that was seen is the next one or a later one of those that may be, and the first and the last
-/// one were seen.
-pub(crate) fn follows(seen: &[Votes], wanted: &[Votes]) -> Result<()> {
-    let mut rest = wanted.iter();
-    let in_order = seen.iter().all(|votes| rest.any(|wanted| wanted == votes));
-    let whole = seen.first() == wanted.first() && seen.last() == wanted.last();
-    ensure!(in_order && whole, "votes {seen:?}, not {wanted:?}");
+/// Checks that `seen` is a subsequence of `expected` with the same first and last element.
+pub(crate) fn follows(seen: &[Votes], expected: &[Votes]) -> Result<()> {
+    let mut rest = expected.iter();
+    let in_order = seen.iter().all(|votes| rest.any(|expected| expected == votes));
+    let whole = seen.first() == expected.first() && seen.last() == expected.last();
+    ensure!(in_order && whole, "votes {seen:?}, not {expected:?}");
     Ok(())
 }
 
-/// Quorate and writable all the time, with these memberships and no others.
+/// Checks that a host stayed quorate and writable, and saw exactly these memberships.
 pub(crate) fn undisturbed_but_for(
     lab: &Lab,
     host: &str,
     from: u64,
-    wanted: &[&[u32]],
+    expected: &[&[u32]],
 ) -> Result<()> {
     let (record, until) = (record(lab, host)?, now_ms());
     let lost = record.quorum_gaps(from, until);
     ensure!(lost.is_empty(), "{host} lost quorum: {lost:?}");
     let read_only = record.read_only_gaps(from, until);
-    ensure!(read_only.is_empty(), "{host}: /etc/pve did not take writes: {read_only:?}");
+    ensure!(read_only.is_empty(), "{host}: /etc/pve was read-only: {read_only:?}");
     let moved = record.membership_changes(from, until);
     let members: Vec<&[u32]> = moved.iter().map(|change| change.members.as_slice()).collect();
-    ensure!(members == wanted, "{host} saw the memberships {moved:?}");
+    ensure!(members == expected, "{host} saw the memberships {moved:?}");
     Ok(())
 }
 
-/// Nothing with which the host could start as a member, all of it in the backup folder, and a writable
-/// /etc/pve of its own; and the cluster has let it go.
+/// Waits until the host's cluster files are in the backup directory, its local /etc/pve is
+/// writable, and its claim is released.
 fn keeps_nothing(lab: &Lab, name: &str) -> Result<()> {
-    stands_alone(lab, name)?;
-    wait_until(LONG, &format!("{name} to be let go"), || {
+    wait_standalone(lab, name)?;
+    wait_until(LONG, &format!("{name} to be released"), || {
         let status = get(lab, &["pvehost", name]).map_err(|error| format!("{error:#}"))?;
         let claim = &status["status"]["cluster"];
         if claim.is_null() { Ok(()) } else { Err(claim.to_string()) }
     })
 }
 
-pub(crate) fn stands_alone(lab: &Lab, name: &str) -> Result<()> {
+pub(crate) fn wait_standalone(lab: &Lab, name: &str) -> Result<()> {
     let host = lab.host(name)?;
-    wait_until(LONG, &format!("{name} on its own"), || {
+    wait_until(LONG, &format!("{name} to be standalone"), || {
         let script = format!(
-            "! test -e /etc/corosync/corosync.conf && ! test -e /etc/corosync/authkey && \
-             ! systemctl is-active --quiet corosync && ! test -e /etc/pve/corosync.conf && \
-             ls {BACKUPS}/*.corosync.conf {BACKUPS}/*.authkey {BACKUPS}/before-change-*.db && \
-             touch /etc/pve/own && rm /etc/pve/own"
+            "! test -e /etc/corosync/corosync.conf && ! test -e /etc/corosync/authkey && ! \
+             systemctl is-active --quiet corosync && ! test -e /etc/pve/corosync.conf && ls \
+             {BACKUPS}/*.corosync.conf {BACKUPS}/*.authkey {BACKUPS}/before-change-*.db && touch \
+             /etc/pve/own && rm /etc/pve/own"
         );
-        let said = host.exec(&["sh", "-c", &script]).map_err(|error| format!("{error:#}"))?;
-        if said.success() { Ok(()) } else { Err(format!("{said:?}")) }
+        let output = host.exec(&["sh", "-c", &script]).map_err(|error| format!("{error:#}"))?;
+        if output.success() { Ok(()) } else { Err(format!("{output:?}")) }
     })
 }
 
-/// As if it had never put anything away: the API server still knows the change in which it left.
-fn old_disk_is_held(lab: &Lab, host: &Host<'_>) -> Result<()> {
+/// Restores the old cluster files. The boot check blocks corosync, because the API server still has
+/// the removal.
+fn old_disk_is_blocked(lab: &Lab, host: &Host<'_>) -> Result<()> {
     host.sh(&format!(
-        "set -e; systemctl stop pve-cluster; cd {BACKUPS}; \
-         cp $(ls -t *.corosync.conf | head -n 1) /etc/corosync/corosync.conf; \
-         cp $(ls -t *.authkey | head -n 1) /etc/corosync/authkey; chmod 0400 /etc/corosync/authkey; \
-         db=$(ls -t before-change-*.db | head -n 1); rm -f /var/lib/pve-cluster/config.db*; \
-         for end in '' -wal -shm; do test ! -e $db$end || cp $db$end /var/lib/pve-cluster/config.db$end; done"
+        "set -e; systemctl stop pve-cluster; cd {BACKUPS}; cp $(ls -t *.corosync.conf | head -n \
+         1) /etc/corosync/corosync.conf; cp $(ls -t *.authkey | head -n 1) /etc/corosync/authkey; \
+         chmod 0400 /etc/corosync/authkey; db=$(ls -t before-change-*.db | head -n 1); rm -f \
+         /var/lib/pve-cluster/config.db*; for end in '' -wal -shm; do test ! -e $db$end || cp \
+         $db$end /var/lib/pve-cluster/config.db$end; done"
     ))?;
     host.crash()?;
     host.boot()?;
-    println!("{}", told(lab, host.name(), "Held")?);
+    println!("{}", wait_quorate_reason(lab, host.name(), "Held")?);
     host.run(&["systemctl", "start", "corosync"])?;
     ensure!(votes(host).is_none(), "corosync runs with the old disk");
     Ok(())
 }
 
-/// Nobody knows the machine any more, its own agent has forgotten as well, and no member has its key: with its
-/// old files it starts alone, and has no quorum.
+/// Without its `PveHost` and its start block, the host starts with its old files. No member accepts
+/// it, so it has no quorum.
 fn unknown_it_stays_alone(lab: &Lab, host: &Host<'_>) -> Result<()> {
     kubectl(lab, &["delete", "pvehost", host.name()])?;
     host.run(&["rm", "-r", "/var/lib/pvecm-agent/held"])?;

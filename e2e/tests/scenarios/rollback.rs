@@ -1,4 +1,4 @@
-//! What does not hold is undone by the hosts themselves, and what a person does meanwhile is kept.
+//! The hosts roll back a failed stage by themselves, and keep concurrent manual edits.
 
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
@@ -12,59 +12,62 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::support::{
-    CLUSTER, HOSTS, apply, assert_undisturbed, changes, file_in_force, formed, get, kubectl,
-    now_ms, record, two_links, wait_ready, with_links,
+    CLUSTER, HOSTS, apply, assert_undisturbed, changes, current_conf, formed, get, kubectl, now_ms,
+    record, two_links, wait_ready, with_links,
 };
 
 const SOON: Duration = Duration::from_secs(90);
-/// What the scenarios' specs allow a stage.
+/// The confirm timeout in the scenarios' specs.
 const CONFIRM: Duration = Duration::from_secs(10);
 
 #[test]
-fn a_link_that_never_connects_is_undone_by_the_hosts_alone() -> Result<()> {
+fn rolls_back_a_link_that_never_connects_without_the_api_server() -> Result<()> {
     let lab = formed("neverup")?;
-    let (before, began) = (file_in_force(&lab)?, now_ms());
+    let (before, began) = (current_conf(&lab)?, now_ms());
     lab.host("n3")?.block_udp(Network::Net1)?;
     apply(&lab, &two_links())?;
     wait_written(&lab)?;
     lab.control_plane()?.stop_api_server()?;
-    let took = wait_undone(&lab, &before, CONFIRM + Duration::from_secs(5))?;
-    println!("undone on every host {:.1} s after it was written", took.as_secs_f64());
+    let took = wait_rolled_back(&lab, &before, CONFIRM + Duration::from_secs(5))?;
+    println!("rolled back on every host {:.1} s after it was written", took.as_secs_f64());
     assert_undisturbed(&lab, began)?;
 
     lab.host("n3")?.heal(Network::Net1)?;
     lab.control_plane()?.start_api_server()?;
     wait_ready(&lab, SOON)?;
-    let undone = changes(&lab)?;
-    let undone = undone.iter().find(|change| change["status"]["outcome"] == "RolledBack");
-    let said = &undone.context("no change was rolled back")?["status"]["message"];
-    println!("RolledBack: {said}");
-    ensure!(said.to_string().contains("link 1"), "the sentence does not name the link: {said}");
+    let rolled_back = changes(&lab)?;
+    let rolled_back = rolled_back.iter().find(|change| change["status"]["outcome"] == "RolledBack");
+    let message = &rolled_back.context("no change was rolled back")?["status"]["message"];
+    println!("RolledBack: {message}");
+    ensure!(
+        message.to_string().contains("link 1"),
+        "the message does not name the link: {message}"
+    );
     assert_undisturbed(&lab, began)
 }
 
 #[test]
-fn hosts_that_a_stage_took_quorum_from_come_back_without_anybody() -> Result<()> {
+fn rolls_back_a_stage_that_broke_quorum_without_the_operator() -> Result<()> {
     let lab = formed("lied")?;
-    let before = file_in_force(&lab)?;
+    let before = current_conf(&lab)?;
     for host in lab.hosts() {
         host.block_udp(Network::Net2)?;
     }
-    // A planner that was wrong: the only link is swapped for one that is dead everywhere.
-    let caught = lie(&lab, &before)?;
-    wait_until(SOON, "the guards to refuse what no planner made", || {
+    // Simulate a planner bug: the only link is replaced by one that is blocked on every host.
+    let caught = create_unsafe_change(&lab, &before)?;
+    wait_until(SOON, "the guards to refuse the unsafe plan", || {
         let last = changes(&lab).map_err(|error| format!("{error:#}"))?.pop().unwrap_or_default();
         let refused = last["status"]["outcome"] == "Superseded";
         if refused { Ok(()) } else { Err(last["status"].to_string()) }
     })?;
-    ensure!(file_in_force(&lab)? == before, "{caught} was carried out");
-    // And guards that were wrong as well: the stage is released past them.
+    ensure!(current_conf(&lab)? == before, "{caught} was carried out");
+    // Simulate a bug in the guards too, by releasing the stage directly.
     lab.operator()?.kill()?;
     let began = now_ms();
-    let lied = lie(&lab, &before)?;
+    let released = create_unsafe_change(&lab, &before)?;
     let release =
         ["--subresource=status", "--type=merge", "-p", r#"{"status":{"releasedStage":1}}"#];
-    kubectl(&lab, &[&["patch", "pvechange", &lied], &release[..]].concat())?;
+    kubectl(&lab, &[&["patch", "pvechange", &released], &release[..]].concat())?;
     for host in HOSTS {
         wait_until(SOON, &format!("{host} to lose quorum"), || {
             let gaps = record(&lab, host).map(|record| record.quorum_gaps(began, now_ms()));
@@ -74,7 +77,7 @@ fn hosts_that_a_stage_took_quorum_from_come_back_without_anybody() -> Result<()>
             }
         })?;
     }
-    wait_undone(&lab, &before, SOON)?;
+    wait_rolled_back(&lab, &before, SOON)?;
     lab.operator()?.start()?;
     for host in HOSTS {
         let gaps = record(&lab, host)?.quorum_gaps(began, now_ms());
@@ -90,7 +93,7 @@ fn hosts_that_a_stage_took_quorum_from_come_back_without_anybody() -> Result<()>
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_writer_killed_with_the_lock_in_its_hand_leaves_nothing_half_done() -> Result<()> {
+fn recovers_when_the_writer_is_killed_while_it_holds_the_lock() -> Result<()> {
     const LOCKED: &str = "test -d /etc/pve/priv/lock/file-corosync_conf";
     let lab = formed("wrkill")?;
     let began = now_ms();
@@ -104,21 +107,21 @@ fn a_writer_killed_with_the_lock_in_its_hand_leaves_nothing_half_done() -> Resul
         apply(&lab, &with_links(&link))?;
         let clock = Instant::now();
         wait_ready(&lab, SOON)?;
-        let status = killer.wait_with_output().context("the killer is gone")?.status;
+        let status = killer.wait_with_output().context("cannot wait for the kill script")?.status;
         ensure!(status.success(), "the writer was not killed {name}: {status}");
         println!("writer killed {name}: ready {:.1} s later", clock.elapsed().as_secs_f64());
-        let wanted = format!("knet_link_priority: {priority}");
-        ensure!(file_in_force(&lab)?.contains(&wanted), "{wanted} is not in force");
+        let expected = format!("knet_link_priority: {priority}");
+        ensure!(current_conf(&lab)?.contains(&expected), "{expected} was not applied");
         let watch = format!("while {LOCKED}; do sleep 0.1; done");
         let freed = lab.host("n2")?.run(&["timeout", "20", "sh", "-c", &watch]);
-        freed.context("the lock is left to run out")?;
+        freed.context("the lock was not released")?;
     }
     assert_undisturbed(&lab, began)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn what_a_person_writes_while_a_stage_waits_is_kept() -> Result<()> {
+fn keeps_a_manual_edit_made_during_a_stage() -> Result<()> {
     let lab = formed("person")?;
     let began = now_ms();
     lab.host("n3")?.block_udp(Network::Net1)?;
@@ -133,35 +136,35 @@ fn what_a_person_writes_while_a_stage_waits_is_kept() -> Result<()> {
         let failed = last["status"]["outcome"] == "Failed";
         if failed { Ok(()) } else { Err(last["status"].to_string()) }
     })?;
-    ensure!(file_in_force(&lab)? == own, "the person's file is not in force");
+    ensure!(current_conf(&lab)? == own, "the manual edit was overwritten");
     assert_undisturbed(&lab, began)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_stage_that_one_agent_hears_of_too_late_is_not_begun_without_it() -> Result<()> {
+fn a_stage_does_not_start_without_a_late_agent() -> Result<()> {
     let lab = formed("late")?;
-    let (before, count, began) = (file_in_force(&lab)?, changes(&lab)?.len(), now_ms());
+    let (before, count, began) = (current_conf(&lab)?, changes(&lab)?.len(), now_ms());
     let agent = |signal: &str| {
         lab.host("n3")?.run(&["systemctl", "kill", &format!("--signal={signal}"), "pvecm-agent"])
     };
     agent(Signal::SIGSTOP.as_str())?;
     apply(&lab, &two_links())?;
-    wait_until(SOON, "a change to end unwritten", || {
+    wait_until(SOON, "the change to end", || {
         let all = changes(&lab).map_err(|error| format!("{error:#}"))?;
         let last = all.get(count).cloned().unwrap_or_default();
         let ended = last["status"]["outcome"].is_string();
         if ended { Ok(()) } else { Err(last["status"].to_string()) }
     })
     .or_else(|waited| {
-        // Not even released: the operator noticed first that the agent is silent.
+        // No change is created if the operator notices the missing heartbeat first.
         let none = changes(&lab)?.len() == count;
         if none { Ok(()) } else { Err(waited) }
     })?;
-    ensure!(file_in_force(&lab)? == before, "something was written");
+    ensure!(current_conf(&lab)? == before, "something was written");
     agent(Signal::SIGCONT.as_str())?;
     wait_ready(&lab, SOON)?;
-    ensure!(file_in_force(&lab)?.contains("ring1_addr"), "the link is still missing");
+    ensure!(current_conf(&lab)?.contains("ring1_addr"), "the link is still missing");
     assert_undisturbed(&lab, began)
 }
 
@@ -181,11 +184,11 @@ pub fn wait_written(lab: &Lab) -> Result<()> {
     })
 }
 
-/// Waits until every file on every host is the old text under a higher number, and that runs.
-pub fn wait_undone(lab: &Lab, before: &str, deadline: Duration) -> Result<Duration> {
+/// Waits until every host has the old configuration with a higher version.
+pub fn wait_rolled_back(lab: &Lab, before: &str, deadline: Duration) -> Result<Duration> {
     let began = Instant::now();
-    wait_until(deadline, "the old text to be in force under a higher number", || {
-        let now = file_in_force(lab).map_err(|error| format!("{error:#}"))?;
+    wait_until(deadline, "the old configuration to be restored with a higher version", || {
+        let now = current_conf(lab).map_err(|error| format!("{error:#}"))?;
         let (old, new) = (version(before).unwrap_or(0), version(&now).unwrap_or(0));
         let same = with_version(&now, old).is_ok_and(|text| text == before);
         if same && new > old { Ok(()) } else { Err(format!("version {new}:\n{now}")) }
@@ -203,8 +206,9 @@ fn with_version(conf: &str, new: u64) -> Result<String> {
     Ok(conf.replacen(&line(old), &line(new), 1))
 }
 
-/// Creates a change as the operator would, with a stage that it would never make, and returns its name.
-fn lie(lab: &Lab, before: &str) -> Result<String> {
+/// Creates a change with an unsafe stage that the planner would never produce, and returns its
+/// name.
+fn create_unsafe_change(lab: &Lab, before: &str) -> Result<String> {
     let cluster = get(lab, &["pvecluster", CLUSTER])?;
     let last = changes(lab)?.pop().context("no change yet")?;
     let number = last["spec"]["number"].as_i64().context("no number")? + 1;
@@ -247,7 +251,7 @@ fn lie(lab: &Lab, before: &str) -> Result<String> {
     Ok(name)
 }
 
-/// Starts a watch on the host itself, because the moment is over before an outside look returns.
+/// Polls on the host itself, because the moment passes before a remote check returns.
 fn kill_agent_when(lab: &Lab, host: &str, moment: &str) -> Result<Child> {
     let script = format!("until {moment}; do :; done; systemctl kill --signal=KILL pvecm-agent");
     let mut shell = lab.host(host)?.command(&["timeout", "60", "sh", "-c", &script])?;

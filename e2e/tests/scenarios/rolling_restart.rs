@@ -1,5 +1,5 @@
-//! Keys that corosync takes only when it starts: asked first, then one host after the other, and nobody
-//! else loses quorum.
+//! Keys that corosync only reads at startup. After approval the hosts restart one at a time, and
+//! the others keep quorum.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -8,17 +8,17 @@ use anyhow::{Context, Result, ensure};
 use pvecm_e2e::lab::Lab;
 use serde_json::json;
 
-use crate::approval::{plugin, wait_for_question};
+use crate::approval::{plugin, wait_approval_request};
 use crate::support::{
-    CLUSTER, HOSTS, apply, changes, cmap, file_in_force, formed, now_ms, record, wait_ready,
+    CLUSTER, HOSTS, apply, changes, cmap, current_conf, formed, now_ms, record, wait_ready,
     with_links,
 };
 
-/// What a restart may take on one host.
+/// The time limit for one host's restart.
 const EACH: Duration = Duration::from_secs(15);
 
 #[test]
-fn a_link_mode_is_taken_by_restarts_that_a_person_approved() -> Result<()> {
+fn changes_the_link_mode_with_an_approved_rolling_restart() -> Result<()> {
     let lab = formed("restarts")?;
     let before = daemons(&lab)?;
     let mut spec = with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}]));
@@ -26,9 +26,9 @@ fn a_link_mode_is_taken_by_restarts_that_a_person_approved() -> Result<()> {
     spec["spec"]["rollout"]["confirmTimeoutSeconds"] = json!(20);
     apply(&lab, &spec)?;
 
-    let sentence = wait_for_question(&lab)?;
-    println!("{sentence}");
-    ensure!(sentence.contains("corosync restarts on n1, n2, n3, one host at a time"), "{sentence}");
+    let message = wait_approval_request(&lab)?;
+    println!("{message}");
+    ensure!(message.contains("corosync restarts on n1, n2, n3, one host at a time"), "{message}");
     let admin = lab.control_plane()?.kubeconfig();
     let ask = |words: &[&str]| plugin(&lab, &admin, &[words, &["--namespace", "pve"]].concat());
     let plan = ask(&["plan", CLUSTER, "--diff"])?;
@@ -37,7 +37,7 @@ fn a_link_mode_is_taken_by_restarts_that_a_person_approved() -> Result<()> {
         plan.stdout.contains("Restart corosync on n2") && plan.stdout.contains("rr"),
         "{plan:?}"
     );
-    ensure!(file_in_force(&lab)?.contains("link_mode: passive"), "written before it was approved");
+    ensure!(current_conf(&lab)?.contains("link_mode: passive"), "written before it was approved");
     ensure!(daemons(&lab)? == before, "restarted before it was approved");
 
     let (began, clock) = (now_ms(), Instant::now());
@@ -46,17 +46,18 @@ fn a_link_mode_is_taken_by_restarts_that_a_person_approved() -> Result<()> {
     wait_ready(&lab, 3 * EACH)?;
     println!("all three restarted within {:?}", clock.elapsed());
 
-    ensure!(file_in_force(&lab)?.contains("link_mode: rr"), "the file is the old one");
+    ensure!(current_conf(&lab)?.contains("link_mode: rr"), "the file is the old one");
     let after = daemons(&lab)?;
     for host in HOSTS {
-        ensure!(after[host] != before[host], "corosync on {host} is the old one");
+        ensure!(after[host] != before[host], "corosync on {host} was not restarted");
         ensure!(cmap(&lab, host, "totem.link_mode")? == "rr", "{host} shows the old mode");
     }
     ensure!(changes(&lab)?.last().is_some_and(|c| c["status"]["outcome"] == "Succeeded"));
     one_at_a_time(&lab, began)
 }
 
-/// When a host was without quorum for the first time and until when for the last, which is 15 s at most.
+/// Returns when a host first lost quorum and last regained it, and checks that this took at most 15
+/// s.
 pub fn away(lab: &Lab, host: &'static str, (from, until): (u64, u64)) -> Result<(u64, u64)> {
     let gaps = record(lab, host)?.quorum_gaps(from, until);
     println!("{host}: {gaps:?}");
@@ -68,7 +69,7 @@ pub fn away(lab: &Lab, host: &'static str, (from, until): (u64, u64)) -> Result<
     Ok((first.from_ms, last.to_ms))
 }
 
-/// Every host was without quorum once, for its own restart, and never while another one was.
+/// Checks that each host lost quorum once, for its own restart, and never together with another.
 pub fn one_at_a_time(lab: &Lab, from: u64) -> Result<()> {
     let until = now_ms();
     let mut gaps = Vec::new();

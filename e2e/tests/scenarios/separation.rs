@@ -1,5 +1,4 @@
-//! A member goes on alone with its guests, and comes back; another machine takes the place of a dead one; a whole
-//! cluster ends.
+//! Separating a member with its guests, replacing a dead machine, and dissolving a cluster.
 
 use std::time::Duration;
 
@@ -9,7 +8,7 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::full_restart::ask;
-use crate::removal::{authorizes, of, stands_alone, undisturbed_but_for, votes};
+use crate::removal::{authorizes, of, undisturbed_but_for, votes, wait_standalone};
 use crate::support::{
     CLUSTER, HOSTS, apply, changes, formed, get, kubectl, now_ms, wait_ready, wait_stalled,
 };
@@ -19,25 +18,25 @@ const STORAGES: &str = "dir: local\n\tpath /var/lib/vz\n\nnfs: shared\n\tserver 
 const ARCHIVE: &str = "/etc/pve/priv/pvecm-removed";
 
 #[test]
-fn a_member_goes_on_alone_with_its_guests_and_joins_again_under_its_name() -> Result<()> {
+fn a_member_becomes_standalone_with_its_guests_and_rejoins() -> Result<()> {
     let lab = formed("separate")?;
     let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
-    furnish(&lab)?;
+    add_guests_and_storage(&lab)?;
     state(&lab, "n3", &json!({"afterRemoval": "LiveAlone"}))?;
     let count = changes(&lab)?.len();
     apply(&lab, &of(&["n1", "n2"]))?;
-    let sentence = wait_stalled(&lab, "StorageShared")?;
-    println!("{sentence}");
-    ensure!(sentence.contains("n3") && sentence.contains("shared"), "{sentence}");
+    let message = wait_stalled(&lab, "StorageShared")?;
+    println!("{message}");
+    ensure!(message.contains("n3") && message.contains("shared"), "{message}");
     ensure!(changes(&lab)?.len() == count, "a change was made");
 
     let began = now_ms();
     state(&lab, "n3", &json!({"sharedStorages": ["shared"]}))?;
-    wait_until(2 * LONG, "n3 to be off the list and let go", || {
+    wait_until(2 * LONG, "n3 to be removed and released", || {
         let claim = field(&lab, "n3", "cluster")?;
         if claim.is_null() { Ok(()) } else { Err(claim.to_string()) }
     })?;
-    println!("asked until let go: {:.1} s", seconds(now_ms() - began));
+    println!("released after {:.1} s", seconds(now_ms() - began));
     let last = changes(&lab)?.pop().context("no change")?;
     let summary = last["spec"]["plan"]["summary"].as_str().unwrap_or_default();
     ensure!(summary.contains("make it standalone") && summary.contains("shared"), "{summary}");
@@ -48,12 +47,12 @@ fn a_member_goes_on_alone_with_its_guests_and_joins_again_under_its_name() -> Re
     }
     n3.power_off()?;
     n3.boot()?;
-    lives_alone(&lab, "n3", 103)?;
+    assert_standalone_with_guest(&lab, "n3", 103)?;
 
-    // Under its name again: not with a guest, and with everything of the cluster's once that is gone.
+    // n3 rejoins under its name once it has no guest, and receives the cluster's /etc/pve.
     apply(&lab, &of(&HOSTS))?;
-    let sentence = wait_stalled(&lab, "GuestsOnJoiner")?;
-    ensure!(sentence.contains("103"), "{sentence}");
+    let message = wait_stalled(&lab, "GuestsOnJoiner")?;
+    ensure!(message.contains("103"), "{message}");
     let began = now_ms();
     n3.run(&["rm", "/etc/pve/nodes/n3/qemu-server/103.conf"])?;
     wait_until(LONG, "n3 to be a member again", || match votes(&n1) {
@@ -69,7 +68,7 @@ fn a_member_goes_on_alone_with_its_guests_and_joins_again_under_its_name() -> Re
     undisturbed_but_for(&lab, "n1", began, &[&[1, 2, 4]])
 }
 
-/// What is to be seen on the host that goes on alone, one after the other.
+/// The commands that detect each step of a separation, in order.
 const STEPS: [&str; 5] = [
     "! systemctl is-active --quiet corosync",
     "! test -e /etc/corosync/authkey",
@@ -80,9 +79,9 @@ const STEPS: [&str; 5] = [
 
 #[test]
 #[ignore = "slow: one more lab; the steps are tested against a host in memory"]
-fn a_host_whose_agent_is_killed_at_each_step_goes_on_alone_all_the_same() -> Result<()> {
+fn a_separation_survives_an_agent_killed_at_each_step() -> Result<()> {
     let lab = formed("separate-kill")?;
-    furnish(&lab)?;
+    add_guests_and_storage(&lab)?;
     let alone = json!({"afterRemoval": "LiveAlone", "sharedStorages": ["shared"]});
     state(&lab, "n3", &alone)?;
     let n3 = lab.host("n3")?;
@@ -97,15 +96,15 @@ fn a_host_whose_agent_is_killed_at_each_step_goes_on_alone_all_the_same() -> Res
         apply(&lab, &of(&["n1", "n2"]))?;
         killing.join().map_err(|_| anyhow::anyhow!("killing panicked"))?
     })?;
-    wait_until(2 * LONG, "n3 to be let go", || {
+    wait_until(2 * LONG, "n3 to be released", || {
         let claim = field(&lab, "n3", "cluster")?;
         if claim.is_null() { Ok(()) } else { Err(claim.to_string()) }
     })?;
     both_sides_write(&lab)
 }
 
-/// A guest on each host, keys of all, and a storage that all of them reach.
-fn furnish(lab: &Lab) -> Result<()> {
+/// Creates a guest on each host and a shared storage, and waits for the SSH keys.
+fn add_guests_and_storage(lab: &Lab) -> Result<()> {
     for (host, id) in HOSTS.into_iter().zip(101..) {
         let guest = format!("/etc/pve/nodes/{host}/qemu-server/{id}.conf");
         let text = format!("name: of-{host}\n");
@@ -114,10 +113,10 @@ fn furnish(lab: &Lab) -> Result<()> {
     let n1 = lab.host("n1")?;
     authorizes(lab, "n1", &HOSTS)?;
     n1.write_file("/etc/pve/storage.cfg", STORAGES.as_bytes(), 0o640)?;
-    wait_until(LONG, "n3 to tell of its guest and its storage", || {
+    wait_until(LONG, "n3 to report its guest and its storage", || {
         let (guests, shared) = (field(lab, "n3", "guests")?, field(lab, "n3", "sharedStorages")?);
-        let told = guests == json!([103]) && shared == json!(["shared"]);
-        if told { Ok(()) } else { Err(format!("{guests} {shared}")) }
+        let is_reported = guests == json!([103]) && shared == json!(["shared"]);
+        if is_reported { Ok(()) } else { Err(format!("{guests} {shared}")) }
     })
 }
 
@@ -126,15 +125,15 @@ fn field(lab: &Lab, host: &str, name: &str) -> Result<Value, String> {
     Ok(host["status"][name].clone())
 }
 
-/// Writes a part of a host's spec, as a person does.
+/// Patches a host's spec.
 fn state(lab: &Lab, host: &str, spec: &Value) -> Result<()> {
     let patch = json!({"spec": spec}).to_string();
     kubectl(lab, &["patch", "pvehost", host, "--type=merge", "-p", &patch]).map(drop)
 }
 
-/// Each has its own guest and keys, and nothing of the other's stands where Proxmox VE looks.
+/// Checks that each side has only its own guests and keys, with the other's in the archive.
 fn both_sides_write(lab: &Lab) -> Result<()> {
-    lives_alone(lab, "n3", 103)?;
+    assert_standalone_with_guest(lab, "n3", 103)?;
     let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
     n3.sh("touch /etc/pve/own-n3")?;
     let kept = n3.sh(&format!("cat {ARCHIVE}/n1/node/qemu-server/101.conf"))?;
@@ -144,17 +143,17 @@ fn both_sides_write(lab: &Lab) -> Result<()> {
     let nodes = n1.run(&["ls", "/etc/pve/nodes"])?;
     ensure!(nodes.split_whitespace().eq(["n1", "n2"]), "{nodes}");
     authorizes(lab, "n1", &["n1", "n2"])?;
-    // Its id is free again on this side, and what was known of it is kept.
+    // The guest's ID is free again in the cluster, and its configuration is archived.
     n1.sh(&format!(
-        "cat {ARCHIVE}/n3-3/node/qemu-server/103.conf && \
-         touch /etc/pve/nodes/n1/qemu-server/103.conf && rm /etc/pve/nodes/n1/qemu-server/103.conf"
+        "cat {ARCHIVE}/n3-3/node/qemu-server/103.conf && touch \
+         /etc/pve/nodes/n1/qemu-server/103.conf && rm /etc/pve/nodes/n1/qemu-server/103.conf"
     ))?;
     Ok(())
 }
 
-/// Writable without corosync, with its own guest alone.
-fn lives_alone(lab: &Lab, name: &str, guest: u32) -> Result<()> {
-    stands_alone(lab, name)?;
+/// Checks that a host is writable without corosync and has only its own guest.
+fn assert_standalone_with_guest(lab: &Lab, name: &str, guest: u32) -> Result<()> {
+    wait_standalone(lab, name)?;
     let host = lab.host(name)?;
     let guests = host.sh("cd /etc/pve/nodes && ls && cat */qemu-server/*")?;
     ensure!(guests == format!("{name}\nname: of-{name}\n"), "{guests}");
@@ -166,43 +165,43 @@ fn lives_alone(lab: &Lab, name: &str, guest: u32) -> Result<()> {
     authorizes(lab, name, &[name])
 }
 
-/// Another machine is installed under the name of a dead one, and `host replace` lets it in.
-pub(crate) fn takes_the_place(lab: &Lab, name: &str) -> Result<()> {
+/// Installs a new machine under a dead node's name, and accepts it with `host replace`.
+pub(crate) fn replace_machine(lab: &Lab, name: &str) -> Result<()> {
     lab.reinstall(name)?;
-    wait_until(LONG, &format!("another machine to be heard as {name}"), || {
+    wait_until(LONG, &format!("the new machine to connect as {name}"), || {
         ask(lab, &["host", "replace", name]).map_err(|error| format!("{error:#}"))?;
         let host = get(lab, &["pvehost", name]).map_err(|error| format!("{error:#}"))?;
-        let taken_back = host["spec"]["absence"].is_null();
-        if taken_back { Ok(()) } else { Err(host["spec"].to_string()) }
+        let is_withdrawn = host["spec"]["absence"].is_null();
+        if is_withdrawn { Ok(()) } else { Err(host["spec"].to_string()) }
     })
 }
 
 #[test]
-fn another_machine_takes_the_place_of_one_that_is_gone_under_its_name() -> Result<()> {
+fn replaces_a_dead_machine_under_the_same_name() -> Result<()> {
     let lab = formed("replace")?;
     apply(&lab, &of(&HOSTS))?;
     wait_ready(&lab, LONG)?;
     let n1 = lab.host("n1")?;
     let because = ["host", "replace", "n3", "--because", "disk died, unplugged"];
-    let refused = ask(&lab, &because).err().context("n3 is heard")?.to_string();
+    let refused = ask(&lab, &because).err().context("a connected host was replaced")?.to_string();
     ensure!(refused.contains("power the machine off first"), "{refused}");
     let began = now_ms();
     lab.host("n3")?.crash()?;
-    wait_until(LONG, "n3 not to be heard", || {
-        ask(&lab, &because).map(|said| println!("{said}")).map_err(|error| format!("{error:#}"))
+    wait_until(LONG, "n3 to be disconnected", || {
+        ask(&lab, &because).map(|output| println!("{output}")).map_err(|error| format!("{error:#}"))
     })?;
-    println!("off the list {:.1} s after the power went", seconds(now_ms() - began));
+    println!("removed {:.1} s after the power loss", seconds(now_ms() - began));
     ensure!(votes(&n1) == Some((2, 2)), "{:?}", votes(&n1));
 
     let before = field(&lab, "n3", "machineId").map_err(anyhow::Error::msg)?;
-    takes_the_place(&lab, "n3")?;
+    replace_machine(&lab, "n3")?;
     let asked = now_ms();
     wait_until(2 * LONG, "the new machine to be a member", || match votes(&n1) {
         Some((3, 3)) => Ok(()),
         other => Err(format!("{other:?}")),
     })?;
     wait_ready(&lab, LONG)?;
-    println!("a member {:.1} s after the statement was taken back", seconds(now_ms() - asked));
+    println!("joined {:.1} s after the declaration was withdrawn", seconds(now_ms() - asked));
     ensure!(
         field(&lab, "n3", "machineId").map_err(anyhow::Error::msg)? != before,
         "the same machine"
@@ -214,16 +213,20 @@ fn another_machine_takes_the_place_of_one_that_is_gone_under_its_name() -> Resul
 }
 
 #[test]
-fn a_cluster_whose_object_is_deleted_ends_host_by_host_where_that_is_wanted() -> Result<()> {
+fn the_dissolve_policy_ends_a_deleted_cluster_host_by_host() -> Result<()> {
     let lab = formed("dissolve")?;
-    furnish(&lab)?;
+    add_guests_and_storage(&lab)?;
     let mut spec = of(&HOSTS);
     spec["spec"]["deletionPolicy"] = json!("Dissolve");
     apply(&lab, &spec)?;
-    wait_until(LONG, "the object to be held", || {
+    wait_until(LONG, "the finalizer to be added", || {
         let cluster = get(&lab, &["pvecluster", CLUSTER]).map_err(|error| format!("{error:#}"))?;
-        let held = &cluster["metadata"]["finalizers"];
-        if held == &json!(["pvecm.io/dissolve"]) { Ok(()) } else { Err(held.to_string()) }
+        let finalizers = &cluster["metadata"]["finalizers"];
+        if finalizers == &json!(["pvecm.io/dissolve"]) {
+            Ok(())
+        } else {
+            Err(finalizers.to_string())
+        }
     })?;
     let first = changes(&lab)?.len();
     kubectl(&lab, &["delete", "pvecluster", CLUSTER, "--wait=false"])?;
@@ -234,14 +237,14 @@ fn a_cluster_whose_object_is_deleted_ends_host_by_host_where_that_is_wanted() ->
     let began = now_ms();
     for (number, staying) in [(first, &["n1", "n2"][..]), (first + 1, &["n1"]), (first + 2, &[])] {
         let change = wait_asked(&lab, number)?;
-        ensure!(votes(&lab.host("n1")?).is_some(), "n1 has ended before it was asked");
+        ensure!(votes(&lab.host("n1")?).is_some(), "n1 stopped before the approval");
         ask(&lab, &["approve", &change])?;
         let from = now_ms();
         wait_until(2 * LONG, &format!("{change} to be over"), || {
             let all = changes(&lab).map_err(|error| format!("{error:#}"))?;
             match all.get(number) {
                 Some(change) if change["status"]["outcome"] == "Succeeded" => Ok(()),
-                // The last one goes with its cluster.
+                // The last change is deleted with its cluster.
                 None if staying.is_empty() => Ok(()),
                 other => Err(format!("{:?}", other.map(|change| &change["status"]))),
             }
@@ -256,14 +259,14 @@ fn a_cluster_whose_object_is_deleted_ends_host_by_host_where_that_is_wanted() ->
         let left = left.map_err(|error| format!("{error:#}"))?;
         if left.trim().is_empty() { Ok(()) } else { Err(left) }
     })?;
-    println!("three hosts go on without each other after {:.1} s", seconds(now_ms() - began));
+    println!("three hosts are standalone after {:.1} s", seconds(now_ms() - began));
     for (host, guest) in HOSTS.into_iter().zip(101..) {
-        lives_alone(&lab, host, guest)?;
+        assert_standalone_with_guest(&lab, host, guest)?;
     }
     Ok(())
 }
 
-/// The change of this place in their order, once it waits for a person.
+/// Waits until the change at this index waits for approval, and returns its name.
 fn wait_asked(lab: &Lab, number: usize) -> Result<String> {
     wait_until(LONG, "a change to wait for approval", || {
         let all = changes(lab).map_err(|error| format!("{error:#}"))?;

@@ -1,4 +1,4 @@
-//! What was stored under the definitions of the version before stays what it was under today's.
+//! Objects that were stored under the previous CRDs are preserved under the current ones.
 
 use anyhow::{Context, Result, ensure};
 use pvecm_compat::{VERSIONS, stored};
@@ -13,15 +13,14 @@ use crate::support::{get, kubectl};
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn objects_of_the_version_before_are_kept_read_and_written_under_todays_definitions() -> Result<()>
-{
+fn objects_of_earlier_releases_survive_a_crd_upgrade() -> Result<()> {
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("stored") };
     let lab = Lab::up(options, &mut |_| ())?;
-    define(&lab, &chart::objects_of(&Previous::chart(), &[])?)?;
+    install_crds(&lab, &chart::objects_of(&Previous::chart(), &[])?)?;
     for version in VERSIONS {
         make_all(&lab, version, version)?;
     }
-    define(&lab, &chart::objects(&[])?)?;
+    install_crds(&lab, &chart::objects(&[])?)?;
     for version in VERSIONS {
         for object in &objects(version)? {
             is_whole(&lab, version, object)?;
@@ -29,7 +28,8 @@ fn objects_of_the_version_before_are_kept_read_and_written_under_todays_definiti
             kubectl(&lab, &["label", &name, "written=again", "-n", version])?;
             is_whole(&lab, version, object).with_context(|| format!("{name}, written again"))?;
         }
-        // An object that is there already may keep what new ones may not have.
+        // Also create them again, because validation is stricter for new objects than for existing
+        // ones.
         make_all(&lab, &format!("{version}-new"), version)?;
     }
     Ok(())
@@ -50,17 +50,17 @@ fn of(object: &Value) -> String {
     format!("{}/{}", text(&object["kind"]), text(&object["metadata"]["name"]))
 }
 
-/// Installs the definitions among these objects.
-fn define(lab: &Lab, objects: &[Value]) -> Result<()> {
-    let definitions = objects.iter().filter(|o| o["kind"] == "CustomResourceDefinition");
-    for definition in definitions {
-        lab.control_plane()?.apply(definition)?;
+/// Installs the CRDs among these objects.
+fn install_crds(lab: &Lab, objects: &[Value]) -> Result<()> {
+    let crds = objects.iter().filter(|o| o["kind"] == "CustomResourceDefinition");
+    for crd in crds {
+        lab.control_plane()?.apply(crd)?;
     }
     kubectl(lab, &["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"])?;
     Ok(())
 }
 
-/// Makes an object with its status, and sees that nothing of it is refused or left out.
+/// Creates an object with its status, and checks that no field is rejected or pruned.
 fn make(lab: &Lab, namespace: &str, object: &Value) -> Result<()> {
     let name = of(object);
     let create = ["create", "--validate=strict", "-n", namespace, "-f", "-"];
@@ -77,6 +77,11 @@ fn make(lab: &Lab, namespace: &str, object: &Value) -> Result<()> {
 fn is_whole(lab: &Lab, namespace: &str, object: &Value) -> Result<()> {
     let found = get(lab, &[&of(object), "-n", namespace])?;
     let lost = ["spec", "status"].map(|part| cases::lost(&object[part], &found[part])).concat();
-    ensure!(lost.is_empty(), "of {} in {namespace} is lost: {}", of(object), lost.join(", "));
+    ensure!(
+        lost.is_empty(),
+        "{} in {namespace} lost these fields: {}",
+        of(object),
+        lost.join(", ")
+    );
     Ok(())
 }

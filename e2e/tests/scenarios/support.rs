@@ -1,4 +1,4 @@
-//! What scenarios share: asking the API server, waiting, and reading the recorders.
+//! Shared helpers for querying the API server, waiting, and reading the recorders.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader};
@@ -23,7 +23,7 @@ pub fn lab(name: &str) -> Result<Lab> {
     Lab::up(Options::scenario(name), &mut |_| ())
 }
 
-/// A lab of so many hosts that form one cluster on link 0.
+/// A lab whose hosts form one cluster on link 0.
 pub fn formed_of(name: &str, hosts: u8) -> Result<Lab> {
     let lab = Lab::up(Options { hosts, ..Options::scenario(name) }, &mut |_| ())?;
     apply(&lab, &cluster_of(&lab, &json!([{"number": 0, "network": "10.50.0.0/24"}])))?;
@@ -92,8 +92,8 @@ fn cluster(names: &[&str], links: &Value) -> Value {
     })
 }
 
-/// Every state of objects as the API server tells it, since some are over before the next look: the
-/// lines that a jsonpath template makes of them, as far as they can be read.
+/// Watches objects, because polling would miss short-lived states. Each state is rendered with a
+/// jsonpath template and parsed with `read`, which may skip it.
 pub fn watch<T: Send + 'static>(
     lab: &Lab,
     what: &str,
@@ -104,16 +104,16 @@ pub fn watch<T: Send + 'static>(
     let mut kubectl =
         lab.control_plane()?.kubectl_command(&["get", what, "--watch", "-o", &format])?;
     let mut kubectl = kubectl.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
-    let lines = BufReader::new(kubectl.stdout.take().context("kubectl says nothing")?).lines();
-    let (tell, told) = channel();
-    // Ends with the lab: the watch breaks when the API server goes.
+    let lines = BufReader::new(kubectl.stdout.take().context("kubectl has no stdout")?).lines();
+    let (sender, receiver) = channel();
+    // The thread ends with the lab, when the API server closes the watch.
     std::thread::spawn(move || {
         for state in lines.map_while(Result::ok).filter_map(|line| read(&line)) {
-            let _nobody_waits = tell.send(state);
+            let _ignored = sender.send(state);
         }
         let _ended = kubectl.wait();
     });
-    Ok(told)
+    Ok(receiver)
 }
 
 /// Applies an object as a user would, on standard input.
@@ -121,7 +121,7 @@ pub fn apply(lab: &Lab, object: &Value) -> Result<()> {
     lab.control_plane()?.apply(object)
 }
 
-/// Waits as a user would, and says how long it took.
+/// Waits with `kubectl wait` until the cluster is ready, and returns how long that took.
 pub fn wait_ready(lab: &Lab, deadline: Duration) -> Result<Duration> {
     let began = Instant::now();
     let target = format!("pvecluster/{CLUSTER}");
@@ -131,9 +131,9 @@ pub fn wait_ready(lab: &Lab, deadline: Duration) -> Result<Duration> {
     Ok(began.elapsed())
 }
 
-/// What a person would look at when a cluster does not become ready.
+/// Collects diagnostics for a cluster that does not become ready.
 fn explain(lab: &Lab) -> Result<String> {
-    // What says most comes first: of a long text the beginning is what is said again at the end of a run.
+    // The most useful part comes first, because a test run's summary only repeats the beginning.
     let mut text = String::new();
     for kind in ["Ready", "Stalled", "HostsConnected"] {
         let (status, reason, message) = condition(lab, kind)?;
@@ -146,15 +146,15 @@ fn explain(lab: &Lab) -> Result<String> {
     Ok(text)
 }
 
-/// The last so many lines of the agent's and the cluster's daemons, host by host, the newest host first: what joins is what
-/// fails most.
+/// Returns the last journal lines of the agent, corosync and pmxcfs. The newest host comes first,
+/// because a joining host fails most often.
 fn journals(lab: &Lab, lines: u16) -> String {
     let mut text = String::new();
     for host in lab.hosts().iter().rev().filter(|host| !host.is_witness()) {
         let units = "journalctl -u pvecm-agent -u corosync -u pve-cluster -o short-precise";
         let journal = host.sh(&format!("{units} -n {lines}"));
         let journal = journal.unwrap_or_else(|error| format!("{error:#}"));
-        text.push_str(&format!("\n{}, at its end:\n{journal}\n", host.name()));
+        text.push_str(&format!("\nend of the journal of {}:\n{journal}\n", host.name()));
     }
     text
 }
@@ -172,13 +172,13 @@ pub fn condition(lab: &Lab, kind: &str) -> Result<(String, String, String)> {
 }
 
 /// Waits until a condition of the cluster has this reason.
-pub fn comes_to(lab: &Lab, kind: &str, reason: &str) -> Result<()> {
-    let wanted =
+pub fn wait_reason(lab: &Lab, kind: &str, reason: &str) -> Result<()> {
+    let expected =
         format!("--for=jsonpath={{.status.conditions[?(@.type==\"{kind}\")].reason}}={reason}");
-    kubectl(lab, &["wait", "pvecluster", CLUSTER, &wanted, "--timeout=120s"]).map(drop)
+    kubectl(lab, &["wait", "pvecluster", CLUSTER, &expected, "--timeout=120s"]).map(drop)
 }
 
-/// Waits until the cluster is stalled for this reason and returns the sentence.
+/// Waits until the cluster is stalled for this reason and returns the message.
 pub fn wait_stalled(lab: &Lab, reason: &str) -> Result<String> {
     wait_until(Duration::from_secs(30), &format!("Stalled, reason {reason}"), || {
         let seen = condition(lab, "Stalled").map_err(|error| format!("{error:#}"))?;
@@ -193,13 +193,12 @@ pub fn changes(lab: &Lab) -> Result<Vec<Value>> {
     Ok(list)
 }
 
-/// What the recorder of a host has written so far.
+/// Reads a host's recorder log.
 pub fn record(lab: &Lab, host: &str) -> Result<Record> {
     Record::parse(&lab.host(host)?.run(&["cat", "/var/log/pvecm-recorder.jsonl"])?)
 }
 
-/// Fails unless every host was quorate, and wrote to /etc/pve if asked, all the time since `from`, in
-/// one and the same membership.
+/// Checks that every host stayed quorate and writable in the same membership since `from`.
 pub fn assert_undisturbed(lab: &Lab, from: u64) -> Result<()> {
     let until = now_ms();
     for host in lab.hosts().iter().map(pvecm_e2e::Host::name) {
@@ -207,19 +206,20 @@ pub fn assert_undisturbed(lab: &Lab, from: u64) -> Result<()> {
         let lost = record.quorum_gaps(from, until);
         ensure!(lost.is_empty(), "{host} lost quorum: {lost:?}");
         let read_only = record.read_only_gaps(from, until);
-        ensure!(read_only.is_empty(), "{host}: /etc/pve did not take writes: {read_only:?}");
+        ensure!(read_only.is_empty(), "{host}: /etc/pve was read-only: {read_only:?}");
         let moved = record.membership_changes(from, until);
         ensure!(moved.is_empty(), "{host} saw the membership change: {moved:?}");
     }
     Ok(())
 }
 
-/// For a change of what hosts encrypt with. On busy cores corosync itself may throw out the host that
-/// follows last. Then the hosts undo the stage, the others keep quorum meanwhile, and the operator tries
-/// again.
+/// Like `assert_undisturbed`, for a change of the cipher or authkey. On a busy machine corosync may
+/// drop the host that reloads last. The stage is then rolled back and retried, and the other hosts
+/// must keep quorum.
 pub fn assert_all_followed_or_one_was_late(lab: &Lab, began: u64) -> Result<()> {
-    let undone = changes(lab)?.iter().any(|change| change["status"]["outcome"] == "RolledBack");
-    if !undone {
+    let rolled_back =
+        changes(lab)?.iter().any(|change| change["status"]["outcome"] == "RolledBack");
+    if !rolled_back {
         return assert_undisturbed(lab, began);
     }
     let (now, mut without) = (now_ms(), BTreeMap::new());
@@ -229,13 +229,14 @@ pub fn assert_all_followed_or_one_was_late(lab: &Lab, began: u64) -> Result<()> 
             without.insert(host, gaps.iter().map(|gap| gap.to_ms - gap.from_ms).sum::<u64>());
         }
     }
-    println!("a stage was undone and done again; milliseconds without quorum: {without:?}");
+    println!("a stage was rolled back and retried; milliseconds without quorum: {without:?}");
     ensure!(without.len() <= 1, "{without:?} lost quorum");
     Ok(())
 }
 
-/// The file in force on every host: the same bytes in /etc/pve and on every disk, or an error.
-pub fn file_in_force(lab: &Lab) -> Result<String> {
+/// Returns the current corosync.conf. Fails unless it is identical in /etc/pve and on disk on every
+/// host.
+pub fn current_conf(lab: &Lab) -> Result<String> {
     let first = lab.host(HOSTS[0])?.run(&["cat", "/etc/pve/corosync.conf"])?;
     for host in lab.hosts() {
         for path in ["/etc/pve/corosync.conf", "/etc/corosync/corosync.conf"] {
@@ -248,22 +249,22 @@ pub fn file_in_force(lab: &Lab) -> Result<String> {
 
 /// A value of the running daemon, as cmap prints it; empty where the key is missing.
 pub fn cmap(lab: &Lab, host: &str, key: &str) -> Result<String> {
-    let said = lab.host(host)?.exec(&["corosync-cmapctl", "-g", key])?.stdout;
-    Ok(said.trim().rsplit_once(" = ").map(|(_, value)| value.to_owned()).unwrap_or_default())
+    let output = lab.host(host)?.exec(&["corosync-cmapctl", "-g", key])?.stdout;
+    Ok(output.trim().rsplit_once(" = ").map(|(_, value)| value.to_owned()).unwrap_or_default())
 }
 
-/// A figure of knet's link table on a host, by peer: `stats.knet.node<peer>.link<link>.<key>`.
+/// Returns a knet statistic of a host by peer: `stats.knet.node<peer>.link<link>.<key>`.
 pub fn knet(lab: &Lab, host: &str, link: u8, key: &str) -> Result<Vec<(u32, u64)>> {
     let printed = lab.host(host)?.run(&["corosync-cmapctl", "-m", "stats"])?;
     let own = host.trim_start_matches('n').parse::<u32>()?;
-    let figure = |(name, value): (String, String)| {
+    let statistic = |(name, value): (String, String)| {
         let peer = name.strip_prefix("stats.knet.node")?;
         let peer: u32 = peer.strip_suffix(&format!(".link{link}.{key}"))?.parse().ok()?;
         (peer != own).then_some((peer, value.parse().ok()?))
     };
-    let mut figures: Vec<_> = cmap_table(&printed).into_iter().filter_map(figure).collect();
-    figures.sort_unstable();
-    Ok(figures)
+    let mut statistics: Vec<_> = cmap_table(&printed).into_iter().filter_map(statistic).collect();
+    statistics.sort_unstable();
+    Ok(statistics)
 }
 
 /// A map as corosync's tool prints it: `key (type) = value`.
@@ -292,7 +293,7 @@ pub fn wait_connected(lab: &Lab, link: u8, deadline: Duration) -> Result<Duratio
     Ok(began.elapsed())
 }
 
-/// Somebody else on n2 who holds a lock of Proxmox VE's.
+/// A process on n2 that holds one of Proxmox VE's locks.
 pub struct ForeignLock {
     holder: Child,
     path: &'static str,

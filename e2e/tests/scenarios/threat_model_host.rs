@@ -9,7 +9,7 @@ use pvecm_e2e::lab::{Lab, Options};
 use pvecm_e2e::operator::repository;
 use serde_json::{Value, json};
 
-use crate::approval::{plugin, wait_for_question};
+use crate::approval::{plugin, wait_approval_request};
 use crate::support::{CLUSTER, apply, cluster_of, formed_of, get, kubectl, wait_ready};
 use crate::threat_model::{Account, change, eventually, stage, succeeded};
 
@@ -24,7 +24,7 @@ fn plan_shows_the_fingerprint_that_the_joining_host_prints() -> Result<()> {
     cluster["spec"]["rollout"]["approval"] = json!("Manual");
     apply(&lab, &cluster)?;
     let admin = lab.control_plane()?.kubeconfig();
-    wait_for_question(&lab)?;
+    wait_approval_request(&lab)?;
     succeeded(&plugin(&lab, &admin, &["approve", CLUSTER])?)?;
 
     let doctor = lab.host("n2")?.exec(&["pvecm-agent", "doctor"])?.stdout;

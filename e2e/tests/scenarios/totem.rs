@@ -1,5 +1,5 @@
-//! Timing, encryption and the rest of the totem section change while everybody stays quorate, and what
-//! the daemons run is read again on every host.
+//! Timing, encryption and logging change without loss of quorum. The running values are checked on
+//! every host.
 
 use std::time::Duration;
 
@@ -15,11 +15,12 @@ use crate::support::{
 const SOON: Duration = Duration::from_secs(60);
 
 #[test]
-fn token_and_cipher_change_live_and_are_read_again_on_every_host() -> Result<()> {
+fn changes_the_token_and_cipher_live() -> Result<()> {
     let lab = formed("totem")?;
     let began = now_ms();
     apply_totem(&lab, &json!({"tokenMillis": 5000}))?;
-    // With a coefficient of 125 ms for the third node; knet's own rule makes the ping times of it.
+    // The token coefficient adds 125 ms for the third node. The ping times are derived from the
+    // sum.
     expect(&lab, "runtime.config.totem.token", "5125")?;
     expect(&lab, "runtime.config.totem.interface.0.knet_ping_timeout", "2562")?;
     expect(&lab, "runtime.config.totem.interface.0.knet_ping_interval", "1281")?;
@@ -36,7 +37,7 @@ fn token_and_cipher_change_live_and_are_read_again_on_every_host() -> Result<()>
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn what_corosync_tells_changes_live_and_what_the_spec_does_not_name_stays() -> Result<()> {
+fn changes_logging_live_and_keeps_unmanaged_keys() -> Result<()> {
     let lab = formed("logging")?;
     let began = now_ms();
     let mut spec = with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}]));
@@ -62,10 +63,10 @@ fn apply_totem(lab: &Lab, totem: &Value) -> Result<()> {
     wait_ready(lab, SOON).map(|_| ())
 }
 
-fn expect(lab: &Lab, key: &str, wanted: &str) -> Result<()> {
+fn expect(lab: &Lab, key: &str, expected: &str) -> Result<()> {
     for host in HOSTS {
         let running = cmap(lab, host, key)?;
-        ensure!(running == wanted, "{key} on {host} is {running}, not {wanted}");
+        ensure!(running == expected, "{key} on {host} is {running}, not {expected}");
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The tour of the book, typed as it stands there, and what it promises after each part.
+//! Runs the commands of tour.md verbatim, and checks the result of each part.
 
 use std::fs;
 use std::process::Command;
@@ -15,9 +15,9 @@ const SOON: Duration = Duration::from_secs(90);
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn the_tour_goes_as_the_book_tells_it() -> Result<()> {
+fn the_documented_tour_works() -> Result<()> {
     let name = Options::scenario("tour").name;
-    // The demo's lab outlives whoever started it.
+    // The demo's lab is detached, so it must be taken down after a failure.
     take(&name).inspect_err(|_| drop(Lab::down(&name)))
 }
 
@@ -26,8 +26,8 @@ fn take(name: &str) -> Result<()> {
     let mut blocks = page.split("```").filter_map(|block| block.strip_prefix("console\n"));
     let mut next = |shows: &[&str]| {
         let block = blocks.next().context("the tour is shorter than this test")?;
-        let said: String = block.lines().map(|line| typed(name, line)).collect::<Result<_>>()?;
-        ensure!(shows.iter().all(|shown| said.contains(shown)), "not {shows:?} in:\n{said}");
+        let output: String = block.lines().map(|line| typed(name, line)).collect::<Result<_>>()?;
+        ensure!(shows.iter().all(|shown| output.contains(shown)), "not {shows:?} in:\n{output}");
         Ok(())
     };
     next(&["three hosts are one cluster"])?;
@@ -38,7 +38,7 @@ fn take(name: &str) -> Result<()> {
     wait_connected(&lab, 1, SOON)?;
     next(&["link_mode"])?;
     let n2 = lab.host("n2")?;
-    wait_until(SOON, "the file of n2 to be put back", || {
+    wait_until(SOON, "the file on n2 to be reverted", || {
         let found = n2.run(&["grep", "link_mode: passive", "/etc/corosync/corosync.conf"]);
         found.map_err(|error| format!("{error:#}"))
     })?;
@@ -52,7 +52,8 @@ fn take(name: &str) -> Result<()> {
     Ok(())
 }
 
-/// What a line prints. It goes to the program behind `cargo xtask`, which would pack the agent anew under other labs.
+/// Runs a line and returns its output. It bypasses `cargo xtask`, which would rebuild the agent's
+/// package while other labs use it.
 fn typed(name: &str, line: &str) -> Result<String> {
     let words =
         line.strip_prefix("$ cargo xtask ").with_context(|| format!("cannot type {line}"))?;

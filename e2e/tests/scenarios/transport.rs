@@ -1,5 +1,5 @@
-//! Clusters on udp and udpu are adopted as they are and moved to knet: asked first, then everybody stops once and
-//! comes back on the other transport, or everybody comes back on the one before.
+//! Clusters on udp and udpu are adopted unchanged and moved to knet. After approval all nodes
+//! restart at once, and either all switch or all roll back.
 
 use std::time::{Duration, Instant};
 
@@ -9,47 +9,46 @@ use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
 use crate::adoption::{adopted, built, plain};
-use crate::approval::wait_for_question;
+use crate::approval::wait_approval_request;
 use crate::full_restart::{approved, ask, on_disk, one_outage};
 use crate::rolling_restart::daemons;
 use crate::support::{
-    CLUSTER, HOSTS, apply, cmap, file_in_force, formed, now_ms, record, wait_ready, wait_stalled,
+    CLUSTER, HOSTS, apply, cmap, current_conf, formed, now_ms, record, wait_ready, wait_stalled,
     with_links,
 };
 
 const SOON: Duration = Duration::from_secs(90);
 
 #[test]
-fn a_cluster_on_udpu_is_adopted_and_moved_to_knet_after_a_person_approved_the_outage() -> Result<()>
-{
+fn adopts_a_udpu_cluster_and_moves_it_to_knet() -> Result<()> {
     let lab = built("udpu", 3, &in_the_old_style())?;
     let mut spec = adopted(&lab)?;
     ensure!(spec["spec"]["totem"]["transport"] == "Udpu", "{spec}");
-    let (before, file) = (daemons(&lab)?, file_in_force(&lab)?);
+    let (before, file) = (daemons(&lab)?, current_conf(&lab)?);
 
     spec["spec"]["totem"]["tokenMillis"] = json!(4000);
     apply(&lab, &spec)?;
-    let sentence = wait_stalled(&lab, "OldTransport")?;
-    println!("{sentence}");
-    ensure!(sentence.contains("set `totem.transport: Knet` first"), "{sentence}");
+    let message = wait_stalled(&lab, "OldTransport")?;
+    println!("{message}");
+    ensure!(message.contains("set `totem.transport: Knet` first"), "{message}");
 
     spec["spec"]["totem"]["transport"] = json!("Knet");
     spec["spec"]["totem"]["crypto"] = json!({"cipher": "AES256", "hash": "SHA256"});
     apply(&lab, &spec)?;
-    let sentence = wait_for_question(&lab)?;
-    println!("{sentence}");
-    ensure!(sentence.contains("n1, n2, n3 are all without quorum"), "{sentence}");
+    let message = wait_approval_request(&lab)?;
+    println!("{message}");
+    ensure!(message.contains("n1, n2, n3 are all without quorum"), "{message}");
     let plan = ask(&lab, &["plan", CLUSTER, "--diff"])?;
     println!("{plan}");
     for line in ["Outage", "-  transport: udpu", "+  transport: knet", "+  crypto_cipher: aes256"] {
         ensure!(plan.contains(line), "`{line}` is not in the plan");
     }
-    ensure!(file_in_force(&lab)? == file, "written before it was approved");
+    ensure!(current_conf(&lab)? == file, "written before it was approved");
     ensure!(daemons(&lab)? == before, "stopped before it was approved");
 
     let (began, clock) = (now_ms(), Instant::now());
     ask(&lab, &["approve", CLUSTER])?;
-    wait_until(SOON, "everybody on knet", || {
+    wait_until(SOON, "all hosts to run knet", || {
         runs(&lab, "knet").map_err(|error| format!("{error:#}"))
     })?;
     println!("on knet {:.1} s after the approval", clock.elapsed().as_secs_f64());
@@ -57,14 +56,14 @@ fn a_cluster_on_udpu_is_adopted_and_moved_to_knet_after_a_person_approved_the_ou
     println!("ready, with the token of the spec, {:.1} s after it", clock.elapsed().as_secs_f64());
     let after = daemons(&lab)?;
     for host in HOSTS {
-        ensure!(after[host] != before[host], "corosync on {host} is the old one");
+        ensure!(after[host] != before[host], "corosync on {host} was not restarted");
         ensure!(cmap(&lab, host, "totem.crypto_cipher")? == "aes256", "{host} does not encrypt");
         ensure!(cmap(&lab, host, "totem.token")? == "4000", "{host} has another token");
         let links = lab.host(host)?.run(&["corosync-cfgtool", "-s"])?;
         ensure!(links.contains("transport knet"), "{links}");
         ensure!(links.matches("\tconnected").count() == 2, "{links}");
     }
-    wait_until(SOON, "the packets of a link that encrypts", || {
+    wait_until(SOON, "the MTU of an encrypted link", || {
         encrypted(&lab).map_err(|error| format!("{error:#}"))
     })?;
     one_outage(&lab, began)
@@ -72,24 +71,25 @@ fn a_cluster_on_udpu_is_adopted_and_moved_to_knet_after_a_person_approved_the_ou
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_host_that_cannot_start_on_knet_brings_all_back_to_udpu() -> Result<()> {
+fn all_roll_back_to_udpu_when_one_host_cannot_start_on_knet() -> Result<()> {
     let lab = built("udpuback", 3, &in_the_old_style())?;
     let mut spec = adopted(&lab)?;
-    let before = file_in_force(&lab)?;
-    // `corosync -t` takes the text, and the daemon does not start with it.
-    lab.host("n3")?.sh("mkdir -p /etc/systemd/system/corosync.service.d \
-         && printf '[Service]\\nExecStartPre=/bin/sh -c \"! grep -q transport:.knet$$ \
-         /etc/corosync/corosync.conf\"\\n' >/etc/systemd/system/corosync.service.d/lab.conf \
-         && systemctl daemon-reload")?;
+    let before = current_conf(&lab)?;
+    // `corosync -t` accepts the configuration, but the daemon does not start with it.
+    lab.host("n3")?.sh("mkdir -p /etc/systemd/system/corosync.service.d && printf \
+                         '[Service]\\nExecStartPre=/bin/sh -c \"! grep -q transport:.knet$$ \
+                         /etc/corosync/corosync.conf\"\\n' \
+                         >/etc/systemd/system/corosync.service.d/lab.conf && systemctl \
+                         daemon-reload")?;
     let began = now_ms();
     let outcome = want(&lab, &mut spec, &json!({"transport": "Knet"}))?;
-    ensure!(outcome == "RolledBack", "it was not undone");
-    let file = file_in_force(&lab)?;
+    ensure!(outcome == "RolledBack", "the change was not rolled back");
+    let file = current_conf(&lab)?;
     ensure!(file != before, "the version did not go up");
     let same =
         |text: &str| text.lines().filter(|l| !l.contains("config_version")).collect::<String>();
-    ensure!(same(&file) == same(&before), "more than the version is another one:\n{file}");
-    wait_until(SOON, "everybody on udpu", || {
+    ensure!(same(&file) == same(&before), "more than the version changed:\n{file}");
+    wait_until(SOON, "all hosts to run udpu", || {
         runs(&lab, "udpu").map_err(|error| format!("{error:#}"))
     })?;
     let until = now_ms();
@@ -117,12 +117,13 @@ fn a_cluster_on_knet_goes_to_udpu_to_udp_and_back() -> Result<()> {
         runs(&lab, word)?;
         one_outage(&lab, began)?;
     }
-    let file = file_in_force(&lab)?;
+    let file = current_conf(&lab)?;
     ensure!(file.contains("crypto_cipher: aes256"), "{file}");
     Ok(())
 }
 
-/// Three nodes as corosync 2 had them: interface sections with a ring's number and network, and no encryption.
+/// Returns a corosync 2 configuration of three nodes, with `ringnumber`, `bindnetaddr` and no
+/// encryption.
 fn in_the_old_style() -> String {
     plain(3, |n| format!("10.50.0.{n}"), "")
         .replace("secauth: on", "secauth: off\n  transport: udpu")
@@ -130,7 +131,7 @@ fn in_the_old_style() -> String {
         .replace("linknumber: 0", "bindnetaddr: 10.50.0.0\n    mcastport: 5405\n    ringnumber: 0")
 }
 
-/// What knet found to fit into a packet beside aes256 and sha256; in the clear it is 1446.
+/// Checks knet's data MTU, which is 1397 with aes256 and sha256, and 1446 without encryption.
 fn encrypted(lab: &Lab) -> Result<()> {
     for host in HOSTS {
         let links = lab.host(host)?.run(&["corosync-cfgtool", "-n"])?;
@@ -139,17 +140,17 @@ fn encrypted(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-/// Asks for this, approves it, and says what became of it.
+/// Applies these totem settings, approves the change, and returns its outcome.
 fn want(lab: &Lab, spec: &mut Value, totem: &Value) -> Result<Value> {
     spec["spec"]["totem"] = totem.clone();
     apply(lab, spec)?;
-    println!("{}", wait_for_question(lab)?);
+    println!("{}", wait_approval_request(lab)?);
     approved(lab)
 }
 
-/// Whether every daemon runs on this transport, quorate, with the file in force on its disk.
+/// Checks that every daemon runs on this transport and has the current configuration on disk.
 fn runs(lab: &Lab, transport: &str) -> Result<()> {
-    let file = file_in_force(lab)?;
+    let file = current_conf(lab)?;
     for host in HOSTS {
         let running = cmap(lab, host, "totem.transport")?;
         ensure!(running == transport, "{host} runs on {running}");

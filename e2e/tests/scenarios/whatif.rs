@@ -1,7 +1,7 @@
-//! What-if against the real thing: for each case of a table the model foretells who keeps quorum, and then real
-//! corosync, corosync-qdevice and corosync-qnetd daemons are asked, node by node.
+//! Compares the what-if model's predictions with real corosync, corosync-qdevice and corosync-qnetd
+//! daemons on every node.
 //!
-//! Where both disagree the model is wrong.
+//! If they disagree, the model is wrong.
 
 mod cluster;
 mod table;
@@ -18,33 +18,33 @@ use pvecm_e2e::{Lab, Level, Options};
 use cluster::{Cluster, View};
 use table::{CASES, Case};
 
-/// Token, consensus, the device's time to answer, and a busy machine.
+/// Covers the token, consensus and `QDevice` timeouts on a busy machine.
 const SETTLED: Duration = Duration::from_secs(60);
 
 #[test]
-fn what_is_foretold_is_what_real_daemons_do() -> Result<()> {
+fn predictions_match_real_daemons() -> Result<()> {
     agree("whatif", &CASES.iter().filter(|case| case.always).collect::<Vec<_>>())
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn the_rest_of_the_table_without_a_witness_is_what_real_daemons_do() -> Result<()> {
+fn remaining_predictions_without_a_witness_match_real_daemons() -> Result<()> {
     ensure!(CASES.len() >= 40, "the table has {} cases only", CASES.len());
     agree("whatif-alone", &rest(|case| !case.has_witness()))
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn the_rest_of_the_table_with_a_witness_is_what_real_daemons_do() -> Result<()> {
+fn remaining_predictions_with_a_witness_match_real_daemons() -> Result<()> {
     agree("whatif-witness", &rest(Case::has_witness))
 }
 
-/// What not every run of the tests goes through.
+/// Returns the matching cases that only run with `--all`.
 fn rest(which: fn(&Case) -> bool) -> Vec<&'static Case> {
     CASES.iter().filter(|case| !case.always && which(case)).collect()
 }
 
-/// Puts every case before a real cluster; all that disagree are told at the end.
+/// Runs every case on a real cluster, and reports all mismatches at the end.
 fn agree(name: &str, cases: &[&Case]) -> Result<()> {
     let hosts = cases.iter().map(|case| case.nodes()).max().unwrap_or_default();
     let options = Options { level: Level::Debian, hosts, witnesses: 1, ..Options::scenario(name) };
@@ -53,14 +53,14 @@ fn agree(name: &str, cases: &[&Case]) -> Result<()> {
     let mut differ = Vec::new();
     for (number, case) in (1..).zip(cases) {
         let began = Instant::now();
-        let said = match held_against(&lab, case) {
-            Ok(said) => said,
+        let output = match run_case(&lab, case) {
+            Ok(output) => output,
             Err(error) => {
                 differ.push(format!("{case}: {error:#}"));
                 format!("DIFFERS: {error:#}")
             }
         };
-        println!("{number:>2} {case} ({:.1} s): {said}", began.elapsed().as_secs_f64());
+        println!("{number:>2} {case} ({:.1} s): {output}", began.elapsed().as_secs_f64());
     }
     let agree = cases.len() - differ.len();
     println!("{agree} of {} cases agree with real daemons", cases.len());
@@ -74,20 +74,22 @@ fn agree(name: &str, cases: &[&Case]) -> Result<()> {
     Ok(())
 }
 
-/// One case: a fresh cluster, the event, and what each node says once it has settled.
-fn held_against(lab: &Lab, case: &Case) -> Result<String> {
+/// Starts a fresh cluster, causes the event, and compares each node's settled state with the
+/// prediction.
+fn run_case(lab: &Lab, case: &Case) -> Result<String> {
     let text = case.conf();
-    let electorate = VoteModel::of(&Document::parse(text.as_bytes()))?;
-    let event = Event::read(&electorate, &case.asked()).context("the case makes no sense")?;
-    let outcome = Outcome::of(&electorate, &event)?;
-    let cluster = Cluster::start(lab, case, &text, &electorate)?;
+    let model = VoteModel::of(&Document::parse(text.as_bytes()))?;
+    let event = Event::read(&model, &case.asked()).context("the case is invalid")?;
+    let outcome = Outcome::of(&model, &event)?;
+    let cluster = Cluster::start(lab, case, &text, &model)?;
     cluster.suffer(&event)?;
-    let foretold = views(&outcome);
-    // Once it has settled: links that change over may cost a token, and nodes come together again.
+    let predicted = views(&outcome);
+    // The state must be stable, because a link failover can lose the token and split the membership
+    // briefly.
     let mut since: Option<Instant> = None;
-    wait_until(SETTLED, "the foretold to stay", || match cluster.shows(&foretold) {
+    wait_until(SETTLED, "the predicted state to be stable", || match cluster.shows(&predicted) {
         Ok(()) if since.get_or_insert_with(Instant::now).elapsed() >= case.stays() => Ok(()),
-        Ok(()) => Err("the foretold, not for long enough yet".to_owned()),
+        Ok(()) => Err("the predicted state is not stable yet".to_owned()),
         Err(seen) => {
             since = None;
             Err(seen)
@@ -99,7 +101,7 @@ fn held_against(lab: &Lab, case: &Case) -> Result<String> {
     Ok(outcome.verdict(&BTreeMap::new()))
 }
 
-/// What each node that runs has to see.
+/// Returns the predicted view of each running node.
 fn views(outcome: &Outcome) -> BTreeMap<u32, View> {
     let of_part = |part: &pvecm_core::whatif::Part| {
         let members: Vec<u32> = part.members.iter().map(|member| member.id.get()).collect();

@@ -1,4 +1,4 @@
-//! Somebody who types the lines of the book as they stand, and knows which are left.
+//! Runs the documentation's commands verbatim, and tracks which have not run yet.
 
 use std::collections::BTreeSet;
 use std::os::unix::fs::symlink;
@@ -14,16 +14,18 @@ use tempfile::TempDir;
 
 use crate::support::{CLUSTER, changes};
 
-/// Lines with these words are typed by other tests: those of the lab by `tour` and `install`, those that need no cluster
-/// by the plugin's own. `manual_removal` runs the scripts with `pmxcfs -l`, and xtask runs `cargo test`.
+/// Other tests run the lines that contain these strings. `tour` and `install` run the lab's
+/// commands, and the plugin's tests run the offline ones. `manual_removal` runs the scripts with
+/// `pmxcfs -l`, and xtask runs `cargo test`.
 const ELSEWHERE: [&str; 6] =
     ["cargo xtask ", "cargo test ", "pvecm conf ", " --conf ", " --reason ", "pmxcfs -l"];
 
-/// The database of the pmxcfs stand-in is not in the format of the real one, so a script with this command cannot run.
+/// The database of the pmxcfs stand-in is not in the format of the real one, so a script with this
+/// command cannot run.
 const NEEDS_REAL_PMXCFS: &str = "sqlite3 ";
 
-/// A lab has no pods, no repository, no password of root's, no jq on a host and no guests under high availability; and
-/// its namespace `pve` is there from the start.
+/// A lab has no pods, apt repository, root password, jq or HA guests, and its namespace `pve`
+/// already exists.
 const NOT_IN_A_LAB: [&str; 7] = [
     "kubectl logs ",
     "apt update",
@@ -34,7 +36,7 @@ const NOT_IN_A_LAB: [&str; 7] = [
     "kubectl create namespace ",
 ];
 
-/// The change that the book takes for its examples.
+/// The name of the change in the documentation's examples.
 const CHANGE: &str = "prod-7";
 
 pub struct Reader<'lab> {
@@ -45,7 +47,7 @@ pub struct Reader<'lab> {
 }
 
 impl<'lab> Reader<'lab> {
-    /// At a desk with kubectl, helm, the chart and a kubeconfig of their own.
+    /// Creates a working directory with kubectl, helm, the chart and a copy of the kubeconfig.
     pub fn of(lab: &'lab Lab) -> Result<Self> {
         let desk = TempDir::new()?;
         symlink(repository().join("charts"), desk.path().join("charts"))?;
@@ -60,21 +62,25 @@ impl<'lab> Reader<'lab> {
         self.desk.path()
     }
 
-    /// Types the line that has these words, which has to succeed, and returns what it printed.
+    /// Runs the line that contains `words`, expects success, and returns its output.
     pub fn types(&mut self, words: &str) -> Result<String> {
         let line = self.line(words)?;
         command::run(self.at_desk()?.args(["bash", "-o", "pipefail", "-c", &line]))
     }
 
-    /// The same for a line that only looks. It may end with 1, as the plugin does when it has something to say.
+    /// Runs a read-only line and checks its output. Exit code 1 is allowed, because the plugin
+    /// reports findings with it.
     pub fn sees(&mut self, words: &str, shown: &str) -> Result<()> {
         let line = self.line(words)?;
-        let said = command::output(self.at_desk()?.args(["bash", "-c", &line]))?;
-        ensure!(said.code <= 1 && said.stdout.contains(shown), "`{line}`: no {shown} in {said:?}");
+        let output = command::output(self.at_desk()?.args(["bash", "-c", &line]))?;
+        ensure!(
+            output.code <= 1 && output.stdout.contains(shown),
+            "`{line}`: no {shown} in {output:?}"
+        );
         Ok(())
     }
 
-    /// The same on a terminal, for a line that asks.
+    /// Runs an interactive line on a terminal with these answers.
     pub fn answers(&mut self, words: &str, answers: &[&str]) -> Result<String> {
         let line = self.line(words)?;
         let terminal = ["script", "--quiet", "--return", "--command", &line, "/dev/null"];
@@ -82,24 +88,25 @@ impl<'lab> Reader<'lab> {
         command::run_with_input(self.at_desk()?.args(terminal), keys.as_bytes())
     }
 
-    /// The same as root on a host, where every question of apt gets a yes.
+    /// Runs a line as root on a host, and confirms apt's prompt.
     pub fn types_on(&mut self, host: &str, words: &str) -> Result<String> {
         let line = self.line(words)?;
         command::run_with_input(&mut self.lab.host(host)?.command(&["bash", "-c", &line])?, b"y\n")
     }
 
-    /// The lines that a lab can take and nobody has typed.
+    /// Returns the lines that could run in a lab but have not.
     pub fn left(&self) -> Vec<&String> {
         self.lines.difference(&self.typed).collect()
     }
 
-    /// The one line with these words (of several, the one that ends so), with the lab's names for those of the examples.
+    /// Returns the line that contains `words`, with the lab's names substituted. If several do, it
+    /// picks the one that ends with them.
     fn line(&mut self, words: &str) -> Result<String> {
         let mut found: Vec<_> = self.lines.iter().filter(|line| line.contains(words)).collect();
         if found.len() > 1 {
             found.retain(|line| line.ends_with(words));
         }
-        ensure!(found.len() == 1, "the book has not exactly one line with `{words}`: {found:?}");
+        ensure!(found.len() == 1, "expected one documented line with `{words}`: {found:?}");
         let mut line = found[0].clone();
         println!("$ {line}");
         self.typed.insert(line.clone());
@@ -112,18 +119,18 @@ impl<'lab> Reader<'lab> {
 
     fn at_desk(&self) -> Result<Command> {
         let others = binaries::path_with_own()?;
-        let folders = [self.desk().to_owned()].into_iter().chain(env::split_paths(&others));
+        let dirs = [self.desk().to_owned()].into_iter().chain(env::split_paths(&others));
         let mut command = Command::new("nsenter");
         command.args(["-t", &self.lab.supervisor().pid().to_string(), "-n", "--"]);
-        command.env("PATH", env::join_paths(folders)?).current_dir(self.desk());
+        command.env("PATH", env::join_paths(dirs)?).current_dir(self.desk());
         command.env("KUBECONFIG", self.desk().join("kubeconfig"));
         Ok(command)
     }
 }
 
-fn lines_under(folder: &Path) -> Result<BTreeSet<String>> {
+fn lines_under(dir: &Path) -> Result<BTreeSet<String>> {
     let mut lines = BTreeSet::new();
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(dir)? {
         let path = entry?.path();
         if path.is_dir() {
             lines.extend(lines_under(&path)?);
@@ -135,11 +142,11 @@ fn lines_under(folder: &Path) -> Result<BTreeSet<String>> {
     Ok(lines)
 }
 
-/// Those behind a prompt in a session and all of a script, without their comments.
+/// Returns the commands of a console session or a script, without comments.
 fn lines_of(block: &str) -> Vec<String> {
     let (prompt, text) = match block.split_once('\n') {
         Some(("console", text)) => ("$ ", text),
-        // A script is typed as a whole.
+        // Every line of a script is a command.
         Some(("sh", text)) if !has_any(text, &ELSEWHERE) && !text.contains(NEEDS_REAL_PMXCFS) => {
             ("", text)
         }

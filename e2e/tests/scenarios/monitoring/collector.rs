@@ -1,4 +1,4 @@
-//! An OpenTelemetry collector as small as it gets, in a lab's control network.
+//! A minimal OpenTelemetry collector in a lab's control network.
 
 use std::fs::File;
 use std::net::TcpListener as StdListener;
@@ -17,13 +17,13 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::network::CONTROL_ADDRESS;
 use tokio::net::TcpListener;
 
-/// Where it listens.
+/// The collector's endpoint.
 pub const COLLECTOR: &str = "http://10.49.0.254:4318";
 
-/// A span as it came, with its ids in hexadecimal.
+/// A received span, with its IDs in hexadecimal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Span {
-    /// Who told it: the program, and the host where it is an agent's.
+    /// The sender: the binary, and for an agent also the host.
     pub by: String,
     pub trace: String,
     pub id: String,
@@ -34,20 +34,20 @@ pub struct Span {
 /// Listens as long as the test runs.
 pub fn listen(lab: &Lab) -> Result<Receiver<Span>> {
     let network = File::open(format!("/proc/{}/ns/net", lab.supervisor().pid()))?;
-    let ((spans, told), (ready, is_ready)) = (channel(), channel());
+    let ((spans, received), (ready, is_ready)) = (channel(), channel());
     thread::spawn(move || {
-        // In a thread of its own, since a thread is in one network.
+        // A network namespace applies per thread, so the collector needs its own.
         let bound = setns(network, CloneFlags::CLONE_NEWNET).context("the lab's network");
         let bound = bound.and_then(|()| Ok(StdListener::bind((CONTROL_ADDRESS, 4318))?));
         let (listener, outcome) = match bound {
             Ok(listener) => (Some(listener), Ok(())),
             Err(error) => (None, Err(error)),
         };
-        let _nobody_waits = ready.send(outcome);
+        let _ignored = ready.send(outcome);
         listener.map(|listener| serve(listener, spans))
     });
     is_ready.recv()??;
-    Ok(told)
+    Ok(received)
 }
 
 fn serve(listener: StdListener, spans: Sender<Span>) -> Result<()> {

@@ -1,4 +1,4 @@
-//! A cluster of plain corosync daemons on the hosts of a lab, begun anew for every case.
+//! A cluster of plain corosync daemons on a lab's hosts, recreated for every case.
 
 use std::collections::BTreeMap;
 use std::thread;
@@ -17,7 +17,7 @@ const UP: Duration = Duration::from_secs(60);
 /// The networks that links 0 and 1 are on. QNetd is on the management network, which no case cuts.
 pub const LINKS: [Network; 2] = [Network::Net0, Network::Net1];
 
-/// What corosync-quorumtool says on one node.
+/// The output of corosync-quorumtool on one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct View {
     /// Node ids of the membership, in order.
@@ -28,21 +28,22 @@ pub struct View {
     pub needed: u64,
 }
 
-/// A cluster that was quorate as a whole.
+/// A running cluster that started with all its nodes and quorum.
 pub struct Cluster<'lab> {
     witness: Host<'lab>,
     /// By node id.
     nodes: BTreeMap<u32, Host<'lab>>,
 }
 
-/// Makes the hosts of a lab fit for many cases. QNetd goes without TLS: it votes alike, and nobody has to sign.
+/// Prepares a lab's hosts for many cases. `QNetd` runs without TLS, which does not affect its votes
+/// and needs no certificates.
 pub fn prepare(lab: &Lab) -> Result<()> {
     each(&lab.hosts(), stay_dead)
 }
 
 impl<'lab> Cluster<'lab> {
-    /// Ends whatever runs on the lab's hosts, and starts the case's cluster.
-    pub fn start(lab: &'lab Lab, case: &Case, text: &str, electorate: &VoteModel) -> Result<Self> {
+    /// Stops the daemons on the lab's hosts, and starts the case's cluster.
+    pub fn start(lab: &'lab Lab, case: &Case, text: &str, model: &VoteModel) -> Result<Self> {
         let hosts = lab.hosts();
         each(&hosts, |host| if host.is_witness() { serve(host) } else { clear(host) })?;
         let witness = *hosts.iter().find(|host| host.is_witness()).context("no witness")?;
@@ -53,15 +54,15 @@ impl<'lab> Cluster<'lab> {
             host.write_file("/etc/corosync/corosync.conf", text.as_bytes(), 0o644)?;
             host.sh("systemctl start corosync").map(|_| ())
         })?;
-        let device = electorate.device().filter(|device| device.never_votes.is_none());
-        let of_nodes: u64 = electorate.nodes().iter().map(|node| node.votes).sum();
+        let device = model.device().filter(|device| device.never_votes.is_none());
+        let of_nodes: u64 = model.nodes().iter().map(|node| node.votes).sum();
         cluster.is_quorate_with(of_nodes)?;
         cluster.has_all_links()?;
         if let Some(device) = device {
             cluster.each(|host| host.sh("systemctl start corosync-qdevice").map(|_| ()))?;
             cluster.is_quorate_with(of_nodes + device.votes)?;
-        } else if electorate.device().is_some() {
-            // It is said to end at once: nobody waits for it.
+        } else if model.device().is_some() {
+            // The model predicts that the daemon exits at once, so do not wait for it.
             cluster
                 .each(|host| host.sh("systemctl start --no-block corosync-qdevice").map(|_| ()))?;
         }
@@ -80,15 +81,16 @@ impl<'lab> Cluster<'lab> {
         Ok(())
     }
 
-    /// A second link comes up after the membership that the first one made.
+    /// Waits for all links, because a second link connects after the first has formed the
+    /// membership.
     fn has_all_links(&self) -> Result<()> {
         for (id, host) in &self.nodes {
             wait_until(UP, &format!("all links of n{id}"), || {
-                let said = host
+                let output = host
                     .exec(&["corosync-cmapctl", "-m", "stats", "stats.knet."])
                     .map_err(|error| format!("{error:#}"))?;
                 let own = format!("stats.knet.node{id}.");
-                let links = said.stdout.lines().filter(|line| line.contains(".connected "));
+                let links = output.stdout.lines().filter(|line| line.contains(".connected "));
                 let down: Vec<&str> = links
                     .filter(|line| !line.starts_with(&own) && !line.ends_with("= 1"))
                     .collect();
@@ -98,7 +100,7 @@ impl<'lab> Cluster<'lab> {
         Ok(())
     }
 
-    /// Has the event happen: power that fails is a daemon killed, a partition is packets dropped.
+    /// Causes the event. A power failure kills the daemons, and a partition drops packets.
     pub fn suffer(&self, event: &Event) -> Result<()> {
         let lost = self.nodes.iter().filter(|(id, _)| event.lost.iter().any(|l| l.get() == **id));
         each(&lost.map(|(_, host)| *host).collect::<Vec<_>>(), kill)?;
@@ -120,10 +122,12 @@ impl<'lab> Cluster<'lab> {
             if side.is_some_and(|side| !side.reaches_witness) {
                 away.push(self.witness.address(Network::Mgmt));
             }
-            // Both ways: QNetd must not hear of a part that does not hear QNetd.
+            // Drop both directions, so that QNetd receives nothing from a partition that cannot
+            // reach it.
             let rule = |from: &String| {
                 format!(
-                    "iptables -w -A INPUT -s {from} -j DROP\niptables -w -A OUTPUT -d {from} -j DROP\n"
+                    "iptables -w -A INPUT -s {from} -j DROP\niptables -w -A OUTPUT -d {from} -j \
+                     DROP\n"
                 )
             };
             away.iter().map(rule).collect()
@@ -136,27 +140,27 @@ impl<'lab> Cluster<'lab> {
         })
     }
 
-    /// Whether the nodes that run say what is foretold of them, and nobody else runs.
-    pub fn shows(&self, foretold: &BTreeMap<u32, View>) -> Result<(), String> {
-        for (id, wanted) in foretold {
+    /// Checks that each running node has the predicted view.
+    pub fn shows(&self, predicted: &BTreeMap<u32, View>) -> Result<(), String> {
+        for (id, expected) in predicted {
             let seen = view(&self.nodes[id])?;
-            if seen != *wanted {
-                return Err(format!("n{id} says {seen:?}, foretold {wanted:?}"));
+            if seen != *expected {
+                return Err(format!("n{id} reports {seen:?}, predicted {expected:?}"));
             }
         }
         Ok(())
     }
 
-    /// Whom QNetd hears and what it tells them, and what the devices make of it: why a real cluster did otherwise.
+    /// Returns the status of `QNetd` and of every corosync-qdevice, to explain a mismatch.
     pub fn votes_outside(&self) -> String {
         let nodes = self.nodes.values().map(|host| (host, "corosync-qdevice-tool -sv"));
         let all = nodes.chain([(&self.witness, "corosync-qnetd-tool -lv")]);
-        let said = all.map(|(host, tool)| {
-            let said = host.exec(&["sh", "-c", &format!("{tool} 2>&1")]);
-            let said = said.map_or_else(|error| format!("{error:#}"), |output| output.stdout);
-            format!("{} says:\n{said}", host.name())
+        let output = all.map(|(host, tool)| {
+            let output = host.exec(&["sh", "-c", &format!("{tool} 2>&1")]);
+            let output = output.map_or_else(|error| format!("{error:#}"), |output| output.stdout);
+            format!("{} says:\n{output}", host.name())
         });
-        said.collect::<Vec<_>>().join("\n")
+        output.collect::<Vec<_>>().join("\n")
     }
 
     fn each(&self, act: impl Fn(&Host<'_>) -> Result<()> + Sync) -> Result<()> {
@@ -164,7 +168,8 @@ impl<'lab> Cluster<'lab> {
     }
 }
 
-/// On all of these hosts at once: a cluster whose nodes start one after another takes longer to form.
+/// Runs `act` on all hosts in parallel, because a cluster forms more slowly if its nodes start one
+/// by one.
 fn each(hosts: &[Host<'_>], act: impl Fn(&Host<'_>) -> Result<()> + Sync) -> Result<()> {
     let act = &act;
     thread::scope(|scope| {
@@ -177,7 +182,7 @@ fn joined<T>(thread: thread::ScopedJoinHandle<'_, Result<T>>) -> Result<T> {
     thread.join().map_err(|_| anyhow!("a thread panicked"))?
 }
 
-/// What is killed stays dead, which Debian's units would not let it.
+/// Disables the automatic restart in Debian's units.
 fn stay_dead(host: &Host<'_>) -> Result<()> {
     for unit in ["corosync-qdevice", "corosync-qnetd"] {
         let path = format!("/etc/systemd/system/{unit}.service.d/stays-dead.conf");
@@ -187,48 +192,50 @@ fn stay_dead(host: &Host<'_>) -> Result<()> {
     host.sh("systemctl daemon-reload").map(|_| ())
 }
 
-/// Nothing of an earlier case is left.
+/// Removes the state of the previous case.
 fn clear(host: &Host<'_>) -> Result<()> {
     for network in LINKS {
         host.heal(network)?;
     }
     kill(host)?;
-    host.sh("iptables -w -F INPUT; iptables -w -F OUTPUT; rm -rf /var/lib/corosync/*; systemctl reset-failed").map(|_| ())
+    host.sh("iptables -w -F INPUT; iptables -w -F OUTPUT; rm -rf /var/lib/corosync/*; systemctl \
+             reset-failed")
+        .map(|_| ())
 }
 
-/// A QNetd that knows of no cluster yet.
+/// Restarts `QNetd`, so that it knows no cluster.
 fn serve(host: &Host<'_>) -> Result<()> {
     kill(host)?;
     host.sh("systemctl reset-failed; systemctl start corosync-qnetd").map(|_| ())
 }
 
-/// As if the power failed: nobody says goodbye.
+/// Simulates a power failure: the daemons send no leave message.
 fn kill(host: &Host<'_>) -> Result<()> {
     let units = "corosync corosync-qdevice corosync-qnetd";
     host.sh(&format!("systemctl kill -s KILL {units} 2>/dev/null || true"))?;
     wait_until(UP, &format!("the daemons of {} to be dead", host.name()), || {
         let asked = format!("systemctl is-active {units}");
-        let said = host.exec(&["sh", "-c", &asked]).map_err(|error| format!("{error:#}"))?;
-        let is_dead = said.stdout.lines().all(|state| matches!(state, "inactive" | "failed"));
-        if is_dead { Ok(()) } else { Err(said.stdout) }
+        let output = host.exec(&["sh", "-c", &asked]).map_err(|error| format!("{error:#}"))?;
+        let is_dead = output.stdout.lines().all(|state| matches!(state, "inactive" | "failed"));
+        if is_dead { Ok(()) } else { Err(output.stdout) }
     })
 }
 
 fn view(host: &Host<'_>) -> Result<View, String> {
-    let said = host.exec(&["corosync-quorumtool", "-s"]).map_err(|error| format!("{error:#}"))?;
-    read(&said.stdout).map_err(|error| format!("{error:#}: {}{}", said.stdout, said.stderr))
+    let output = host.exec(&["corosync-quorumtool", "-s"]).map_err(|error| format!("{error:#}"))?;
+    read(&output.stdout).map_err(|error| format!("{error:#}: {}{}", output.stdout, output.stderr))
 }
 
-/// corosync.md 7: a table for people, and nothing else has all of it.
-fn read(said: &str) -> Result<View> {
+/// Parses corosync-quorumtool's table, the only source that has all values (corosync.md 7).
+fn read(output: &str) -> Result<View> {
     let word = |key: &str| {
-        let line = said.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':'));
+        let line = output.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':'));
         let word = line.and_then(|rest| rest.split_whitespace().next());
         word.with_context(|| format!("no `{key}`"))
     };
-    let (_, table) = said.split_once("Membership information").context("no members")?;
+    let (_, table) = output.split_once("Membership information").context("no members")?;
     let ids = table.lines().filter_map(|line| line.split_whitespace().next()?.parse().ok());
-    // The device is in the table under the id 0.
+    // The table lists the QDevice with ID 0.
     let mut members: Vec<u32> = ids.filter(|id| *id > 0).collect();
     members.sort_unstable();
     ensure!(!members.is_empty(), "no members");

@@ -1,4 +1,4 @@
-//! The cases: a configuration and what happens. What follows is not here: the model tells it.
+//! The cases, each a configuration and a failure. The expected results come from the model.
 
 use std::fmt;
 use std::time::Duration;
@@ -22,7 +22,7 @@ pub struct Case {
     lose: &'static str,
     cut: &'static str,
     partition: &'static str,
-    /// Part of every run, not only of the whole table.
+    /// Whether the case also runs without `--all`.
     pub always: bool,
 }
 
@@ -49,7 +49,7 @@ impl Case {
         Self { quorum, ..self }
     }
 
-    /// With the one vote that it needs.
+    /// Adds an ffsplit `QDevice` with the one vote that it requires.
     const fn ffsplit(self, net: &'static str) -> Self {
         Self { device: Some(("votes: 1", net)), ..self }
     }
@@ -147,7 +147,7 @@ pub const CASES: &[Case] = &[
     nodes(5).with(TIE_AND_ALL).apart("n1,n2/n3,n4,n5"),
     votes(&[1, 1, 3]).with(TIE_AND_ALL).apart("n1,n2/n3"),
     nodes(6).with(TIE).apart("n1,n5,n6/n2,n3,n4"),
-    // A device with ffsplit.
+    // A QDevice with ffsplit.
     nodes(2).ffsplit("").lose("n2"),
     nodes(2).ffsplit("").lose("n1"),
     nodes(2).ffsplit("").apart("n1/n2").always(),
@@ -166,9 +166,9 @@ pub const CASES: &[Case] = &[
     Case { lose: "witness", ..nodes(4).ffsplit("").apart("n1,n2/n3,n4") },
     nodes(3).ffsplit("").lose("n1"),
     nodes(3).ffsplit("").apart("n1/n2,n3"),
-    // It never votes: ffsplit without its one vote.
+    // Without `votes: 1`, ffsplit never votes.
     nodes(2).device("", "").lose("n2"),
-    // A device with lms.
+    // A QDevice with lms.
     nodes(3).device("", LMS).lose("n1,n2").always(),
     nodes(3).device("", LMS).lose("witness"),
     nodes(3).device("", LMS).lose("witness,n1"),
@@ -186,7 +186,7 @@ impl Case {
         u8::try_from(self.votes.len()).unwrap_or(u8::MAX)
     }
 
-    /// The question, as a person asks it.
+    /// Returns the case as the arguments of `whatif`.
     pub fn asked(&self) -> Asked {
         let words = |text: &str| -> Vec<String> {
             text.split(',').filter(|word| !word.is_empty()).map(str::to_owned).collect()
@@ -195,7 +195,7 @@ impl Case {
         Asked { lose: words(self.lose), cut: words(self.cut), partition }
     }
 
-    /// The file of all nodes: quick timers, no encryption.
+    /// Returns the corosync.conf of all nodes, with short timeouts and no encryption.
     pub fn conf(&self) -> String {
         let section = |lines: &str| {
             let lines = lines.split(',').filter(|line| !line.is_empty());
@@ -215,24 +215,24 @@ impl Case {
         let device = self.device.map(|(device, net)| {
             let host = Network::Mgmt.address(WITNESS_NUMBER);
             format!(
-                "  device {{\n    model: net\n    timeout: 4000\n    sync_timeout: 8000\n{}    net {{\n    \
-                 host: {host}\n    tls: off\n{}    }}\n  }}\n",
+                "  device {{\n    model: net\n    timeout: 4000\n    sync_timeout: 8000\n{}    \
+                 net {{\n    host: {host}\n    tls: off\n{}    }}\n  }}\n",
                 section(device),
                 section(net)
             )
         });
         format!(
-            "totem {{\n  version: 2\n  cluster_name: whatif\n  config_version: 1\n  transport: knet\n  \
-             crypto_cipher: none\n  crypto_hash: none\n  token: 1000\n  token_coefficient: 0\n}}\n\
-             nodelist {{\n{nodes}}}\nquorum {{\n  provider: corosync_votequorum\n{}{}}}\n\
-             logging {{\n  to_syslog: yes\n}}\n",
+            "totem {{\n  version: 2\n  cluster_name: whatif\n  config_version: 1\n  transport: \
+             knet\n  crypto_cipher: none\n  crypto_hash: none\n  token: 1000\n  \
+             token_coefficient: 0\n}}\nnodelist {{\n{nodes}}}\nquorum {{\n  provider: \
+             corosync_votequorum\n{}{}}}\nlogging {{\n  to_syslog: yes\n}}\n",
             section(self.quorum),
             device.unwrap_or_default()
         )
     }
 
-    /// How long what was foretold has to stay: longer than what could still come takes, which is the window, a
-    /// device's answer, or, where the view may be the one before, token and consensus (2.2 s).
+    /// How long the predicted state must last. It exceeds the last-man-standing window and a
+    /// `QDevice` reply, or otherwise the token and consensus timeouts (2.2 s).
     pub fn stays(&self) -> Duration {
         let has_window = self.quorum.contains("last_man_standing");
         let is_slow = self.device.is_some() || has_window || !self.cut.is_empty();
