@@ -92,8 +92,8 @@ fn the_agent_refuses_stages_that_the_api_server_cannot_judge() -> Result<()> {
     let lab = formed_of("mislabelled", 1)?;
     lab.operator()?.kill()?;
     let host = lab.host("n1")?;
-    let state = || host.sh("cat /etc/corosync/corosync.conf; pidof corosync");
-    let (before, conf) = (state()?, host.run(&["cat", "/etc/pve/corosync.conf"])?);
+    let snapshot = || host.sh("cat /etc/corosync/corosync.conf; pidof corosync");
+    let (before, conf) = (snapshot()?, host.run(&["cat", "/etc/pve/corosync.conf"])?);
     let mut status = get(&lab, &["pvehost", "n1"])?["status"].take();
     let version = status["running"]["configVersion"].as_u64().context("corosync is stopped")?;
     let parent = json!({"configVersion": version, "digest": Digest::of(conf.as_bytes())});
@@ -125,7 +125,7 @@ fn the_agent_refuses_stages_that_the_api_server_cannot_judge() -> Result<()> {
         succeeded(&operator.patch_status(&name, &json!({"releasedStage": 1}))?)?;
         eventually(reason, || is_refused(&lab, number, reason))?;
     }
-    ensure!(state()? == before, "corosync or its file has changed");
+    ensure!(snapshot()? == before, "corosync or its file has changed");
     Ok(())
 }
 

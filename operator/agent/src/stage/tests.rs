@@ -49,9 +49,14 @@ fn parent() -> Parent {
 }
 
 fn stage(course: Course) -> Stage {
+    let risk = match course {
+        Course::Outage => Risk::Outage,
+        Course::Restart => Risk::NodeRestart,
+        Course::Local | Course::Write | Course::Start | Course::Datacenter => Risk::Live,
+    };
     Stage {
         summary: "a stage".to_owned(),
-        risk: Risk::Live,
+        risk,
         course,
         group: BTreeMap::from([(NodeId::try_from(1).unwrap(), "n1".parse().unwrap())]),
         joining: BTreeMap::new(),

@@ -7,7 +7,8 @@ const OLD: &[u8] = b"the old key";
 
 fn exchange_stage() -> Stage {
     let exchange = vec![Action::ExchangeAuthkey { generation: 4 }];
-    Stage { actions: [("n1".parse().unwrap(), exchange)].into(), ..stage(Course::Write) }
+    let actions = [("n1".parse().unwrap(), exchange)].into();
+    Stage { actions, risk: Risk::NodeRestart, ..stage(Course::Write) }
 }
 
 /// A member with an active and a staged key.
