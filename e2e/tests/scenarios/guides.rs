@@ -95,6 +95,7 @@ fn inspects(reader: &mut Reader<'_>) -> Result<()> {
         ("status prod -n pve --check", "PVECM OK - "),
         ("status CLUSTER", "n3"),
         ("whatif CLUSTER", "n3"),
+        ("hosts -n NAMESPACE -o wide", "n3"),
         ("explain CLUSTER", CLUSTER),
         ("plan CLUSTER", CLUSTER),
         ("get pveclusters -A", "QUORATE"),

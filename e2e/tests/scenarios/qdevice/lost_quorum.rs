@@ -61,7 +61,7 @@ fn is_named_too(lab: &Lab) -> Result<()> {
     let admin = lab.control_plane()?.kubeconfig();
     let refused = plugin(lab, &admin, &[&LINE[..], &dead].concat())?;
     println!("{}{}", refused.stdout, refused.stderr);
-    ensure!(refused.code == 1 && refused.stderr.contains("w1, the witness, is not heard"));
+    ensure!(refused.code == 1 && refused.stderr.contains("the witness w1 is disconnected"));
     Ok(())
 }
 
