@@ -82,7 +82,7 @@ fn an_address_that_is_edited_in_place_gets_a_warning() {
         &Sandbox::new(),
         edit,
         0,
-        &["warning: ", "10.0.0.33", "every node refuses the whole file"],
+        &["warning: ", "10.0.0.33", "every node rejects the whole file"],
     );
 }
 
