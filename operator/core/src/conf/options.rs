@@ -127,7 +127,11 @@ impl TotemOptions {
             hash: word(totem, "crypto_hash", &Hash::ALL)?,
             compression: word(totem, "knet_compression_model", Compression::WORDS)?,
             compression_threshold_bytes: totem.number("knet_compression_threshold")?,
-            compression_level: totem.parsed("a decimal integer", "a plain number", level)?,
+            compression_level: totem.parsed(
+                "knet_compression_level",
+                "a decimal integer",
+                level,
+            )?,
             transport: Transport::read(totem)?,
         })
     }
