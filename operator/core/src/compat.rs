@@ -66,7 +66,7 @@ mod tests {
             (type_name::<crate::fitness::advice::LinkFigures>(), "::LinkFigures"),
             (type_name::<crate::gate::Verdict>(), "::Verdict"),
             (type_name::<crate::observed::Met>(), "::LastSynced"),
-            (type_name::<crate::plan::Wishes>(), "::ManagedKeys"),
+            (type_name::<crate::plan::Wishes>(), type_name::<crate::plan::ManagedKeys>()),
             (type_name::<crate::protocol::InForce>(), "::WhichConfig"),
             (type_name::<crate::protocol::KeyWord>(), "::AuthkeyState"),
             (type_name::<crate::whatif::Electorate>(), "::VoteModel"),

@@ -20,8 +20,8 @@ const LABS_AT_ONCE: &str = "2";
 
 /// The scenarios that need control over etcd, and so cannot run on an external cluster.
 const NEED_OWN_STORE: [&str; 5] = [
-    "idle_writes::at_rest_only_leases_are_written",
-    "lab::the_api_server_stops_and_comes_back_with_what_it_knew",
+    "idle_writes::an_idle_cluster_writes_only_leases",
+    "lab::the_api_server_keeps_its_data_across_a_restart",
     "lab::a_write_to_the_api_is_seen_in_etcd",
     "external_api_server::",
     "etcd_restore::",

@@ -224,8 +224,8 @@ mod tests {
         let refused = check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err();
         assert_eq!(
             refused,
-            "link 1: the path to n3 (10.1.0.3 via net1) exceeds the limits: 10 of 200 packets are \
-             lost, and 1 % may be"
+            "link 1: the path to n3 (10.1.0.3 via net1) exceeds the limits: packet loss is 5% \
+             (10 of 200), above the limit of 1%"
         );
         let limits = Limits { loss_percent: 5, ..Limits::default() };
         stage.limits.insert(LinkNumber::try_from(1).unwrap(), limits);

@@ -378,7 +378,7 @@ mod tests {
         (observed.pmxcfs_conf, observed.disk_conf) = (Some(file(&text)), Some(file(&text)));
         let refused = holds(&stage, Some(node(1)), &observed).unwrap_err();
         let expected = "link 1 to node 2 is not connected; if n2 answers ping at 10.1.0.2, UDP \
-                        port 5406 does not pass between 10.1.0.1 and 10.1.0.2;";
+                        port 5406 is blocked between 10.1.0.1 and 10.1.0.2;";
         assert!(refused.starts_with(expected), "{refused}");
         running(&mut observed).links.insert((node(2), LinkNumber::try_from(1).unwrap()), true);
         assert_eq!(holds(&stage, Some(node(1)), &observed), Ok(()));

@@ -240,7 +240,7 @@ mod tests {
 NAME   ROLE     CLUSTER   CONNECTED   CONFIG   HA       MESSAGE
 n1     Member   -         True        7        Active
 n2     Member   -         True        ?        ?        no report since the membership changed
-n3     Member   -         True        ?        ?        the status is invalid: status.addresses";
+n3     Member   -         True        ?        ?        the PveHost is invalid: status.addresses";
         let table = shown(&hosts, false, false, now);
         assert!(table.starts_with(wanted), "{table}");
         assert!(!shown(&hosts, false, true, now).contains("True"));

@@ -140,7 +140,7 @@ mod tests {
         let here = "xtask::docs::tables::tests::reports_a_missing_task_and_a_row_without_a_link";
         let rows = format!(
             "| a | `{here}` |\n| b | \
-             `removal::two_of_three_members_leave_and_stay_out_when_they_boot` |\n| c | \
+             `removal::removed_members_stay_out_after_a_reboot` |\n| c | \
              `removal::missing` |\n| d | not built: x |\n| e | some day |"
         );
         let errors = faults(&[page("x.md", &rows)]);

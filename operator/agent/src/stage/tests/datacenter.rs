@@ -137,7 +137,7 @@ fn refuses_a_file_that_changed_after_planning() {
     fake.world().datacenter = BY_HAND.into();
     assert!(checked(&fake, &before).unwrap_err().contains("changed just before the stage"));
     let after = ready(&fake);
-    assert!(checked(&fake, &after).unwrap_err().contains("another file than the one"));
+    assert!(checked(&fake, &after).unwrap_err().contains("has changed since the plan"));
     assert_eq!(which(&after, Some(BY_HAND.as_bytes())), Some(WhichConfig::Other));
     let unread = Pending { datacenter: None, ..ready(&fake) };
     assert!(checked(&fake, &unread).unwrap_err().contains("cannot be read"));

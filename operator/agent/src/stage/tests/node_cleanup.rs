@@ -63,7 +63,7 @@ fn refuses_to_empty_a_list_or_to_write_without_the_lock() {
     let Err(ActionError::NotStarted(why)) = clean(&fake, &[(ReferenceKind::Storage, "own")]) else {
         panic!("it was cleaned")
     };
-    assert_eq!(why, "own in storage.cfg names nobody but n2");
+    assert_eq!(why, "own in storage.cfg names only n2");
     fake.world().foreign_lock = true;
     let held = clean(&fake, &[(ReferenceKind::Storage, "fast")]);
     assert!(matches!(held, Err(ActionError::NotStarted(_))), "{held:?}");

@@ -15,7 +15,10 @@ fn blocked_host_keeps_its_local_file() {
     (fake.world().corosync_runs, fake.world().idle) = (false, Some(Idle::Held(held)));
     fake.world().pmxcfs_conf = Some(text(1).into());
     let refused = block_on(restore_own_disk(&fake.host(), &stage(Course::Write), None));
-    assert_eq!(refused, Err("the boot check blocks corosync: version 9 does not list n1".to_owned()));
+    assert_eq!(
+        refused,
+        Err("the boot check blocks corosync: version 9 does not list n1".to_owned())
+    );
     assert!(take_cluster_file(&fake.host(), &stage(Course::Write)).is_err());
     let started =
         block_on(start_with(&fake.host(), &stage(Course::Outage), None, WhichConfig::Back));

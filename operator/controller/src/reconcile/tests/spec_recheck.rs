@@ -45,6 +45,7 @@ async fn pending_removal() -> Shared {
         status["cluster"] = json!({"name": "prod", "uid": "u-1"});
         status["files"] = json!({"pmxcfs": conf_file(3), "disk": conf_file(3)});
         status["running"] = json!({"configVersion": 3});
+        status["ha"] = json!({"state": "Idle"});
         status["membership"] = json!({"ringId": "1.8", "members": [1, 2, 3], "localNodeId": id});
         status["quorum"] =
             json!({"quorate": true, "expectedVotes": 3, "totalVotes": 3, "quorumVotes": 2});

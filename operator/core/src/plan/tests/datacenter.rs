@@ -130,7 +130,7 @@ fn an_invalid_line_blocks_until_it_is_corrected() {
     let message =
         blocks(&on_lan("migration: network=10.0.0.0/8\n"), Blocker::DatacenterNotUnderstood);
     assert!(message.contains("`migration` line in /etc/pve/datacenter.cfg"), "{message}");
-    assert!(message.contains("`type` must be given"), "{message}");
+    assert!(message.contains("`type` is required"), "{message}");
 }
 
 #[test]
@@ -185,7 +185,7 @@ fn a_manually_changed_line_is_shown_and_reverted_or_reported() {
     let mut world = edited("migration: insecure\nkeyboard: fr\n");
     let shown: Vec<_> =
         differences(&world.desired, &world.observed).iter().map(ToString::to_string).collect();
-    let expected = "datacenter.migration on n1, n2, n3: the spec wants \
+    let expected = "datacenter.migration on n1, n2, n3: the spec has \
                     secure,network=10.1.2.0/24, /etc/pve has insecure";
     assert_eq!(shown, [expected]);
     assert_eq!(lines(&proven(&world))[&Traffic::Migration], Some(secure(Some(LAN))));
@@ -212,6 +212,6 @@ fn a_removed_or_invalid_line_is_shown_with_the_desired_value() {
     assert_eq!(shown(""), (expected.clone(), None));
     let (spec, found) = shown("migration: unsafe\n");
     assert_eq!(spec, expected);
-    assert!(found.unwrap().starts_with("a line that counts for nothing"));
+    assert!(found.unwrap().starts_with("an invalid line"));
     assert!(differences(&on_lan("").desired, &on_lan("").observed).is_empty(), "never set");
 }
