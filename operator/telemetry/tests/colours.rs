@@ -7,7 +7,9 @@ use pvecm_telemetry::Format;
 
 #[test]
 fn a_log_file_has_no_escape_sequences() {
-    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join("colours.log");
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    fs::create_dir_all(directory).unwrap();
+    let path = directory.join("colours.log");
     let file = File::create(&path).unwrap();
     pvecm_telemetry::start(Format::Text, None, move || file.try_clone().unwrap());
     tracing::error!(host = "n1", "a line");
