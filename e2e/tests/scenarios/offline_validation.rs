@@ -72,7 +72,8 @@ fn plan_and_the_api_server_give_the_same_verdicts() -> Result<()> {
     command::run(&mut kubectl(&["wait", "--for=condition=Established", "crd", "--all"])?)?;
 
     let samples = samples()?;
-    let file: String = samples.iter().map(|sample| format!("{}\n---\n", sample.line)).collect();
+    let file: String =
+        samples.iter().flat_map(|sample| [sample.line.as_str(), "\n---\n"]).collect();
     let apply = ["apply", "--dry-run=server", "--validate=strict", "-o", "name", "-f", "-"];
     let server = command::output_with_input(&mut kubectl(&apply)?, file.as_bytes())?;
     let mut plan = Command::new(binaries::find("kubectl-pvecm")?);

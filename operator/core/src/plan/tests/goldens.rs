@@ -541,7 +541,7 @@ fn a_second_logging_section_only_blocks_logging_changes() {
     world.desired.logging.debug = Some(Debugging::On);
     let planned = plan(&world.desired, &world.observed);
     assert_eq!(planned.report.state, State::Blocked(Blocker::ConfigNotUnderstood));
-    assert!(planned.report.sentence.contains("`logging` already appears on line"));
+    assert!(planned.report.sentence.contains("duplicate section `logging`"));
 }
 
 #[test]
