@@ -4373,17 +4373,15 @@ spec:
       == oldObject.spec
     message: the operator may not write the spec of a PveCluster
     reason: Forbidden
-  - expression: |-
-      variables.resource != 'pveclusters' || oldObject != null && ['ownerReferences', 'labels', 'annotations'].all(field,
-
-        dyn(object.metadata)[?field] == dyn(oldObject.metadata)[?field])
+  - expression: variables.resource != 'pveclusters' || oldObject != null && ['ownerReferences',
+      'labels', 'annotations'].all(field, dyn(object.metadata)[?field] == dyn(oldObject.metadata)[?field])
     message: the operator may change only the finalizers of a PveCluster
     reason: Forbidden
-  - expression: |-
-      variables.resource != 'pvehosts' || [variables.before, variables.after].all(status, status.all(field,
-
-        field in variables.ownFields || variables.before[?field] == variables.after[?field])) &&
-      variables.before.?conditions.orValue([]).filter(c, c.type != 'Connected') == variables.after.?conditions.orValue([]).filter(c, c.type != 'Connected')
+  - expression: variables.resource != 'pvehosts' || [variables.before, variables.after].all(status,
+      status.all(field, field in variables.ownFields || variables.before[?field] ==
+      variables.after[?field])) && variables.before.?conditions.orValue([]).filter(c,
+      c.type != 'Connected') == variables.after.?conditions.orValue([]).filter(c,
+      c.type != 'Connected')
     message: the operator may change only `cluster`, `clusters` and `Connected` in
       a host's status
     reason: Forbidden

@@ -34,13 +34,13 @@ spec:
   - expression: >-
       variables.resource != 'pveclusters' || oldObject != null &&
       ['ownerReferences', 'labels', 'annotations'].all(field,
-        dyn(object.metadata)[?field] == dyn(oldObject.metadata)[?field])
+      dyn(object.metadata)[?field] == dyn(oldObject.metadata)[?field])
     reason: Forbidden
     message: the operator may change only the finalizers of a PveCluster
   - expression: >-
       variables.resource != 'pvehosts' ||
       [variables.before, variables.after].all(status, status.all(field,
-        field in variables.ownFields || variables.before[?field] == variables.after[?field])) &&
+      field in variables.ownFields || variables.before[?field] == variables.after[?field])) &&
       variables.before.?conditions.orValue([]).filter(c, c.type != 'Connected') ==
       variables.after.?conditions.orValue([]).filter(c, c.type != 'Connected')
     reason: Forbidden
