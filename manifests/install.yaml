@@ -4435,10 +4435,8 @@ spec:
   - expression: '!variables.applies || variables.stages.all(s, s.risk in variables.allowedRisks)'
     messageExpression: variables.needsApproval + ' has rollout.maxRisk ' + variables.maxRisk
     reason: Forbidden
-  - expression: |-
-      !variables.applies || variables.stages.all(s, s.?actions.orValue([]).all(h, h.actions.all(a,
-
-        !has(a.sealAuthkey) || a.sealAuthkey.to in variables.hosts)))
+  - expression: '!variables.applies || variables.stages.all(s, s.?actions.orValue([]).all(h,
+      h.actions.all(a, !has(a.sealAuthkey) || a.sealAuthkey.to in variables.hosts)))'
     messageExpression: variables.needsApproval + ' does not list the receiver of the
       authkey'
     reason: Forbidden
@@ -4449,30 +4447,21 @@ spec:
     name: hosts
   - expression: params.spec.?clusterName.orValue(params.metadata.name)
     name: corosyncName
-  - expression: |-
-      variables.stages.exists(s,
-
-        s.course == 'Start' && s.?joining.orValue([]).exists(m, m.host in variables.hosts) ||
-        s.course == 'Local' && s.?actions.orValue([]).exists(h,
-          h.host in variables.hosts &&
-          h.actions.exists(a, has(a.formCluster) || has(a.receiveAuthkey) || has(a.join))))
+  - expression: variables.stages.exists(s, s.course == 'Start' && s.?joining.orValue([]).exists(m,
+      m.host in variables.hosts) || s.course == 'Local' && s.?actions.orValue([]).exists(h,
+      h.host in variables.hosts && h.actions.exists(a, has(a.formCluster) || has(a.receiveAuthkey)
+      || has(a.join))))
     name: enlistsHost
-  - expression: |-
-      variables.stages.exists(s,
-
-        s.config.text.contains(variables.corosyncName) &&
-        s.config.text.matches('cluster_name\\W*' + variables.corosyncName + '([^\\w-]|$)'))
+  - expression: variables.stages.exists(s, s.config.text.contains(variables.corosyncName)
+      && s.config.text.matches('cluster_name\\W*' + variables.corosyncName + '([^\\w-]|$)'))
     name: configuresCluster
   - expression: object.spec.clusterRef.name == params.metadata.name || variables.enlistsHost
       || variables.configuresCluster
     name: applies
   - expression: params.spec.?rollout.?maxRisk.orValue('Live')
     name: maxRisk
-  - expression: |-
-      {'Live': ['Live'],
-
-       'NodeRestart': ['Live', 'NodeRestart'],
-       'Outage': ['Live', 'NodeRestart', 'Outage']}[variables.maxRisk]
+  - expression: '{''Live'': [''Live''], ''NodeRestart'': [''Live'', ''NodeRestart''],
+      ''Outage'': [''Live'', ''NodeRestart'', ''Outage'']}[variables.maxRisk]'
     name: allowedRisks
   - expression: object.metadata.name + ' needs approval (kubectl pvecm approve ' +
       object.metadata.name + '), because PveCluster ' + params.metadata.name

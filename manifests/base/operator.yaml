@@ -477,15 +477,15 @@ spec:
   - name: enlistsHost
     expression: >-
       variables.stages.exists(s,
-        s.course == 'Start' && s.?joining.orValue([]).exists(m, m.host in variables.hosts) ||
-        s.course == 'Local' && s.?actions.orValue([]).exists(h,
-          h.host in variables.hosts &&
-          h.actions.exists(a, has(a.formCluster) || has(a.receiveAuthkey) || has(a.join))))
+      s.course == 'Start' && s.?joining.orValue([]).exists(m, m.host in variables.hosts) ||
+      s.course == 'Local' && s.?actions.orValue([]).exists(h,
+      h.host in variables.hosts &&
+      h.actions.exists(a, has(a.formCluster) || has(a.receiveAuthkey) || has(a.join))))
   - name: configuresCluster
     expression: >-
       variables.stages.exists(s,
-        s.config.text.contains(variables.corosyncName) &&
-        s.config.text.matches('cluster_name\\W*' + variables.corosyncName + '([^\\w-]|$)'))
+      s.config.text.contains(variables.corosyncName) &&
+      s.config.text.matches('cluster_name\\W*' + variables.corosyncName + '([^\\w-]|$)'))
   - name: applies
     expression: >-
       object.spec.clusterRef.name == params.metadata.name ||
@@ -495,8 +495,8 @@ spec:
   - name: allowedRisks
     expression: >-
       {'Live': ['Live'],
-       'NodeRestart': ['Live', 'NodeRestart'],
-       'Outage': ['Live', 'NodeRestart', 'Outage']}[variables.maxRisk]
+      'NodeRestart': ['Live', 'NodeRestart'],
+      'Outage': ['Live', 'NodeRestart', 'Outage']}[variables.maxRisk]
   - name: needsApproval
     expression: >-
       object.metadata.name + ' needs approval (kubectl pvecm approve ' + object.metadata.name +
@@ -513,7 +513,7 @@ spec:
   - expression: >-
       !variables.applies ||
       variables.stages.all(s, s.?actions.orValue([]).all(h, h.actions.all(a,
-        !has(a.sealAuthkey) || a.sealAuthkey.to in variables.hosts)))
+      !has(a.sealAuthkey) || a.sealAuthkey.to in variables.hosts)))
     reason: Forbidden
     messageExpression: variables.needsApproval + ' does not list the receiver of the authkey'
 ---
