@@ -1,4 +1,4 @@
-# What continuous integration runs is one command, here and elsewhere.
+# CI runs a single command, which is the same on every CI system.
 name: ci
 on:
   pull_request:
@@ -15,7 +15,8 @@ jobs:
     timeout-minutes: 90
     container:
       image: debian:bookworm
-      # Hosts are containers with a systemd of their own, on overlays that cannot lie on the job's own one.
+      # The lab's hosts are systemd containers on overlay mounts, which cannot be stacked on the
+      # job's own overlay.
       options: >-
         --privileged --cgroupns=host --volume /sys/fs/cgroup:/sys/fs/cgroup:rw --volume /var/lib/pvecm-lab
     defaults:

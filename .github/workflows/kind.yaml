@@ -1,4 +1,4 @@
-# Scenarios on a cluster that is not the lab's own.
+# Runs scenarios on a kind cluster instead of the lab's control plane.
 name: kind
 on:
   schedule:
@@ -16,7 +16,7 @@ jobs:
     timeout-minutes: 120
     container:
       image: debian:bookworm
-      # The machine's container runtime makes the cluster.
+      # The runner's container runtime creates the cluster.
       options: >-
         --privileged --cgroupns=host --volume /sys/fs/cgroup:/sys/fs/cgroup:rw --volume /var/lib/pvecm-lab
         --volume /var/run/docker.sock:/var/run/docker.sock
@@ -34,7 +34,7 @@ jobs:
       env:
         SCENARIOS: ${{ inputs.scenarios }}
         CONTAINER: ${{ job.container.id }}
-      # The job has a network of its own, so that it joins the one of the cluster.
+      # The job has its own network, so it has to join the cluster's network.
       run: |
         kind create cluster --config e2e/kind/kind.yaml --wait 120s
         docker network connect kind "$CONTAINER"

@@ -1,4 +1,5 @@
-# A tag makes a release: agent's package and operator's image for both architectures, chart, and the file for kubectl.
+# A tag creates a release: the agent package and the operator image for both architectures, the
+# chart, and the manifest for kubectl.
 name: release
 on:
   push:
@@ -12,12 +13,12 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
-    # The oldest Debian on which the agent runs: what is linked here finds its libraries on newer ones too.
+    # The oldest Debian that the agent supports. Binaries linked here also run on newer releases.
     container: debian:bookworm
     defaults:
       run: {shell: bash}
     steps:
-    # Without git there is no history, and the image tells from which commit it is.
+    # Without git the checkout has no history, and the image needs it to record its commit.
     - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
     - uses: actions/checkout@v4
     - uses: ./.github/actions/setup

@@ -1,9 +1,9 @@
-# Two hosts and the vote of a QNetd that somebody else runs. Its administrator gives two files for the cluster, which
-# are put into a Secret before this is applied:
+# Two hosts and a vote from an externally managed QNetd. Its administrator provides two files for
+# the cluster. Store them in a Secret before you apply this manifest:
 #
 #   kubectl create secret generic qnetd -n pve --from-file=qnetd-cacert.crt --from-file=qdevice-net-node.p12
 #
-# The operator may read no Secret but those that a Role here names.
+# The operator can read only the Secrets that a Role in this namespace names.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

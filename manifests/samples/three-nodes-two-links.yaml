@@ -1,5 +1,5 @@
-# The same cluster with a second network of its own. Link 1 is preferred; link 0 takes over when it
-# fails.
+# The three-node cluster with a second, dedicated network. Link 1 is preferred, and link 0 takes
+# over if it fails.
 apiVersion: pvecm.io/v1alpha1
 kind: PveCluster
 metadata:

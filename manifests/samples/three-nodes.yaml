@@ -1,4 +1,4 @@
-# Three hosts, one cluster network. Every node's address is the one that its host has in there.
+# Three hosts and one cluster network. Each node uses its host's address in that network.
 apiVersion: pvecm.io/v1alpha1
 kind: PveCluster
 metadata:

@@ -7,7 +7,7 @@ runs:
     run: |
       apt-get update -qq
       apt-get install -qq --yes --no-install-recommends ca-certificates curl gcc git libc6-dev
-      # The tree belongs to the runner's user.
+      # The checkout is owned by the runner's user.
       git config --global --add safe.directory "$GITHUB_WORKSPACE"
   - uses: actions/setup-go@v5
     with:

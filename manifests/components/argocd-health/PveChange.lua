@@ -6,6 +6,6 @@ if status.outcome ~= nil then
   return {status = "Degraded", message = status.message}
 end
 if (status.releasedStage or 0) == 0 then
-  return {status = "Suspended", message = "not begun"}
+  return {status = "Suspended", message = "not started"}
 end
 return {status = "Progressing", message = "stage " .. status.stage}

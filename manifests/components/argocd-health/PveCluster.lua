@@ -6,13 +6,13 @@ end
 local function is(type)
   return conditions[type] ~= nil and conditions[type].status == "True"
 end
-local function health(word, type)
-  return {status = word, message = conditions[type].message}
+local function health(state, type)
+  return {status = state, message = conditions[type].message}
 end
 
--- What the operator says is about the spec that it has seen.
+-- The conditions describe only the generation that the operator has observed.
 if status.observedGeneration ~= obj.metadata.generation then
-  return {status = "Progressing", message = "the operator has not looked at this spec yet"}
+  return {status = "Progressing", message = "the operator has not observed this spec yet"}
 end
 if is("Stalled") then
   return health("Degraded", "Stalled")
@@ -21,7 +21,7 @@ if is("Paused") then
   return health("Suspended", "Paused")
 end
 if is("Reconciling") then
-  -- A person is waited for, not the cluster.
+  -- The change is waiting for an administrator, not for the cluster.
   if conditions.Reconciling.reason == "WaitingForApproval" then
     return health("Suspended", "Reconciling")
   end

@@ -2,7 +2,7 @@ local conditions = {}
 for _, condition in ipairs((obj.status or {}).conditions or {}) do
   conditions[condition.type] = condition
 end
--- A machine that a person declared off is as it is known to be.
+-- A host that an administrator declared absent is expected to be offline.
 local absence = (obj.spec or {}).absence
 if absence ~= nil then
   return {status = "Suspended", message = absence.kind .. ": " .. absence.because}
@@ -10,7 +10,7 @@ end
 for _, type in ipairs({"Connected", "Ready"}) do
   local condition = conditions[type]
   if condition == nil then
-    return {status = "Progressing", message = "nobody has heard its agent yet"}
+    return {status = "Progressing", message = "the agent has not reported yet"}
   end
   if condition.status ~= "True" then
     return {status = "Degraded", message = condition.message}

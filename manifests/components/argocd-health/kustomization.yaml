@@ -1,4 +1,5 @@
-# How Argo CD tells whether a PveCluster is well. Goes into the kustomization by which Argo CD itself is installed.
+# Argo CD health checks for PveCluster, PveHost and PveChange. Add this component to the
+# kustomization that installs Argo CD itself.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 configMapGenerator:

@@ -1,4 +1,4 @@
-# Two operators on different nodes where there are two: one writes, the other takes over.
+# Two operator replicas, on different nodes if possible. One is the leader, the other a standby.
 # `pdb.yaml` is generated from the chart: cargo xtask crds.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

@@ -1,4 +1,4 @@
-# Everything: two operators, the network policy, monitoring. The cluster must know the Prometheus operator's definitions.
+# Two replicas, the network policy and monitoring. Requires the Prometheus operator's CRDs.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

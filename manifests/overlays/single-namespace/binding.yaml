@@ -1,4 +1,4 @@
-# The rights of the base's ClusterRole, in one namespace.
+# Grants the permissions of the base's ClusterRole in one namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:

@@ -1,4 +1,5 @@
-# An operator that serves namespace `pve` and has no rights in any other but its own. The namespace must be there.
+# An operator that manages the namespace `pve`, and has permissions only there and in its own
+# namespace. The namespace `pve` must already exist.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
