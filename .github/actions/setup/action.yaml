@@ -1,4 +1,4 @@
-name: What the README asks for
+name: Install the prerequisites
 description: Rust, Go and the C linker, in a container of Debian 12; `cargo xtask` installs the rest.
 runs:
   using: composite
