@@ -1,4 +1,5 @@
-//! Guards on host actions, probes and declared risks.
+//! Safety checks (guards) on what a plan makes each host do, on the checks that confirm each stage
+//! (probes), and on the risk level that each stage declares.
 
 use std::collections::BTreeSet;
 
@@ -144,8 +145,8 @@ fn is_running_at(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -> boo
 }
 
 /// Prevents the next stage from building on a change that was never applied. corosync records a new
-/// `config_version` even if it rejected other keys of the file (corosync.md 4), so each changed
-/// value needs a probe.
+/// `config_version` even if it rejected other keys of the file (corosync.md 4), so the stage must
+/// check each changed value on the hosts (a probe).
 pub(super) fn check_changes_probed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let unproven = |what: String| Err(Refusal::Unproven { stage: step.number, what });
@@ -183,8 +184,8 @@ fn unproven_value(step: &Step<'_>) -> Option<String> {
     }
 }
 
-/// Finds a start-time value that a restart does not probe. cmap is no proof, because it shows the
-/// new value before the restart too.
+/// Finds a setting that corosync reads only at start and that a restart stage does not verify. cmap
+/// is no proof, because it shows the new value before the restart too.
 fn unproven_start(step: &Step<'_>) -> Option<String> {
     let values = values_at_start(&step.config.config).into_iter();
     let starts = matches!(step.stage.course, Course::Restart | Course::Outage);
@@ -196,7 +197,7 @@ fn unproven_start(step: &Step<'_>) -> Option<String> {
     values.find(|(key, value)| !probed(key, value)).map(|(key, _)| key)
 }
 
-/// Finds a new link, or a link of a joining node, that is not probed.
+/// Finds a new link, or a link of a joining node, whose connection the stage does not verify.
 fn unproven_link(step: &Step<'_>) -> Option<String> {
     let after = step.config.config.links();
     let before = step.before.as_ref()?.config.links();
@@ -209,9 +210,10 @@ fn unproven_link(step: &Step<'_>) -> Option<String> {
     new.iter().find(|link| !probed(link)).map(|link| format!("link {link}"))
 }
 
-/// Prevents a host from switching its traffic settings alone at a much later boot. A reload
-/// silently ignores some keys (corosync.md 5.3), so every member must restart after such a write.
-/// A single node is exempt. Restarts beyond [`MOST_RESTARTS`] are left to the next plan.
+/// Prevents one host from applying a new setting, such as the link mode, alone at a much later
+/// boot. A reload silently ignores some keys (corosync.md 5.3), so every member must restart after
+/// they are written. A single node is exempt. Restarts beyond [`MOST_RESTARTS`] are left to the
+/// next plan.
 pub(super) fn check_required_restarts(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let restarted = |from: usize| -> BTreeSet<NodeId> {
         let later = case.steps[from..].iter().filter(|s| s.stage.course == Course::Restart);
@@ -249,8 +251,9 @@ fn cleans_after_manual_removal(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     })
 }
 
-/// Prevents a disruptive stage from starting without approval because its risk is understated.
-/// Restarts are not `Live`. Neither is a new cipher or authkey, which cuts off a slow daemon.
+/// Prevents a disruptive stage from starting without approval because it declares too low a risk. A
+/// restart must not declare the lowest risk, `Live`. Neither may a new cipher or authkey, which
+/// cuts off a daemon that applies it late.
 pub(super) fn check_declared_risks(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let dissolves = |step: &Step<'_>| {
         let stops = |host: &HostName, action: &Action| {

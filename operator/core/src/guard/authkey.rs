@@ -32,7 +32,8 @@ pub(super) fn check_key_recipients(case: &GuardInput<'_>) -> Result<(), Refusal>
     Ok(())
 }
 
-/// Returns the receiver if it is not in `known` or has published a different public key.
+/// Returns the host that is to receive a secret, if it is not in `known` or the secret would be
+/// encrypted with a public key other than the one it published.
 fn wrong_receiver(
     case: &GuardInput<'_>,
     known: &BTreeSet<&HostName>,
@@ -78,7 +79,8 @@ pub(super) fn check_authkeys_match(case: &GuardInput<'_>) -> Result<(), Refusal>
     Ok(())
 }
 
-/// Whether the stage turns encryption on. Nothing has shown so far that every host has the key.
+/// Whether the stage turns encryption on. The authkey was unused until then, so a host may lack it
+/// unnoticed.
 fn begins_to_encrypt(step: &Step<'_>) -> bool {
     let encrypted = step.before.iter().any(reads_authkey);
     step.stage.course == Course::Outage && !encrypted && reads_authkey(&step.config)
@@ -121,12 +123,13 @@ pub(super) fn check_rotation_complete(case: &GuardInput<'_>) -> Result<(), Refus
     Ok(())
 }
 
-/// Returns the highest authkey generation that a member reports.
+/// Returns the highest authkey generation (the rotation counter) that a member reports.
 pub(super) fn current_generation(case: &GuardInput<'_>) -> Option<u32> {
     members(case).values().filter_map(|view| view.authkey).map(|key| key.generation).max()
 }
 
-/// Returns the next generation if a removed node still has the current authkey.
+/// Returns the next authkey generation, if a rotation is required because a removed node still has
+/// the current key.
 fn required_generation(case: &GuardInput<'_>) -> Option<u32> {
     let members = members(case);
     let tombstones = members.values().flat_map(|view| &view.tombstones);

@@ -1,4 +1,5 @@
-//! Guards on members that an administrator declared away.
+//! Safety checks (guards) for plans that run while an administrator has declared a member away,
+//! that is, temporarily off.
 
 use std::collections::BTreeSet;
 
@@ -29,12 +30,13 @@ fn is_heard(case: &GuardInput<'_>, parent: &ParsedConfig, away: &Node) -> bool {
     let views = others.filter_map(|node| case.view(case.node(&node.name)?));
     // The report of a disconnected host is outdated.
     let mut running = views.filter(|view| view.connected && view.running_version.is_some());
-    // `hosts` already checks that the node is not in any member's membership.
+    // The `hosts` module already checks that no member has the node in its corosync membership.
     running.any(|view| links.iter().any(|link| !view.link_faults.contains(&(*link, away.id))))
 }
 
-/// Prevents the loss of quorum through a second missing vote. It also prevents a new key or
-/// transport, with which the returning node could reach no member and never get the new file.
+/// Refuses changes that need all members while one is away. A second missing vote could cost
+/// quorum. After a new key or transport, the returning node could reach no member and never get the
+/// new file.
 pub(super) fn check_away_nodes_not_needed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let missed = case.nodes().find(|node| case.is_away(node));
     let Some(missed) = missed else { return Ok(()) };
@@ -60,8 +62,8 @@ fn can_run_while_away(step: &Step<'_>) -> bool {
     }
 }
 
-/// Whether nodes, votes and encryption stay the same. Start-time keys need no check here, because
-/// their restart stages are refused.
+/// Whether nodes, votes and encryption stay the same. Keys that corosync reads only at start need
+/// no check here, because restarts are refused while a member is away.
 fn keeps(before: &ParsedConfig, after: &ParsedConfig) -> bool {
     before.votes() == after.votes() && before.config.crypto() == after.config.crypto()
 }

@@ -101,7 +101,8 @@ pub(super) fn check_rollback_configs(case: &GuardInput<'_>) -> Result<(), Refusa
                 continue;
             }
             Course::Write | Course::Outage => written = Some(step),
-            // A start shares the rollback configuration of the stage that listed the node.
+            // A stage that starts a joining node shares the rollback configuration of the stage
+            // that added the node to the nodelist.
             Course::Start => {
                 let lists = |written: &&Step<'_>| {
                     let old = written.before.as_ref().map(ParsedConfig::ids);

@@ -10,9 +10,9 @@ use crate::datacenter::{DatacenterWrite, Traffic, Transfer};
 use crate::ids::HostName;
 use crate::observed::HostView;
 
-/// Prevents hosts from disagreeing about the new file. Each host derives it locally, so a host with
-/// a different edit would time out or confirm the wrong content. The rollback restores the old
-/// datacenter.cfg, so the stage must not carry a rollback corosync.conf.
+/// Prevents hosts from disagreeing about the new datacenter.cfg. Each host derives it locally, so a
+/// host with a different edit would time out or confirm the wrong content. The rollback restores
+/// the old datacenter.cfg, so the stage must not carry a rollback corosync.conf.
 pub(super) fn check_same_edit_everywhere(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let writes: Vec<_> = writes(step).collect();

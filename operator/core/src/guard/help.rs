@@ -1,16 +1,17 @@
-//! The help text of each guard. Most refusals indicate a bug in the planner.
+//! The help text for each reason why a safety check (guard) refuses a plan. Most refusals indicate
+//! a bug in the planner.
 
 use super::refusal::Refusal;
 use crate::explain::pages;
 
 pages! { Refusal:
     EmptyPlan {
-        means: "The plan has no stages.",
+        means: "The operator's plan for a change has no steps (stages).",
         prevents: "The change would succeed at once without applying the spec.",
         act: "This is a bug in the operator. Please report it."
     }
     WrongGeneration {
-        means: "The plan was made for a different generation of the spec.",
+        means: "The plan was made for an older or newer spec: its `metadata.generation` differs.",
         prevents: "An outdated spec would be applied.",
         act: "No action is needed. The operator makes a plan for the current spec."
     }
@@ -20,8 +21,8 @@ pages! { Refusal:
         act: "No action is needed. The operator makes a plan for the current file."
     }
     TextNotUnderstood {
-        means: "A stage's corosync.conf cannot be parsed, or corosync and Proxmox VE would parse \
-            it differently.",
+        means: "The corosync.conf that a planned stage would write cannot be parsed, or corosync \
+            and Proxmox VE would parse it differently.",
         prevents: "An invalid config_version crashes corosync on every member at once. An \
             ambiguous line can split the cluster.",
         act: "This is a bug in the operator. Report it with the condition's message."
@@ -36,51 +37,54 @@ pages! { Refusal:
             links."
     }
     WrongDigest {
-        means: "A stage's digest does not match its corosync.conf.",
+        means: "The checksum (digest) in a planned stage does not match the stage's corosync.conf.",
         prevents: "The hosts would mistake a different file for the verified one.",
         act: "This is a bug in the operator. Please report it."
     }
     WrongVersion {
-        means: "A stage's declared version differs from the config_version in its corosync.conf.",
+        means: "The version that a planned stage declares differs from the config_version in its \
+            corosync.conf.",
         prevents: "pmxcfs copies the file with the higher version to every node, and that could be \
             the wrong file.",
         act: "This is a bug in the operator. Please report it."
     }
     OtherCluster {
-        means: "The corosync.conf of a stage has another cluster's name.",
+        means: "The corosync.conf of a planned stage has another cluster's name.",
         prevents: "corosync applies a new cluster name only when it restarts, and it lets nodes \
             with different cluster names join each other. Two clusters could merge after the next \
             restart.",
         act: "This is a bug in the operator. Please report it."
     }
     VersionNotAbove {
-        means: "The config_version of a stage was already used or reserved.",
+        means: "The config_version of a planned stage was already used, or reserved for a \
+            rollback.",
         prevents: "If a version is reused or decreases, members can end up with different files \
             that each considers current.",
         act: "If the refusal persists, report it as a bug in the operator."
     }
     OtherText {
-        means: "A stage that writes nothing carries a corosync.conf that differs from the current \
-            one.",
+        means: "A planned stage that does not write corosync.conf contains a copy of it that \
+            differs from the current file.",
         prevents: "A joining host would start with a file that no member has, and would find no \
             peers.",
         act: "This is a bug in the operator. Please report it."
     }
     NoWayBack {
-        means: "A stage has no rollback configuration.",
+        means: "A planned stage has no corosync.conf to roll back to if it fails.",
         prevents: "A broken new link would stay, and the members that it cut off would remain \
             isolated.",
         act: "This is a bug in the operator. Please report it."
     }
     WrongWayBack {
-        means: "A stage's rollback configuration is not the previous configuration with a new \
-            version.",
+        means: "The corosync.conf that a planned stage would roll back to is not the previous file \
+            with a new config_version.",
         prevents: "The rollback would be a second, unverified change while the cluster is already \
             failing.",
         act: "This is a bug in the operator. Please report it."
     }
     ViewNotSound {
-        means: "A host is not in the state that the plan starts from.",
+        means: "A host is not in the state that the plan assumes, for example connected, quorate \
+            and running the current corosync.conf.",
         prevents: "The change would cut off a member that is unreachable, has no quorum, or has a \
             different corosync.conf.",
         act: "Fix the problem that the condition's message names. The operator then checks the \
@@ -93,24 +97,26 @@ pages! { Refusal:
         act: "This is a bug in the operator. Please report it."
     }
     WrongGroup {
-        means: "The hosts that confirm a stage are not the current members.",
-        prevents: "The change could be confirmed while a member outside the group is cut off.",
+        means: "The hosts that would have to confirm a planned stage are not exactly the running \
+            members.",
+        prevents: "The change could count as successful while a member that was not asked is cut \
+            off.",
         act: "This is a bug in the operator. Please report it."
     }
     MembersMove {
-        means: "A stage removes a running node from the nodelist, or lists nodes that are not \
-            started in time.",
+        means: "A planned stage removes a running node from the nodelist, or adds nodes to it that \
+            the plan does not start in time.",
         prevents: "corosync expects the votes of all listed nodes. If two of them are not running, \
             all members can lose quorum.",
         act: "This is a bug in the operator. Please report it."
     }
     AddressNotOnHost {
-        means: "A stage gives a node an address that its host does not have.",
+        means: "A planned stage gives a node an address that its host does not have.",
         prevents: "corosync logs no error, and the node runs alone outside the cluster.",
         act: "Configure the address on the host, or change the spec."
     }
     AddressTwice {
-        means: "A stage gives two nodes the same address.",
+        means: "A planned stage gives two nodes the same address.",
         prevents: "corosync accepts this, and one of the two nodes is silently cut off.",
         act: "Remove the address from one of the hosts, or change the spec."
     }
@@ -130,43 +136,44 @@ pages! { Refusal:
         act: "Start the missing members, or change the votes first."
     }
     VotesMoveTooFar {
-        means: "A stage changes more than one vote at once.",
+        means: "A planned stage changes more than one quorum vote at once.",
         prevents: "While some members have the old nodelist and some the new one, two partitions \
             could both have a majority.",
         act: "This is a bug in the operator. Please report it."
     }
     AddressMoves {
-        means: "A stage changes an address of an existing link.",
+        means: "A planned stage changes an address of an existing link.",
         prevents: "corosync rejects this in a reload. A member that restarts would find no peers \
             at the new address.",
         act: "This is a bug in the operator. Please report it."
     }
     PortMoves {
-        means: "A stage changes the port of an existing link.",
+        means: "A planned stage changes the port of an existing link.",
         prevents: "corosync shows the new port but keeps the old socket. A member that restarts \
             later uses the new port and is isolated.",
         act: "This is a bug in the operator. Please report it."
     }
     SharedSocket {
-        means: "A stage gives a node two links with the same address and port.",
+        means: "A planned stage gives a node two links with the same address and port.",
         prevents: "corosync silently uses one socket for both, so the two links fail together.",
         act: "Give the links different ports or networks in the spec. If they already differ, \
             report a bug."
     }
     CryptoMoves {
-        means: "A stage changes the encryption, although the spec does not request it.",
+        means: "A planned stage changes the encryption, although the spec does not request it.",
         prevents: "Removing the crypto settings takes effect at once. Cluster traffic would be \
             unencrypted without any warning.",
         act: "This is a bug in the operator. Please report it."
     }
     TokenShrinks {
-        means: "A stage shortens the token timeout, although the spec does not request it.",
+        means: "A planned stage shortens the token timeout, although the spec does not request it.",
         prevents: "corosync scales the timeout by the number of nodes on link 0. Without that link \
             the timeout silently shrinks, and a short stall evicts members.",
         act: "This is a bug in the operator. Please report it."
     }
     PingsLate {
-        means: "A stage changes the token timeout, but no later stage checks the ping times.",
+        means: "A planned stage changes the token timeout, but no later stage checks knet's ping \
+            interval and timeout, which derive from it.",
         prevents: "corosync derives the ping times only at the next reload. Until then, link \
             failures are detected according to the old timeout.",
         act: "This is a bug in the operator. Please report it."
@@ -179,20 +186,22 @@ pages! { Refusal:
             value is derived from the token timeout, so set both or neither."
     }
     NoVerifiedLink {
-        means: "A stage leaves two nodes without a link between them that is known to work.",
+        means: "A planned stage leaves two nodes without a link between them that is known to \
+            work.",
         prevents: "The two nodes would lose contact, and the membership would break. Without any \
             other link, every member would be isolated.",
         act: "Repair the remaining link. The operator then checks the plan again."
     }
     ActionMisplaced {
-        means: "A host is given an action that is not allowed for it in that stage.",
+        means: "A planned stage gives a host an action, such as creating or joining a cluster, \
+            that is not allowed for it at that point.",
         prevents: "For example, a running member that creates a cluster would leave its current \
             one.",
         act: "This is a bug in the operator. Please report it."
     }
     WrongRecipient {
-        means: "The authkey or the QDevice key is not encrypted with the receiving host's public \
-            key, or the receiver is neither a member nor a joiner.",
+        means: "The plan would encrypt the authkey or the QDevice key with a public key that is \
+            not the receiving host's, or send it to a host that is neither a member nor joining.",
         prevents: "Another machine could read the key. It could then impersonate a member on the \
             cluster network, or the cluster at QNetd.",
         act: "If the host was reinstalled, enrol it again. Otherwise find out who changed its key."
@@ -207,14 +216,15 @@ pages! { Refusal:
             before that."
     }
     ExchangeHalf {
-        means: "An authkey rotation leaves out a member, or includes one that did not receive the \
-            new key.",
+        means: "A planned authkey rotation leaves out a member, or includes one that would not \
+            have received the new key.",
         prevents: "With the new key on two of three hosts, a reload evicts the third or separates \
             the other two. Quorum is then lost for several seconds.",
         act: "This is a bug in the operator. Please report it."
     }
     ExchangeUnwanted {
-        means: "The authkey would be rotated although it already has the generation in the spec.",
+        means: "The plan rotates the authkey, although the rotation that the spec requests is \
+            already done.",
         prevents: "Every plan would rotate the key again. During each rotation, a manual reload \
             could split the cluster.",
         act: "This is a bug in the operator. Please report it."
@@ -262,7 +272,7 @@ pages! { Refusal:
             unchanged."
     }
     DisarmHalf {
-        means: "A stage disarms or arms high availability on only some of the members.",
+        means: "A planned stage disarms or arms high availability on only some of the members.",
         prevents: "A member that was left out would not re-arm high availability if the others \
             failed.",
         act: "This is a bug in the operator. Please report it."
@@ -273,12 +283,14 @@ pages! { Refusal:
         act: "This is a bug in the operator. Please report it."
     }
     Unproven {
-        means: "A stage changes something that no probe checks.",
-        prevents: "The stage would be confirmed while a member still uses the old value.",
+        means: "A planned stage changes something, but has no check (probe) that the change took \
+            effect on the hosts.",
+        prevents: "The stage would count as successful while a member still uses the old value.",
         act: "This is a bug in the operator. Please report it."
     }
     DropsMember {
-        means: "A plan removes a node from the nodelist that is still in the spec, or never was.",
+        means: "A plan removes a node from the nodelist, although the node is still in the spec or \
+            was never in it.",
         prevents: "A working node would be cut off from its cluster, together with its guests.",
         act: "If the spec has just changed, wait for the new plan. Otherwise report a bug."
     }
@@ -315,9 +327,9 @@ pages! { Refusal:
             at a time."
     }
     WitnessMayVote {
-        means: "The plan recovers lost quorum, but the witness may still vote. Either it is \
-            reachable and its vote would restore quorum, or it is unreachable and was not declared \
-            off.",
+        means: "The plan recovers lost quorum, but the witness (the host that runs corosync-qnetd) \
+            may still vote. Either it is reachable and its vote would restore quorum, or it is \
+            unreachable and was not declared off.",
         prevents: "A witness that the remaining members cannot reach may be voting for the other \
             nodes. These would then be a second quorate cluster with the same guests.",
         act: "Restore the witness, and make sure that corosync-qdevice on the remaining members \
@@ -343,7 +355,7 @@ pages! { Refusal:
     }
     AwayIsNeeded {
         means: "The plan changes members, votes, encryption or keys, or stops a daemon, while a \
-            member is declared away.",
+            member is declared away (temporarily off).",
         prevents: "One vote is already missing. After another vote change or stop, one more \
             failure would cost quorum. With an old key or transport, the away member would find no \
             peers when it returns.",
@@ -351,8 +363,8 @@ pages! { Refusal:
             `kubectl pvecm host dead NAME`."
     }
     NotBuried {
-        means: "A plan removes a node, but not every member records a tombstone with its name, \
-            node ID and machine ID.",
+        means: "A plan removes a node, but not every member would keep a record of the removal \
+            (tombstone) with the node's name, node ID and machine ID.",
         prevents: "A removed machine that boots with its old files would be treated as new. If one \
             member also has an old file, all members lose quorum.",
         act: "If the refusal persists, report a bug. Otherwise the plan was only outdated."
@@ -364,9 +376,10 @@ pages! { Refusal:
         act: "Omit `nodeId` from the spec, or choose an ID that was never used."
     }
     TombstonesNotHandedOn {
-        means: "A joining host would not receive exactly the tombstones that the members have.",
-        prevents: "The tombstones would be lost once the older members have left. A removed \
-            machine would then be treated as new, and its node ID would be reused.",
+        means: "A joining host would not receive exactly the records of removed nodes (tombstones) \
+            that the members have.",
+        prevents: "These records would be lost once the older members have left. A removed machine \
+            would then be treated as new, and its node ID would be reused.",
         act: "If the refusal persists, report a bug. Otherwise the plan was only outdated."
     }
     CleansTooMuch {
@@ -378,28 +391,29 @@ pages! { Refusal:
             planning."
     }
     SweepsMember {
-        means: "A plan archives the directory and the keys of a node that is still listed or has \
-            no tombstone.",
+        means: "A plan archives a node's directory in /etc/pve and its SSH keys, but the node is \
+            still in the nodelist or there is no record of its removal (tombstone).",
         prevents: "A member without its directory in /etc/pve loses its certificates and its \
             guests.",
         act: "This is a bug in the operator. Please report it."
     }
     RestartMissing {
-        means: "A stage changes a key that corosync reads only at start, but a member is not \
-            restarted afterwards.",
+        means: "A planned stage changes a setting that corosync reads only at start, but a member \
+            is not restarted afterwards.",
         prevents: "The member would use the old value while its file and cmap show the new one. \
             Its next boot would switch the setting on that host alone.",
         act: "This is a bug in the operator. Please report it."
     }
     StopMissing {
-        means: "A stage changes a key that requires stopping corosync on all members, but only \
-            reloads.",
+        means: "A planned stage changes a setting that requires stopping corosync on all members, \
+            but only reloads corosync.",
         prevents: "A reload keeps the old value. The first host to reboot would start with the new \
             one and might be isolated.",
         act: "This is a bug in the operator. Please report it."
     }
     OutageNotNeeded {
-        means: "A stage stops corosync on all members for a change that does not require it.",
+        means: "A planned stage stops corosync on all members for a change that does not require \
+            it.",
         prevents: "/etc/pve would be read-only for all guests, and high availability would have no \
             quorum, for no reason.",
         act: "This is a bug in the operator. Please report it."
@@ -411,21 +425,21 @@ pages! { Refusal:
         act: "If the refusal persists, report a bug. Otherwise the plan was only outdated."
     }
     TransportUnwanted {
-        means: "A stage changes to a transport that the spec does not request.",
+        means: "A planned stage changes to a transport that the spec does not request.",
         prevents: "All members would be stopped for an unwanted change. udp and udpu also have no \
             encryption and only one link.",
         act: "This is a bug in the operator. Please report it."
     }
     RiskHidden {
-        means: "A stage stops corosync, or changes the encryption or the authkey, but declares a \
-            lower risk.",
+        means: "A planned stage stops corosync, or changes the encryption or the authkey, but \
+            declares a lower risk level than that has.",
         prevents: "The change would start automatically although the rollout policy requires \
             approval.",
         act: "This is a bug in the operator. Please report it."
     }
     DatacenterHalf {
-        means: "A datacenter.cfg stage differs between members, has other actions, or occurs twice \
-            in one plan.",
+        means: "A planned stage that edits datacenter.cfg gives the members different edits or \
+            other actions too, or the plan has two such stages.",
         prevents: "A host that derives a different file would confirm the wrong content, or cause \
             a rollback on all hosts.",
         act: "This is a bug in the operator. Please report it."
@@ -438,8 +452,8 @@ pages! { Refusal:
         act: "No action is needed. The operator makes a plan for the current file."
     }
     DatacenterUnwanted {
-        means: "A stage changes a line of datacenter.cfg that the spec does not manage, or sets it \
-            to a different value.",
+        means: "A planned stage changes a line of datacenter.cfg that the spec does not manage, or \
+            sets it to a value that differs from the spec.",
         prevents: "Guest memory, which contains passwords and keys, would be sent unencrypted or \
             over an unintended network.",
         act: "This is a bug in the operator. Report it with the condition's message."
@@ -453,8 +467,8 @@ pages! { Refusal:
             the spec. The operator then makes a new plan."
     }
     DeviceCasts {
-        means: "A stage adds, changes or removes the QDevice while corosync-qdevice runs on a \
-            member.",
+        means: "A planned stage adds, changes or removes the QDevice while corosync-qdevice runs \
+            on a member.",
         prevents: "While the new file propagates, only some members count the QDevice's votes. If \
             the network splits then, both partitions can be quorate, and each starts the other's \
             guests.",
@@ -462,25 +476,25 @@ pages! { Refusal:
             first. Otherwise report a bug."
     }
     DeviceWrong {
-        means: "A stage configures a QDevice that does not work with these nodes: ffsplit without \
-            `votes: 1` or with an odd number of nodes, or nodes that do not have exactly one vote \
-            each.",
+        means: "A planned stage configures a QDevice that does not work with these nodes: ffsplit \
+            without `votes: 1` or with an odd number of nodes, or nodes that do not have exactly \
+            one vote each.",
         prevents: "corosync accepts this without an error. If corosync-qdevice then fails to \
             start, its votes are always missing, and a two-node cluster loses quorum at the first \
             failure.",
         act: "This is a bug in the operator. Report it with the condition's message."
     }
     DeviceUnwanted {
-        means: "A stage configures a QDevice with an address or an algorithm that does not match \
-            the spec.",
+        means: "A planned stage configures a QDevice with an address or an algorithm that does not \
+            match the spec.",
         prevents: "An unknown machine would decide which partition survives a split.",
         act: "If the witness's address has just changed, wait for the new plan. Otherwise report a \
             bug."
     }
     CertificateForeign {
-        means: "A stage gives a host the wrong QDevice certificate, or starts corosync-qdevice \
-            without one. The certificate must come from the spec's witness, name this cluster, and \
-            be either requested by the host or stored in the Secret.",
+        means: "A planned stage gives a host the wrong QDevice certificate, or starts \
+            corosync-qdevice without one. The certificate must come from the QNetd server in the \
+            spec, name this cluster, and be either requested by the host or stored in the Secret.",
         prevents: "QNetd would reject the host, so the QDevice's vote would be missing at the next \
             failure. With another cluster's certificate, the host could impersonate that \
             cluster.",

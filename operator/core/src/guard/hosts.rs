@@ -62,7 +62,7 @@ fn stopped_fault(view: &HostView) -> Option<&'static str> {
     common_fault(view).or(view.paused.then_some("is paused"))
 }
 
-/// Checks a host that is away, and so is not expected to be connected.
+/// Checks a host that was declared away (temporarily off), and so is not expected to be connected.
 fn away_fault(view: &HostView) -> Option<&'static str> {
     let faults = [
         (view.witness, "is a witness"),
@@ -158,11 +158,11 @@ pub(super) fn check_node_names(case: &GuardInput<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Prevents a stage from being confirmed while a member outside its group is cut off. It also
-/// prevents the immediate loss of quorum from listing too many nodes that are not running
-/// (corosync.md 5.1: five listed, four lost).
+/// Checks that all running members take part in confirming each stage. Otherwise it could succeed
+/// while one of them is cut off. Also prevents the immediate loss of quorum from a nodelist with
+/// too many nodes that are not running (corosync.md 5.1).
 pub(super) fn check_stage_groups(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    // Dead nodes do not count as listed too early.
+    // Only one node may be in the nodelist before it runs. Dead nodes do not count towards that.
     let dead = if case.recovers() { case.stopped.clone() } else { case.dead_awaiting_removal() };
     for step in &case.steps {
         let (stage, listed) = (step.number, step.config.ids());
@@ -266,7 +266,7 @@ fn normalise(address: &str) -> Result<IpAddr, String> {
     address.parse().map_err(|_| address.to_ascii_lowercase())
 }
 
-/// Returns the addresses that a stage's configuration has and the parent does not.
+/// Returns the addresses that a stage's corosync.conf has and the one before the plan does not.
 fn new_addresses<'s>(
     case: &'s GuardInput<'_>,
     step: &'s Step<'_>,

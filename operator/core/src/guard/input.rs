@@ -16,7 +16,7 @@ use crate::quorum::{Votes, expected};
 use crate::removed_nodes::has_left;
 use crate::separation::separates;
 
-/// All data that a guard may read.
+/// All data that the safety checks on a plan (guards) may read.
 #[derive(Debug)]
 pub(super) struct GuardInput<'a> {
     pub desired: &'a DesiredCluster,
@@ -155,8 +155,9 @@ impl<'a> GuardInput<'a> {
         stopped.map(|node| node.id).collect()
     }
 
-    /// Returns the parent's nodes, except those that have stopped, are away or have no cluster
-    /// state. A listed host has no cluster state if its join ended before corosync started.
+    /// Returns the nodes in the nodelist before the plan, except those that have stopped, are away
+    /// or have no cluster state. A listed host has no cluster state if its join ended before
+    /// corosync started.
     fn members(&self) -> BTreeSet<NodeId> {
         let has_nothing =
             |name| self.node(name).and_then(|node| self.view(node)).is_some_and(HostView::is_empty);
@@ -211,7 +212,7 @@ impl<'a> GuardInput<'a> {
         self.listed(id).is_some_and(|view| view.declared_dead().is_some())
     }
 
-    /// Returns the host report of a node in the parent's nodelist.
+    /// Returns the host report of a node that is in the nodelist before the plan.
     pub fn listed(&self, id: NodeId) -> Option<&'a HostView> {
         let listed = self.parent.as_ref()?.config.node(id)?;
         self.view(self.node(&listed.name)?)
@@ -242,7 +243,7 @@ impl<'a> GuardInput<'a> {
         self.leaves(host) || archives && !joins
     }
 
-    /// Whether a node is away, so that no stage waits for it.
+    /// Whether a node was declared away (temporarily off), so that no stage waits for it.
     pub fn is_away(&self, node: &DesiredNode) -> bool {
         let mut listed = self.parent.iter().flat_map(|parent| &parent.config.nodes);
         listed.any(|listed| listed.name == node.name && self.away.contains(&listed.id))

@@ -108,8 +108,9 @@ struct StageLinks {
 }
 
 /// Prevents the isolation of every node. corosync silently accepts the removal of the last working
-/// link (corosync.md 6.3). A pair that loses a link must keep one that was seen connected, before
-/// the plan or by an earlier stage's probes. A pair without a working link may gain one.
+/// link (corosync.md 6.3). A pair of nodes that loses a link must keep one that was seen connected,
+/// before the plan or by the checks of an earlier stage. A pair without a working link may gain
+/// one.
 pub(super) fn check_pairs_keep_verified_link(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some(parent) = &case.parent else {
         return Ok(());

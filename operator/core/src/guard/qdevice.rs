@@ -48,7 +48,8 @@ pub(super) fn check_quorum_without_qdevice(case: &GuardInput<'_>) -> Result<(), 
             let present: u64 = counted.map(|(_, votes)| u64::from(*votes)).sum();
             let of_device = parsed.device_votes();
             let expected = expected(&votes) + of_device;
-            // In this case corosync-qdevice keeps running, so a rollback still has its votes.
+            // If the QDevice is removed together with a dead node, corosync-qdevice keeps running,
+            // so a rollback still has its votes.
             let is_cast = is_removed_with_dead_nodes(case, step);
             let present = present + if is_cast { of_device } else { 0 };
             if !is_quorate(present, expected) {
@@ -174,7 +175,8 @@ fn is_valid_request(case: &GuardInput<'_>, action: &Action) -> bool {
     own && view.holder(cluster).is_none() && targets_desired_qdevice(case, cluster, *witness)
 }
 
-/// Whether an import matches the Secret's current content, from which the key will be encrypted.
+/// Whether an action that imports a QDevice certificate matches the current content of the Secret,
+/// from which the host will get the private key.
 fn is_valid_import(case: &GuardInput<'_>, action: &Action) -> bool {
     let Action::ImportCertificate { cluster, authority, witness, .. } = action else {
         return false;
@@ -201,7 +203,8 @@ pub(super) fn is_removed_with_dead_nodes(case: &GuardInput<'_>, step: &Step<'_>)
         let node = before.config.node(*id).and_then(|node| case.node(&node.name));
         node.and_then(|node| case.view(node)).is_some_and(|view| view.device.casts)
     });
-    // A node that is not known to be off counts as running, and the quorums then do not overlap.
+    // A node that is not known to be off counts as running. The removal is then unsafe, because two
+    // partitions could both be quorate.
     let running = u64::try_from(step.staying().len()).unwrap_or(u64::MAX);
     let [old, new] = [before, &step.config].map(|parsed| expected(&parsed.votes()));
     let meets = |device: &QuorumDevice| parts_meet((old, device.votes_of(old)), new, running);

@@ -23,8 +23,9 @@ pub(super) fn check_recovery_needed(case: &GuardInput<'_>) -> Result<(), Refusal
     }
 }
 
-/// Prevents a split brain through the witness. An unreachable witness may be keeping the nodes that
-/// were declared dead quorate right now. A reachable one may be all that the survivors need.
+/// Prevents a split brain through the witness (the QNetd host). If it is unreachable, its vote may
+/// be keeping the supposedly dead nodes quorate right now. If it is reachable, its vote may be all
+/// that the survivors need.
 pub(super) fn check_witness_cannot_vote(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some(parent) = case.parent.as_ref().filter(|_| case.recovers()) else { return Ok(()) };
     let Some((host, witness)) = witness(case, parent) else { return Ok(()) };
@@ -70,8 +71,8 @@ pub(super) fn check_only_dead_nodes_lose_votes(case: &GuardInput<'_>) -> Result<
     Ok(())
 }
 
-/// Whether exactly the members lower the expected votes, by exactly the votes of the stopped nodes.
-/// The tombstone guard in `removal` checks that these nodes were declared dead.
+/// Whether all running members, and no other host, lower the expected votes by exactly the votes of
+/// the stopped nodes. The `removal` module checks that these nodes were declared dead.
 fn is_valid_lowering(case: &GuardInput<'_>, step: &Step<'_>, parent: &ParsedConfig) -> bool {
     let wanted = u32::try_from(expected(&member_votes(case, parent)))
         .ok()
@@ -82,7 +83,7 @@ fn is_valid_lowering(case: &GuardInput<'_>, step: &Step<'_>, parent: &ParsedConf
         && step.stage.actions.values().all(|own| Some(own) == wanted.as_ref())
 }
 
-/// Whether the stage removes all those nodes at once and keeps the members' votes.
+/// Whether the stage removes all dead nodes at once and keeps the other members' votes.
 fn is_valid_removal(case: &GuardInput<'_>, step: &Step<'_>, parent: &ParsedConfig) -> bool {
     step.stage.course == Course::Write
         && step.lowers().next().is_none()

@@ -6,7 +6,7 @@ use crate::conf::{Cipher, Hash, Transport};
 use crate::ha::{DisarmObstacle, MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, STOP_BY_HAND};
 use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
 
-/// Why a guard refused a plan. The variant's name is the condition's reason.
+/// Why a safety check (guard) refused a plan. The variant's name is the condition's reason.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// A plan without stages would count as done at once.
@@ -65,7 +65,7 @@ pub enum Refusal {
         /// `cluster_name` in the file.
         name: String,
     },
-    /// A version is not higher than all earlier ones.
+    /// A `config_version` is not higher than all earlier ones.
     #[error("stage {stage}: config_version {version} is not above all used or reserved versions")]
     VersionNotAbove {
         /// The stage.
@@ -201,7 +201,7 @@ pub enum Refusal {
         /// The hash after the stage.
         hash: Hash,
     },
-    /// Shorter stalls than before would evict nodes.
+    /// The token timeout would shrink, so that shorter stalls than before would evict nodes.
     #[error("stage {stage} shortens the token timeout from {from_millis} ms to {to_millis} ms")]
     TokenShrinks {
         /// The stage.
@@ -258,7 +258,7 @@ pub enum Refusal {
         /// The receiving host.
         to: HostName,
     },
-    /// A reload would evict a member.
+    /// A member's authkey differs or is unknown, so a reload could evict it.
     #[error("the authkey of {host} differs from the other members' key, or was not reported")]
     AuthkeysDiffer {
         /// The host.
@@ -307,7 +307,7 @@ pub enum Refusal {
         /// The storage.
         storage: String,
     },
-    /// A member would not record the tombstone of a removed node.
+    /// A member would not keep a record (tombstone) of a removed node.
     #[error("stage {stage}: the members' tombstones do not match the nodes that it removes")]
     NotBuried {
         /// The stage.
@@ -327,7 +327,7 @@ pub enum Refusal {
         /// The host.
         host: HostName,
     },
-    /// A stage needs all members, but one is away.
+    /// A stage needs all members, but one was declared away (temporarily off).
     #[error(
         "stage {stage} needs all members, but {host} is away; until it returns, only links, \
          timing, logging and datacenter.cfg can change"
@@ -344,7 +344,7 @@ pub enum Refusal {
         /// A surviving host.
         host: HostName,
     },
-    /// A recovery would run while the witness may vote for either side.
+    /// Lost quorum would be recovered while the witness (the QNetd host) may vote for either side.
     #[error(
         "quorum recovery is unsafe: the witness {host} could restore quorum, or is unreachable \
          and was not declared off"
@@ -359,7 +359,7 @@ pub enum Refusal {
         /// The stage.
         stage: usize,
     },
-    /// A joiner would not get the cluster's tombstones.
+    /// A joining host would not get the cluster's records of removed nodes (tombstones).
     #[error("stage {stage}: the tombstones given to the joiner {host} differ from the members'")]
     TombstonesNotHandedOn {
         /// The stage.
@@ -375,7 +375,8 @@ pub enum Refusal {
         /// The node.
         node: NodeName,
     },
-    /// References would be removed without permission, or those of a node that is not leaving.
+    /// A node would be removed from storages or rules without the spec's permission, or although it
+    /// is not leaving.
     #[error("stage {stage} removes references to {node} that may not be removed")]
     CleansTooMuch {
         /// The stage.
@@ -448,12 +449,12 @@ pub enum Refusal {
     /// High availability would stay disarmed.
     #[error("the plan disarms high availability but does not re-arm it")]
     StaysDisarmed,
-    /// A stage would be confirmed without a required probe.
+    /// A stage lacks a check (probe) that its change took effect.
     #[error("stage {stage} has no probe for `{what}`")]
     Unproven {
         /// The stage.
         stage: usize,
-        /// The cmap key, link or membership that is not probed.
+        /// The cmap key, link or membership that is not checked.
         what: String,
     },
     /// A member would keep the old value of a key that a reload ignores.
@@ -492,7 +493,8 @@ pub enum Refusal {
         /// The transport.
         to: Transport,
     },
-    /// The members would derive different files, or the change could not be rolled back.
+    /// The members would derive different datacenter.cfg files, or the edit could not be rolled
+    /// back.
     #[error(
         "stage {stage} must make the same datacenter.cfg edit on all members, and nothing else"
     )]
@@ -530,7 +532,8 @@ pub enum Refusal {
         /// The network.
         network: IpNet,
     },
-    /// Two partitions could both be quorate.
+    /// The QDevice would change while corosync-qdevice runs, so two partitions could both be
+    /// quorate.
     #[error("stage {stage} changes the QDevice while corosync-qdevice may be voting on {host}")]
     DeviceCasts {
         /// The stage.
@@ -567,7 +570,8 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// The prefix of every refusal message. It tells refusals from blockers with the same reason.
+    /// The prefix of every refusal message. It distinguishes a refused plan from a failure to plan
+    /// (blocker) with the same reason name.
     pub const BEGINS: &str = "the plan is refused: ";
 
     /// Returns the message, including the prefix.

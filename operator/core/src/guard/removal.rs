@@ -61,7 +61,7 @@ pub(super) fn check_dead_nodes_offline(case: &GuardInput<'_>) -> Result<(), Refu
         if dead.declared_dead().is_none() {
             continue;
         }
-        // `hosts` already checks that the node is not in any member's membership.
+        // The `hosts` module already checks that no member has the node in its corosync membership.
         let sees = |view: &HostView| {
             links.iter().any(|link| !view.link_faults.contains(&(*link, node.id)))
         };
@@ -77,7 +77,8 @@ pub(super) fn check_dead_nodes_offline(case: &GuardInput<'_>) -> Result<(), Refu
 /// its database, and the guests' directory in /etc/pve then belongs to no node. A host that becomes
 /// standalone keeps its guests and its own storages.
 pub(super) fn check_leaving_nodes_unreferenced(case: &GuardInput<'_>) -> Result<(), Refusal> {
-    // Guests and references cannot be changed without quorum, so they are handled afterwards.
+    // In a quorum recovery, guests and references to the node are handled afterwards, because they
+    // cannot be changed without quorum.
     if case.recovers() {
         return Ok(());
     }
@@ -167,8 +168,8 @@ pub(super) fn check_reference_cleanup(case: &GuardInput<'_>) -> Result<(), Refus
     Ok(())
 }
 
-/// Prevents the loss of quorum when a removed machine returns with its old files. Without a
-/// tombstone, the members would let it in again (corosync.md 9.2).
+/// Prevents the loss of quorum when a removed machine returns with its old files. Without a record
+/// of its removal (tombstone), the members would let it in again (corosync.md 9.2).
 pub(super) fn check_tombstones_recorded(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let is_tombstone = |action: &Action| matches!(action, Action::Bury(_));
@@ -212,8 +213,9 @@ pub(super) fn check_node_ids_not_reused(case: &GuardInput<'_>) -> Result<(), Ref
     Ok(())
 }
 
-/// Prevents tombstones from being lost as members are replaced one by one. A removed node's ID
-/// would then be reused, and its old machine would be treated as a new one.
+/// Prevents the records of removed nodes (tombstones) from being lost as members are replaced one
+/// by one. A removed node's ID would then be reused, and its old machine would be treated as a new
+/// one.
 pub(super) fn check_joiners_get_tombstones(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let members = authkey::members(case);
     let known: BTreeSet<&Tombstone> = members.values().flat_map(|view| &view.tombstones).collect();
@@ -242,7 +244,8 @@ pub(super) fn check_node_file_cleanup(case: &GuardInput<'_>) -> Result<(), Refus
             let lists = |parsed: &ParsedConfig| {
                 parsed.config.nodes.iter().any(|node| node.name == gone.name)
             };
-            // Ignore `keeps_key`: the planner decides whether the node's key is still accepted.
+            // Compare without `keeps_key` (whether the machine still has the authkey). The planner
+            // sets it to decide whether the node's SSH key is still accepted.
             let is_same_node = |removed: &&Tombstone| {
                 **removed == Tombstone { keeps_key: removed.keeps_key, ..gone.clone() }
             };

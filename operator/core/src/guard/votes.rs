@@ -59,8 +59,8 @@ pub(super) fn check_quorum_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
             let counted = votes.iter().filter(|(id, _)| up.contains(id));
             let present = counted.map(|(_, votes)| u64::from(*votes)).sum();
             let expected = expected(&votes);
-            // With special quorum options the votes do not change, so the members keep their
-            // quorum. Before a recovery there is no quorum to lose (see `recovery`).
+            // With quorum options such as `two_node`, no plan may change votes, so the members keep
+            // their quorum. Before a recovery there is no quorum to lose (see `recovery`).
             if is_plain(text) && !case.is_before_recovery(text) && !is_quorate(present, expected) {
                 return Err(Refusal::NotQuorate { stage: step.number, present, expected });
             }

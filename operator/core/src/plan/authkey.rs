@@ -17,7 +17,8 @@ use crate::ids::HostName;
 use crate::observed::ObservedCluster;
 use crate::removed_nodes::is_key_lost;
 
-/// Returns the generation of the current key. A host that received the key may not know it.
+/// Returns the generation (rotation counter) of the current authkey. A host that only received the
+/// key may not know that number.
 pub(super) fn generation(baseline: &Baseline<'_>) -> u32 {
     let keys = baseline.members.values().filter_map(|member| member.view.authkey);
     keys.map(|key| key.generation).max().unwrap_or(0)
@@ -105,7 +106,8 @@ fn refuse_unknown(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     }
 }
 
-/// Adds a stage in which the lowest host generates the key and the others stage an encrypted copy.
+/// Adds a stage in which the member with the lowest ID generates the new authkey. The others
+/// receive it encrypted and store it next to the old one.
 fn stage_key(builder: &mut PlanBuilder<'_>, baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     let mut members = baseline.members.values();
     let Some(maker) = members.next().map(|member| member.node.host.clone()) else {

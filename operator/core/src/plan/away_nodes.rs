@@ -1,4 +1,4 @@
-//! Handles members that an administrator has declared away.
+//! Handles members that an administrator has declared away, that is, temporarily off.
 //!
 //! While such a node is unreachable, it stays in the nodelist, its vote is missing, and it takes
 //! part in no change. Once it is reachable, it is a normal member despite the declaration.

@@ -149,7 +149,8 @@ fn counts(desired: &DesiredCluster, config: &Config, Member { node, view }: &Mem
         || is_listed && view.declared_dead().is_none()
 }
 
-/// Returns warnings about removed hosts that the operator ignores because of their file.
+/// Returns warnings about removed hosts that the operator ignores because their corosync.conf is
+/// invalid or belongs to another cluster.
 pub(super) fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
     let leaving = leaving(desired, observed);
     if leaving.is_empty() {
@@ -374,13 +375,14 @@ fn gone<'a>(
     here.filter(|member| !member.view.is_empty()).collect()
 }
 
-/// Checks that a member has the current configuration in /etc/pve, on its disk and in its daemon.
-/// Lasting drift of disk or daemon is accepted if some member runs the configuration of /etc/pve.
-/// A configuration that no daemon runs is unproven.
+/// Checks that a member has the current configuration in /etc/pve, on its disk and in its daemon. A
+/// lasting difference (drift) on the disk or in the daemon is accepted, to be repaired, if some
+/// member runs the configuration of /etc/pve. Otherwise that configuration is not known to work.
 fn agrees(baseline: &Baseline<'_>, member: &Member<'_>) -> Result<(), Obstacle> {
     let Member { node, view } = member;
     let (host, version) = (&node.host, baseline.conf.version);
-    // Its files are outdated too, but the exit reason is what the administrator has to fix.
+    // corosync is not running on this host. Its files may be outdated too, but the administrator
+    // has to fix the reason why it exited.
     if let Some(why) = &view.idle {
         return Obstacle::stop(Blocker::NotQuorate, format!("{host}: {why}"));
     }

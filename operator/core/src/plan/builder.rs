@@ -1,4 +1,5 @@
-//! Builds the stages of a plan in order, with their configurations, versions and probes.
+//! Builds the stages of a plan in order, with their configurations, their versions and the checks
+//! that confirm them (probes).
 //!
 //! A writing stage reserves two values of `config_version`: one for its configuration and the next
 //! for its rollback configuration, even if that is never used. So every host rolls back to the same
@@ -182,7 +183,8 @@ impl<'a> PlanBuilder<'a> {
             let exchange = Action::ExchangeAuthkey { generation };
             (host.clone(), vec![exchange])
         });
-        // Allow time for the write, and for the ping timeout that the probe waits for.
+        // Allow time for the write, and for knet's ping timeout, which must pass before the links
+        // count as verified.
         let needed_secs = 10 + ping_timeout_millis(&self.config).div_ceil(1000);
         if let Some(stage) = self.stages.last_mut() {
             stage.risk = Risk::of_reload(&self.config, &self.config, true);
@@ -344,7 +346,8 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    /// Adds a stage that removes a stopped node from the nodelist and records its tombstone.
+    /// Adds a stage that removes a stopped node from the nodelist and records the removal
+    /// (tombstone).
     pub fn remove(&mut self, gone: &Tombstone) -> Result<(), Obstacle> {
         let risk = self.leaving_risk();
         self.remove_from_nodelist(std::slice::from_ref(gone), risk)

@@ -39,7 +39,8 @@ fn ignoring_version(traffic: Traffic, setting: TransferWish, view: &HostView) ->
     sets_replication.then(|| view.fitness.version_without_replication()).flatten()
 }
 
-/// A line that a member ignores must not be reported as applied.
+/// Refuses a line that a member's pve-cluster is too old to read, because it would be reported as
+/// applied.
 fn refuse_ignored(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     let outdated = baseline.up().filter_map(|(_, Member { node, view })| {
         let mut settings = desired.datacenter.iter();

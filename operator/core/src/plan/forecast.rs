@@ -1,7 +1,8 @@
-//! Plans a spec to its end on a projected state, so that no change starts for a spec that cannot be
+//! Plans all changes that a spec needs in advance, so that none starts if the spec cannot be
 //! reached.
 //!
-//! The same planner and guards that will run later run now, on what [`super::projection`] predicts.
+//! The same planner and safety checks (guards) that will run later run now, on the cluster state
+//! that [`super::projection`] predicts.
 
 use super::baseline::Baseline;
 use super::report::{Blocker, Class, Obstacle, Report};
@@ -64,7 +65,8 @@ fn follow(
     Ok(())
 }
 
-/// Why the planner proposes a change, which decides what a later obstacle means for it.
+/// Why the planner proposes a change. This decides whether the change is held back when one of the
+/// changes after it cannot be planned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Motive {
     /// The spec asks for it.
@@ -121,7 +123,7 @@ fn removes_a_voter(stages: &[Stage]) -> bool {
         || has(&Action::StopDevice {}) && !has(&Action::StartDevice {})
 }
 
-/// Whether a blocker describes a transient state, rather than a spec or host to correct.
+/// Whether a reason for not planning (blocker) is transient, rather than a spec or host to correct.
 fn is_temporary(blocker: Blocker) -> bool {
     blocker.class() == Class::Waiting
         || matches!(

@@ -30,7 +30,8 @@ pub(super) fn with_ha_stages(
         return Ok(plan);
     };
     baseline.up().try_for_each(|(_, member)| can_disarm(member))?;
-    // A failure to arm ends the change, and no later change cleans up after a removed node.
+    // Re-arm HA only after the removed node's files are cleaned up. A failure to arm ends the
+    // change, and no later change would do the cleanup.
     let cleans_up = |stage: &Stage| {
         stage.actions.values().flatten().any(|action| matches!(action, Action::Sweep(_)))
     };
@@ -90,7 +91,7 @@ fn stops(stages: &[Stage], host: &HostName) -> bool {
     stages.iter().filter_map(|stage| stage.actions.get(host)).flatten().any(Action::stops_for_good)
 }
 
-/// A dissolution never disarms, because it leaves no cluster to arm again.
+/// Dissolving a cluster never disarms HA, because no cluster is left to arm it again.
 fn should_disarm(desired: &DesiredCluster) -> bool {
     match desired.rollout.high_availability {
         HighAvailability::Disarm => !desired.dissolves,

@@ -1,5 +1,5 @@
-//! The help text of each blocker. The behaviour of hosts and corosync is documented in corosync.md
-//! and pmxcfs.md.
+//! The help text for each reason why no change can be planned (blocker). The behaviour of hosts and
+//! corosync is documented in corosync.md and pmxcfs.md.
 
 use super::report::Blocker;
 use crate::explain::pages;
@@ -40,17 +40,18 @@ pages! { Blocker:
         means: "The host belongs to another PveCluster.",
         prevents: "Two PveClusters would overwrite each other's corosync.conf on one machine, and \
             both clusters would lose that member.",
-        act: "Remove the host from one of the two specs. The PveCluster that claimed it first \
-            keeps it until it releases the claim."
+        act: "Remove the host from one of the two specs. The PveCluster that took the host first \
+            keeps it until it releases the host."
     }
     HostPaused {
         means: "The change needs a host that is paused: `spec.paused` of its PveHost is true.",
-        prevents: "The host would not confirm the stage, and the stage would be rolled back on all \
-            hosts.",
+        prevents: "The host would not confirm its part of the change, so that step (stage) would \
+            be rolled back on all hosts.",
         act: "Set `spec.paused` of the PveHost to false when the work on that machine is done."
     }
     HostIsWitness {
-        means: "The spec lists a host as a node, but the role of its PveHost is Witness.",
+        means: "The spec lists a host as a node, but the role of its PveHost is Witness: a machine \
+            outside the cluster that runs corosync-qnetd.",
         prevents: "The machine would vote twice, as a member and through the QDevice. After a \
             network split, the wrong partition could have quorum.",
         act: "Remove the host from `spec.nodes`, or enrol another machine."
@@ -64,8 +65,8 @@ pages! { Blocker:
             wrong, correct the node's name, or point `hostRef` to the right PveHost."
     }
     SealingKeyMissing {
-        means: "A host that is to receive an authkey has not yet published the public key with \
-            which it is encrypted.",
+        means: "A host that is to receive the corosync authkey has not yet published the public \
+            key with which the authkey is encrypted for it.",
         prevents: "If the authkey were sent unencrypted, anyone who can read the API could join \
             the cluster network.",
         act: "Wait: the agent publishes the public key with its first report. If it does not, \
@@ -108,7 +109,8 @@ pages! { Blocker:
             the change by itself."
     }
     LaterChangeRefused {
-        means: "The spec needs several changes, and a guard refuses one of the later ones.",
+        means: "The spec needs several changes, and a safety check (guard) refuses the plan for \
+            one of the later ones.",
         prevents: "The earlier changes would be made for nothing, and the cluster would match \
             neither the old spec nor the new one.",
         act: "The message names the change and the guard. `kubectl pvecm explain --reason GUARD` \
@@ -130,7 +132,7 @@ pages! { Blocker:
     AgentTooOld {
         means: "The agent on a host is too old for something that the change does.",
         prevents: "An agent that cannot read a change takes no part in it, nor in any later one. \
-            The stage would be rolled back on all hosts at every attempt.",
+            The change would be rolled back on all hosts at every attempt.",
         act: "On each host that is named, one after the other, install the agent's package in the \
             operator's version. This restarts only the agent."
     }
@@ -180,7 +182,8 @@ pages! { Blocker:
     }
     ConfigUnknown {
         means: "No host has reported the content of the current corosync.conf yet.",
-        prevents: "A plan made without it would overwrite keys that the operator does not know.",
+        prevents: "A plan made without it would overwrite settings that the operator does not \
+            know.",
         act: "Wait: the agents send it within seconds. If they do not, check their logs."
     }
     ConfigNotUnderstood {
@@ -195,7 +198,8 @@ pages! { Blocker:
         means: "A member is outside the quorate membership: it is powered off, cut off from the \
             others, or does not run corosync. The other members may still have quorum: see the \
             `Quorate` condition. A split brain also has this reason.",
-        prevents: "If one more member stopped, or one vote moved, the rest could lose quorum.",
+        prevents: "If one more member stopped, or a member's votes changed, the rest could lose \
+            quorum.",
         act: "Bring back the member that the message names: check `systemctl status corosync \
             pve-cluster` there, then its network. If the machine is permanently lost, declare it \
             dead: `kubectl pvecm host dead NAME`. If quorum is lost because the other machines are \
@@ -308,8 +312,8 @@ pages! { Blocker:
     }
     DeadIsSeen {
         means: "A machine was declared dead, but it is still running: its agent sends heartbeats, \
-            it is in the membership, a link to it is connected, or it is connected to the \
-            witness.",
+            it is in the membership, a link to it is connected, or it is connected to the witness \
+            (the host that runs corosync-qnetd).",
         prevents: "The machine may still run its guests. If the others remove it, the same guests \
             can be started elsewhere as well, and two copies write to one disk.",
         act: "Power the machine off, at its plug or through its BMC, and make sure that nothing \
@@ -317,9 +321,9 @@ pages! { Blocker:
             host back NAME`."
     }
     HostAway {
-        means: "A member is declared away. Links, timing, logging and datacenter.cfg can change \
-            without it. Changes of members, votes, encryption and the authkey, restarts and \
-            outages wait for it.",
+        means: "A member is declared away (temporarily off). Links, timing, logging and \
+            datacenter.cfg can change without it. Changes of members, votes, encryption and the \
+            authkey, and all restarts of corosync, wait for it.",
         prevents: "One vote is already missing. If votes changed or another member stopped, one \
             more failure would cost quorum. Without the new key or transport, the absent member \
             could not reconnect when it returns.",
@@ -332,10 +336,10 @@ pages! { Blocker:
             that is to join.",
         prevents: "HA would treat the stopped host as failed and start its guests elsewhere. The \
             watchdog would reset every host that has no quorum for a minute.",
-        act: "For a removal, set `rollout.highAvailability: Disarm`. On Proxmox VE 8, and for a \
-            dissolution, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl stop \
-            pve-ha-crm` on all nodes. The guests keep running, and the change continues about a \
-            minute later. Start both again afterwards. On a host that is to join, remove its HA \
+        act: "For a removal, set `rollout.highAvailability: Disarm`. On Proxmox VE 8, and to \
+            dissolve a cluster, run `systemctl stop pve-ha-lrm` on all nodes and then `systemctl \
+            stop pve-ha-crm` on all nodes. The guests keep running, and the change continues about \
+            a minute later. Start both again afterwards. On a host that is to join, remove its HA \
             resources and wait about 15 minutes."
     }
     NoSpareLink {
@@ -372,9 +376,9 @@ pages! { Blocker:
             majority. The operator's calculation would be wrong, and the cluster could lose \
             quorum.",
         act: "Remove the option by hand if you do not need it, or leave members and votes as they \
-            are. Two cases work without that: a dead node of two is removed together with \
-            `two_node`, and lost quorum can be recovered with `two_node` or a QDevice in the \
-            file."
+            are. Two cases work with the option in place: if one of two nodes is dead, it is \
+            removed together with `two_node`, and lost quorum can be recovered with `two_node` or \
+            a QDevice in the file."
     }
     AuthkeysDiffer {
         means: "The file /etc/corosync/authkey is not the same on every member.",
@@ -443,15 +447,16 @@ pages! { Blocker:
             Or upgrade every member to Proxmox VE 9."
     }
     NotAWitness {
-        means: "`quorum.device.hostRef` names a host whose role is not Witness.",
+        means: "`quorum.device.hostRef` names a host whose role is not Witness, the role for a \
+            machine that runs corosync-qnetd.",
         prevents: "The vote of the QDevice must come from outside the cluster. If a member gave it \
             as well, both votes would be lost when that machine fails.",
         act: "Enrol a machine outside the cluster with `kubectl pvecm host enrol NAME --witness`, \
             or name one that already is a witness."
     }
     WitnessNotReady {
-        means: "The agent on the witness has not yet reported that QNetd runs there and has a \
-            certificate to sign with.",
+        means: "The agent on the witness (the host for corosync-qnetd) has not yet reported that \
+            QNetd runs there and has a certificate to sign with.",
         prevents: "The nodes would expect the votes of a QDevice that does not answer. With `lms`, \
             no node may fail then.",
         act: "Wait: the agent sets up QNetd within seconds. If it does not, check on the witness \
@@ -459,9 +464,10 @@ pages! { Blocker:
             pvecm-agent`."
     }
     DeviceNameTaken {
-        means: "The witness already votes for another cluster of the same name. Or nodes that do \
-            not belong to this cluster still vote there under its name, for example those of a \
-            deleted PveCluster. Names that differ only in case count as the same.",
+        means: "The witness (the host that runs corosync-qnetd) already votes for another cluster \
+            of the same name. Or it still serves nodes of another cluster under this name, for \
+            example those of a deleted PveCluster. Names that differ only in case count as the \
+            same.",
         prevents: "QNetd identifies clusters only by name. It would treat the nodes of both as one \
             cluster, and could give its vote to the wrong one.",
         act: "Use another witness, or a cluster name that is not in use there. A name becomes free \

@@ -143,10 +143,10 @@ fn entry(
     })
 }
 
-/// Cleans up after an earlier node of the same name, in case that failed during its removal. Its
-/// SSH keys would belong to another machine, and its guest IDs would be duplicated. The restricted,
-/// query-only key that a dead node normally keeps is removed too, or the new machine would inherit
-/// it.
+/// Cleans up after an earlier node of the same name, in case that node failed during its removal.
+/// Its SSH keys would belong to another machine, and its guest IDs would be duplicated. A dead node
+/// normally keeps a restricted SSH key, to ask at boot whether it is still a member. That key is
+/// removed too, or the new machine would inherit it.
 fn sweep(builder: &mut PlanBuilder<'_>, baseline: &Baseline<'_>, node: &DesiredNode) {
     let known = baseline.up().flat_map(|(_, member)| &member.view.tombstones);
     let earlier = known.filter(|gone| gone.name == node.name);
@@ -173,8 +173,8 @@ fn send_authkey(
     builder.local(summary, actions);
 }
 
-/// Gives the lowest member temporary votes until the members have a majority without the joiner,
-/// which is listed before it runs. Returns the number of votes.
+/// Gives the member with the lowest ID temporary votes until the members have a majority without
+/// the joining node, which is in the nodelist before it runs. Returns the number of votes.
 fn lend(builder: &mut PlanBuilder<'_>, entry: &NodeEntry) -> Result<u32, Obstacle> {
     let mut lent = 0;
     loop {

@@ -171,8 +171,9 @@ pub(super) fn plan(
     Ok(Planned { plan, later: later.phrases().iter().map(|phrase| capitalized(phrase)).collect() })
 }
 
-/// Splits a goal into the part for this plan, the fallback for its move, and the rest. Links move
-/// one at a time, after additions and before removals, so that the most links are available.
+/// Splits the link changes into the part for this plan, the link that carries the traffic during
+/// its move, and the rest. Links move one at a time, after additions and before removals, so that
+/// the most links are available.
 fn first(goal: Goal, baseline: &Baseline<'_>) -> Result<(Goal, Option<Fallback>, Goal), Obstacle> {
     let Goal { add, options, mut moves, remove } = goal;
     if moves.is_empty() {

@@ -93,7 +93,8 @@ fn nodes(desired: &DesiredCluster, baseline: &Baseline<'_>) -> ManagedKeys {
     missing.chain(surplus).map(|(name, value)| (node_key(name, "name"), value)).collect()
 }
 
-/// Builds a baseline as if this configuration were active, whatever state the hosts are in.
+/// Builds the planner's starting state (baseline) as if this configuration were active, whatever
+/// state the hosts are in.
 fn assumed_baseline<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,

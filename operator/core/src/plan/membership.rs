@@ -7,22 +7,23 @@ use crate::freshness::{Freshness, split_brain};
 use crate::ids::HostName;
 use crate::observed::HostView;
 
-/// Stops at a host whose status is invalid.
+/// Stops planning if a host's status is invalid.
 pub(super) fn check_readable(host: &HostName, error: Option<&str>) -> Result<(), Obstacle> {
     let Some(error) = error else { return Ok(()) };
     let message = format!("PveHost {host} is invalid: {error}");
     Obstacle::stop(Blocker::HostUnreadable, message)
 }
 
-/// An unreadable host shows no corosync.conf, which explains why none is known.
+/// Names a host with an invalid status as the cause when no corosync.conf is known, because such a
+/// host shows none.
 pub(super) fn first_unreadable(known: &[Member<'_>]) -> Option<Obstacle> {
     known.iter().find_map(|Member { node, view }| {
         check_readable(&node.host, view.unreadable.as_deref()).err()
     })
 }
 
-/// Stops if listed nodes have quorum in separate partitions. Nodes that were declared dead have a
-/// check of their own.
+/// Stops planning if listed nodes have quorum in separate partitions. Nodes that were declared dead
+/// have a check of their own.
 pub(super) fn check_split_brain(config: &Config, known: &[Member<'_>]) -> Result<(), Obstacle> {
     let is_listed = |member: &&Member<'_>| {
         config.nodes.iter().any(|node| node.name == member.node.name)
@@ -37,8 +38,8 @@ pub(super) fn check_split_brain(config: &Config, known: &[Member<'_>]) -> Result
     }
 }
 
-/// Stops if a member's report is from a ring that no longer exists. Its files and versions are
-/// outdated as well.
+/// Stops planning if a member's report is from a corosync ring that no longer exists. Its files and
+/// versions are outdated as well.
 pub(super) fn check_reports_current(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     let outdated = baseline.up().filter(|(_, member)| !is_current(baseline, member));
     let outdated = names(outdated.map(|(_, member)| member));
@@ -51,7 +52,7 @@ pub(super) fn check_reports_current(baseline: &Baseline<'_>) -> Result<(), Obsta
     Obstacle::stop(Blocker::NotQuorate, message)
 }
 
-/// Stops if the cluster has quorum without one of the members that should be running.
+/// Stops planning if the cluster has quorum without one of the members that should be running.
 pub(super) fn check_complete(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     missing(baseline).map_or(Ok(()), |message| Obstacle::stop(Blocker::NotQuorate, message))
 }

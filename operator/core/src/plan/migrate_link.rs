@@ -129,8 +129,9 @@ fn satisfies_spec(
     }
 }
 
-/// Chooses the fallback for a move, preferably a temporary link with the lowest free number. Link 0
-/// is never used for that, because it makes the token timeout depend on the number of nodes.
+/// Chooses what carries the traffic while a link moves, preferably a temporary link with the lowest
+/// free number. Link 0 is never used for that, because it makes the token timeout depend on the
+/// number of nodes.
 pub(super) fn fallback(baseline: &Baseline<'_>, link: LinkNumber) -> Option<Fallback> {
     let config = &baseline.config;
     let taken =

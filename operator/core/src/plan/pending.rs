@@ -106,7 +106,8 @@ impl PendingChange<'_> {
         }
     }
 
-    /// Whether the spec asks for it, or it repairs what an earlier change or a failure left.
+    /// Returns whether the spec asks for this change, or it repairs what an earlier change or a
+    /// failure left behind.
     pub fn motive(&self, desired: &DesiredCluster, baseline: &Baseline<'_>) -> Motive {
         let repairs = match self {
             // A node that was declared dead still has the current key.

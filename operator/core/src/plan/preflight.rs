@@ -137,7 +137,7 @@ fn name_mismatch(host: &HostName, StrayName { name, here, own }: &StrayName) -> 
     )
 }
 
-/// Combines all obstacles into one, with the blocker of the first.
+/// Combines all obstacles into one message, under the reason (blocker) of the first.
 pub(super) fn refuse(faults: &[Obstacle]) -> Result<(), Obstacle> {
     let messages: Vec<_> = faults.iter().map(|fault| fault.message.as_str()).collect();
     let message = messages.join("; ");

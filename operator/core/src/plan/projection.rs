@@ -31,7 +31,8 @@ fn parse(text: &str) -> Option<Config> {
     Config::read(&Document::parse(text.as_bytes())).ok()
 }
 
-/// A node that ends with fewer votes than it has now has returned its temporary votes first.
+/// Updates the count of temporary extra votes. When a node's votes drop, its temporary votes count
+/// as removed first.
 fn take_back_lent_votes(observed: &mut ObservedCluster, after: &Config) {
     if observed.lent.is_empty() {
         return;

@@ -163,7 +163,7 @@ fn refuse_witness(
     Ok(())
 }
 
-/// Returns the managed witness that the current QDevice points to.
+/// Returns the operator-managed QNetd host (witness) that the current QDevice points to.
 fn witness<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,

@@ -41,7 +41,7 @@ pub(super) fn later(baseline: &Baseline<'_>, now: Option<NodeId>) -> Vec<String>
 }
 
 /// Returns the node to remove next. A stopped node goes first, because its vote is already missing.
-/// Otherwise the highest ID goes, so that the nodes that write and lead stay longest.
+/// Otherwise the highest ID goes, because the lowest IDs write corosync.conf and lead rollbacks.
 pub(super) fn next(baseline: &Baseline<'_>) -> Option<NodeId> {
     baseline.stopped.first().or(baseline.leaving.last()).copied()
 }
@@ -129,7 +129,8 @@ pub(super) fn plan(
     ha::with_ha_stages(plan, desired, baseline).map(Some)
 }
 
-/// Describes a separation for the summary, including the storages that stay shared.
+/// Describes, for the plan's summary, a node that leaves to run standalone, including the storages
+/// that stay shared.
 fn separation_suffix(shared_storages: &BTreeSet<String>) -> String {
     let names: Vec<_> = shared_storages.iter().cloned().collect();
     match names.as_slice() {
@@ -190,8 +191,8 @@ pub(super) fn finish_removal(
     Ok(plan)
 }
 
-/// Returns the tombstone of a removal in which this host took part. A host removed as dead has
-/// none.
+/// Returns the members' record of this host's removal (tombstone), if the host took part in it.
+/// Returns `None` for a host that was removed as dead.
 fn own_tombstone<'a>(view: &HostView, observed: &'a ObservedCluster) -> Option<&'a Tombstone> {
     let own = own_ids(view);
     let mut living = observed.tombstones().filter(|gone| gone.keeps_key.is_none());
@@ -243,7 +244,8 @@ fn refuse_references(
     cleaned: &BTreeSet<Reference>,
     is_standalone: bool,
 ) -> Result<(), Obstacle> {
-    // `lacks_inventory` decides whether a host may leave without one.
+    // The host has not reported its guests and references. `lacks_inventory` decides whether it may
+    // leave without that list.
     let Some(inventory) = view.inventory() else { return Ok(()) };
     let guests = inventory.guests.iter().filter(|_| !is_standalone).map(u32::to_string).collect();
     let of = |kind: ReferenceKind| {

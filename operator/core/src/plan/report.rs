@@ -107,7 +107,7 @@ pub enum Blocker {
     StorageShared,
     /// A machine that was declared dead is still reachable.
     DeadIsSeen,
-    /// A member is away, and the pending change needs it.
+    /// A member was declared away (temporarily off), and the pending change needs it.
     HostAway,
     /// The HA watchdog is active on a member during a removal, or on a joining host.
     HaNotIdle,
@@ -146,7 +146,7 @@ pub enum Blocker {
     SecretUnusable,
     /// The QDevice does not work with this number of nodes or their votes.
     DeviceUnfit,
-    /// A guard refuses one of the later changes that the spec needs.
+    /// A safety check (guard) refuses one of the later changes that the spec needs.
     LaterChangeRefused,
     /// The status of a `PveHost` is invalid.
     HostUnreadable,
@@ -159,7 +159,7 @@ impl fmt::Display for Blocker {
     }
 }
 
-/// How a blocker is to be treated.
+/// Who or what can clear a reason for not planning (blocker).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Class {
     /// It clears by itself when an agent reports.
@@ -171,7 +171,7 @@ pub enum Class {
 }
 
 impl Blocker {
-    /// Returns how the blocker is to be treated.
+    /// Returns who or what can clear this reason for not planning.
     #[must_use]
     pub const fn class(self) -> Class {
         match self {

@@ -142,7 +142,8 @@ pub(super) struct TemporaryVotes {
     votes: u32,
 }
 
-/// Gives the lowest other node temporary votes until the others have a majority without this one.
+/// Gives the other node with the lowest ID temporary votes until the others have a majority without
+/// this one.
 pub(super) fn lend_without(
     builder: &mut PlanBuilder<'_>,
     without: NodeId,

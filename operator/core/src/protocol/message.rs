@@ -1,4 +1,4 @@
-//! The messages between hosts, and the record that each host writes to its ledger.
+//! The messages between agents, and the record that each agent writes to its state file (ledger).
 
 use serde::{Deserialize, Serialize};
 
@@ -6,29 +6,32 @@ use crate::ids::{ChangeNumber, Fingerprint, NodeId};
 
 /// One host's progress in one attempt at a stage. It is persisted before it is sent.
 ///
-/// `Going` and `GaveUp` are the votes on starting. `Sealed` and `RollingBack` are the votes on
-/// committing. A host casts one vote of each pair, and changes it only after the decision.
+/// The agents decide a stage by votes, which are unrelated to corosync's quorum votes. `Going` and
+/// `GaveUp` are the votes on starting. `Sealed` and `RollingBack` are the votes on committing. A
+/// host casts one vote of each pair, and changes it only after the decision.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Phase {
     /// The checks passed, and the host is ready to start.
     Prepared {
         /// Whether /etc/pve was writable during the checks. It never changes, because it selects
-        /// the writer.
+        /// the host that writes the new file.
         writable: bool,
     },
-    /// A vote to abort before the start.
+    /// The agent's vote to abort the stage before it starts.
     GaveUp {
         /// The reason.
         sentence: String,
     },
-    /// A vote to start. The deadline now runs on this host's clock.
+    /// The agent's vote to start the stage. The deadline now runs on this host's clock.
     Going,
-    /// All probes have passed once on this host. This is never withdrawn.
+    /// All checks that the stage took effect (probes) have passed once on this host. This is never
+    /// withdrawn.
     Holds,
-    /// A vote to commit. All hosts have reported that their probes passed.
+    /// The agent's vote to commit the stage. All hosts have reported that their checks passed.
     Sealed,
-    /// A vote to roll back. The writer casts it only while it has no write in flight.
+    /// The agent's vote to roll back. The host that writes the new file casts it only while it has
+    /// no write in flight.
     RollingBack {
         /// The reason.
         sentence: String,
@@ -129,7 +132,7 @@ pub struct AuthkeyState {
     pub asks: Option<Key>,
 }
 
-/// Identifies the attempt that a message or a ledger entry belongs to.
+/// Identifies the attempt at a stage that a message or a persisted record belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Attempt {
@@ -153,15 +156,17 @@ pub struct Message {
     pub phase: Phase,
     /// Whether the sender can currently write to /etc/pve.
     pub writable: bool,
-    /// The writer, once the sender knows it. All hosts agree on it.
+    /// The host that writes the new file, once the sender knows it. All hosts agree on it.
     pub writer: Option<NodeId>,
-    /// Whether a rollback must overwrite the parent too. This is set if the sender may have a write
-    /// in flight, or has already restored its local disk.
+    /// Whether a rollback must write even if the file is still the one from before the stage (the
+    /// parent). This is set if the sender may have a write in flight, or has already restored its
+    /// local disk.
     pub over_parent: bool,
     /// The sender's authkeys, in a rotation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<AuthkeyState>,
-    /// The sender's last probe failure. It is only quoted in the reason for a rollback.
+    /// The sender's last failed check of the stage (probe). It is only quoted in the reason for a
+    /// rollback.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unheld: Option<String>,
 }
@@ -175,20 +180,22 @@ impl Message {
     }
 }
 
-/// The ledger's record of an attempt. It is fsynced before the next effect runs.
+/// The record of an attempt in the agent's state file (ledger). It is fsynced before the next
+/// effect runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Record {
     /// This host's phase.
     pub phase: Phase,
-    /// Milliseconds until the deadline, or `None` before the start. The ledger stores it with the
-    /// boot clock and boot ID, and returns 0 after a reboot.
+    /// Milliseconds until the deadline, or `None` before the start. The agent's state file stores
+    /// it with the boot clock and boot ID, and returns 0 after a reboot.
     pub remaining_ms: Option<u64>,
     /// The writer, once known.
     pub writer: Option<NodeId>,
     /// Whether the rollback configuration was written to the local disk, or was about to be.
     pub restored: bool,
-    /// In a full restart: all hosts voted to start, so this host stopped corosync or was about to.
+    /// In a full restart: all agents voted to start the stage, so this host stopped corosync or was
+    /// about to.
     #[serde(default)]
     pub stopped: bool,
 }

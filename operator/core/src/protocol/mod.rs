@@ -157,11 +157,12 @@ pub struct Setup {
     pub me: NodeId,
     /// The attempt.
     pub attempt: Attempt,
-    /// The stage type. Never `Local`, which needs no machine.
+    /// The stage type. Never `Local`, in which hosts act without coordination.
     pub course: Course,
-    /// The members that prepare, vote and confirm. Never empty.
+    /// The members whose agents prepare the stage, vote on it and confirm it. Never empty.
     pub group: BTreeSet<NodeId>,
-    /// Hosts that start corosync in this stage and confirm, but do not vote.
+    /// Hosts that start corosync in this stage and confirm it, but have no say in the agents' votes
+    /// on it.
     pub joining: BTreeSet<NodeId>,
     /// Host names for messages. A host without one appears as `host` and its node ID.
     pub names: BTreeMap<NodeId, HostName>,
@@ -176,7 +177,7 @@ pub struct Setup {
     /// The configuration on the local disk if corosync runs it, or else `Other`. Only a full
     /// restart uses this.
     pub runs: WhichConfig,
-    /// The ledger's record of this attempt, after an agent restart.
+    /// The record of this attempt in the agent's state file (ledger), after an agent restart.
     pub recovered: Option<Record>,
 }
 
@@ -192,7 +193,8 @@ impl Setup {
 pub enum WhichConfig {
     /// The configuration before the stage.
     Parent,
-    /// The stage's configuration. In a `Start` stage it equals the parent and takes precedence.
+    /// The stage's configuration. In a `Start` stage it equals the previous one (`Parent`), and
+    /// takes precedence.
     New,
     /// The rollback configuration.
     Back,
@@ -213,7 +215,7 @@ pub struct View {
     pub agents: BTreeSet<NodeId>,
 }
 
-/// An input to the state machine, reported by the executor.
+/// An input to the state machine, reported by the agent code that runs its effects.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Event {
     /// Time passed. Send this about every 500 ms until the outcome.
@@ -228,7 +230,8 @@ pub enum Event {
     Checks(Result<(), String>),
     /// [`Effect::Write`] finished. `Ok` means that the new configuration was read back.
     Written(Result<(), String>),
-    /// A round of probes finished on this host. An error is the message of the first failed probe.
+    /// A round of the checks that the stage took effect (probes) finished on this host. An error is
+    /// the message of the first failed check.
     Probes(Result<(), String>),
     /// /etc/pve/corosync.conf changed and now has this content.
     InForce(WhichConfig),
@@ -256,22 +259,24 @@ pub enum Event {
     GivenUp(String),
 }
 
-/// An action for the executor. Effects run in order. Each must finish before the next starts,
+/// An action for the agent to run. Effects run in order. Each must finish before the next starts,
 /// unless it answers with an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// Run the pre-flight probes and `corosync -t`, and compare all copies with the parent. Answer:
-    /// [`Event::Checks`].
+    /// Run the pre-flight checks and `corosync -t`, and check that all copies of the file are still
+    /// the one from before the stage. Answer: [`Event::Checks`].
     RunChecks,
-    /// Write this record to the ledger and fsync it. If that fails, the agent must stop.
+    /// Write this record to the agent's state file (ledger) and fsync it. If that fails, the agent
+    /// must stop.
     Persist(Record),
     /// Multicast this to the process group. It may be dropped before the group is joined.
     Send(Message),
-    /// Under the locks, compare the file with the parent, replace it and read it back. Succeeds if
-    /// the file is already the new one. Reuses and keeps a lock from [`Effect::Lock`]. Answer:
-    /// [`Event::Written`].
+    /// Under the locks, check that the file is still the one from before the stage, replace it and
+    /// read it back. Succeeds if the file is already the new one. Reuses and keeps a lock from
+    /// [`Effect::Lock`]. Answer: [`Event::Written`].
     Write,
-    /// Run the probes repeatedly until the outcome. Answers: [`Event::Probes`].
+    /// Check repeatedly that the stage took effect (its probes), until the outcome is known.
+    /// Answers: [`Event::Probes`].
     StartProbing,
     /// Run the actions of a joining or restarting host. Answer: [`Event::Acted`].
     Act,
@@ -279,7 +284,8 @@ pub enum Effect {
     /// other content stays, except with `over_parent`. Answer: [`Event::WrittenBack`] or
     /// [`Event::MustStay`].
     WriteBack {
-        /// Replace the parent too, because a write of the new configuration may still be in flight.
+        /// Also replace the file from before the stage (the parent), because a write of the new
+        /// configuration may still be in flight.
         over_parent: bool,
     },
     /// Write the rollback configuration to the local disk and reload only this host's corosync. In
@@ -307,7 +313,8 @@ pub enum Effect {
     /// Stop corosync, write this configuration to the local disk and start corosync. Answer:
     /// [`Event::Started`].
     StartWith(WhichConfig),
-    /// Report the outcome. Keep the machine until the next attempt, because it answers late hosts.
+    /// Report the outcome. Keep the state machine until the next attempt, because it answers hosts
+    /// that missed the outcome.
     Done(Outcome),
 }
 

@@ -1,4 +1,5 @@
-//! The latest message from each host, and the decisions that follow from the votes.
+//! The latest message from each host, and the decisions that follow from the agents' votes to
+//! start, commit or roll back a stage.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -63,17 +64,17 @@ impl Tally {
         self.voters().filter(|(_, peer)| vote(&peer.phase)).count()
     }
 
-    /// Returns the reason of the first voter in a matching phase.
+    /// Returns the reason given by the first member whose reported phase matches.
     pub(super) fn reason(&self, matches_phase: fn(&Phase) -> bool) -> Option<&str> {
         self.voters().find(|(_, s)| matches_phase(&s.phase)).map(|(_, s)| s.phase.sentence())
     }
 
-    /// Whether any voter is in a matching phase.
+    /// Whether the reported phase of any member that votes on the stage matches.
     pub(super) fn any(&self, matches_phase: fn(&Phase) -> bool) -> bool {
         self.voters().any(|(_, peer)| matches_phase(&peer.phase))
     }
 
-    /// Whether the vote to start is won.
+    /// Whether a majority of the agents has voted to start the stage.
     pub(super) fn begins(&self) -> bool {
         2 * self.votes(has_gone) > self.group.len()
     }
@@ -117,7 +118,8 @@ impl Tally {
         self.group.iter().chain(&self.joining).all(knows)
     }
 
-    /// Returns the first voter or joiner that has never reported passing probes.
+    /// Returns the first member or joining host that has never reported passing the stage's checks
+    /// (probes).
     pub(super) fn unheld(&self) -> Option<NodeId> {
         let held = |id: &NodeId| self.peers.get(id).is_some_and(|peer| peer.held);
         self.group.iter().chain(&self.joining).copied().find(|id| !held(id))
@@ -128,30 +130,32 @@ impl Tally {
         self.peers.get(&id)?.unheld.as_deref()
     }
 
-    /// Returns the first voter or restarting host that is not known to be prepared.
+    /// Returns the first member, including one that is to restart, that is not known to be
+    /// prepared.
     pub(super) fn unprepared(&self) -> Option<NodeId> {
         let prepared =
             |id: &NodeId| self.peers.get(id).is_some_and(|s| s.prepared_writable.is_some());
         self.group.iter().chain(&self.restarting).copied().find(|id| !prepared(id))
     }
 
-    /// Returns the lowest ID that was writable when it prepared. Valid once all hosts are prepared.
+    /// Returns the host that writes the new file: the lowest ID whose /etc/pve was writable when it
+    /// prepared. Valid once all hosts are prepared.
     pub(super) fn first_writable(&self) -> Option<NodeId> {
         self.voters().find(|(_, s)| s.prepared_writable == Some(true)).map(|(id, _)| id)
     }
 
-    /// Whether every voter has voted to start.
+    /// Whether every member's agent has voted to start the stage.
     pub(super) fn all_voted_to_start(&self) -> bool {
         self.votes(has_gone) == self.group.len()
     }
 
-    /// Returns each voter's authkey state, and whether it is rolling back or has aborted.
+    /// Returns each member's authkey state, and whether it is rolling back or has aborted.
     pub(super) fn keys(&self) -> impl Iterator<Item = (NodeId, AuthkeyState, bool)> {
         let is_back = |p: &Phase| is_against(p) || matches!(p, Phase::Unwritten { .. });
         self.voters().filter_map(move |(id, s)| Some((id, s.key?, is_back(&s.phase))))
     }
 
-    /// Returns the first voter that does not report this key as installed.
+    /// Returns the first member that does not report this authkey as installed.
     pub(super) fn without(&self, key: Key) -> Option<NodeId> {
         let lies = |id: &NodeId| {
             let state = self.peers.get(id).and_then(|peer| peer.key);
@@ -160,7 +164,7 @@ impl Tally {
         self.group.iter().copied().find(|id| !lies(id))
     }
 
-    /// Whether a voter asks for this key.
+    /// Whether a member asks all hosts to install this authkey.
     pub(super) fn asks_for(&self, key: Key) -> bool {
         self.voters().any(|(_, s)| s.key.and_then(|state| state.asks) == Some(key))
     }
@@ -170,15 +174,16 @@ impl Tally {
         self.peers.get(&id).is_some_and(|s| s.writable && !s.phase.is_outcome())
     }
 
-    /// Whether a rollback must overwrite the parent too. Until the writer has voted to roll back,
-    /// its write may still land after all hosts have looked.
+    /// Whether a rollback must write even if the file is still the one from before the stage. Until
+    /// the host that writes the new file has voted to roll back, its write may still land after all
+    /// hosts have looked.
     pub(super) fn over_parent(&self, writer: Option<NodeId>) -> bool {
         let quiet = writer.and_then(|id| self.peers.get(&id)).is_some_and(|s| is_against(&s.phase));
         !quiet || self.voters().any(|(_, peer)| peer.over_parent)
     }
 }
 
-/// Whether a host in this phase has voted to start, or is past that vote.
+/// Whether an agent in this phase has voted to start the stage, or is past that vote.
 pub(super) fn has_gone(phase: &Phase) -> bool {
     match phase {
         Phase::Prepared { .. } | Phase::GaveUp { .. } | Phase::Unwritten { .. } => false,

@@ -14,7 +14,8 @@ fn moving() -> World {
     world
 }
 
-/// Runs the guards after `spoil` has changed the cluster since planning.
+/// Plans, lets the callback `spoil` change the cluster's state, and then runs the safety checks
+/// (guards) on the plan.
 fn judged(spoil: fn(&mut World)) -> Result<(), Refusal> {
     let (plan, mut world) = (proposed(&moving()), moving());
     spoil(&mut world);

@@ -24,8 +24,8 @@ fn swapping() -> World {
 
 type Spoil = fn(&mut World);
 
-/// A second node joins a first node with a temporary extra vote. Stages: send the authkey, list,
-/// start, remove the extra vote.
+/// A second node joins a first node that has a temporary extra vote. Stages: send the authkey, add
+/// the node to the nodelist, start it, remove the extra vote.
 fn joining() -> World {
     let mut world = World::new(2);
     world.install(&[(1, 2)], &[0]);
@@ -42,7 +42,8 @@ fn proposed(world: &World) -> Plan<Proposed> {
     plan(&world.desired, &world.observed).plan.expect("the planner should propose a plan")
 }
 
-/// Runs the guards on the planner's plan after `spoil` has modified it.
+/// Plans, lets the callback `spoil` damage the plan, and then runs the safety checks (guards) on
+/// it.
 fn verdict(world: &World, spoil: impl FnOnce(&mut Vec<Stage>)) -> Result<(), Refusal> {
     let mut plan = proposed(world);
     spoil(&mut plan.stages);

@@ -14,7 +14,8 @@ fn lost() -> World {
     World::running(5, &[0]).without(&[2, 4, 5])
 }
 
-/// Runs the guards after `spoil` has changed the cluster since planning.
+/// Plans, lets the callback `spoil` change the cluster's state, and then runs the safety checks
+/// (guards) on the plan.
 fn after(spoil: impl FnOnce(&mut World)) -> Result<(), Refusal> {
     let mut world = lost();
     let plan = proposed(&world);
@@ -102,7 +103,7 @@ fn refuses_a_recovery_when_a_dead_node_reappears() {
     assert!(matches!(member, Err(Refusal::ViewNotSound { .. })), "{member:?}");
 }
 
-/// A survivor that is left out would keep counting by the old nodelist.
+/// A survivor that is left out of the recovery would keep counting votes by the old nodelist.
 #[test]
 fn all_survivors_must_take_part_in_one_membership() {
     let left_out = verdict(&lost(), |stages| drop(stages[0].actions.remove(&host(3))));
@@ -149,7 +150,7 @@ fn expected_votes_are_lowered_only_in_a_recoverys_first_stage() {
     assert!(matches!(elsewhere, Err(Refusal::RecoveryNotNeeded { .. })), "{elsewhere:?}");
 }
 
-/// Permission for restarts does not cover a recovery.
+/// A rollout policy that allows restarts without approval must not let a quorum recovery start.
 #[test]
 fn recovery_must_declare_its_risk() {
     for stage in [0, 1] {

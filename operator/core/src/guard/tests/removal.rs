@@ -11,14 +11,15 @@ use crate::observed::KeyView;
 use crate::plan::tests::world::{World, host, id};
 use crate::references::{Reference, ReferenceKind};
 
-/// One of four nodes leaves. Stages: stop, unlist, archive.
+/// One of four nodes leaves. Stages: stop it, remove it from the nodelist, archive its files.
 fn leaving() -> World {
     let mut world = World::running(4, &[0]);
     world.desired.nodes.pop();
     world
 }
 
-/// One of two nodes leaves. Stages: add a temporary vote, stop, unlist, archive.
+/// One of two nodes leaves. Stages: give the other a temporary vote, stop the node, remove it from
+/// the nodelist, archive its files.
 fn halving() -> World {
     let mut world = World::running(2, &[0]);
     world.desired.nodes.pop();
@@ -46,7 +47,7 @@ fn refuses_to_remove_an_unclaimed_node() {
     let mut world = leaving();
     let plan = proposed(&world);
     world.host(4).claim = crate::observed::Claim::Free;
-    // No claimed host has this name.
+    // n4's host is no longer assigned to this cluster, so no host matches the node's name.
     let verdict = guard(plan, &world.desired, &world.observed);
     assert_eq!(verdict, Err(Refusal::WrongName { stage: 1, name: "n4".to_owned() }));
 }
@@ -392,7 +393,8 @@ fn cleans_up_only_unlisted_nodes_with_a_tombstone() {
         }),
         swept(3)
     );
-    // A remaining node, although an older machine with its name has a tombstone.
+    // The node stays in the cluster, although an older machine with its name is recorded as
+    // removed.
     let mut world = leaving();
     let old = Tombstone {
         name: "n2".parse().unwrap(),

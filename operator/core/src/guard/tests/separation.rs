@@ -12,7 +12,8 @@ fn names(all: &[&str]) -> BTreeSet<String> {
     all.iter().map(ToString::to_string).collect()
 }
 
-/// n4 of four nodes becomes standalone with a guest. Stages: stop, unlist, separate, clean up.
+/// n4 of four nodes becomes standalone with a guest. Stages: stop it, remove it from the nodelist,
+/// make it standalone, clean up.
 fn separating() -> World {
     let mut world = World::running(4, &[0]);
     world.desired.nodes.pop();

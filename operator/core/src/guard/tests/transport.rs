@@ -32,7 +32,7 @@ fn accepts_the_planners_transport_changes() {
     }
 }
 
-/// A reload cannot be verified there, and knet settings would keep corosync from starting.
+/// A reload cannot be verified on udpu, and knet settings would keep corosync from starting.
 #[test]
 fn refuses_a_live_change_on_udpu() {
     assert_eq!(on_old(&timing()), Err(Refusal::OldTransport { stage: 1 }));

@@ -12,7 +12,7 @@ use crate::qdevice::{Authority, DeviceView, SecretView, Voter, WitnessView};
 /// The QNetd server and the source of its client certificates.
 #[derive(Debug)]
 pub(super) enum Source<'a> {
-    /// A managed witness, which signs the nodes' certificate requests.
+    /// A QNetd host that the operator manages (witness). It signs the nodes' certificate requests.
     Witness(&'a HostName, &'a WitnessView),
     /// An external QNetd, whose administrator has issued a key and a certificate for the cluster.
     Secret {

@@ -1,4 +1,5 @@
-//! Tests that each blocker yields its variant, a message that names the host, and no plan.
+//! Tests each reason for not planning (blocker): it yields its variant, a message that names the
+//! host, and no plan.
 
 use super::world::{World, host, id, link, wanted_link};
 use crate::conf::{Cipher, Hash, TotemOptions};

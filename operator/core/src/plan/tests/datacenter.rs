@@ -171,7 +171,7 @@ fn warns_of_a_node_that_lost_its_address() {
     assert_eq!(report.waiting_for, [warning]);
 }
 
-/// Three nodes whose line was set by a change and then edited by hand.
+/// Three nodes whose `migration` line was set by the operator and then edited by hand.
 fn edited(by: &str) -> World {
     let mut world = on_lan("");
     let plan = proven(&world);

@@ -1,4 +1,4 @@
-//! A spec is checked to its end before the first change.
+//! All changes that a spec needs are planned and checked before the first one starts.
 
 use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host, link, wanted_link};

@@ -33,7 +33,7 @@ fn shown<S>(plan: &Plan<S>) -> String {
     out
 }
 
-/// Asserts that this blocker stops planning, and returns its message.
+/// Asserts that planning stops for this reason (blocker), and returns the message.
 #[track_caller]
 pub(super) fn blocks(world: &World, blocker: Blocker) -> String {
     let report = plan(&world.desired, &world.observed).report;

@@ -109,7 +109,8 @@ fn resumes_after_every_stage(start: &World) {
         let stages = whole.stages[..done].to_vec();
         let mut carried_out = format!("{stages:?}");
         world.apply(&Plan::proposed(whole.parent, whole.generation, String::new(), stages));
-        // The world keeps HA active on the running hosts, as it is once they have re-armed it.
+        // The simulated cluster keeps HA active on the running hosts, as it is once they have
+        // re-armed it.
         for _ in 0..4 {
             carried_out += &round(&mut world);
         }

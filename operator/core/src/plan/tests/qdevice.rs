@@ -490,7 +490,7 @@ fn a_dead_node_of_three_is_removed_and_the_lms_qdevice_is_restored() {
     assert!([1, 2].iter().all(|number| world.host(*number).device.casts));
 }
 
-/// Its votes would be expected in addition to the missing vote of the unstarted node.
+/// The QDevice's votes would be expected while the vote of the unstarted node is still missing.
 #[test]
 fn the_qdevice_is_not_restored_before_a_reinstalled_node_starts() {
     let mut world = widowed(5, &[4], AlgorithmWish::Lms).unstarted(5);

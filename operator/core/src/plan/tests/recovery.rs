@@ -103,7 +103,7 @@ fn no_recovery_is_planned_if_the_survivors_have_enough_votes() {
     let world = World::running(4, &[0]).without(&[4]);
     let output = planned(&world).plan.unwrap().summary;
     assert!(output.contains("Remove n4 from the cluster prod (declared dead)"), "{output}");
-    // They have enough votes, so lowering the expected votes would not fix the problem.
+    // The survivors have enough votes, so lowering the expected votes would not restore quorum.
     let mut world = world;
     for number in 1..4 {
         world.host(number).quorate = false;

@@ -124,7 +124,8 @@ fn up_to(world: &mut World, stages: usize) {
     world.apply(&Plan::proposed(whole.parent, whole.generation, whole.summary, stages));
 }
 
-/// Its tombstone has no `keeps_key`, because the node was alive when it was removed.
+/// The node was alive when it was removed, so the record of its removal (tombstone) does not say
+/// that it keeps the authkey.
 #[test]
 fn rotates_the_authkey_when_a_removed_node_dies_before_its_cleanup() {
     let mut world = shrinking(4, 3);
@@ -196,7 +197,8 @@ fn a_node_that_is_added_again_finishes_its_removal_before_it_joins() {
         let planned = plan(&modified.desired, &modified.observed);
         assert_eq!(planned.report.state, State::Blocked(Blocker::HostNotEmpty));
         let mut before = plan(&world.desired, &world.observed).plan.unwrap();
-        // Without the tombstone, another guard would refuse the cleanup stage first.
+        // Without the record of the removal (tombstone), another safety check would refuse the
+        // cleanup stage first.
         before.stages.truncate(1);
         let verdict = guard(before, &modified.desired, &modified.observed);
         assert!(matches!(verdict, Err(Refusal::ActionMisplaced { stage: 1, .. })), "{verdict:?}");
@@ -316,7 +318,8 @@ fn references_block_a_removal_and_are_listed() {
     }
 }
 
-/// Otherwise a host that is removed later would stay claimed, and no other cluster could use it.
+/// Otherwise a host that is removed later would stay assigned to this cluster, and no other cluster
+/// could use it.
 #[test]
 fn the_outdated_file_of_a_dead_node_does_not_count_as_the_nodelist() {
     let mut world = World::running(4, &[0]).without(&[4]);

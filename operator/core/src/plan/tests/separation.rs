@@ -101,7 +101,7 @@ fn a_started_separation_finishes_even_if_the_setting_is_withdrawn() {
     );
     round(&mut world);
     settles(&world);
-    // The tombstone of an earlier machine with the same name does not count.
+    // The removal record (tombstone) of an earlier machine with the same name does not count.
     let mut world = separating();
     world.host(4).shared_storages.clear();
     world.host(4).guests.clear();
@@ -168,7 +168,8 @@ fn dissolving() -> World {
     world
 }
 
-/// A dissolution needs the same acceptance of shared storages as a single separation.
+/// To dissolve a cluster, the administrator must accept shared storages, as when a single node
+/// becomes standalone.
 #[test]
 fn a_dissolution_needs_shared_storages_to_be_accepted() {
     let mut world = dissolving();

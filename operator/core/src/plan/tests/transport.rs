@@ -128,7 +128,7 @@ fn one_full_restart_changes_both_transport_and_ip_version() {
     settles(&world);
 }
 
-/// Without the key udp resolves names to IPv4, and knet to IPv6 first.
+/// Without `ip_version`, udp resolves names to IPv4, and knet to IPv6 first.
 #[test]
 fn one_full_restart_suffices_when_the_default_ip_version_changes() {
     let mut world = to_knet(3);

@@ -308,7 +308,8 @@ impl World {
         }
     }
 
-    /// Connects a joiner to all nodes, and gives it the tombstones.
+    /// Connects a joining node to all nodes, and gives it the records of removed nodes
+    /// (tombstones).
     fn connect(&mut self, stage: &Stage) {
         for (host, actions) in &stage.actions {
             if let [Action::Join { tombstones }] = actions.as_slice() {

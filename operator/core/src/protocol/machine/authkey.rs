@@ -5,10 +5,11 @@ use super::super::{Effect, WhichConfig};
 use super::{ALONE_MS, Machine, RETRY_MS};
 use crate::ids::NodeId;
 
-/// How long the writer waits for all hosts to install the new key. During this time the keys
-/// differ, and a manual reload would split the cluster.
+/// How long the host that writes corosync.conf waits for all hosts to install the new key. During
+/// this time the keys differ, and a manual reload would split the cluster.
 const INSTALL_MS: u64 = 3_000;
-/// How long the lock is kept for hosts that have yet to install the old key.
+/// How long the lock on corosync.conf is kept in a rollback, for hosts that have yet to install the
+/// old key.
 const BACK_MS: u64 = 10_000;
 /// How long an isolated host tries one key. 32 nodes need 28 s to reconnect (facts/corosync.md 3).
 const TRY_MS: u64 = 30_000;
@@ -119,8 +120,8 @@ impl Machine {
         })
     }
 
-    /// Requests the lock if needed and returns whether this host has it. Always true outside a
-    /// rotation.
+    /// Requests the lock on corosync.conf if needed, and returns whether this host has it. Always
+    /// true outside an authkey rotation.
     pub(super) fn has_lock(&mut self) -> bool {
         let Some(exchange) = &mut self.exchange else { return true };
         if exchange.lock == Lock::Free && self.now >= exchange.lock_again_at {
@@ -162,7 +163,8 @@ impl Machine {
         exchange.installing = false;
         match result {
             Ok(key) => exchange.lies = Some(key),
-            // Nothing was installed, because the staged copies were deleted with the outcome.
+            // The stage has ended and deleted its spare copies of the keys, so this error means
+            // that the installed key is unchanged.
             Err(_) if !unfinished => {}
             Err(why) => {
                 (exchange.lies, exchange.install_again_at) = (None, again_at);
@@ -183,7 +185,8 @@ impl Machine {
         }
     }
 
-    /// Whether this host is the writer, all hosts voted to start, and it has not written yet.
+    /// Whether this host is the one that writes corosync.conf, all agents voted to start the stage,
+    /// and it has not written yet.
     fn waits_for_keys(&self) -> bool {
         let writes = self.writer == Some(self.setup.me) && !self.wrote;
         writes && self.setup.in_force == WhichConfig::Parent && self.tally.all_voted_to_start()
@@ -242,7 +245,7 @@ impl Machine {
         let lies = self.lies() == Some(Key::Old);
         let all = self.all_members_undo() && self.members_without_old().next().is_none();
         if lies && all && !self.leads() {
-            // The leader needs the lock to write.
+            // The host that leads the rollback needs the lock on corosync.conf to write.
             self.unlock();
         }
         lies && (all || ((unwritten || others) && !self.waits_for_others()))
@@ -277,8 +280,9 @@ impl Machine {
         self.view.members.contains(&id)
     }
 
-    /// Whether every group host in the corosync membership has an agent that voted to roll back.
-    /// The writer's vote implies that it has no write in flight.
+    /// Whether every host of the stage that is in the corosync membership has an agent that voted
+    /// to roll back. From the host that writes corosync.conf, that vote implies that no write is in
+    /// flight.
     fn all_members_undo(&self) -> bool {
         let voted: Vec<NodeId> =
             self.tally.keys().filter(|(.., against)| *against).map(|(id, ..)| id).collect();
@@ -318,7 +322,7 @@ impl Machine {
             return true;
         }
         let key = self.final_key();
-        // Ignore reports from before the decision.
+        // Ignore reports from before the agents decided to commit or roll back.
         let says = |id: &NodeId| {
             let mut states = self.tally.keys();
             states.any(|(other, state, against)| {
@@ -333,8 +337,8 @@ impl Machine {
         if matches!(self.phase, Some(Phase::Confirmed)) { Key::New } else { Key::Old }
     }
 
-    /// Ends the rotation. A host with the wrong key got it while isolated, and its corosync uses it
-    /// too.
+    /// Ends the rotation by installing the key that matches the outcome. A host with the other key
+    /// installed it while isolated, so its corosync has to reload too.
     pub(super) fn keep_key(&mut self) {
         self.unlock();
         let key = self.final_key();

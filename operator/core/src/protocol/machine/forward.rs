@@ -39,7 +39,7 @@ impl Machine {
         }
     }
 
-    /// Follows the group's decision, regardless of this host's vote.
+    /// Follows the agents' joint decision on the stage, regardless of how this agent voted.
     fn adopt(&mut self) -> bool {
         if self.tally.never_begins() {
             let no = |p: &Phase| matches!(p, Phase::GaveUp { .. } | Phase::Unwritten { .. });
@@ -60,12 +60,13 @@ impl Machine {
         true
     }
 
-    /// Fails the stage after the control plane ended the change without this host. Either the other
-    /// voters are dead, or this host was declared dead.
+    /// Fails the stage after the operator ended the change without this host. Either the other
+    /// hosts of the stage are dead, or this host was declared dead.
     ///
-    /// Applies only if too few voters are reachable, and only some time after the deadline, so that
-    /// a host that has just booted can find them. It counts hosts as well as quorum. With extra
-    /// votes or a QDevice, a few hosts can be quorate and still unable to decide.
+    /// Applies only if too few agents are reachable to decide the stage, and only some time after
+    /// the deadline, so that a host that has just booted can find them. It counts hosts as well as
+    /// corosync quorum. With extra quorum votes or a QDevice, a few hosts can be quorate and still
+    /// too few to decide.
     pub(super) fn give_up(&mut self) -> bool {
         let deadline = self.deadline.unwrap_or(self.prepared_at + PREPARE_MS);
         let group = &self.setup.group;
@@ -95,7 +96,7 @@ impl Machine {
         }
     }
 
-    /// Votes on the start, once all hosts are prepared.
+    /// Casts this agent's vote on starting the stage, once all hosts are prepared.
     fn begin(&mut self) {
         if let Some(sentence) = self.keys_differ() {
             self.enter(Phase::GaveUp { sentence });
@@ -104,8 +105,8 @@ impl Machine {
         }
     }
 
-    /// Whether the new file is in place. If so, the vote to start was won, even if this host missed
-    /// it.
+    /// Whether the new file is in place. If so, the agents agreed to start the stage, even if this
+    /// host missed their messages.
     fn was_written(&self) -> bool {
         let writes = matches!(self.setup.course, Course::Write | Course::Datacenter);
         writes && self.setup.in_force == WhichConfig::New
@@ -137,8 +138,8 @@ impl Machine {
         }
     }
 
-    /// Returns a reason to vote for a rollback. Only the leader reacts at once to failures that all
-    /// hosts see, so that the votes do not split.
+    /// Returns a reason for this agent to vote for a rollback. Only the host that leads rollbacks
+    /// reacts at once to failures that all hosts see, so that the agents' votes do not split.
     fn reason_to_undo(&self) -> Option<String> {
         if !self.view.quorate {
             return self.alone_too_long().then(|| self.loss_or_deadline());

@@ -7,8 +7,8 @@ use super::{LEADER_SILENT_MS, Machine};
 /// How long an isolated host tries one configuration. 32 nodes need 38 s to reconnect
 /// (facts/corosync.md 3).
 const TURN_MS: u64 = 60_000;
-/// Makes the hosts' turns differ in length. Two hosts that alternate out of phase would otherwise
-/// never meet.
+/// Varies, per host, how long an isolated host tries each configuration. Two hosts that alternate
+/// between the old and the new one out of phase would otherwise never meet.
 const SKEW_MS: u64 = 5_000;
 /// The delay before the same start is retried. systemd refuses more than five starts in 10 s.
 const START_AGAIN_MS: u64 = 5_000;
@@ -18,19 +18,20 @@ const START_AGAIN_MS: u64 = 5_000;
 enum DaemonAction {
     Free,
     Starts,
-    /// The outcome was reported, and the machine no longer controls corosync.
+    /// The outcome was reported, and the state machine no longer controls corosync.
     Off,
 }
 
 /// This host's state in a full restart.
 #[derive(Debug, Clone)]
 pub(super) struct FullRestart {
-    /// Whether all hosts voted to start, so that this host stopped corosync or is about to.
+    /// Whether all agents voted to start the stage, so that this host stopped corosync or is about
+    /// to.
     pub stopped: bool,
     /// The configuration on the local disk, if corosync runs it. It is `Other` from a start until
     /// the next observation.
     runs: WhichConfig,
-    /// Whether the last probes passed. They do not cover /etc/pve.
+    /// Whether the stage's checks (probes) passed in their last round. They do not cover /etc/pve.
     probes_passed: bool,
     action: DaemonAction,
     /// The configuration of the last start. It may be retried at `start_again_at`.
@@ -60,7 +61,7 @@ impl Machine {
         self.outage.is_some()
     }
 
-    /// Whether the local disk may have a configuration other than the parent.
+    /// Whether the local disk may have a configuration other than the one from before the stage.
     pub(super) fn has_stopped(&self) -> bool {
         self.outage.as_ref().is_some_and(|outage| outage.stopped)
     }
@@ -103,8 +104,8 @@ impl Machine {
         self.outage.as_ref().is_none_or(is_back)
     }
 
-    /// Commits this host to stopping corosync, after which it receives no messages. All hosts must
-    /// have voted to start, because any other host would be left behind.
+    /// Commits this host to stopping corosync, after which it receives no messages. All agents must
+    /// have voted to start the stage, because any other host would be left behind.
     pub(super) fn stop_if_all_voted(&mut self) {
         let ready = matches!(self.phase, Some(Phase::Going))
             && self.tally.all_voted_to_start()
@@ -161,8 +162,8 @@ impl Machine {
                 Some(self.turn(WhichConfig::New, WhichConfig::Back))
             }
             Phase::Sealed | Phase::Confirmed => Some(WhichConfig::New),
-            // A host that never stopped never passed its probes, so the others cannot have
-            // committed.
+            // A host that never stopped corosync never passed the stage's checks, so the others
+            // cannot have committed.
             Phase::RollingBack { .. } if self.alone_too_long() && !touched => {
                 (outage.runs != WhichConfig::Parent).then_some(WhichConfig::Back)
             }
@@ -173,7 +174,7 @@ impl Machine {
                 touched.then_some(WhichConfig::Back)
             }
             Phase::RolledBack { .. } => touched.then_some(WhichConfig::Back),
-            // Only this host started. All others still run the parent.
+            // Only this host began the stage. All others still run the previous configuration.
             Phase::Unwritten { .. } => (self.restored
                 && self.setup.in_force == WhichConfig::Parent)
                 .then_some(WhichConfig::Parent),
@@ -187,7 +188,8 @@ impl Machine {
     }
 
     /// Picks the configuration for an isolated host. Hosts with different ones cannot communicate,
-    /// so it must look for the decision under both. It prefers the one that it voted for.
+    /// so it must try both to find the others and learn whether they committed. It prefers the one
+    /// that its agent voted for.
     fn turn(&self, own: WhichConfig, other: WhichConfig) -> WhichConfig {
         let since = self.deadline.unwrap_or(self.now) + LEADER_SILENT_MS;
         let length = TURN_MS + SKEW_MS * u64::from(self.setup.me.get() % 8);

@@ -1,4 +1,4 @@
-//! The state machine of one host in one attempt: its state and event handlers.
+//! The state machine of one host in one attempt at a stage: its state and event handlers.
 
 use super::message::{Message, Phase, Record};
 use super::tally::{Tally, has_gone};
@@ -16,9 +16,11 @@ use full_restart::FullRestart;
 
 /// How long a prepared host waits for the others.
 const PREPARE_MS: u64 = 10_000;
-/// How long after the deadline other hosts assume that the leader is dead and vote to roll back.
+/// How long after the stage's deadline the other agents assume that the host that leads rollbacks
+/// is dead, and vote to roll back themselves.
 const LEADER_SILENT_MS: u64 = 2_000;
-/// How long after the deadline a host without quorum restores its local disk.
+/// How long after the stage's deadline a host without quorum writes the rollback configuration to
+/// its local disk.
 const ALONE_MS: u64 = 10_000;
 /// The delay before a failed rollback write is retried.
 const RETRY_MS: u64 = 2_000;
@@ -48,11 +50,12 @@ pub struct Machine {
     writing: bool,
     /// Whether this run of the agent has tried to write.
     wrote: bool,
-    /// Whether the agent voted to start before it restarted. Its rename may still be in the kernel.
+    /// Whether the agent voted to start the stage before it restarted. Its rename of the new file
+    /// into place may still be pending in the kernel.
     started_before_restart: bool,
     writing_back: bool,
     write_back_again_at: u64,
-    /// Until this time, other hosts are preferred as the leader.
+    /// Until this time, other hosts are preferred to lead a rollback.
     unable_until: u64,
     undoing: bool,
     said_at: u64,
@@ -76,7 +79,8 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// Starts an attempt, or resumes it from the ledger's record. Run the returned effects first.
+    /// Starts an attempt at a stage, or resumes it from the record in the agent's state file
+    /// (ledger). Run the returned effects first.
     #[must_use]
     pub fn new(setup: Setup, now_ms: u64) -> (Self, Vec<Effect>) {
         let mut machine = Self::at_record(setup, now_ms);
@@ -86,7 +90,8 @@ impl Machine {
         (machine, effects)
     }
 
-    /// Builds the state from the ledger's record, or the initial state if there is none.
+    /// Builds the state from the record in the agent's state file (ledger), or the initial state if
+    /// there is none.
     fn at_record(setup: Setup, now_ms: u64) -> Self {
         let recovered = setup.recovered.clone();
         let stopped = recovered.as_ref().is_some_and(|record| record.stopped);
@@ -123,7 +128,8 @@ impl Machine {
         }
     }
 
-    /// Creates a machine for a finished attempt. It only answers late hosts.
+    /// Creates a state machine for a finished attempt. It only answers hosts that missed the
+    /// outcome.
     #[must_use]
     pub fn over(setup: Setup, now_ms: u64) -> Self {
         let mut machine = Self::at_record(setup, now_ms);
@@ -249,13 +255,14 @@ impl Machine {
         let sentence = |why: String| format!("{}: {why}", self.me());
         match (&self.phase, result) {
             (None, Err(why)) => self.finish(&Phase::Unwritten { sentence: sentence(why) }),
-            // A manual edit while the others prepare aborts the stage, as an earlier one would.
+            // A failed check while the other hosts still prepare, such as a manual edit of the
+            // file, aborts the stage too.
             (Some(Phase::Prepared { .. }), Err(why)) => {
                 self.enter(Phase::GaveUp { sentence: sentence(why) });
             }
             (Some(_), _) => {}
-            // A restarting member waits for the group's vote, so that it can stay up after an
-            // abort.
+            // A member that is to restart waits until the other agents vote to start the stage, so
+            // that it stays up if they abort.
             (None, Ok(())) if self.votes() || self.setup.course == Course::Restart => {
                 self.prepared_at = self.now;
                 self.enter(Phase::Prepared { writable: self.can_write() });
@@ -287,7 +294,8 @@ impl Machine {
         self.view.writable && self.now >= self.unable_until
     }
 
-    /// Rolls back at once if a joiner fails to start. An error after its probes passed is ignored.
+    /// Rolls back at once if a joining host fails to start. An error after it passed the stage's
+    /// checks (probes) is ignored.
     fn on_acted(&mut self, result: Result<(), String>) {
         if let (Some(Phase::Going), Err(why)) = (&self.phase, result) {
             let sentence = format!("{}: {why}", self.me());
@@ -389,7 +397,8 @@ impl Machine {
         self.report_when_running(outcome);
     }
 
-    /// Copies the cluster's file once the reload can no longer split the cluster.
+    /// Copies corosync.conf from /etc/pve to the local disk, once the reload that follows can no
+    /// longer split the cluster.
     fn take_file(&mut self) {
         if self.to_take_file && self.may_reload() {
             self.to_take_file = false;

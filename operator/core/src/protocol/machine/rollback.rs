@@ -12,11 +12,13 @@ impl Machine {
         self.vote_rollback(why);
     }
 
-    /// Votes to roll back, unless a write is in flight. The writer's vote promises that none is.
+    /// Casts this agent's vote to roll back, unless it is still writing the new file. The others
+    /// rely on that vote to mean that no write is in flight.
     pub(super) fn vote_rollback(&mut self, sentence: String) {
         if !self.writing {
-            // A host that never voted to start has no deadline, but the new configuration can still
-            // cut it off. Start the timer for restoring its local disk now.
+            // An agent that never voted to start the stage has no deadline, but the new
+            // configuration can still cut its host off. Start the timer for restoring its local
+            // disk now.
             self.deadline.get_or_insert(self.now);
             self.enter(Phase::RollingBack { sentence });
         }
@@ -89,9 +91,9 @@ impl Machine {
         self.writes_file() && (self.tally.over_parent(self.writer) || self.must_write_over_parent())
     }
 
-    /// Whether this host cannot trust that the file is still the parent. A failed write may have
-    /// renamed the file, a rename from before an agent restart may be pending, and other hosts may
-    /// have stale views.
+    /// Whether this host cannot trust that the file is still the one from before the stage. A
+    /// failed write may have renamed the file, a rename from before an agent restart may be
+    /// pending, and other hosts may have stale views.
     pub(super) fn must_write_over_parent(&self) -> bool {
         let writes = self.writer == Some(self.setup.me);
         self.restored
@@ -99,8 +101,8 @@ impl Machine {
             || (writes && (self.wrote || self.started_before_restart))
     }
 
-    /// Whether this host leads the rollback. The leader is the voter with the lowest ID, a running
-    /// agent and a writable /etc/pve. A host whose write failed comes last.
+    /// Whether this host leads the rollback. Among the stage's members with a running agent and a
+    /// writable /etc/pve, the one with the lowest ID leads. A host whose write failed comes last.
     pub(super) fn leads(&self) -> bool {
         let me = self.setup.me;
         let is_able = self.can_write();
@@ -118,7 +120,7 @@ impl Machine {
     }
 
     pub(super) fn alone_too_long(&self) -> bool {
-        // In a full restart there is no leader to wait for.
+        // In a full restart, a host does not wait for another one to lead the rollback.
         let grace = if self.is_outage() { LEADER_SILENT_MS } else { ALONE_MS };
         !self.view.quorate && self.past(grace)
     }
@@ -148,16 +150,16 @@ impl Machine {
         }
     }
 
-    /// Returns the control plane's reason for an isolated joiner to roll back. The members have
-    /// unlisted the joiner and cannot reach it. A restarting member stays listed and learns the
-    /// outcome from them.
+    /// Returns the reason for an isolated joining host to roll back, as the operator relayed it.
+    /// The members have removed that host from the nodelist and cannot reach it. A restarting
+    /// member stays listed and learns the outcome from them.
     fn relayed_reason(&self) -> Option<String> {
         let is_cut_off = self.setup.course == Course::Start && self.alone_too_long();
         self.relayed.clone().or_else(|| self.given_up.clone()).filter(|_| is_cut_off)
     }
 
-    /// Steps a member that has yet to restart. It waits for the vote to start, because it receives
-    /// no messages while it is down.
+    /// Advances a member that has yet to restart corosync. It waits until the agents have voted to
+    /// start the stage, because it receives no messages while it is down.
     fn step_restarting(&mut self) {
         let no = |p: &Phase| matches!(p, Phase::GaveUp { .. } | Phase::Unwritten { .. });
         if self.tally.never_begins() {

@@ -1,4 +1,4 @@
-//! One test per rule of the authkey rotation, on one machine of three.
+//! One test per rule of the authkey rotation, on the state machine of one host out of three.
 
 use super::harness::{Harness, keys, recovered, setup, undo, view};
 use crate::ids::Fingerprint;
@@ -24,7 +24,8 @@ fn prepared(me: u32) -> Harness {
     harness
 }
 
-/// All hosts voted to start, and the writer (host 1) asks for the new key.
+/// All agents voted to start the stage, and host 1, which writes corosync.conf, asks all to install
+/// the new key.
 fn started(me: u32) -> Harness {
     let mut harness = prepared(me);
     if me == 1 {

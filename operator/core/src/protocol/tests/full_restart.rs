@@ -1,4 +1,4 @@
-//! One test per rule of the full restart, on one machine of three.
+//! One test per rule of the full restart, on the state machine of one host out of three.
 
 use super::harness::{Harness, recovered, setup, undo, view};
 use crate::change::Course;
@@ -8,7 +8,7 @@ const READY: Phase = Phase::Prepared { writable: true };
 const NEW: Effect = Effect::StartWith(WhichConfig::New);
 const BACK: Effect = Effect::StartWith(WhichConfig::Back);
 const WRITE_BACK: Effect = Effect::WriteBack { over_parent: true };
-/// The deadline plus the leader's grace period.
+/// The stage's deadline plus the time that the others wait for the host that leads rollbacks.
 const LATE: u64 = 30_000 + 2_000;
 /// How long host 2 tries one configuration.
 const TURN: u64 = 60_000 + 2 * 5_000;
@@ -17,7 +17,7 @@ fn outage(me: u32) -> Setup {
     Setup { course: Course::Outage, ..setup(me, 3) }
 }
 
-/// All hosts are prepared, and those in `voted` have voted to start.
+/// All hosts are prepared, and the agents in `voted` have voted to start the stage.
 fn started(me: u32, voted: &[u32]) -> Harness {
     let mut harness = Harness::start(outage(me));
     harness.on(Event::Checks(Ok(())));

@@ -1,4 +1,4 @@
-//! A test harness for one machine. It feeds in events and records the effects.
+//! A test harness for one host's state machine. It feeds in events and records the effects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,7 @@ pub(super) fn ids(numbers: impl IntoIterator<Item = u32>) -> BTreeSet<NodeId> {
     numbers.into_iter().map(id).collect()
 }
 
-/// Returns the setup of host `me` for a `Write` stage with `hosts` voters.
+/// Returns the setup of host `me` for a `Write` stage with `hosts` members.
 pub(super) fn setup(me: u32, hosts: u32) -> Setup {
     Setup {
         me: id(me),
@@ -94,7 +94,7 @@ impl Harness {
         harness
     }
 
-    /// Starts host `me` and runs until all `hosts` have voted to start.
+    /// Starts host `me` and runs until the agents of all `hosts` have voted to start the stage.
     pub(super) fn started(me: u32, hosts: u32) -> Self {
         let mut harness = Self::start(setup(me, hosts));
         harness.on(Event::Checks(Ok(())));

@@ -6,7 +6,7 @@ use crate::protocol::{Effect, Event, Outcome, Phase, Setup, WhichConfig};
 
 const WHY: &str = "host 3 left the membership";
 
-/// Returns the starting host 3, which passed its probes and then lost the other hosts.
+/// Returns the starting host 3, which passed the stage's checks and then lost the other hosts.
 fn cut_off(course: Course) -> Harness {
     let setup = Setup { course, joining: ids([3]), in_force: WhichConfig::New, ..setup(3, 2) };
     let mut harness = Harness::start(setup);
@@ -71,8 +71,8 @@ fn joiner_waits_ten_seconds_past_the_deadline_despite_a_relay() {
     assert!(harness.did(&Effect::Undo));
 }
 
-/// A quorate member that left because of a relayed message would take its guests out of the
-/// cluster.
+/// A joining host with quorum is already a member. If it left because the operator relayed a
+/// rollback, it would take its guests out of the cluster.
 #[test]
 fn quorate_joiner_ignores_a_relayed_rollback() {
     let mut harness = cut_off(Course::Start);
@@ -110,7 +110,7 @@ fn members_ignore_a_relayed_rollback() {
     assert!(restarted.did(&Effect::Undo));
 }
 
-/// Two of three hosts died during the stage, so no vote can be decided.
+/// Two of three hosts died during the stage, so too few agents are left to commit or roll back.
 #[test]
 fn last_survivor_gives_up_and_takes_the_cluster_file() {
     for phase in [Phase::Prepared { writable: true }, Phase::Going, undo(), Phase::Sealed] {
@@ -132,7 +132,8 @@ fn last_survivor_gives_up_and_takes_the_cluster_file() {
     );
 }
 
-/// The survivor has three of corosync's five votes, but only one of the stage's three.
+/// The survivor has three of corosync's five quorum votes, but is only one of the three agents that
+/// decide the stage.
 #[test]
 fn last_survivor_gives_up_even_with_quorum() {
     let mut harness = Harness::start(recovered(1, 3, undo()));

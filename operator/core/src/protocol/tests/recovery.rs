@@ -1,4 +1,4 @@
-//! Tests of an agent that restarts and resumes from its ledger.
+//! Tests of an agent that restarts and resumes from its state file (ledger).
 
 use super::harness::{Harness, ids, keys, recovered, setup, undo, view, without_agents};
 use crate::change::Course;

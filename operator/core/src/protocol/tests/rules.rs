@@ -1,4 +1,4 @@
-//! One test per rule, on one machine.
+//! One test per protocol rule, on the state machine of one host.
 
 use std::collections::BTreeSet;
 
@@ -394,7 +394,7 @@ fn ignores_messages_from_outsiders_and_other_attempts() {
     assert_eq!(later.outcome(), None);
 }
 
-/// Returns host `me` of three in a datacenter.cfg stage, after all have voted to start.
+/// Returns host `me` of three in a datacenter.cfg stage, after all agents have voted to start it.
 fn datacenter(me: u32) -> Harness {
     let mut harness = Harness::start(Setup { course: Course::Datacenter, ..setup(me, 3) });
     harness.on(Event::Checks(Ok(())));
@@ -416,7 +416,8 @@ fn datacenter_cfg_is_written_by_the_lowest_host_and_confirmed_by_all() {
     assert_eq!(harness.outcome(), Some(Outcome::Confirmed));
 }
 
-/// The rollback writes the old bytes, which the other hosts see as the parent.
+/// The rollback writes the old bytes, so to the other hosts the file looks as if it had never
+/// changed.
 #[test]
 fn leader_rolls_back_datacenter_cfg_and_the_others_notice() {
     let mut leader = datacenter(1);
