@@ -1,5 +1,6 @@
-//! The agent's loop: recover, observe, publish, and run the released stage. It is driven by events,
-//! and a timer polls the sources that send none (FUSE, links).
+//! The agent's main loop. It resumes an interrupted stage, observes the host, publishes its status,
+//! and runs the stage of a change that the operator has released to the hosts. It is driven by
+//! events, and a timer polls the sources that send none (FUSE, links).
 
 mod authkey_cleanup;
 mod backoff;
@@ -75,12 +76,13 @@ const REST: Duration = Duration::from_secs(2);
 /// corosync sends about twenty events within a millisecond of a reload. One observation covers them
 /// all.
 const SETTLE: Duration = Duration::from_millis(15);
-/// The votes of one round arrive within one or two token rotations, and a stage waits for four
-/// rounds.
+/// How long to collect the agents' votes on a stage before handling them. The votes of one round
+/// arrive within one or two token rotations, and a stage waits for four rounds.
 const ROUND: Duration = Duration::from_millis(4);
-/// The API server must have the published status this long after the last update from either side.
+/// The delay, after the last update from either side, before the agent checks that the API server
+/// still has the status that it published.
 const VERIFY_AFTER: Duration = Duration::from_secs(15);
-/// How many messages are buffered for attempts that this host has not started yet.
+/// How many messages from other agents are buffered for stages that this host has not started yet.
 const KEPT_MESSAGES: usize = 256;
 
 /// The loop's input channels.
@@ -132,7 +134,7 @@ pub struct Agent {
     stale_since: Option<Instant>,
     reloads: RetryBackoff,
     idle: ExitReasonWatch,
-    /// An update arrived that may have released a stage.
+    /// An API update arrived in which the operator may have released a stage for this host to run.
     news: bool,
     /// Since when the API server's copy of the status has not been verified.
     unverified_since: Option<Instant>,
@@ -141,9 +143,9 @@ pub struct Agent {
     arm_after: Duration,
     asked_to_arm: Option<Instant>,
     sharing: SshKeySetup,
-    /// When corosync was last asked to expect all votes again.
+    /// When corosync was last asked to restore the expected votes that a recovery had lowered.
     asked_to_expect: Option<Instant>,
-    /// Restarts of corosync for the same purpose: with `two_node` a reload is not enough.
+    /// Restarts of corosync to restore the expected votes. With `two_node` a reload is not enough.
     recount: RetryBackoff,
     behind: RetryBackoff,
     rejoin: Rejoin,
@@ -229,7 +231,7 @@ impl Agent {
         Self { arm_after: grace, ..self }
     }
 
-    /// Runs the loop. Returns only if the ledger cannot be written.
+    /// Runs the loop. Returns only if the agent's state file (ledger) cannot be written.
     pub async fn work(
         &mut self,
         mut inputs: Inputs,
@@ -379,7 +381,8 @@ impl Agent {
             }
             CorosyncEvent::Message { from, bytes } => {
                 let message = serde_json::from_slice::<Message>(&bytes).ok();
-                // Trust only corosync's sender ID, so that a member cannot vote in another's name.
+                // Trust only corosync's sender ID, so that an agent cannot vote on a stage in
+                // another's name.
                 if let Some(message) = message.filter(|message| message.from == from) {
                     self.message(message)?;
                 }
@@ -465,7 +468,7 @@ impl Agent {
         self.begin_released()
     }
 
-    /// Begins the released stage, if there is one for this host.
+    /// Begins the stage that the operator has released to the hosts, if it involves this host.
     fn begin_released(&mut self) -> anyhow::Result<()> {
         if self.is_paused_for(Work::Other) {
             let unreadable = self.pve_host.as_deref().map(pvecm_crds::decode::check);

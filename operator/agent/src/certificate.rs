@@ -67,7 +67,8 @@ fn is_named(subject: &Name, cluster: &ClusterName) -> bool {
     name.oid == COMMON_NAME && is_text && is_own
 }
 
-/// Checks that an imported certificate is for this cluster and is signed by this witness.
+/// Checks that an imported certificate is for this cluster and is signed by this witness (QNetd
+/// host).
 pub fn is_for(certificate: &str, cluster: &ClusterName, authority: &str) -> Result<(), String> {
     let parse = |pem| Certificate::from_pem(pem).map_err(not_understood::<Certificate>);
     let (issued, authority) = (parse(certificate)?, parse(authority)?);

@@ -1,4 +1,5 @@
-//! Facts from this host's PveHost that a stage needs and its plan does not contain.
+//! Values from this host's PveHost that a stage needs and its plan does not contain: whether the
+//! host was removed as dead, and the hosts' root SSH keys.
 //!
 //! They are not in the plan because an older agent computes a different digest for a plan with a
 //! field that it does not know.
@@ -20,7 +21,7 @@ pub struct ClaimFacts {
 }
 
 impl ClaimFacts {
-    /// Reads the facts from the host's object.
+    /// Reads the values from this host's PveHost.
     #[must_use]
     pub fn of(host: &PveHost) -> Self {
         let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());

@@ -1,5 +1,6 @@
-//! Reports drift only once it has persisted. An edit in /etc/pve reaches the disk and corosync
-//! within two seconds, and a missed reload is repeated within five.
+//! Reports drift (a difference between /etc/pve, the local corosync.conf and the running corosync)
+//! only once it has persisted. An edit in /etc/pve reaches the disk and corosync within two
+//! seconds, and a missed reload is repeated within five.
 
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use tokio::time::Instant;
 /// How long a difference must last before it is reported.
 const SETTLED: Duration = Duration::from_secs(5);
 
-/// The next stage of a change begins sooner than this after the one before.
+/// An upper bound for the gap between two stages of one change.
 const BETWEEN_STAGES: Duration = Duration::from_millis(500);
 
 /// Tracks drift over time.

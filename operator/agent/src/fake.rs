@@ -58,7 +58,7 @@ pub struct World {
     pub local_runs: bool,
     /// pmxcfs fails to start in local mode.
     pub local_fails: bool,
-    /// corosync.conf is in /etc/pve again when pmxcfs was started.
+    /// Makes corosync.conf reappear in /etc/pve when pmxcfs starts.
     pub conf_comes_back: bool,
     /// The nodes whose directories and keys were archived.
     pub archive: Option<BTreeSet<NodeName>>,
@@ -67,7 +67,7 @@ pub struct World {
     pub others: BTreeSet<NodeId>,
     pub corosync_hangs: bool,
     pub guests: BTreeSet<u32>,
-    /// Files that name nodes; `None`: it cannot be read.
+    /// The files in /etc/pve that refer to nodes; `None` for one that cannot be read.
     pub naming: BTreeMap<ReferenceKind, Option<String>>,
     /// Which of them were locked, in order, and which one cannot be written.
     pub locked: Vec<ReferenceKind>,
@@ -89,7 +89,7 @@ pub struct World {
     pub daemon_key: Option<Vec<u8>>,
     /// Writing the authkey fails.
     pub refuses_key: bool,
-    /// Identifies the corosync process. Each start increments it.
+    /// Identifies the simulated corosync process. Each start increments it.
     pub started: Option<u64>,
     pub corosync_starts: bool,
     pub corosync_ends: bool,
@@ -103,7 +103,7 @@ pub struct World {
     pub gate_asked: u32,
     /// corosync fails to start with this configuration.
     pub starts_not_with: Option<String>,
-    /// No file of corosync is replaced.
+    /// Writes to corosync's local files fail.
     pub disk_is_full: bool,
     /// No database is copied.
     pub backups_are_full: bool,
@@ -111,7 +111,8 @@ pub struct World {
     pub refuses_reload: bool,
     /// /etc/pve is read-only even with quorum.
     pub is_read_only: bool,
-    /// What votequorum counts, and what it expects after a reload. Without it the host is quorate.
+    /// The votes that votequorum counts, and those that it expects after a reload. If `None`, the
+    /// host is quorate.
     pub votes: Option<Votes>,
     pub listed_votes: u32,
     /// Additional cmap keys.

@@ -18,7 +18,8 @@ use crate::ports::Host;
 pub struct Inventory {
     /// IDs of its guests.
     pub guests: BTreeSet<u32>,
-    /// Entries that name it. An unreadable file counts as an entry, because it may name the node.
+    /// Jobs, HA entries and other configuration entries that name the node. An unreadable file
+    /// counts as an entry, because it may name the node.
     pub references: BTreeSet<Reference>,
     /// SDN settings, resource mappings and cron jobs that name it. An unreadable file counts as
     /// one.
@@ -69,8 +70,8 @@ impl Inventory {
         Self { guests, references, node_settings, shared_storages, storage_servers }
     }
 
-    /// Checks that nothing prevents the node's removal. A node that `separates` keeps its guests
-    /// and its own storages.
+    /// Checks that nothing prevents the node's removal. A node that becomes standalone
+    /// (`separates`) keeps its guests and its own storages.
     pub fn allows_removal(&self, node: &str, separates: bool) -> Result<(), String> {
         if let Some(guest) = self.guests.first().filter(|_| !separates) {
             return Err(format!("guest {guest} is configured on {node}; migrate or remove it"));
@@ -85,8 +86,8 @@ impl Inventory {
     }
 
     /// Checks that no setting prevents the node's removal. Only the leaving node checks this,
-    /// before it stops.
-    /// The members do not: an older agent on that node would have stopped it already.
+    /// before it stops corosync. The remaining members do not: if that node's agent is too old to
+    /// check, it has already stopped corosync by then.
     pub fn check_settings(&self, node: &str, separates: bool) -> Result<(), String> {
         match self.node_settings.iter().find(|setting| setting.blocks_removal(separates)) {
             Some(setting) => Err(format!("{node} is still named in {setting}; remove it there")),

@@ -1,6 +1,6 @@
-//! The ledger: the state that this host keeps across crashes, such as the highest accepted change,
-//! the pending stage and the last result. It protects against a stale leader, a restored control
-//! plane and a rewritten change.
+//! The agent's state file (ledger). It keeps state across crashes, such as the highest accepted
+//! change number, the unfinished stage and the last result. It protects against a stale operator
+//! leader, a control plane restored from a backup, and a change whose plan was edited.
 //!
 //! Only [`LedgerFile`] does I/O. It keeps the file equal to the copy in memory.
 
@@ -23,7 +23,7 @@ pub(crate) const KEPT_ANSWERS: usize = 32;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Ledger {
-    /// The highest change that was ever accepted.
+    /// The highest change number that this host has ever accepted.
     pub highest: ChangeNumber,
     /// Digest of that change's plan.
     pub digest: Option<Digest>,
@@ -32,7 +32,8 @@ pub struct Ledger {
     pub asked_by: Option<AskedBy>,
     /// The stage that was begun and has no outcome.
     pub pending: Option<Pending>,
-    /// The last finished group stage. Hosts that were offline ask for its outcome.
+    /// The last stage that the members finished together. Hosts that were offline ask for its
+    /// outcome.
     pub ended: Option<Pending>,
     /// This host's outcome messages for earlier stages, kept only if a member may have missed them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -44,7 +45,7 @@ pub struct Ledger {
     /// The expected votes are lowered for a change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lowered: Option<Lowered>,
-    /// Sealing keys of other hosts as they were first used.
+    /// The other hosts' public encryption keys, pinned at first use.
     pub pinned: BTreeMap<HostName, String>,
     /// The corosync process that was observed last.
     pub started: Option<Started>,
@@ -64,14 +65,14 @@ pub struct Ledger {
     pub node_addresses: BTreeMap<String, IpAddr>,
     /// The nodes that were removed from this host's cluster.
     pub tombstones: BTreeSet<Tombstone>,
-    /// On a witness: the certificates that it issued, by the digest of the request, as long as they
-    /// are asked for.
+    /// On a witness (QNetd host): the certificates that it issued, by the digest of the request, as
+    /// long as they are asked for.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub issued: BTreeMap<Digest, String>,
     /// On a witness: the digests of revoked certificates.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub refused: BTreeSet<Digest>,
-    /// Secrets that were encrypted for other hosts in the highest change, by receiver.
+    /// Secrets that were encrypted for other hosts in the newest change, by receiver.
     pub sealed: BTreeMap<HostName, String>,
     /// The last value of `spec.paused` that the agent saw.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -98,7 +99,7 @@ pub struct Disarmed {
     pub since: BootTime,
     /// HA was observed disarmed or disarming.
     pub seen: bool,
-    /// The change has stopped, so no grace period applies.
+    /// The change has stopped, so HA is re-armed without waiting for another stage.
     pub overdue: bool,
 }
 
@@ -111,7 +112,8 @@ pub struct Lowered {
     pub change: ChangeNumber,
     /// When the last stage of that change began or ended here.
     pub since: BootTime,
-    /// The change has stopped, so no grace period applies.
+    /// The change has stopped, so the expected votes are restored without waiting for another
+    /// stage.
     pub overdue: bool,
 }
 
@@ -122,7 +124,7 @@ pub struct Lowered {
 pub struct Started {
     /// The kernel's boot id.
     pub boot_id: String,
-    /// When it was started, in clock ticks since then.
+    /// When corosync was started, in clock ticks since boot.
     pub ticks: u64,
     /// The values of the keys that no reload changes.
     pub values: BTreeMap<String, String>,
@@ -134,7 +136,7 @@ pub struct Started {
 pub struct Pending {
     /// Which attempt.
     pub attempt: Attempt,
-    /// The admitted stage with its configurations, so that it can finish or roll back without the
+    /// A copy of the stage with its configurations, so that it can finish or roll back without the
     /// API server.
     pub stage: Stage,
     /// The configuration that the plan expects before the stage; `None` if the host must not be in
@@ -146,7 +148,7 @@ pub struct Pending {
     /// bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub datacenter: Option<Vec<u8>>,
-    /// Which daemon ran before the stage, by [`Started::ticks`].
+    /// The corosync process that ran before the stage, identified by [`Started::ticks`].
     #[serde(default)]
     pub daemon: Option<u64>,
     /// Whether an authkey existed before the stage. A rollback removes one that the stage created.
@@ -154,17 +156,17 @@ pub struct Pending {
     /// The two authkeys at the start of a stage that exchanges them.
     #[serde(default)]
     pub keys: Option<Keys>,
-    /// Facts from the host's object at the start of the stage.
+    /// The values that the stage needs from this host's PveHost, as they were at its start.
     #[serde(default, skip_serializing_if = "ClaimFacts::is_empty")]
     pub claim: ClaimFacts,
-    /// How far this host got, with the time left when that was written.
+    /// This host's progress in the stage, with the time that was left when it was saved.
     pub record: Option<Record>,
     /// When the remaining time was recorded.
     pub recorded_at: BootTime,
 }
 
 impl Pending {
-    /// Returns the record with the time that remains now. No time remains after a reboot.
+    /// Returns the saved progress with the time that remains now. No time remains after a reboot.
     #[must_use]
     pub fn record_at(&self, now: &BootTime) -> Option<Record> {
         let record = self.record.clone()?;
@@ -217,7 +219,7 @@ pub enum Admission {
 }
 
 impl Ledger {
-    /// Judges a change by its number and the digest of its plan.
+    /// Decides whether a change may be worked on, from its number and the digest of its plan.
     #[must_use]
     pub fn admit(&self, number: ChangeNumber, digest: Digest) -> Admission {
         match number.cmp(&self.highest) {
@@ -228,7 +230,8 @@ impl Ledger {
         }
     }
 
-    /// Records the start of a stage that runs with HA disarmed, and restarts the grace period.
+    /// Records the start of a stage that runs with HA disarmed, and restarts the delay before HA is
+    /// re-armed.
     pub fn disarm_for(&mut self, change: ChangeNumber, now: BootTime) {
         let before = self.disarmed.take().filter(|note| note.change == change);
         let seen = before.is_some_and(|note| note.seen);
@@ -306,10 +309,11 @@ impl Ledger {
     }
 
     /// Records the nodes that left the cluster in the pending stage, which ended with `result`, or
-    /// before this host joined. A host that leaves forgets the tombstones of its old cluster and
-    /// its answers for late members. A stage fails if no members remain to decide it, but its
-    /// nodelist may still be active (`stays`). Nodes that are missing from that nodelist have then
-    /// left.
+    /// before this host joined. A host that leaves forgets its records of removed nodes
+    /// (tombstones) and the outcomes that it kept for offline members.
+    ///
+    /// A stage fails if no members remain to decide it, but its nodelist may still be active
+    /// (`stays`). Nodes that are missing from that nodelist have then left.
     pub fn note_departures(&mut self, me: &HostName, result: StageResult, stays: bool) {
         let succeeded = result == StageResult::Confirmed;
         let Some(Pending { stage, .. }) = &self.pending else { return };
@@ -335,8 +339,9 @@ impl Ledger {
         }
     }
 
-    /// Archives this host's outcome message for the last group stage when the next one starts. A
-    /// member that has been offline since then would otherwise wait for that outcome forever.
+    /// Archives this host's outcome message for the last stage that the members ran together, when
+    /// the next one starts. A member that has been offline since then would otherwise wait for that
+    /// outcome forever.
     pub fn archive_ended(&mut self, me: &HostName, all_know: bool) {
         let Some(ended) = self.ended.take().filter(|_| !all_know) else { return };
         self.answers.extend(ended.answer(me));
@@ -344,15 +349,15 @@ impl Ledger {
         self.answers.drain(..too_many);
     }
 
-    /// Whether the answer for an attempt may have been evicted by newer ones.
+    /// Whether the stored outcome of this attempt at a stage may have been evicted by newer ones.
     #[must_use]
     pub fn may_have_forgotten(&self, attempt: Attempt) -> bool {
         let oldest = self.answers.first().filter(|_| self.answers.len() >= KEPT_ANSWERS);
         oldest.is_some_and(|oldest| attempt.change <= oldest.attempt.change)
     }
 
-    /// Records that the pending stage ended with `result`. No further stage follows an unconfirmed
-    /// one.
+    /// Records that the pending stage ended with `result`. Any result but `Confirmed` stops the
+    /// change.
     pub fn note_end(&mut self, result: StageResult, now: BootTime) {
         let ended = self.pending.take();
         self.ended = ended.filter(|p| p.stage.course != Course::Local).or(self.ended.take());
@@ -370,7 +375,7 @@ impl Ledger {
 #[derive(Debug, thiserror::Error)]
 pub enum LedgerError {
     /// The disk failed.
-    #[error("cannot read or write the ledger")]
+    #[error("cannot read or write the agent's state file (ledger.json)")]
     Disk(#[source] std::io::Error),
     /// The file cannot be parsed. Continuing without it could repeat an old change.
     #[error("the ledger is damaged; the agent changes nothing on this host until it is restored")]

@@ -1,8 +1,8 @@
-//! The agent of one Proxmox VE host. It observes the host, publishes its status, and runs released
-//! stages together with the other hosts' agents. It leaves the host unchanged when the API server
-//! is unreachable.
+//! The agent of one Proxmox VE host. It observes the host and publishes its status. Together with
+//! the other hosts' agents, it runs each stage of a change once the operator releases it. It leaves
+//! the host unchanged when the API server is unreachable.
 //!
-//! Start with [`agent`] (the loop), [`stage`] (one stage), [`ports`] (the host's interfaces),
+//! Start with [`agent`] (the loop), [`stage`] (one stage), [`ports`] (traits for host access),
 //! [`ledger`] (persistent state) and [`boot_check`] (runs before corosync at boot).
 //! `pvecm_core::protocol` makes the decisions about a stage.
 

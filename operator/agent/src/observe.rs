@@ -74,7 +74,8 @@ pub struct Observation {
     pub certificates: InstalledCertificates,
     /// corosync-qdevice is started with the machine.
     pub device_enabled: bool,
-    /// What the running daemon was started with, as the ledger remembers it; see [`started_with`].
+    /// The values that the running corosync was started with, from the agent's state file; see
+    /// [`started_with`].
     pub started: BTreeMap<String, String>,
 }
 
@@ -156,7 +157,7 @@ impl Observation {
     #[must_use]
     pub fn running_version(&self) -> Option<ConfigVersion> {
         let values = &self.corosync.as_ref()?.values;
-        // Without the key corosync runs as version 0.
+        // Without `config_version`, corosync runs as version 0.
         let version = values.get("totem.config_version").map_or(Some(0), |text| text.parse().ok());
         version.map(ConfigVersion)
     }
@@ -200,7 +201,7 @@ impl Installed {
     }
 }
 
-/// Facts about the host that rarely change.
+/// Properties of the host that rarely change.
 #[derive(Debug, Clone, Default)]
 pub struct Identity {
     /// Its packages.
@@ -295,9 +296,9 @@ fn started((key, value): (&String, &String)) -> StartedWith {
     StartedWith { key: key.clone(), value: value.clone() }
 }
 
-/// Returns the start-up values of a newly observed corosync, from its file if it runs that version.
-/// A reload while the agent was down can hide a different start-up value. That causes no restart,
-/// because the result matches the desired value.
+/// Returns the values that a newly observed corosync started with, taken from corosync.conf if it
+/// runs that version. The result can be wrong if corosync reloaded while the agent was down. Such
+/// an error triggers no restart, because the assumed value equals the desired one.
 #[must_use]
 pub fn started_with(seen: &Observation) -> BTreeMap<String, String> {
     let config = seen.disk_conf.as_ref().and_then(ConfFile::config);
@@ -402,7 +403,7 @@ pub fn drift_status(drift: &[HostDrift]) -> Vec<HostDriftStatus> {
     drift.iter().cloned().map(entry).collect()
 }
 
-/// The facts behind the conditions: type, status, reason, message.
+/// A condition without its transition time: type, status, reason, message.
 pub type ConditionUpdate = (&'static str, bool, &'static str, String);
 
 /// Derives the conditions from an observation, the debounced drift and the link faults.

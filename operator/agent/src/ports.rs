@@ -168,7 +168,8 @@ pub trait ClusterFiles: Send + Sync {
     fn node_addresses(&self) -> BTreeMap<String, IpAddr>;
     /// Writes to the cluster log. It takes up to a second, so it runs in a job.
     fn log(&self, entry: &LogEntry) -> Result<(), String>;
-    /// Reads the file that contains references of this kind; `None` if it does not exist.
+    /// Reads the file in /etc/pve with such references to nodes, such as storage.cfg; `None` if it
+    /// does not exist.
     fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>>;
     /// Replaces that file by a temporary file of our own name and a rename.
     fn replace_naming(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()>;
@@ -179,7 +180,8 @@ pub trait ClusterFiles: Send + Sync {
         kind: ReferenceKind,
         at_most_ms: u64,
     ) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>>;
-    /// The file that contains settings of this kind. A missing file is returned as an empty one.
+    /// Reads the file with such node settings, such as SDN settings or resource mappings. A missing
+    /// file is returned as an empty one.
     fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>>;
     /// datacenter.cfg; a file that is missing is an empty one.
     fn read_datacenter(&self) -> io::Result<Vec<u8>>;
@@ -191,8 +193,9 @@ pub trait ClusterFiles: Send + Sync {
     /// Archives a removed node's directory and its lines in the shared key files. Archives its
     /// guests only if they left with it.
     fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()>;
-    /// Archives everything of the other nodes: their directories with their guests, the keys of
-    /// `peers` and of every node with a directory, and the cluster's HA configuration.
+    /// On a host that becomes standalone, archives everything of the other nodes: their directories
+    /// with their guests, the keys of `peers` and of every node with a directory, and the cluster's
+    /// HA configuration.
     fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()>;
 }
 
@@ -253,8 +256,8 @@ pub trait Disk: Send + Sync {
     fn replace(&self, file: DiskFile, bytes: &[u8]) -> io::Result<()>;
     /// Removes the file; fine when it is not there.
     fn remove(&self, file: DiskFile) -> io::Result<()>;
-    /// Renames old backups that have the name of an attempt that is just starting. Change numbers
-    /// restart when the agent is purged and reinstalled.
+    /// Renames old backups whose names collide with those of the stage attempt that is just
+    /// starting. Change numbers restart when the agent is purged and reinstalled.
     fn keep_older_apart(&self, attempt: Attempt) -> io::Result<()>;
     /// Moves the database of the stopped pmxcfs to its backup directory, if it exists. An earlier
     /// backup of this attempt is not overwritten.
@@ -441,10 +444,11 @@ pub trait MetricsSink: Send + Sync {
     fn show(&self, text: &str) -> io::Result<()>;
 }
 
-/// The ledger's storage. Data is durable once [`LedgerStore::save`] returns.
+/// The storage of the agent's state file (ledger). Data is durable once [`LedgerStore::save`]
+/// returns.
 pub trait LedgerStore: Send + Sync {
-    /// The bytes; `None`: there is no ledger yet.
+    /// Returns the file's contents; `None` if it does not exist yet.
     fn load(&self) -> io::Result<Option<Vec<u8>>>;
-    /// Replaces them as a whole: temporary file, fsync, rename, fsync of the directory.
+    /// Replaces the contents atomically: temporary file, fsync, rename, fsync of the directory.
     fn save(&self, bytes: &[u8]) -> io::Result<()>;
 }

@@ -23,13 +23,13 @@ pub struct RearmContext<'a> {
     pub now: &'a BootTime,
     /// The delay after the last stage.
     pub grace: Duration,
-    /// How many agents with a lower node id are in the group.
+    /// How many agents with a lower node ID are in the agents' corosync process group.
     pub rank: u32,
     /// This host is quorate and not paused, and /etc/pve is writable.
     pub able: bool,
 }
 
-/// What to do about the ledger's record that HA is disarmed.
+/// What to do about the note in the agent's state file (ledger) that HA is disarmed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RearmAction {
     /// Nothing now.
@@ -47,7 +47,8 @@ pub enum RearmAction {
 pub fn duty(note: &Disarmed, ha: &Ha, moment: RearmContext<'_>) -> RearmAction {
     let RearmContext { now, grace, rank, able } = moment;
     if now.boot_id != note.since.boot_id {
-        // The downtime is unknown, and the others may be in the next stage.
+        // The host has rebooted and its downtime is unknown. Restart the delay, because the others
+        // may be in the next stage.
         return RearmAction::Keep(Disarmed { since: now.clone(), ..note.clone() });
     }
     if ha.arming != Arming::Armed && !note.seen {

@@ -1,7 +1,7 @@
-//! Detects a hung loop, from the thread that talks to the API server.
+//! Detects a hung main loop, from the thread that talks to the API server.
 //!
-//! A call to a hung file system blocks in the kernel and cannot be killed, so the loop has its own
-//! thread. This thread continues the heartbeat, reports the problem in the status, and keeps
+//! A call to a hung file system blocks in the kernel and cannot be killed, so the main loop has its
+//! own thread. The API thread continues the heartbeat, reports the problem in the status, and keeps
 //! systemd from a useless restart.
 
 use std::sync::Arc;

@@ -34,9 +34,9 @@ const AUTHORITY_FILE: &str = "qnetd-cacert.crt";
 const REQUEST_FILE: &str = "qdevice-net-node.crq";
 const NODE_FILE: &str = "cluster.crt";
 const BUNDLE_FILE: &str = "qdevice-net-node.p12";
-/// Contains the generation of this node's certificate.
+/// Contains the spec's `certificateGeneration` for which this node's certificate was requested.
 const GENERATION_FILE: &str = "pvecm-generation";
-/// Identifies the attempt that activated the database.
+/// Identifies the attempt at a stage that made this database the active one.
 const EXCHANGED_FILE: &str = "pvecm-exchanged";
 
 /// The QDevice certificates of this host.
@@ -57,7 +57,8 @@ impl NodeCertificates {
         self.home.join(name)
     }
 
-    /// Reads a database. One without the witness's CA certificate counts as missing.
+    /// Reads a database. One without the CA certificate of the witness (the QNetd host) counts as
+    /// missing.
     fn stored(&self, name: &str) -> Option<StoredCertificate> {
         let directory = self.directory(name);
         let found = self.folders.look(&directory)?;
@@ -194,7 +195,8 @@ impl NodeCertificates {
             return Ok(());
         }
         make_backups().map_err(error_message)?;
-        // The timestamp protects an earlier backup of this attempt, which has a different key.
+        // The timestamp keeps this from overwriting an earlier backup from the same attempt at the
+        // stage, which has a different key.
         let now = jiff::Timestamp::now().as_millisecond();
         let to = format!("{}.{now}.{name}", prefix(attempt));
         let moved = set_files_aside(&directory, &to).and_then(|()| fs::remove_dir(&directory));

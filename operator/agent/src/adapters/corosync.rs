@@ -71,8 +71,8 @@ type Values = Arc<BTreeMap<String, String>>;
 struct Reader {
     icmap: Option<cmap::Handle>,
     stats: Option<RecycledConnection<cmap::Handle, cs::CsError>>,
-    /// Never reopened periodically. Its failure reveals that `icmap` belongs to a corosync that has
-    /// exited.
+    /// Unlike `stats` and `cfg`, this connection is not reopened periodically. When it fails,
+    /// corosync has exited, so `icmap` is dead too.
     quorum: Option<quorum::Handle>,
     cfg: Option<RecycledConnection<cfg::Handle, cs::CsError>>,
     votes: Option<RecycledConnection<votequorum::Handle, cs::CsError>>,

@@ -15,8 +15,8 @@ const BACKUPS: &str = "/var/lib/pve-cluster/backup";
 /// corosync's state directory, which contains the ID of its last ring.
 const RINGS: &str = "/var/lib/corosync";
 
-/// The path of an attempt's database backup. It is unique, so that a rollback never restores
-/// another attempt's backup.
+/// The path of the database backup for one attempt at a stage. It is unique, so that a rollback
+/// never restores another attempt's backup.
 fn backup_path(attempt: Attempt) -> String {
     format!("{}.db", prefix(attempt))
 }

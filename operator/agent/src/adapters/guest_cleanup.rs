@@ -1,5 +1,6 @@
-//! Archives the permissions, pool memberships and firewall rules of guests that now belong to the
-//! other side of a separation. Their IDs become free, and a new guest must not inherit any of this.
+//! Archives the permissions, pool memberships and firewall rules of guests that are on the other
+//! side after a host has left the cluster with its guests (a separation). Their IDs become free,
+//! and a new guest must not inherit any of this.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -29,7 +29,7 @@ const DAEMONS: [(&str, &str); 2] = [
 const REMOVED_LRM_STATUS: &str =
     r#"{"mode":"shutdown","results":{},"state":"wait_for_agent_lock","timestamp":1}"#;
 
-/// The [`HighAvailability`] port of this host.
+/// Implements [`HighAvailability`] for this host.
 #[derive(Debug, Clone)]
 pub struct HaManager {
     root: PathBuf,
@@ -120,7 +120,8 @@ impl HighAvailability for HaManager {
         }
         let removed = fs::remove_file(self.root.join(path))
             .and_then(|()| fs::remove_dir(self.root.join("nodes").join(node.as_str())));
-        // Another agent may be faster, and a new node of the same name may use the directory.
+        // Errors are expected: another agent may have removed it first, or a new node of the same
+        // name may use the directory.
         let harmless = [io::ErrorKind::NotFound, io::ErrorKind::DirectoryNotEmpty];
         removed.or_else(|error| if harmless.contains(&error.kind()) { Ok(()) } else { Err(error) })
     }

@@ -1,4 +1,5 @@
-//! The implementations of [`crate::ports`] for a real host. They do I/O and make no decisions.
+//! Implements the host access traits ([`crate::ports`]) for a real host. The implementations do I/O
+//! and make no decisions.
 
 mod certificates;
 mod cluster_log;

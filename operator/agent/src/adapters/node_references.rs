@@ -23,7 +23,7 @@ use crate::ports::ConfLock;
 /// root can read. Proxmox VE ignores unknown names there.
 const ARCHIVE: &str = "priv/pvecm-removed";
 
-/// The name of Proxmox VE's lock for this kind of file. All HA files share one lock.
+/// The name of Proxmox VE's lock on the file with such references. All HA files share one lock.
 const fn lock_name(kind: ReferenceKind) -> &'static str {
     match kind {
         ReferenceKind::ReplicationJob => "file-replication_cfg",
@@ -34,7 +34,7 @@ const fn lock_name(kind: ReferenceKind) -> &'static str {
     }
 }
 
-/// Takes the lock for this kind of file.
+/// Takes Proxmox VE's lock on the file with such references, such as storage.cfg.
 pub(super) fn lock(
     root: &Path,
     kind: ReferenceKind,
@@ -87,8 +87,8 @@ pub(super) fn sweep(files: &RealPmxcfs, removed: &Tombstone, keys: &[RootKey]) -
     let Tombstone { name, node_id, keeps_key, lives_alone, .. } = removed;
     let archive = files.root().join(ARCHIVE).join(format!("{name}-{node_id}"));
     let guests = if *lives_alone { Guests::Archive } else { Guests::Stay };
-    // A dead node still has its cluster files. If it boots, it needs its key to learn that it was
-    // removed.
+    // A node that was removed as dead still has its cluster files. If it boots, it needs its SSH
+    // key to ask the members and learn that it was removed.
     let key = if keeps_key.is_some() { KeyAction::Restrict } else { KeyAction::Remove };
     let revocation = Revocation::of_removed(removed, keys);
     if revocation.is_key_shared() {
@@ -106,7 +106,8 @@ pub(super) fn sweep(files: &RealPmxcfs, removed: &Tombstone, keys: &[RootKey]) -
 enum Guests {
     /// The guests exist nowhere else, so they and the directory stay.
     Stay,
-    /// The guests run on the other side of a separation, so they are archived.
+    /// A host has become standalone and the guests run on the other side, so these copies are
+    /// archived.
     Archive,
 }
 
@@ -115,7 +116,7 @@ enum Guests {
 enum KeyAction {
     /// Remove the key.
     Remove,
-    /// Restrict the key to the boot check's command.
+    /// Restrict the key to the read-only command with which a booting host fetches corosync.conf.
     Restrict,
 }
 
@@ -135,7 +136,8 @@ pub(super) fn asks_only() -> String {
 fn archive_node(files: &RealPmxcfs, archive: &Path, node: &Departure<'_>) -> io::Result<()> {
     let Departure { name, guests, key, .. } = *node;
     let options = asks_only();
-    // After a dead node was replaced, only the archive still identifies its restricted key.
+    // Once a new host has taken a dead node's name, only the archived `authorized_keys` shows which
+    // restricted key was the dead node's.
     let archived = read_optional(&archive.join("authorized_keys"))?.unwrap_or_default();
     let archived: BTreeSet<_> =
         String::from_utf8_lossy(&archived).lines().filter_map(key_digest).collect();
@@ -172,8 +174,8 @@ fn archive_node(files: &RealPmxcfs, archive: &Path, node: &Departure<'_>) -> io:
 const HA: [&str; 6] =
     ["resources.cfg", "rules.cfg", "groups.cfg", "manager_status", "crm_commands", "fence.cfg"];
 
-/// Archives the HA files and all other nodes on a host that separates. Its own directory is not
-/// touched.
+/// Archives the HA files and all other nodes' files on a host that becomes standalone. Its own
+/// directory is not touched.
 pub(super) fn archive_other_nodes(
     files: &RealPmxcfs,
     peers: &BTreeSet<NodeName>,

@@ -11,7 +11,7 @@ use x509_cert::Certificate;
 
 use crate::certificate::to_pem;
 
-/// The nickname under which corosync's tools store the witness's CA certificate.
+/// The nickname under which corosync's tools store QNetd's CA certificate.
 pub const AUTHORITY: &str = "QNet CA";
 /// The nickname of the node's certificate.
 pub const NODE: &str = "Cluster Cert";

@@ -287,8 +287,8 @@ fn time_of(lock: &Path) -> Option<i64> {
     Some(fs::metadata(lock).ok()?.mtime())
 }
 
-/// Gives the lock a new mtime. Both values are recorded first, so that the lock is recognised after
-/// a crash at any point.
+/// Gives the lock a new mtime. The old and the new mtime are saved first, so that the agent
+/// recognises its lock after a crash at any point.
 fn renew(path: &Path, note: &Path, time: i64, set: impl FnOnce(&Path) -> bool) -> bool {
     let Some(before) = time_of(path) else { return false };
     if write_note(note, &format!("{before} {time}")).is_err() {

@@ -37,7 +37,7 @@ const SOCKET_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum size of a response, enough for a thousand nodes.
 const MAX_RESPONSE_BYTES: u64 = 1 << 20;
 
-/// The [`QnetdServer`] port of a witness.
+/// Implements [`QnetdServer`] on a witness, the host that runs corosync-qnetd.
 #[derive(Debug, Default)]
 pub struct Qnetd(Folders);
 

@@ -21,7 +21,7 @@ const PID_FILE: &str = "/run/pve-cluster.pid";
 /// Contains a symlink for each unit that starts at boot.
 const WANTS_DIRECTORY: &str = "/etc/systemd/system/multi-user.target.wants";
 
-/// The [`Services`] port, backed by systemd.
+/// Implements [`Services`] with systemd.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Systemd;
 
@@ -67,7 +67,7 @@ impl Services for Systemd {
     fn exit_reason(&self) -> Option<Idle> {
         let disk = RealDisk.read(DiskFile::Conf).ok().flatten()?;
         let version = Document::parse(&disk).version().map(|version| version.0);
-        // Ignore an exit that happened with a different file.
+        // Ignore an exit that happened with a different corosync.conf.
         let with_this =
             |idle: &Idle| matches!(idle, Idle::Outrun { mine, .. } if Some(*mine) == version);
         let outrun = || outrun(&journal()).filter(with_this);

@@ -24,7 +24,7 @@ use crate::ports::{Arrival, SshTrust};
 /// The timeout for `pvecm updatecerts`, which gives up by itself after 80 s (facts/pve.md 1.10).
 const UPDATE_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// The [`SshTrust`] port: manages root's key, the host key and the cluster's key files.
+/// Implements [`SshTrust`]: manages root's key, the host key and the cluster's key files.
 #[derive(Debug, Clone)]
 pub struct NodeTrust {
     cluster: RealPmxcfs,
@@ -79,8 +79,8 @@ impl NodeTrust {
         Ok(linked && is_authorized && known.trim_end() == self.known_hosts_line()?.trim_end())
     }
 
-    /// Removes the restricted entry of this host's key, left from when it was declared dead.
-    /// `pvecm` compares only the key data and would keep the restriction.
+    /// Removes this host's `authorized_keys` entry with a forced command, left from when the host
+    /// was removed as dead. `pvecm` compares only the key data and would keep the restriction.
     fn lift_restriction(&self) -> Result<()> {
         let authorized = text(read_optional(&self.authorized())?)?;
         let root = text(read_optional(&self.ssh.join("id_rsa.pub"))?)?;

@@ -28,7 +28,7 @@ const SSH_CACHE_TIME: Duration = Duration::from_secs(20);
 /// dpkg's database of installed packages.
 const PACKAGES: &str = "/var/lib/dpkg/status";
 
-/// The [`SystemInfo`] port of the local machine.
+/// Implements [`SystemInfo`] for the local machine.
 #[derive(Debug, Default)]
 pub struct RealSystemInfo {
     resolver: Resolver,

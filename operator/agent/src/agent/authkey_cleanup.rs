@@ -73,7 +73,7 @@ mod tests {
         ApiUpdate::Changes(BTreeMap::from([("prod-7".to_owned(), Arc::new(change))]))
     }
 
-    /// An agent whose ledger was edited by `note`.
+    /// An agent whose persistent state (ledger) was edited by `note`.
     fn agent(fake: &FakeHost, note: impl FnOnce(&mut Ledger)) -> Agent {
         let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         ledger_file.change(note).unwrap();

@@ -13,8 +13,8 @@ use crate::observe::number;
 use crate::ports::LogEntry;
 
 impl Agent {
-    /// Logs the changes that have an outcome in `changes` and had none in the list before. The
-    /// first list after the agent's start is history, so no line is written twice.
+    /// Logs the changes that have finished since the previous update of `changes`. Nothing is
+    /// logged for the first update after the agent's start, so no line is written twice.
     pub(super) fn log_finished(&self, changes: &BTreeMap<String, Arc<PveChange>>) {
         let Some(host) = self.pve_host.as_deref() else { return };
         let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
@@ -48,8 +48,8 @@ impl Agent {
     }
 }
 
-/// The host that writes the line. It follows from the plan alone, so all agents agree. The last
-/// group of a plan consists of nodes that stay members.
+/// The host that writes the line. It follows from the plan alone, so all agents agree. It is taken
+/// from the last stage that the members run together, because those nodes stay in the cluster.
 fn writer(plan: &Plan) -> Option<&str> {
     let mut groups = plan.stages.iter().rev().map(|stage| &stage.group);
     let member = groups.find_map(|group| group.iter().min_by_key(|member| member.node_id));
@@ -81,7 +81,7 @@ mod tests {
     use crate::agent::links::tests::{TEXT, member};
     use crate::api::ApiUpdate;
 
-    /// A list with one change whose only stage has this group.
+    /// A list with one change, whose only stage is run by these nodes.
     fn changes(group: &[u32], status: &Value) -> ApiUpdate {
         let members = group.iter().map(|id| json!({"nodeId": id, "host": format!("n{id}")}));
         let stage = json!({"summary": "", "risk": "Live", "course": "Write",

@@ -1,4 +1,4 @@
-//! Records a stage's result in the ledger.
+//! Records a stage's result in the agent's state file (ledger).
 
 use pvecm_core::change::StageResult;
 use pvecm_core::protocol::{Attempt, WhichConfig};
@@ -31,7 +31,8 @@ impl Agent {
         self.end(attempt, (result, message), sealed)
     }
 
-    /// Records the outcome of the group's stage. The run is kept to answer late peers.
+    /// Records the outcome of a stage that the members ran together. Its state is kept, to answer
+    /// members that missed the outcome.
     pub(super) fn finish_group(&mut self) -> anyhow::Result<()> {
         let Some(run) = &self.group_run else { return Ok(()) };
         let (attempt, outcome) = (run.attempt(), run.outcome.clone());

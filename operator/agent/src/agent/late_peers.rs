@@ -7,7 +7,8 @@ use super::Agent;
 use crate::stage::run::{GroupRun, say};
 
 impl Agent {
-    /// Restores the last finished group stage, so that it can answer late peers.
+    /// Reloads the last stage that the members finished together, to report its outcome to members
+    /// that missed it.
     pub(super) fn answer_late_peers(&mut self) {
         let ended = self.ledger_file.ledger().ended.clone();
         let _log = ended.as_ref().map(|ended| self.log_of(ended.attempt).entered());
@@ -26,10 +27,11 @@ impl Agent {
         true
     }
 
-    /// The answer to a host that voted to abort a stage which this host never saw and will not
-    /// start, because its ledger has a newer change. This happens when the API server is restored
-    /// from a backup just after a release. Nothing was written, since that needs all votes, but the
-    /// prepared hosts cannot know that and would wait forever.
+    /// The answer to an agent that voted to abort a stage which this host never saw and will not
+    /// start, because it has already accepted a newer change. This happens when the API server is
+    /// restored from a backup just after the operator released the stage. Nothing was written,
+    /// since that needs every agent's vote. The agents that prepared the stage cannot know that and
+    /// would wait forever.
     fn never_begun(&self, asked: &Message) -> Option<Message> {
         let (ledger, attempt) = (self.ledger_file.ledger(), asked.attempt);
         if !matches!(asked.phase, Phase::GaveUp { .. }) || ledger.may_have_forgotten(attempt) {
@@ -56,8 +58,8 @@ mod tests {
         Message::bare(attempt, node(2), phase)
     }
 
-    /// Returns the answer of a member whose newest change is 5 and that keeps `kept` answers about
-    /// change 4.
+    /// Returns the answer of a member whose newest change is 5 and that has stored `kept` outcomes
+    /// of change 4.
     fn answer(asked: Message, kept: usize) -> Option<Phase> {
         let (fake, mut agent) = member(TEXT);
         agent.ledger_file.change(|ledger| ledger.highest = ChangeNumber(5)).unwrap();
@@ -70,7 +72,8 @@ mod tests {
         fake.world().sent.pop().map(|bytes| from_slice::<Message>(&bytes).unwrap().phase)
     }
 
-    /// Otherwise that host prepares no further stage, and every later change is rolled back.
+    /// Without an answer, the asking host prepares no further stage, and every later change is
+    /// rolled back.
     #[test]
     fn a_host_that_prepared_alone_learns_that_nothing_was_written() {
         let gave_up = |change| message_about(change, Phase::GaveUp { sentence: String::new() });

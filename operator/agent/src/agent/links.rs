@@ -23,8 +23,8 @@ use crate::observe::{Observation, link_faults};
 use crate::paths::{asks, measured};
 use crate::ports::{CorosyncView, Host};
 
-/// How often knet's counters are read. A link's class depends on several samples, so one late reply
-/// does not change it.
+/// How often knet's counters are read. A link's quality rating (class) depends on several samples,
+/// so one late reply does not change it.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a link must be down before the peer is pinged, and the interval after that.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -65,7 +65,7 @@ pub(super) async fn changed(host: &Host, seen: &Observation) {
 }
 
 impl Agent {
-    /// Updates the link classes, and diagnoses links that stay down.
+    /// Updates the quality rating of each link, and diagnoses links that stay down.
     pub(super) fn monitor_links(&mut self) {
         if self.observed.corosync.is_none() {
             self.links = None;
@@ -213,8 +213,8 @@ fn at(fault: &HostLinkFault) -> Option<At> {
     Some((node, LinkNumber::try_from(u32::try_from(fault.link).ok()?).ok()?))
 }
 
-/// Resumes from a published fault. `Broken` is dropped, because it says nothing about a link that
-/// is connected again.
+/// Restores a link's rating from the published status after an agent restart. `Broken` is dropped,
+/// because it says nothing about a link that is connected again.
 fn resume_watch(fault: &HostLinkFault) -> LinkWatch {
     match fault.class.into() {
         LinkClass::Broken => LinkWatch::default(),

@@ -137,8 +137,8 @@ struct MetricsText<'a> {
 }
 
 impl MetricsText<'_> {
-    /// Adds a metric with its series: their further labels, each with a comma before it, and their
-    /// values.
+    /// Adds a metric. Each series is a pair of its extra labels, each preceded by a comma, and its
+    /// value.
     fn put(
         &mut self,
         (name, kind, help): (&str, &str, &str),

@@ -1,5 +1,6 @@
-//! Stores the other nodes' management addresses for the boot check. pmxcfs learns them through
-//! corosync, so /etc/pve does not have them at boot.
+//! Stores the other nodes' management addresses, so that at boot this host can ask them whether
+//! corosync.conf has changed. pmxcfs learns the addresses through corosync, so /etc/pve does not
+//! have them at boot.
 
 use super::Agent;
 use crate::conf_file::ConfFile;

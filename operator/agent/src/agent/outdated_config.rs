@@ -8,11 +8,12 @@ use super::{Agent, Work};
 use crate::ports::{DiskFile, Host, Unit};
 
 impl Agent {
-    /// Repeats the boot check and starts corosync with the file that it fetches.
+    /// Repeats the boot check, which fetches the cluster's current corosync.conf, and starts
+    /// corosync with that file.
     pub(super) fn catch_up(&mut self) {
         let paused = self.is_paused_for(Work::RestoreQuorum);
-        // A pending stage has its own configurations. If the cluster is past them, this host needs
-        // the cluster's file to learn the outcome.
+        // An unfinished stage has its own new and rollback configurations. If the cluster runs a
+        // later version than both, this host needs the cluster's file to learn how the stage ended.
         let pending = self.ledger_file.ledger().pending.as_ref();
         let at_hand = pending.and_then(|p| p.stage.back.as_ref()).map_or(0, |back| back.version.0);
         let is_behind =
@@ -32,7 +33,7 @@ async fn follow(host: &Host) -> Result<(), String> {
     let conf = || host.disk.read(DiskFile::Conf).ok().flatten();
     let before = conf();
     let asked = run_boot_check(host).await;
-    // A fetched file counts even if the check timed out.
+    // Use a fetched corosync.conf even if the boot check then timed out.
     if conf() == before {
         asked?;
         return Err("the boot check found no newer corosync.conf for this host".to_owned());

@@ -1,8 +1,8 @@
 //! The rule for `spec.paused` of the PveHost.
 //!
 //! The agent starts no work on a paused host. It still reports, and it finishes or rolls back a
-//! stage that has begun.
-//! The ledger keeps the last value that the agent saw, so a pause lasts across restarts.
+//! stage that has begun. Its state file (ledger) keeps the last value that it saw, so a pause lasts
+//! across restarts.
 //!
 //! There is one exception. The API server may run in a guest of this cluster, and that guest cannot
 //! start without quorum. If the agent still has not seen its PveHost some time after its start, it
@@ -14,7 +14,8 @@ use pvecm_crds::decode;
 
 use super::Agent;
 
-/// How long a paused agent waits for its PveHost before the exception applies.
+/// How long a paused agent waits for its PveHost from the API server before it may restore quorum
+/// despite the pause.
 const API_WAIT: Duration = Duration::from_secs(30);
 
 /// What the agent is about to do to its host.
@@ -30,7 +31,7 @@ impl Agent {
     /// Whether `spec.paused` forbids this work.
     pub(super) fn is_paused_for(&self, work: Work) -> bool {
         if let Some(host) = &self.pve_host {
-            // The unreadable field may be one that the work depends on.
+            // A PveHost field that this agent cannot decode may be one that the work depends on.
             return host.spec.paused || work == Work::Other && decode::check(&**host).is_err();
         }
         let is_exempt = work == Work::RestoreQuorum && self.started.elapsed() >= API_WAIT;
@@ -66,7 +67,7 @@ mod tests {
     use crate::observe::Identity;
     use crate::ports::DiskFile;
 
-    /// Starts an agent on the ledger in `store`. It has not seen its PveHost yet.
+    /// Starts an agent with the state file in `store`. It has not seen its PveHost yet.
     fn start(fake: &FakeHost, store: &Arc<MemoryStore>) -> Agent {
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let ledger_file = LedgerFile::open(store.clone()).unwrap();

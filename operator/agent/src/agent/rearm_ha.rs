@@ -19,7 +19,7 @@ impl Agent {
     /// Re-arms HA that was disarmed for a change, even if the operator is gone.
     pub(super) fn rearm_ha_if_due(&mut self) -> anyhow::Result<()> {
         let Some(mut note) = self.ledger_file.ledger().disarmed.clone() else { return Ok(()) };
-        // A removed host takes part in disarming, and the remaining members arm again.
+        // A host that has left the cluster does not re-arm HA. The remaining members do.
         if self.observed.mounted
             && self.observed.pmxcfs_conf.is_none()
             && self.observed.disk_conf.is_none()

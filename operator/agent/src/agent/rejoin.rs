@@ -36,8 +36,8 @@ pub(super) struct Rejoin {
 }
 
 impl Agent {
-    /// Repeats the boot check while corosync lacks quorum, and restarts corosync if the cluster has
-    /// a newer file.
+    /// Repeats the boot check, which asks the other nodes for their corosync.conf, while corosync
+    /// lacks quorum. Restarts corosync if the cluster has a newer file.
     pub(super) fn rejoin_if_outdated(&mut self) {
         let paused = self.is_paused_for(Work::RestoreQuorum);
         let pending = self.ledger_file.ledger().pending.as_ref();

@@ -1,4 +1,5 @@
-//! Passes the other hosts' results, as the operator relays them, to the running stage.
+//! Passes the other hosts' stage results to the stage that runs here. The operator relays them
+//! through the PveChange, for a host that corosync no longer connects to the others.
 //! `pvecm_core::protocol` decides what follows.
 
 use pvecm_core::change::StageResult;
@@ -41,8 +42,9 @@ impl Agent {
             .map(|(_, event)| event)
     }
 
-    /// Abandons the pending stage if a newer change removes or separates this host. The others have
-    /// then dropped it from the nodelist and will never report the earlier stage's outcome to it.
+    /// Abandons the unfinished stage if a newer change removes this host or makes it standalone.
+    /// The others have then dropped it from the nodelist and will never report the earlier stage's
+    /// outcome to it.
     fn removal_event(&self, pending: &Pending) -> Option<Event> {
         let change = newest(self.pve_host.as_deref()?, &self.changes)?;
         let released = change.status.as_ref()?.released_stage;
@@ -107,7 +109,8 @@ mod tests {
         json!([{"host": "n2", "stage": stage, "result": result, "message": CAUSE}])
     }
 
-    /// The pending stage that starts n3. Its checks passed on n3, and its deadline is long past.
+    /// The unfinished stage in which n3 joins. Its checks passed on n3, and its deadline is long
+    /// past.
     fn pending(fake: &FakeHost) -> Pending {
         let stage = json!({
             "summary": "", "risk": "Live", "course": "Start", "group": {"1": "n1", "2": "n2"},
@@ -121,7 +124,8 @@ mod tests {
         tests::pending(fake, (attempt, serde_json::from_value(stage).unwrap()), record)
     }
 
-    /// Returns n3's phase after it has lost the others and received this change.
+    /// Returns n3's phase in the stage after it has lost contact with the others and received this
+    /// PveChange.
     fn phase_after(relayed: PveChange) -> Phase {
         let fake = FakeHost::member(TEXT);
         let (expected, total, needed) = (3, 1, 2);
@@ -157,7 +161,8 @@ mod tests {
         }
     }
 
-    /// A host with quorum would instead decide together with the others, which may be alive.
+    /// This applies only without quorum. A quorate host decides the stage's outcome together with
+    /// the other agents, which may be alive.
     #[test]
     fn a_host_marked_as_failed_stops_waiting_for_dead_nodes() {
         let relayed = |outcome: Value| {
@@ -199,7 +204,7 @@ mod tests {
         assert_eq!(event(8, "reload"), None);
     }
 
-    /// Otherwise it would leave a cluster that has kept it.
+    /// Otherwise the joining host would roll back and leave a cluster that counts it as a member.
     #[test]
     fn a_joiner_ignores_results_of_other_stages_plans_and_non_members() {
         let mut own = of_n2(3, "RolledBack");

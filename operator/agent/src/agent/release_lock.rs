@@ -25,8 +25,8 @@ impl Agent {
 mod tests {
     use crate::agent::links::tests::{TEXT, member};
 
-    /// Rolling back a recovery costs the writer its quorum. Every retry would then fail on the
-    /// leaked lock.
+    /// Rolling back a recovery from lost quorum makes /etc/pve read-only again, so the writer
+    /// cannot release its lock. Every retry would then fail on the leaked lock.
     #[tokio::test]
     async fn releases_a_leaked_lock_once_quorate() {
         let (fake, mut agent) = member(TEXT);

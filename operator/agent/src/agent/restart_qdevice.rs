@@ -29,7 +29,7 @@ const QNETD_PORT: u16 = 5403;
 /// The state of corosync-qdevice's supervision.
 #[derive(Debug, Default)]
 pub(super) struct DeviceWatch {
-    /// Since when it has not been alive.
+    /// Since when corosync has not seen corosync-qdevice alive.
     missing: Option<Instant>,
     tries: RetryBackoff,
 }
@@ -45,7 +45,8 @@ impl Agent {
     /// Restarts the daemon if corosync expects it and it is not alive.
     pub(super) fn supervise_qdevice(&mut self) {
         let paused = self.is_paused_for(Work::RestoreQuorum);
-        // A recovery has stopped it, and corosync counts none of its votes.
+        // A recovery from lost quorum has stopped the daemon on purpose, and corosync counts none
+        // of its votes.
         let rests = paused || self.ledger_file.ledger().lowered.is_some();
         let device = self.enabled_qdevice().filter(|device| !rests && !device.alive);
         let Some(device) = device else { return self.device.forget() };
@@ -81,7 +82,7 @@ impl Agent {
         let in_use = seen.certificates.in_use.as_ref().filter(|kept| kept.is_issued());
         let laid = seen.certificates.laid.as_ref();
         let open = laid.filter(|laid| !laid.is_issued());
-        // corosync-qdevice takes up to two heartbeats of 8 s to notice that the witness has lost
+        // corosync-qdevice takes up to two heartbeats of 8 s to notice that the QNetd host has lost
         // power.
         let is_unreachable = |address| self.host.machine.is_qnetd_unreachable(address);
         let unreachable = self.qnetd_address().is_some_and(is_unreachable);
@@ -173,7 +174,7 @@ mod tests {
         assert!(fake.world().device.runs);
     }
 
-    /// The daemon waits 8 s for an unreachable witness. Earlier restarts would keep it from ever
+    /// The daemon waits 8 s for an unreachable QNetd. Earlier restarts would keep it from ever
     /// becoming alive.
     #[tokio::test(start_paused = true)]
     async fn waits_fifteen_seconds_for_a_registered_daemon() {
@@ -202,7 +203,8 @@ mod tests {
         assert_eq!(pauses, [16, 10, 20, 40, 60, 60]);
     }
 
-    /// A recovery stopped it: corosync counts none of its votes until the change is over.
+    /// A recovery from lost quorum stopped the daemon. corosync counts none of its votes until the
+    /// change is over.
     #[tokio::test(start_paused = true)]
     async fn leaves_the_daemon_stopped_during_a_recovery() {
         let (fake, mut agent) = member();
@@ -299,7 +301,7 @@ mod tests {
         [("prod-1".to_owned(), Arc::new(change))].into()
     }
 
-    /// Makes the cluster claim the host.
+    /// Marks the host as managed by the cluster, in the status of its PveHost.
     fn claim(agent: &mut Agent) {
         let cluster = HostCluster {
             name: "prod".to_owned(),
@@ -310,8 +312,8 @@ mod tests {
         agent.pve_host.as_mut().unwrap().status = Some(status);
     }
 
-    /// The witness signs asynchronously, and a stage that started without the certificate would be
-    /// refused.
+    /// The witness (the QNetd host) signs asynchronously, and a stage that started without the
+    /// certificate would be refused.
     #[test]
     fn waits_for_the_certificate_before_starting_the_stage() {
         let (fake, mut agent) = member();

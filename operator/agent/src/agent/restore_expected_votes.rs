@@ -17,13 +17,14 @@ use crate::observe::Observation;
 use crate::ports::{DiskFile, Host};
 use crate::stage::recover::{expect_nodelist_votes, has_two_node};
 
-/// How long to wait for the next stage. The operator normally needs a second or two.
+/// How long the expected votes stay lowered while the agent waits for the next stage. The operator
+/// normally needs a second or two.
 const GRACE_MS: u64 = 60_000;
 /// The retry interval for a reload that has no effect.
 const ASK_AGAIN: Duration = Duration::from_secs(5);
 
 impl Agent {
-    /// Restores votes that were lowered for a change, even if the operator is gone.
+    /// Restores the expected votes that a change has lowered, even if the operator is gone.
     pub(super) fn restore_expected_votes(&mut self) -> anyhow::Result<()> {
         let Some(note) = self.ledger_file.ledger().lowered.clone() else { return Ok(()) };
         match is_lowered(&self.observed) {
@@ -117,8 +118,8 @@ mod tests {
 
     const LIST: &str = "totem {\n  config_version: 7\n}\n";
 
-    /// The quorate survivor of three nodes, after the stage that lowered the votes ended with
-    /// `result`.
+    /// The quorate survivor of three nodes, after the stage that lowered the expected votes ended
+    /// with `result`.
     fn lowered(result: StageResult) -> (FakeHost, Agent) {
         let fake = FakeHost::member(LIST);
         fake.world().votes = Some(Votes { expected: 1, total: 1, needed: 1 });

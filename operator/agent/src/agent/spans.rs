@@ -62,7 +62,7 @@ impl Agent {
         }
     }
 
-    /// Returns the steps of a local stage.
+    /// Returns the steps of a stage that this host runs without the other agents.
     pub(super) fn alone(&self) -> Vec<Step> {
         let (now, time) = (self.host.clock.now(), self.host.clock.time());
         let begun = self.ledger_file.ledger().pending.as_ref().map(|pending| &pending.recorded_at);

@@ -65,8 +65,8 @@ impl Agent {
         Ok(())
     }
 
-    /// Runs in a job, because certificates take seconds. Without an arrival, only the daemons are
-    /// reloaded.
+    /// Shares the keys in a background job, because certificates take seconds. If `arrival` is
+    /// `None`, only pvedaemon and pveproxy are reloaded.
     fn start_sharing(&mut self, arrival: Option<Arrival>, pause: Duration) {
         let (sender, result) = oneshot::channel();
         self.sharing = SshKeySetup::Running { result, pause };
@@ -150,7 +150,8 @@ mod tests {
         Agent::new(fake.host(), "n1".parse().unwrap(), (Identity::default(), key), ledger_file)
     }
 
-    /// Runs the loop's step until no attempt is running. Returns what the ledger has then.
+    /// Runs the loop's step until no attempt is running. Returns `Some` if the keys still have to
+    /// be shared.
     fn settle(agent: &mut Agent) -> Option<Arrival> {
         agent.observed = Observation::take(&agent.host);
         let deadline = std::time::Instant::now() + Duration::from_secs(10);

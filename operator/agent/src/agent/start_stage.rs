@@ -1,4 +1,5 @@
-//! Starts or resumes a stage. The stage is recorded in the ledger before any work begins.
+//! Starts or resumes a stage. The stage is recorded in the agent's state file (ledger) before any
+//! work begins.
 
 use futures::FutureExt;
 use pvecm_core::change::{Course, Stage};
@@ -23,7 +24,8 @@ impl Agent {
         let pending = self.ledger_file.ledger().pending.clone();
         let _log = pending.as_ref().map(|pending| self.log_of(pending.attempt).entered());
         match pending {
-            // The secret or certificate arrives with the change, and nothing was done without it.
+            // The secret or certificate that the stage needs comes from the PveChange's status. The
+            // stage cannot have done anything without it.
             Some(pending) if receives(&pending.stage, &self.name) => {
                 self.ledger_file.change(|ledger| ledger.pending = None)?;
             }

@@ -143,8 +143,8 @@ impl Agent {
         Some(entry(last.change.0, last.digest, last.stage, (last.result, last.message)))
     }
 
-    /// Whether a change is still open, as far as this host knows. Each cluster numbers its own
-    /// changes, so only the cluster in the ledger counts.
+    /// Whether a change is still unfinished, as far as this host knows. Each cluster numbers its
+    /// own changes, so only the cluster whose change this host accepted last counts.
     pub(super) fn is_open(&self, change: ChangeNumber) -> bool {
         let asked_by = self.ledger_file.ledger().asked_by.as_ref();
         let open = |c: &Arc<PveChange>| {

@@ -1,4 +1,4 @@
-//! Rate-limits status writes while a group stage runs.
+//! Rate-limits status writes during a stage that the members run together.
 //!
 //! A stage passes through half a dozen states within a second or two on every host: /etc/pve, the
 //! disk, corosync, each link. The operator acts on none of them, and writing them all would load
@@ -12,11 +12,11 @@ use tokio::time::Instant;
 /// The longest delay of a status. Most stages finish sooner.
 const LAG: Duration = Duration::from_secs(3);
 
-/// The facts whose changes are published immediately.
+/// The parts of the status whose changes are published immediately.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Urgent {
-    /// The stage in which this host is acting. From then on the operator needs its result to end
-    /// the change.
+    /// The stage for which this host has begun to make changes. From then on the operator needs
+    /// this host's result to end the change.
     pub acts_in: Option<Attempt>,
     /// Whether this host has quorum.
     pub quorate: bool,
@@ -24,7 +24,7 @@ pub(super) struct Urgent {
     pub ring: Option<String>,
 }
 
-/// The urgent facts that were last published, and since when other updates have been delayed.
+/// The [`Urgent`] values that were last published, and since when other updates have been delayed.
 #[derive(Debug, Default)]
 pub(super) struct StatusThrottle {
     published: Option<Urgent>,

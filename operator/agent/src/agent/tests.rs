@@ -26,7 +26,7 @@ fn ignores_a_message_with_a_forged_sender() {
     assert_eq!(agent.early, vec![(node(2), message)]);
 }
 
-/// A pending stage with this record.
+/// An unfinished stage with this saved progress.
 pub(super) fn pending(
     fake: &FakeHost,
     (attempt, stage): (Attempt, Stage),
@@ -233,7 +233,8 @@ fn starting_a_stage_renames_an_old_backup_with_the_same_name() {
     assert_eq!(fake.world().database_copy, None);
 }
 
-/// An empty n3 sees, `now_secs` after the epoch, that the stage which starts n3 is released.
+/// An empty n3 sees, `now_secs` after the epoch, that the operator has released the stage in which
+/// n3 joins.
 fn sees_its_join(now_secs: u64, join_deadline: Option<&str>) -> Agent {
     let stage = serde_json::json!({
         "summary": "", "risk": "Live", "course": "Start", "confirmTimeoutSeconds": 30,

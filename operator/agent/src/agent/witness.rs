@@ -1,8 +1,8 @@
-//! The work of a witness: keeps QNetd running and signs the certificate requests of its clusters'
-//! nodes.
+//! The work of a witness, the host that runs corosync-qnetd. It keeps QNetd running and signs the
+//! certificate requests of its clusters' nodes.
 //!
-//! A witness takes part in no change. A certificate stays in the ledger while it is requested, so
-//! that each request is signed once.
+//! A witness takes part in no change. A certificate stays in the agent's state file (ledger) while
+//! it is requested, so that each request is signed once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -309,7 +309,8 @@ mod tests {
         assert!(is_ready(&agent).0 && agent.ledger_file.ledger().issued.len() == 1);
     }
 
-    /// Requests are public, so a member of `other` can present one of `prod` as its own.
+    /// Certificate requests are public, so a member of the cluster `other` can submit one from the
+    /// cluster `prod` as its own.
     #[tokio::test(start_paused = true)]
     async fn a_request_refused_for_one_cluster_is_still_signed_for_another() {
         let (fake, mut agent) = serving(&[]);
@@ -321,8 +322,8 @@ mod tests {
         assert!(is_ready(&agent).1.contains("cannot sign a certificate request of other"));
     }
 
-    /// With its old file and the witness's vote, a removed node of two would form a second quorate
-    /// cluster.
+    /// With its old corosync.conf and the QDevice's vote, a node that was removed from a two-node
+    /// cluster would form a second quorate cluster.
     #[tokio::test(start_paused = true)]
     async fn revokes_the_certificate_of_a_dead_node_permanently() {
         let (fake, mut agent) = serving(&[]);
@@ -366,7 +367,8 @@ mod tests {
         }
     }
 
-    /// A member that signed requests could admit any machine.
+    /// Only a witness signs. A cluster member that signed requests could admit any machine to
+    /// QNetd.
     #[tokio::test(start_paused = true)]
     async fn a_member_and_a_paused_witness_sign_nothing_and_start_nothing() {
         for change in [

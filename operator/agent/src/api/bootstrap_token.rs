@@ -22,7 +22,7 @@ use crate::adapters::replace_file;
 /// The state file with the UID of the Secret that the agent deleted last.
 const REVOKED: &str = "revoked-bootstrap";
 
-/// The claims of a `ServiceAccount` token. The signature is not verified.
+/// The JWT claims of a `ServiceAccount` token. The signature is not verified.
 pub(super) fn claims(token: &str) -> Option<Value> {
     let claims = BASE64_URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?;
     serde_json::from_slice(&claims).ok()
@@ -58,7 +58,8 @@ pub(super) async fn revoke(
     let Err(error) = in_time(api.delete(&name, &params)).await else { return Ok(()) };
     match error.downcast_ref() {
         Some(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => Ok(()),
-        // An older chart's admission policy refuses it, and a retry would not help.
+        // An older chart's admission policy refuses to delete the Secret, and a retry would not
+        // help.
         Some(kube::Error::Api(status)) if status.code == 403 => {
             let reason = &status.message;
             tracing::warn!(reason, "the bootstrap token stays valid; delete the Secret {name}");

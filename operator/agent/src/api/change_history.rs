@@ -12,8 +12,9 @@ use pvecm_crds::{PveChange, PveHost};
 
 use super::{client, in_time, read_bootstrap};
 
-/// Returns the latest configuration of the cluster that claims this host. A removed host has no
-/// claim, so it gets that of every cluster in the namespace, and the caller picks the matching one.
+/// Returns the latest corosync.conf of the cluster that manages this host. No cluster manages a
+/// removed host, so it gets that of every cluster in the namespace, and the caller picks the
+/// matching one.
 pub async fn left_by_changes(bootstrap_path: &Path) -> anyhow::Result<Vec<Said>> {
     let bootstrap = read_bootstrap(bootstrap_path)?;
     let client = client(&bootstrap, bootstrap_path)?;
@@ -38,7 +39,8 @@ pub fn left_for(host: &PveHost, mut all: Vec<&PveChange>) -> Vec<Said> {
     let wanted = |uid: &str| claim.is_none_or(|claim| claim == uid);
     let of = of.iter().filter(|(uid, _)| wanted(uid));
     let said = of.filter_map(|(uid, changes)| {
-        // The unreadable change may have replaced the configuration that the others show.
+        // A PveChange that cannot be decoded may have replaced the configuration that the other
+        // changes show.
         if let Err(error) = changes.iter().try_for_each(|change| decode::check(*change)) {
             tracing::warn!(%error, "the changes of this cluster are ignored");
             return None;

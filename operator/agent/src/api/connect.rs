@@ -32,8 +32,8 @@ use crate::adapters::replace_file;
 pub(super) const TOKEN: &str = "token";
 pub(super) const AUTHORITY: &str = "ca.crt";
 
-/// Longer than an idle watch. Without it, a server that vanished is only noticed when TCP times
-/// out.
+/// The read timeout, which is longer than an idle watch lasts. Without it, a server that vanished
+/// is only noticed when TCP times out.
 const IO_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// Reads the bootstrap file.

@@ -37,7 +37,7 @@ const FIELD_MANAGER: &str = "pvecm-agent";
 pub enum ApiUpdate {
     /// The host's own object.
     Host(Box<PveHost>),
-    /// All changes of the namespace, by name.
+    /// All `PveChange` objects of the namespace, by name.
     Changes(BTreeMap<String, Arc<PveChange>>),
 }
 
@@ -101,8 +101,8 @@ async fn in_time<T>(
     Ok(tokio::time::timeout(CALL_TIMEOUT, call).await??)
 }
 
-/// Between half of the pause and all of it. All agents lose the API server at the same moment, and
-/// must not all retry at the same moment.
+/// A random time between half of the pause and all of it. All agents lose the API server at the
+/// same moment, and must not all retry at the same moment.
 fn with_jitter(pause: Duration) -> Duration {
     pause.mul_f64(1.0 - fastrand::f64() / 2.0)
 }

@@ -20,7 +20,7 @@ fn conf(version: u32, nodes: &[u32]) -> String {
     )
 }
 
-/// The surroundings of n1, which was removed while it was off.
+/// The simulated network and peers of n1, which was removed from the cluster while it was off.
 #[derive(Clone)]
 struct Surroundings {
     /// Nothing is reachable before this time.
@@ -64,8 +64,8 @@ impl Sources for Surroundings {
     }
 }
 
-/// Boots n1, whose interface has carrier after so many seconds. Returns whether corosync is held,
-/// and the whole seconds that the check took.
+/// Boots n1, whose interface has carrier after so many seconds. Returns whether corosync's start is
+/// blocked, and the whole seconds that the check took.
 async fn boot(surroundings: Surroundings, carrier_after: u64) -> (bool, u64) {
     let (fake, directory) = (FakeHost::fresh(), tempfile::tempdir().unwrap());
     let disk = conf(5, &[1, 2, 3]).into_bytes();

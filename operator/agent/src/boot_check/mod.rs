@@ -66,8 +66,8 @@ impl Sources for Remote<'_> {
     }
 }
 
-/// The management addresses that the agent has stored. The check also works without a readable
-/// ledger.
+/// The management addresses that the agent has stored. The check also works if the agent's state
+/// file (ledger) is unreadable.
 fn stored_addresses() -> BTreeMap<String, IpAddr> {
     let file = FileStore(Path::new(STATE_FOLDER).join("ledger.json"));
     LedgerFile::open(Arc::new(file))

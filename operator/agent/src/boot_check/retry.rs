@@ -69,9 +69,9 @@ struct Attempts {
     timeout: Duration,
 }
 
-/// The timeout of one attempt: all of the time, divided among attempts that wait for a slot. A busy
-/// node takes seconds to accept a login, and without its answer corosync starts on a host that was
-/// removed.
+/// The timeout of one attempt: the total time, divided by the number of batches in which the
+/// addresses are tried. It is as long as possible, because a busy node takes seconds to accept a
+/// login. Without that node's answer, corosync would start on a host that was removed.
 fn patience(peers: &[Peer]) -> Duration {
     let addresses: usize = peers.iter().map(|peer| peer.addresses.len()).sum();
     let turns = u32::try_from(addresses.div_ceil(AT_ONCE)).unwrap_or(u32::MAX);

@@ -24,7 +24,7 @@ pub trait BlockRecord: Send + Sync {
     fn keep(&self, disk: &[u8]) -> io::Result<()>;
 }
 
-/// The directories of the block and of replaced files.
+/// The directories for the marker that blocks corosync's start, and for backups of replaced files.
 #[derive(Debug, Clone)]
 pub struct StartBlock {
     directory: PathBuf,
@@ -60,7 +60,7 @@ impl BlockRecord for StartBlock {
         serde_json::from_slice(&because).ok()
     }
 
-    /// Writes the copy last, because it activates the block.
+    /// Writes the copy of corosync.conf last, because its presence is what blocks corosync's start.
     fn set(&self, disk: &[u8], held: &Held) -> io::Result<()> {
         fs::create_dir_all(&self.directory)?;
         replace_file(&self.because(), &serde_json::to_vec(held)?, 0o600)?;

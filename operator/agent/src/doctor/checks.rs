@@ -1,4 +1,4 @@
-//! Turns the gathered facts into the lines that `doctor` prints. No I/O.
+//! Turns the data gathered about this host into the lines that `doctor` prints. No I/O.
 
 use std::fmt::Write as _;
 
@@ -158,7 +158,7 @@ fn clock(facts: &Facts) -> Line {
 fn name(facts: &Facts) -> Line {
     let (what, name) = ("hostname", &facts.seen.hostname);
     let own: Vec<_> = facts.seen.addresses.iter().filter_map(InterfaceAddress::ip).collect();
-    // A witness is no Proxmox VE node, and may be behind NAT.
+    // A witness (QNetd host) is not a Proxmox VE node, and may be behind NAT.
     let foreign = foreign_address(&facts.name_addresses, &own).filter(|_| !is_witness(facts));
     if let Some(address) = foreign {
         return Line::wrong(

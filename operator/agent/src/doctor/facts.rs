@@ -1,4 +1,4 @@
-//! Gathers the facts that `doctor` checks.
+//! Gathers the data about this host that `doctor` checks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -56,7 +56,7 @@ pub enum BootstrapFile {
 /// The agent's persistent state.
 #[derive(Debug)]
 pub struct StoredState {
-    /// The ledger, or why it is unreadable.
+    /// The agent's state file (ledger), or why it is unreadable.
     pub ledger: Result<Ledger, String>,
     /// Whether the state directory is writable.
     pub writable: Result<(), String>,
@@ -90,14 +90,15 @@ pub struct Facts {
     pub serves: bool,
     /// The agent's persistent state.
     pub held: StoredState,
-    /// The fingerprint of the public sealing key, once the agent has created it.
+    /// The fingerprint of the public key with which other hosts encrypt secrets for this one, once
+    /// the agent has created it.
     pub sealing_key: Option<Fingerprint>,
     /// /etc/machine-id.
     pub machine_id: Option<String>,
 }
 
 impl Facts {
-    /// Gathers the facts of this host.
+    /// Gathers the data about this host.
     pub async fn gather(path: &Path) -> anyhow::Result<Self> {
         let bootstrap = read_bootstrap_file(path);
         let renewed = match &bootstrap {
@@ -203,7 +204,7 @@ fn units() -> Option<(bool, bool)> {
 }
 
 fn sealing_key(state: &Path) -> Option<Fingerprint> {
-    // Opening a missing key would create it.
+    // Check first that the key file exists, because opening the key would create it.
     let path = Some(state.join("sealing.key")).filter(|path| path.exists())?;
     let key = SealingKey::open(&FileStore(path)).ok()?;
     Some(Fingerprint::of(key.public().as_bytes()))

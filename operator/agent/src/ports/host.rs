@@ -43,7 +43,8 @@ impl std::fmt::Debug for Host {
 }
 
 impl Host {
-    /// A host whose ports are all one value: a simulated one, or a test's.
+    /// A host in which one value implements all the access traits, as in the simulation and in
+    /// tests.
     #[must_use]
     pub fn of<P>(own: &Arc<P>) -> Self
     where

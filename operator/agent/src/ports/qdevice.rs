@@ -1,4 +1,5 @@
-//! The QDevice ports: its state in corosync, a node's certificates, and a witness's QNetd.
+//! The traits for the QDevice: its state in corosync, a node's certificates, and QNetd on a witness
+//! (the host that runs it).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -23,9 +24,9 @@ pub struct DeviceState {
 /// The public parts of one of this node's certificates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredCertificate {
-    /// The fingerprint of the witness that issues it.
+    /// The fingerprint of the QNetd CA that issues it.
     pub authority: Digest,
-    /// The generation that a change requested; 0 if none did.
+    /// The renewal counter (generation) that a change requested; 0 if none did.
     pub generation: u32,
     /// The certificate itself, in PEM, once it was issued.
     pub issued: Option<String>,
@@ -44,9 +45,9 @@ impl StoredCertificate {
 /// The certificates of this node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct InstalledCertificates {
-    /// The one that the daemon starts with.
+    /// The certificate that corosync-qdevice starts with.
     pub in_use: Option<StoredCertificate>,
-    /// The one that takes its place at the next start.
+    /// The staged certificate, which replaces the one in use at the next start.
     pub laid: Option<StoredCertificate>,
 }
 
@@ -99,7 +100,8 @@ pub trait Certificates: Send + Sync {
     fn take<'a>(&'a self, certificate: &'a str) -> BoxFuture<'a, Result<(), String>>;
     /// Activates the staged certificate and keeps the previous one. The daemon must be stopped.
     fn exchange(&self, attempt: Attempt) -> Result<(), String>;
-    /// Rolls back this attempt's exchange. The daemon must be stopped.
+    /// Reactivates the previous certificate, if this attempt replaced it. The daemon must be
+    /// stopped.
     fn exchange_back(&self, attempt: Attempt) -> Result<(), String>;
     /// Moves all keys and certificates to the backup directory. The daemon must be stopped.
     fn archive(&self, attempt: Attempt) -> Result<(), String>;

@@ -31,19 +31,20 @@ const ROLLBACK_PAUSE_MS: u64 = 2_000;
 /// The inputs of an action, apart from the host.
 #[derive(Debug)]
 pub struct Task<'a> {
-    /// The stage, as recorded in the ledger.
+    /// The stage, as recorded in the agent's state file (ledger).
     pub pending: &'a Pending,
     /// This host's key for decrypting secrets.
     pub key: &'a SealingKey,
     /// The secret that was encrypted for this host.
     pub sealed: Option<&'a str>,
-    /// The certificate that the witness issued for this host, in PEM.
+    /// The certificate that the witness (QNetd host) issued for this host, in PEM.
     pub certificate: Option<&'a str>,
     /// The public encryption keys of other hosts, pinned at first use.
     pub pinned: &'a BTreeMap<HostName, String>,
     /// The stage's deadline, in milliseconds of `CLOCK_BOOTTIME`.
     pub deadline_ms: u64,
-    /// Set for a group stage, whose rollback may begin while the task is still waiting.
+    /// Set for a stage that the members run together, whose rollback may begin while the task is
+    /// still waiting.
     pub turn: Option<&'a DaemonTicket>,
 }
 
@@ -130,7 +131,8 @@ fn seal_authkey(
 ) -> Result<String, ActionError> {
     let observed = Observation::take(host);
     parent_is_active(task.pending.expects.as_ref(), &observed).map_err(ActionError::NotStarted)?;
-    // A host outside the nodelist is new or was removed, so its key may legitimately differ.
+    // A host outside the nodelist is new or was removed, so its public encryption key may
+    // legitimately differ from the pinned one.
     if may_be_listed(&task.pending.stage.config.text, to, &observed) {
         check_pinned_key(task, to, recipient)?;
     }
@@ -148,8 +150,8 @@ fn may_be_listed(text: &str, host: &HostName, observed: &Observation) -> bool {
     config.nodes.iter().any(|node| node.name.as_str() == host.as_str() || !is_online(node.id))
 }
 
-/// Checks the recipient's key against the pinned one. Write access to the API must not be enough to
-/// obtain a secret.
+/// Checks the recipient's public key against the one that was pinned at first use. Write access to
+/// the API must not be enough to obtain a secret.
 fn check_pinned_key(task: &Task<'_>, to: &HostName, recipient: &str) -> Result<(), ActionError> {
     if task.pinned.get(to).is_some_and(|pinned| pinned != recipient) {
         let message = format!(
@@ -479,8 +481,9 @@ pub async fn restart(host: &Host, task: &Task<'_>) -> Result<(), String> {
     .await
 }
 
-/// Checks that corosync was restarted, if the stage restarts it on this host. The probes alone do
-/// not prove it: they pass early if the host rebooted while the change waited for approval.
+/// Checks that corosync was restarted, if the stage restarts it on this host. The stage's success
+/// checks (probes) alone do not prove it: they pass early if the host rebooted while the change
+/// waited for approval.
 pub fn has_restarted(pending: &Pending, me: NodeId, observed: &Observation) -> Result<(), String> {
     let restarts =
         pending.stage.course == Course::Restart && pending.stage.joining.contains_key(&me);

@@ -51,8 +51,8 @@ pub fn laid(host: &Host) -> Option<Keys> {
     Some(Keys { old, new, lies: Some(Key::Old) })
 }
 
-/// Returns the keys of a running rotation, updated with the one that is installed as corosync's
-/// authkey.
+/// Returns the key fingerprints of a running rotation, noting whether the old or the new key is now
+/// installed as corosync's authkey.
 #[must_use]
 pub fn installed(host: &Host, keys: Option<&Keys>) -> Option<Keys> {
     let keys = *keys?;
@@ -70,7 +70,8 @@ pub struct Proof {
 }
 
 impl Proof {
-    /// Extends the result of the other probes with the authkey probe, if the stage has one.
+    /// Adds the check that the new authkey is in use to the result of the stage's other success
+    /// checks (probes), if the stage has that check.
     pub fn judge(
         &mut self,
         pending: &Pending,

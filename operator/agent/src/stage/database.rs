@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use crate::inventory::Inventory;
 use crate::ports::{Host, Unit};
 
-/// The facts about a database that decide whether it may be replaced.
+/// The contents of a pmxcfs database that decide whether it may be replaced.
 struct Contents {
     /// This host's guests.
     guests: BTreeSet<u32>,

@@ -1,4 +1,5 @@
-//! The group stage that changes datacenter.cfg: its checks, its write and its rollback.
+//! The stage in which the members change datacenter.cfg together: its checks, its write and its
+//! rollback.
 //!
 //! Each host derives the new file from the one that it read when the stage began. All hosts get the
 //! same result, because the plan contains the digest of the old file. The file has no version and
@@ -20,7 +21,7 @@ use crate::ports::InterfaceAddress;
 const ROLLBACK_LOCK_TIMEOUT_MS: u64 = 10_000;
 
 /// Identifies `found` as the stage's old or new file. Returns `None` for other stage types. Both
-/// files come from the ledger, so this also works after a restart.
+/// files come from the agent's state file (ledger), so this also works after a restart.
 #[must_use]
 pub fn which(pending: &Pending, found: Option<&[u8]>) -> Option<WhichConfig> {
     (pending.stage.course == Course::Datacenter).then(|| match (found, files(pending)) {
@@ -55,9 +56,9 @@ impl Files<'_> {
     }
 }
 
-/// Checks before the vote that the file is unchanged since planning and that the edit applies to
-/// it. This host must also have exactly one address in each network that the edit names, because
-/// the operator's list of addresses may be outdated.
+/// Checks, before this agent votes to start the stage, that the file is unchanged since planning
+/// and that the edit applies to it. This host must also have exactly one address in each network
+/// that the edit names, because the operator's list of addresses may be outdated.
 pub fn checks(pending: &Pending, observed: &Observation) -> Result<(), String> {
     let files = files(pending)?;
     if observed.datacenter.as_deref().map(|found| files.which(found)) != Some(WhichConfig::Parent) {

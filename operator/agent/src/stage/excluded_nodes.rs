@@ -1,8 +1,9 @@
 //! Members that a stage excludes because an administrator declared them powered off.
 //!
-//! Each host verifies this before it votes. The declaration may be outdated, and a host that was
-//! powered on since would be a member that has not voted on the stage. The probes detect a host
-//! that comes online later, because the membership then differs from the stage's.
+//! Each agent verifies this before it agrees to start the stage. The declaration may be outdated,
+//! and a host that was powered on since would be a member that has not agreed. The checks after the
+//! write (probes) detect a host that comes online later, because the membership then differs from
+//! the stage's.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;

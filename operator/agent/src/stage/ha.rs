@@ -93,8 +93,8 @@ async fn wait(host: &Host, deadline_ms: u64, command: Asked) -> Result<(), Strin
 /// Checks that the HA watchdog cannot reset this host during the stage. HA may have been re-armed
 /// since it was disarmed, by an administrator or by the agents after a long operator outage.
 ///
-/// A recovery always may run. Without quorum HA cannot be disarmed and its files are outdated, and
-/// a refusal would take away the quorum that an LRM needs to update its watchdog.
+/// A recovery from lost quorum may always run. Without quorum HA cannot be disarmed and its files
+/// are outdated, and a refusal would take away the quorum that an LRM needs to update its watchdog.
 pub fn check_watchdog(host: &Host, stage: &Stage) -> Result<(), String> {
     let may_stall = stage.risk > Risk::Live && stage.risk != Risk::Recovery;
     if may_stall && Ha::read(&host.ha.files()).state.may_reset() {

@@ -25,10 +25,11 @@ use crate::ports::{Arrival, CorosyncView, Host, Unit};
 /// Stops corosync and pmxcfs. If they cannot be stopped, the host stays a member.
 ///
 /// All other listed nodes must be online, because the cluster loses this host's votes. The host
-/// must have no guests, which would be orphaned. No job may refer to it, because that job could not
-/// be removed afterwards.
+/// must have no guests, which would be orphaned. No Proxmox VE job may refer to it, because that
+/// job could not be removed afterwards.
 ///
-/// `alone` is set for a host that separates. It keeps its guests and may share the listed storages.
+/// `alone` is set for a host that becomes standalone. It keeps its guests and may share the listed
+/// storages.
 pub async fn stop(
     host: &Host,
     task: &Task<'_>,
@@ -41,7 +42,8 @@ pub async fn stop(
         all_nodes_are_online(task, &observed).map_err(ActionError::NotStarted)?;
         ha::check_watchdog(host, &task.pending.stage).map_err(ActionError::NotStarted)?;
     }
-    // If pmxcfs is down already, the members check this node's inventory before they remove it.
+    // If pmxcfs is down already, the remaining members check this node's guests and references
+    // before they remove it.
     if observed.mounted {
         let inventory = Inventory::read(host, &observed.hostname).map_err(not_started)?;
         inventory
@@ -54,7 +56,8 @@ pub async fn stop(
             refuse_shared(&inventory, accepted).map_err(ActionError::NotStarted)?;
         }
     }
-    // A host that separates keeps its database, which contains root's authorized keys.
+    // A host that becomes standalone with its guests keeps its database, which contains root's
+    // authorized keys.
     if alone.is_none() {
         keep_keys(host, task);
     }

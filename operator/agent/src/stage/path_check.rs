@@ -14,7 +14,8 @@ use super::excluded_nodes;
 use crate::paths::{PathRequest, asks, own_new};
 use crate::ports::{Host, NetworkPath, PathSurvey};
 
-/// Measures every path that is in the stage's configuration but not in the parent's, on any link.
+/// Measures every network path, on any link, that is in the stage's configuration but not in the
+/// previous one.
 ///
 /// Returns the first error. Paths that cannot be measured come first, then duplicates of this
 /// host's addresses, then quality problems in the order of links and nodes.
@@ -28,7 +29,7 @@ pub fn check_new_paths(
     let read = |text: &str| Config::read(&Document::parse(text.as_bytes())).ok();
     let Some(new) = read(&stage.config.text) else { return Ok(()) };
     let old = parent.and_then(read);
-    // Excluded nodes are powered off and cannot answer.
+    // The stage excludes nodes that were declared powered off, and they cannot answer.
     let left_out = excluded_nodes::left_out(stage, parent);
     let mut asks = asks(&new, old.as_ref(), me);
     asks.retain(|request| !left_out.contains(&request.node));

@@ -13,7 +13,8 @@ use crate::ports::CorosyncView;
 /// Checks that the stage has taken effect on this host, and returns the first failure. Only
 /// observed state counts, never a command's exit status (facts/corosync.md 4).
 pub fn holds(stage: &Stage, me: Option<NodeId>, observed: &Observation) -> Result<(), String> {
-    // A full restart writes /etc/pve only after these checks have passed.
+    // A stage that restarts corosync on all nodes at once writes /etc/pve only after these checks
+    // have passed.
     let outage = stage.course == Course::Outage;
     if outage {
         runs_everywhere(&stage.config, observed)?;
@@ -26,7 +27,8 @@ pub fn holds(stage: &Stage, me: Option<NodeId>, observed: &Observation) -> Resul
     let members = stage.group.keys().chain(stage.joining.keys());
     let others: Vec<NodeId> = members.copied().filter(|node| Some(*node) != me).collect();
     let starts = outage || me.is_some_and(|me| stage.joining.contains_key(&me));
-    // Check links first. They take longest, while the many values pass right after the reload.
+    // Check links first. They take longest to come up, while the many cmap values are correct right
+    // after the reload.
     let is_link = |probe: &&Probe| matches!(probe, Probe::LinkConnected { .. });
     let rest = stage.probes.iter().filter(|probe| !is_link(probe));
     stage.probes.iter().filter(is_link).chain(rest).try_for_each(|probe| match probe {
@@ -144,7 +146,8 @@ fn check_probe(probe: &Probe, corosync: &CorosyncView) -> Result<(), String> {
     }
 }
 
-/// Checks that the stage's parent configuration is fully applied and that this host is quorate.
+/// Checks that the configuration from before the stage (its parent) is fully applied and that this
+/// host is quorate.
 pub fn parent_is_active(parent: Option<&Parent>, observed: &Observation) -> Result<(), String> {
     parent_is_on_disk(parent, observed)?;
     if observed.quorate() {
@@ -154,8 +157,8 @@ pub fn parent_is_active(parent: Option<&Parent>, observed: &Observation) -> Resu
     }
 }
 
-/// Checks that both files contain the stage's parent configuration and that corosync runs it.
-/// Quorum is not required.
+/// Checks that both copies of corosync.conf contain the configuration from before the stage, and
+/// that corosync runs it. Quorum is not required.
 pub fn parent_is_on_disk(parent: Option<&Parent>, observed: &Observation) -> Result<(), String> {
     let Some(parent) = parent else {
         return Err("the stage has no parent configuration".to_owned());
@@ -200,7 +203,7 @@ pub fn links_are_connected(stage: &Stage, corosync: Option<&CorosyncView>) -> Re
 }
 
 /// Identifies which of the stage's configurations these bytes are. `New` takes precedence, because
-/// it equals the parent in a stage that writes nothing.
+/// it equals the previous configuration in a stage that writes nothing.
 #[must_use]
 pub fn which(stage: &Stage, parent: Option<&str>, bytes: Option<&[u8]>) -> WhichConfig {
     let Some(bytes) = bytes else {
@@ -217,7 +220,8 @@ pub fn which(stage: &Stage, parent: Option<&str>, bytes: Option<&[u8]>) -> Which
     }
 }
 
-/// During a full restart, identifies the configuration that is both on the local disk and running.
+/// While corosync restarts on all nodes at once, identifies the configuration that is both on the
+/// local disk and running.
 #[must_use]
 pub fn running_config(stage: &Stage, parent: Option<&str>, observed: &Observation) -> WhichConfig {
     if stage.course != Course::Outage {
@@ -229,9 +233,9 @@ pub fn running_config(stage: &Stage, parent: Option<&str>, observed: &Observatio
     if runs && was_started_with(stage, on_disk, observed) { on_disk } else { WhichConfig::Other }
 }
 
-/// Whether corosync's start-only values match this configuration. A reload triggered by pmxcfs does
-/// not change them (facts/corosync.md 5.6). Values are assumed to match if the agent did not see
-/// the start.
+/// Whether the values that corosync reads only at startup match this configuration. A reload
+/// triggered by pmxcfs does not change them (facts/corosync.md 5.6). Values are assumed to match if
+/// the agent did not see the start.
 fn was_started_with(stage: &Stage, text: WhichConfig, observed: &Observation) -> bool {
     let values = |conf: &ConfText| {
         let config = Config::read(&Document::parse(conf.text.as_bytes()));

@@ -22,7 +22,7 @@ const PACKAGE: &str = "corosync-qdevice";
 /// The cmap key that corosync-qdevice needs in order to start.
 pub const MODEL: &str = "quorum.device.model";
 
-/// The certificate that a host needs, and the witness that it is for.
+/// The certificate that a host needs, and the witness (QNetd host) that it is for.
 #[derive(Debug, Clone, Copy)]
 pub struct CertificateSubject<'a> {
     /// The cluster, CA and generation of the certificate.

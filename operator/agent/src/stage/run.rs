@@ -1,8 +1,8 @@
-//! Runs one attempt at a group stage: feeds events to the protocol's state machine and executes its
-//! effects.
+//! Runs one attempt at a group stage, which the members' agents vote on and apply together. Feeds
+//! events to the protocol's state machine and executes its effects.
 //!
 //! Slow work (checks, writes under a lock, starting services) runs in separate jobs that report
-//! back with an event, so the host can keep voting in the meantime.
+//! back with an event, so the agent can keep exchanging votes with the others in the meantime.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -79,8 +79,8 @@ pub struct Jobs {
 }
 
 impl GroupRun {
-    /// Starts an attempt, or resumes the one in the ledger. Returns `None` if this host has no node
-    /// ID in the stage.
+    /// Starts an attempt, or resumes the one in the agent's state file (ledger). Returns `None` if
+    /// this host has no node ID in the stage.
     pub fn start(
         pending: Pending,
         name: &HostName,
@@ -195,8 +195,8 @@ impl GroupRun {
         Ok(())
     }
 
-    /// Returns an error message if this host is prepared and a file was edited after the checks.
-    /// The stage's write to /etc/pve would overwrite that edit.
+    /// Returns an error message if a file was edited after this host passed its checks for the
+    /// stage. The stage's write to /etc/pve would overwrite that edit.
     fn edited(&self, observed: &Observation) -> Option<String> {
         let Pending { stage, parent, record, .. } = &self.pending;
         let prepared = matches!(record.as_ref()?.phase, Phase::Prepared { .. });
@@ -211,8 +211,8 @@ impl GroupRun {
         prepared.then(|| format!("{file} was changed after the checks"))
     }
 
-    /// Returns an error message if this host is prepared and a node that is being removed came
-    /// online after the checks.
+    /// Returns an error message if a node that is being removed came online after this host passed
+    /// its checks for the stage.
     fn returned(&self, observed: &Observation) -> Option<String> {
         let Pending { stage, record, .. } = &self.pending;
         let prepared = matches!(record.as_ref()?.phase, Phase::Prepared { .. });
@@ -277,7 +277,8 @@ impl GroupRun {
         let begins = step(&record.phase)
             .filter(|next| self.steps.last().map(|(step, _)| step) != Some(next));
         self.steps.extend(begins.map(|step| (step, self.jobs.host.clock.time())));
-        // A host never withdraws its report that the probes passed.
+        // Once a host has reported that the stage took effect, it stops checking and never
+        // withdraws that report.
         self.probing &= record.phase == Phase::Going;
         self.pending.record = Some(record);
         self.pending.recorded_at = self.jobs.host.clock.now();
@@ -318,7 +319,7 @@ fn in_force(pending: &Pending, observed: &Observation) -> WhichConfig {
 /// Sends a message to the agents of the other members.
 pub fn say(host: &Host, message: &Message) {
     let Ok(bytes) = serde_json::to_vec(message) else { return };
-    // A lost message is sent again after the next change of the group's membership.
+    // A lost message is sent again after the next membership change of the agents' process group.
     if let Err(error) = host.corosync.send(&bytes) {
         tracing::debug!(%error, "failed to send a message to the other agents");
     }
@@ -346,7 +347,8 @@ fn setup(pending: &Pending, name: &HostName, host: &Host) -> Option<Setup> {
     })
 }
 
-/// Executes one slow effect. Returns `None` if only a later observation shows the result.
+/// Executes one slow request (effect) of the state machine. Returns `None` if only a later
+/// observation shows the result.
 async fn job(
     jobs: &Jobs,
     pending: &Pending,
@@ -473,7 +475,8 @@ fn checks(host: &Host, pending: &Pending, me: NodeId) -> Result<(), String> {
 }
 
 /// Checks that corosync accepts the new and the rollback configuration, and that the disk is
-/// writable. During a full restart, a host cannot get help from the others.
+/// writable. While corosync restarts on all nodes at once, a host cannot get a working file from
+/// the others.
 fn starts_with_both(host: &Host, stage: &Stage) -> Result<(), String> {
     let configs = [Some(&stage.config), stage.back.as_ref()];
     configs.into_iter().flatten().try_for_each(|text| host.corosync.check(&text.text))?;

@@ -1,4 +1,5 @@
-//! Chooses the stage that this host works on. A pure function of the API objects and the ledger.
+//! Chooses the stage that this host works on. A pure function of the API objects and the agent's
+//! state file (ledger).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use pvecm_crds::{PveChange, PveHost};
 
 use crate::ledger::{Admission, AskedBy, Ledger};
 
-/// A released stage that this host has to work on.
+/// A stage that the operator has released to the hosts, and that this host has to work on.
 #[derive(Debug, Clone)]
 pub struct Released {
     /// The change.
@@ -30,7 +31,7 @@ pub struct Released {
     pub disarmed: bool,
     /// The secret that was encrypted for this host.
     pub sealed: Option<String>,
-    /// The certificate that the witness issued for this host, in PEM.
+    /// The certificate that the witness (QNetd host) issued for this host, in PEM.
     pub certificate: Option<String>,
     /// When the members stop waiting for the joining host, by that host's clock. An older operator
     /// does not set it.
@@ -39,8 +40,8 @@ pub struct Released {
 
 impl Released {
     /// Why this host must not begin its join at `now`. A joining host cannot ask the members
-    /// whether the stage still runs. Its ledger does not help either if it was disconnected while
-    /// they rolled the stage back, and the API server has been restored from a backup since.
+    /// whether the stage still runs. Its own state file does not help either if it was disconnected
+    /// while they rolled the stage back, and the API server has been restored from a backup since.
     #[must_use]
     pub fn missed_join(&self, me: &HostName, now: Timestamp) -> Option<String> {
         let joins = self.stage.joining.values().any(|host| host == me);
@@ -132,8 +133,8 @@ pub fn newest(
 
 type PlanHead = (ChangeNumber, Digest, Option<Parent>, AskedBy);
 
-/// Returns the released stage if it involves this host and the host has confirmed its previous
-/// stage.
+/// Returns the stage that the operator has released, if it involves this host and this host's
+/// previous stage succeeded.
 fn pick(me: &HostName, plan: PlanHead, at: (u32, &[Stage]), ledger: &Ledger) -> Option<Released> {
     let (change, digest, parent, asked_by) = plan;
     let (number, stages) = at;

@@ -183,7 +183,7 @@ fn refuses_to_create_a_cluster_on_a_member() {
     assert_eq!(fake.world().pmxcfs_conf.as_deref(), Some(text(9).as_bytes()));
 }
 
-/// A group with one member. Its messages are delivered back to it, as corosync does.
+/// Runs a stage with one member. Its messages are delivered back to it, as corosync does.
 struct SingleMemberGroup {
     fake: FakeHost,
     store: Arc<MemoryStore>,
@@ -282,7 +282,7 @@ fn prepared_host_aborts_when_its_local_file_is_edited() {
     assert_eq!(reason, "n1: /etc/corosync/corosync.conf was changed after the checks");
 }
 
-/// The stage would remove the vote of a node that is using it.
+/// The stage would remove the quorum vote of a node that is online.
 #[test]
 fn prepared_host_aborts_when_a_dead_node_comes_online() {
     let dead = NodeId::try_from(4).unwrap();
@@ -341,7 +341,8 @@ fn nothing_is_written_while_another_program_has_the_lock() {
     assert_ne!(single.run.outcome.as_ref().map(|outcome| outcome.0), Some(StageResult::Confirmed));
 }
 
-/// The only member. /etc/pve has the stage's configuration, and the disk and the daemon have these.
+/// The only member of a cluster. /etc/pve has the stage's configuration. The local disk and
+/// corosync have the given ones.
 fn drifted(disk: &str, running: &str) -> FakeHost {
     let fake = FakeHost::member(&text(2));
     fake.world().disk.insert(DiskFile::Conf, disk.into());
@@ -430,8 +431,8 @@ fn restart_is_not_repeated_after_an_agent_crash() {
     }
 }
 
-/// Otherwise the others could commit before the host has stopped, and a failed restart would not be
-/// rolled back.
+/// Otherwise the other agents could commit the stage before this host has stopped corosync, and a
+/// failed restart would not be rolled back.
 #[test]
 fn restart_is_verified_only_by_a_new_daemon() {
     let fake = FakeHost::member(&text(1));

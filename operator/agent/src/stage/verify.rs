@@ -6,7 +6,8 @@ use pvecm_core::stage_check::{CurrentState, check};
 
 use crate::observe::Observation;
 
-/// Returns the reason to refuse a stage that is not what it declares to be.
+/// Checks a stage against this host's state, without trusting the operator. Returns the reason to
+/// refuse a stage that does something other than it declares.
 pub fn verify(stage: &Stage, host: &HostName, observed: &Observation) -> Result<(), String> {
     let conf = observed.pmxcfs_conf.as_deref().or(observed.disk_conf.as_deref());
     let quorate = observed.corosync.as_ref().filter(|corosync| corosync.quorate);

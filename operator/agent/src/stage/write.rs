@@ -12,7 +12,7 @@ use super::leave::check_removed_nodes_stopped;
 use super::probe::which;
 use crate::ports::{ConfLock, CorosyncView, DiskFile, Host, Unit};
 
-/// Replaces the parent configuration with the stage's.
+/// Replaces the configuration from before the stage (the parent) with the stage's.
 pub async fn write(
     host: &Host,
     stage: &Stage,
@@ -37,8 +37,8 @@ pub async fn write(
     }
 }
 
-/// Writes the rollback configuration over the stage's, or with `over_parent` also over the parent.
-/// Returns which configuration is current afterwards.
+/// Writes the rollback configuration over the stage's, or with `over_parent` also over the one from
+/// before the stage. Returns which configuration is current afterwards.
 pub async fn write_back(
     host: &Host,
     stage: &Stage,
@@ -69,8 +69,8 @@ fn later_on_disk(host: &Host, stage: &Stage) -> Option<ConfigVersion> {
 }
 
 /// Whether a rollback would now cost quorum or cut off a member, because a node or link failed
-/// during the stage. A recovery is always rolled back, because there was no quorum before it (ADR
-/// 0011).
+/// during the stage. A recovery from lost quorum is always rolled back, because there was no quorum
+/// before it (ADR 0011).
 #[must_use]
 pub fn must_stay(host: &Host, stage: &Stage) -> bool {
     let read = |conf: &ConfText| Config::read(&Document::parse(conf.text.as_bytes())).ok();
@@ -171,7 +171,8 @@ pub async fn restore_own_disk(
     check_local_file(host, stage, parent)?;
     // Read the exit reason before the write, because it applies only to the file that corosync ran.
     let is_outdated = match exit_reason(host)? {
-        // The peers are past this stage, so the boot check has to fetch their file.
+        // The peers run a version from after this stage, so the boot check has to fetch their
+        // corosync.conf.
         Some(idle @ Idle::Outrun { theirs, .. }) if theirs > back.version.0 => {
             return Err(idle.sentence());
         }

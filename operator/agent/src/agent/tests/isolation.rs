@@ -9,7 +9,7 @@ use crate::api::left_for;
 
 const LAST_DAY: &str = "9999-12-31T23:59:59Z";
 
-/// The host n1, and a change with a released stage for it.
+/// The host n1, and a change with a stage that the operator has released for n1 to run.
 fn objects() -> [Value; 2] {
     let stored = pvecm_compat::stored(pvecm_compat::PREVIOUS, "objects.yaml");
     let objects = extreme::cluster_objects(&stored).unwrap();

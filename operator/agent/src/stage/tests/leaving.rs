@@ -179,7 +179,8 @@ fn running_node_is_not_removed() {
     assert_eq!(check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
 }
 
-/// The node was powered on after the vote, while the writer waited for the lock.
+/// The node was powered on after the agents agreed to remove it, while the writing agent waited for
+/// the lock.
 #[test]
 fn writer_checks_again_that_the_node_has_stopped() {
     let (fake, parent) = (member(), listing(1, &[1, 2]).text);

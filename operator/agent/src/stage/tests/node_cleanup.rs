@@ -6,7 +6,7 @@ use pvecm_core::references::{Reference, ReferenceKind};
 use super::leaving::{listing, member, node};
 use super::*;
 
-/// Runs an action on n1, with this configuration as the parent.
+/// Runs an action on n1, with this configuration as the one before the stage.
 fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), ActionError> {
     let expects = Some(Parent { version: config.version, digest: config.digest });
     let stage = Stage { config, ..stage(Course::Local) };

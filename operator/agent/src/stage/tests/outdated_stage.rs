@@ -1,4 +1,5 @@
-//! A host that was powered off and boots with an outdated stage in its ledger.
+//! A host that was powered off and boots with an outdated, unfinished stage in the agent's state
+//! file (ledger).
 
 use pvecm_core::boot_check::Held;
 use pvecm_core::protocol::WhichConfig;
@@ -6,7 +7,8 @@ use pvecm_core::protocol::WhichConfig;
 use super::*;
 use crate::stage::write::{take_cluster_file, write_back};
 
-/// The host was removed, and the boot check's block applies only to the current local file.
+/// The host was removed. The boot check blocks corosync's start only for the current local
+/// corosync.conf, so the stage must not replace that file.
 #[test]
 fn blocked_host_keeps_its_local_file() {
     let fake = FakeHost::member(&text(2));

@@ -65,7 +65,7 @@ fn requests_a_certificate_and_starts_with_it() {
     assert!(world.device.runs && world.device.enabled.contains(&Unit::Qdevice));
 }
 
-/// Once the QDevice is configured, corosync expects its votes even if the witness is unreachable.
+/// Once the QDevice is configured, corosync expects its votes even if QNetd is unreachable.
 #[test]
 fn unreachable_witness_is_detected_before_a_key_is_created() {
     let fake = member();
@@ -79,7 +79,8 @@ fn unreachable_witness_is_detected_before_a_key_is_created() {
     assert!(refusal(request(&fake)).contains("corosync-qdevice is not installed"));
 }
 
-/// Every host checks the parent configuration, not only the planner.
+/// Every host checks the configuration that the stage starts from, instead of relying on the
+/// operator's planner.
 #[test]
 fn actions_are_refused_when_the_configuration_has_changed() {
     for action in [
@@ -160,7 +161,8 @@ fn missing_certificate_is_accepted_only_if_one_is_staged() {
     assert_eq!(take(), Ok(()));
 }
 
-/// Without either, the daemon exits at startup, but corosync still treats it as registered.
+/// Without the `quorum.device` section or a certificate, the daemon exits at startup, but corosync
+/// still treats it as registered.
 #[test]
 fn start_requires_the_qdevice_section_and_a_certificate() {
     let fake = member();
@@ -216,8 +218,8 @@ fn rollback_restarts_the_daemon_with_its_old_certificate() {
     assert_eq!(world.device.installed.in_use, Some(certificate(1)));
 }
 
-/// The next stage removes the QDevice section, and the guards assume that its votes are gone by
-/// then.
+/// The next stage removes the QDevice section, and the plan's safety checks (guards) assume that
+/// its votes are gone by then.
 #[test]
 fn stop_waits_until_the_votes_are_no_longer_counted() {
     let fake = member();
@@ -245,7 +247,7 @@ fn certificates_are_archived_only_after_the_qdevice_is_removed() {
     assert!(fake.installed().in_use.is_none() && fake.world().device.enabled.is_empty());
 }
 
-/// With its certificates, a removed host could still act for the cluster at the witness.
+/// With its certificates, a removed host could still connect to QNetd in the cluster's name.
 #[test]
 fn leaving_host_archives_its_certificates() {
     let fake = leaving::member();

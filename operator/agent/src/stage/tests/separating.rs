@@ -160,8 +160,8 @@ fn bury() -> Stage {
     stage
 }
 
-/// The remaining members check again before they vote, because the leaving host's view may be
-/// outdated.
+/// The remaining members check again before they agree to the removal, because the leaving host's
+/// view may be outdated.
 #[test]
 fn references_block_a_separation_but_guests_do_not() {
     let fake = member();
