@@ -17,7 +17,8 @@ use pvecm_core::conf::{
 };
 use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
 
-/// Nodes and links of the file after the edit: corosync has eight links, so 64x8 begins with seven.
+/// The numbers of nodes and links after the edit adds a link. corosync allows eight links, so the
+/// 64x8 file starts with seven.
 const SIZES: [(u32, u32); 5] = [(3, 2), (16, 2), (32, 2), (64, 2), (64, 8)];
 
 /// Enough rounds for a stable median.

@@ -1,4 +1,4 @@
-//! Measures the time to plan a cluster's next change, and to check the plan with the guards.
+//! Measures the time to plan a cluster's next change, and to run the safety checks (guards) on it.
 //!
 //! `cargo xtask bench plan` runs this. Each output line has `NODES CHANGE STAGES`, then the median
 //! and 99th percentile of planning and of checking, in microseconds. All clusters have two links.

@@ -1,7 +1,7 @@
 //! Decides whether a change needs approval, and describes what it interrupts.
 //!
-//! The decision compares the plan's risk with the rollout settings. Whether a plan is safe is
-//! decided by [`crate::guard`], and an approval never overrides a guard.
+//! The decision compares the plan's risk with `spec.rollout`. Whether a plan is safe is decided by
+//! the safety checks in [`crate::guard`], and an approval never overrides them.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -31,9 +31,11 @@ pub enum Need {
     Always,
     /// The spec is older than one that the hosts have already applied.
     Restored,
-    /// The change cleans up a host that the operator did not remove from the nodelist.
+    /// The change archives or resets the cluster files of a host that was removed from the nodelist
+    /// manually.
     RemovedManually,
-    /// A member is away and misses the change, and its return could get the cluster fenced.
+    /// A member that is declared temporarily off (away) misses the change. Its return with the old
+    /// corosync.conf could get the cluster fenced.
     AwayMember,
 }
 
@@ -54,9 +56,9 @@ pub fn need(risk: Risk, rollout: &Rollout) -> Option<Need> {
 
 /// Whether a plan with these stages has to wait for approval; `None`: it starts automatically.
 ///
-/// The cleanup after the operator's own removal is `Live`. It has the risk `NodeRestart` only after
-/// a manual removal. The administrator may have other plans for that host, so no rollout setting
-/// permits its cleanup.
+/// Cleaning up a removed host's cluster files has the risk `Live` if the operator removed the host,
+/// and `NodeRestart` after a manual removal. The administrator may have other plans for a manually
+/// removed host, so its cleanup always needs approval.
 #[must_use]
 pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
     let cleans = |stage: &Stage| stage.actions.values().flatten().any(Action::leaves_for_good);
@@ -74,9 +76,9 @@ pub fn need_of_past(generation: i64, applied: Option<i64>) -> Option<Need> {
     applied.is_some_and(|applied| generation < applied).then_some(Need::Restored)
 }
 
-/// Whether a change has to wait because a member that is away will boot with an outdated
-/// corosync.conf. The boot check normally updates that file first, but it cannot always reach a
-/// peer.
+/// Requires approval if a member that is declared temporarily off (away) will boot with an outdated
+/// corosync.conf. The agent's check at boot normally updates that file first, but it cannot always
+/// reach a peer.
 #[must_use]
 pub fn need_of_away(stages: &[Stage], observed: &ObservedCluster) -> Option<Need> {
     endangers_return(stages, observed).then_some(Need::AwayMember)
@@ -121,8 +123,8 @@ pub struct Interruption {
     pub risk: Risk,
     /// The affected hosts. Empty if nothing stops.
     pub hosts: BTreeSet<HostName>,
-    /// Whether corosync restarts on these hosts. If not, a daemon that reloads late drops out of
-    /// the membership.
+    /// Whether corosync restarts on these hosts. If false, the risk is instead that a daemon
+    /// reloads new encryption settings late and drops out of the membership.
     pub restarts: bool,
     /// Whether a member leaves and stops permanently.
     pub removes: bool,
@@ -304,8 +306,8 @@ mod tests {
         }
     }
 
-    /// Otherwise an API server restored from last night's backup would move the cluster back to the
-    /// network that it left this morning.
+    /// Without the approval, a spec restored from last night's backup would move the cluster back
+    /// to the network that it left this morning.
     #[test]
     fn a_restored_spec_needs_approval() {
         assert_eq!(need_of_past(4, Some(5)), Some(Need::Restored));

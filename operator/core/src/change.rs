@@ -1,7 +1,9 @@
 //! A plan: numbered, immutable, and split into stages that are each safe for the whole cluster.
 //!
-//! The planner makes a [`Plan`]`<`[`Proposed`]`>`, the guards turn it into a
-//! [`Plan`]`<`[`Proven`]`>`, and only that one can be dispatched. Agents carry out its [`Stage`]s.
+//! The planner makes a [`Plan`]`<`[`Proposed`]`>`, the safety checks (guards) turn it into a
+//! [`Plan`]`<`[`Proven`]`>`, and only that one can be sent to the hosts. Agents carry out its
+//! [`Stage`]s. A stage's group is the set of members whose agents agree on it over a corosync
+//! process group (CPG).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
@@ -76,8 +78,8 @@ impl Risk {
     }
 }
 
-/// The maximum number of hosts that one plan restarts. Each needs two configurations, and all must
-/// fit into one object.
+/// The maximum number of hosts that one plan restarts. Each restart carries a new and a rollback
+/// corosync.conf, and all must fit into one Kubernetes object.
 pub const MOST_RESTARTS: usize = 16;
 
 /// The type of a stage.
@@ -85,19 +87,20 @@ pub const MOST_RESTARTS: usize = 16;
 pub enum Course {
     /// Each host in `actions` acts, confirms and rolls back on its own.
     Local,
-    /// The group prepares, one member writes `config` through pmxcfs, and all members confirm.
+    /// All participating members prepare, one writes `config` through pmxcfs, and all confirm the
+    /// result.
     Write,
-    /// The hosts in `joining` start corosync while the group watches. Only a rollback writes a
-    /// configuration.
-    Start,
-    /// The member in `joining` restarts corosync once the group is prepared for its absence. Only a
+    /// The hosts in `joining` start corosync while the running members check that they join. Only a
     /// rollback writes a configuration.
+    Start,
+    /// The member in `joining` restarts corosync once the other members are prepared for its
+    /// absence. Only a rollback writes a configuration.
     Restart,
-    /// The group prepares and agrees. Then every member stops corosync, writes `config` to its
-    /// local disk and starts corosync again. /etc/pve is updated when all members are back.
+    /// The members prepare and agree to proceed. Then every member stops corosync, writes `config`
+    /// to its local disk and starts corosync again. /etc/pve is updated when all members are back.
     Outage,
-    /// The group prepares, one member edits datacenter.cfg through pmxcfs, and all members confirm
-    /// that they read the same file. corosync.conf and the daemons are not touched.
+    /// The members prepare, one edits datacenter.cfg through pmxcfs, and all confirm that they read
+    /// the same file. corosync.conf and the daemons are not touched.
     Datacenter,
 }
 
@@ -121,18 +124,19 @@ pub enum Action {
         #[serde(default)]
         generation: u32,
     },
-    /// Generate a new authkey, stage it next to the current one, and encrypt it for the other
-    /// members.
+    /// Generate a new authkey, store it next to the current one for later use, and encrypt it for
+    /// the other members.
     MakeAuthkey {
         /// The other members, with their public keys (age recipients) at planning time.
         receivers: BTreeMap<HostName, String>,
     },
-    /// Decrypt the authkey that was sent to this host and stage it next to the current one.
+    /// Decrypt the authkey that was sent to this host and store it next to the current one for
+    /// later use.
     LayAuthkey {},
-    /// Replace the current authkey with the staged one. The whole group does this before the
-    /// configuration is written.
+    /// Replace the current authkey with the new one stored next to it. All participating members do
+    /// this before the configuration is written.
     ExchangeAuthkey {
-        /// The generation of the new key.
+        /// The generation of the new key, a counter that grows with each rotation.
         generation: u32,
     },
     /// Write `config` to this host's disk, back up its configuration database, and start corosync.
@@ -181,7 +185,7 @@ pub enum Action {
         /// The nodes in the nodelist that were declared dead.
         dead: BTreeSet<NodeId>,
     },
-    /// Record a tombstone for a removed node, once the configuration without it is active.
+    /// Store the record of a removed node (tombstone), once the configuration without it is active.
     Bury(Tombstone),
     /// Clean up a removed node's directory and keys in /etc/pve.
     Sweep(Tombstone),
@@ -192,24 +196,24 @@ pub enum Action {
         /// The entries that name this node together with other nodes.
         references: BTreeSet<Reference>,
     },
-    /// Change these lines of datacenter.cfg. The whole group takes part.
+    /// Change these lines of datacenter.cfg. All members of the stage take part.
     WriteDatacenterConfig(DatacenterWrite),
-    /// Generate a key and a certificate request for this witness, and stage them next to the
-    /// current ones.
+    /// Generate a QDevice key and a certificate request for the QNetd host (witness), and store
+    /// them next to the current ones for later use.
     RequestCertificate {
         /// The cluster name for the certificate.
         cluster: ClusterName,
-        /// The CA certificate of the witness, in PEM.
+        /// The CA certificate of the QNetd host, in PEM.
         authority: String,
         /// The address of the witness.
         witness: IpAddr,
         /// The generation of the node's certificate.
         generation: u32,
     },
-    /// Stage the certificate that the witness issued next to the current one.
+    /// Store the certificate that the QNetd host issued next to the current one, for later use.
     TakeCertificate {},
-    /// Decrypt the cluster-wide key and certificate that were sent to this host, and stage them
-    /// next to the current ones.
+    /// Decrypt the cluster-wide QDevice key and certificate that were sent to this host, and store
+    /// them next to the current ones for later use.
     ImportCertificate {
         /// The cluster name in the certificate.
         cluster: ClusterName,
@@ -231,8 +235,8 @@ pub enum Action {
     PutDeviceAway {},
 }
 
-/// A node that has left the cluster. Every member keeps this record in its ledger, so that the node
-/// ID is never reused and the machine cannot rejoin by accident.
+/// The record of a node that has left the cluster. Every member keeps it in its agent's state file
+/// (ledger), so that the node ID is never reused and the machine cannot rejoin by accident.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Tombstone {
@@ -243,8 +247,8 @@ pub struct Tombstone {
     /// /etc/machine-id of its machine, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine_id: Option<String>,
-    /// The generation of the authkey that could not be removed from the machine. The members must
-    /// rotate their authkey.
+    /// The generation of the authkey that is still on the removed machine because it could not be
+    /// deleted there. The members must rotate their authkey.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keeps_key: Option<u32>,
     /// The node became standalone and kept its guests, so the cluster's copies of their
@@ -336,7 +340,7 @@ impl Action {
     }
 }
 
-/// A check that must pass on every host of the group before a stage is confirmed. Every stage also
+/// A check that must pass on every participating host before a stage is confirmed. Every stage also
 /// requires quorum, a writable /etc/pve, and `config` in /etc/pve, on disk and in the daemon.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -350,7 +354,7 @@ pub enum Probe {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         value: Option<String>,
     },
-    /// This link is connected to every other host of the group.
+    /// This link is connected to every other host that takes part in the stage.
     LinkConnected {
         /// The link.
         link: LinkNumber,
@@ -383,10 +387,11 @@ pub struct Stage {
     pub risk: Risk,
     /// The stage type.
     pub course: Course,
-    /// The members that prepare and confirm in the process group. Empty for a local stage.
+    /// The members whose agents prepare and confirm the stage over a corosync process group (CPG).
+    /// Empty if each host acts on its own.
     pub group: BTreeMap<NodeId, HostName>,
-    /// Hosts that start corosync in this stage to join or rejoin. They do not vote on the stage,
-    /// and confirm in the group once they are up.
+    /// Hosts that start corosync in this stage to join or rejoin. Their agents have no say in
+    /// whether the stage starts, and confirm it in the process group once corosync is up.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub joining: BTreeMap<NodeId, HostName>,
     /// corosync.conf at the end of the stage.
@@ -421,7 +426,8 @@ impl Stage {
         self.actions.values().flatten().any(|other| other == action)
     }
 
-    /// Whether this stage restores votes that are missing or that were taken over from dead nodes.
+    /// Whether this stage restores quorum votes that are missing or that were taken over from dead
+    /// nodes.
     ///
     /// That is the case when a listed host starts, a stopped host leaves the nodelist, a configured
     /// QDevice starts to vote, or a recovery removes dead nodes from the nodelist. Until then
@@ -436,7 +442,7 @@ impl Stage {
             || self.actions.values().flatten().any(records_removal)
     }
 
-    /// Whether the group rotates its authkey in this stage.
+    /// Whether the members rotate their authkey in this stage.
     #[must_use]
     pub fn exchanges_authkey(&self) -> bool {
         let exchanges = |action: &Action| matches!(action, Action::ExchangeAuthkey { .. });
@@ -467,7 +473,7 @@ impl Stage {
         self.actions.get(host).is_some_and(|actions| actions.iter().any(receives))
     }
 
-    /// Whether a host waits in this stage for a certificate that a witness issues.
+    /// Whether a host waits in this stage for a QDevice certificate from the QNetd host (witness).
     #[must_use]
     pub fn receives_certificate(&self, host: &HostName) -> bool {
         let receives = |action: &Action| matches!(action, Action::TakeCertificate {});
@@ -513,7 +519,7 @@ impl Stage {
 pub enum StageResult {
     /// The host has accepted and prepared the stage. Nothing has changed yet.
     Prepared,
-    /// The host runs its actions or waits for the probes to pass.
+    /// The host runs its actions or waits for the stage's final checks (probes) to pass.
     Acting,
     /// The stage is applied on all hosts.
     Confirmed,
@@ -536,11 +542,11 @@ impl StageResult {
     }
 }
 
-/// Marks a plan that the guards have not checked yet.
+/// Marks a plan that has not been through the safety checks (guards) yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Proposed;
 
-/// Marks a plan whose stages have all passed the guards.
+/// Marks a plan whose stages have all passed the safety checks (guards).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Proven;
 
@@ -570,7 +576,7 @@ impl Plan<Proposed> {
         Self { parent, generation, summary, stages, state: PhantomData }
     }
 
-    /// Marks the plan as checked. Only the guards may call this.
+    /// Marks the plan as checked. Only the safety checks in [`crate::guard`] may call this.
     #[must_use]
     pub(crate) fn proven(self) -> Plan<Proven> {
         let Self { parent, generation, summary, stages, state: _ } = self;

@@ -13,7 +13,8 @@ pub mod device {
     pub type LaidView = StagedCertificateView;
 }
 
-/// The former home of [`crate::join_requirements`] and [`crate::link_quality`].
+/// The deprecated module that was split into [`crate::join_requirements`] and
+/// [`crate::link_quality`].
 #[deprecated(note = "split into `join_requirements` and `link_quality`")]
 pub mod fitness {
     pub use crate::join_requirements::*;

@@ -3,14 +3,16 @@
 //! Both counters only grow, and the next change uses a value above the highest one reported. One
 //! host with a huge value would use up the counter for the whole cluster.
 
-/// No real history has so many changes that the other hosts know nothing of.
+/// How far one host's counter may be ahead of the others. No real host is this many changes ahead.
 const MAX_JUMP: u64 = 1_000_000;
-/// Even all hosts together cannot raise the limit above this. Half of the range remains, and a
-/// timestamp in microseconds, which some scripts use as `config_version`, is still below it.
+/// The cap on the value that a majority of hosts can establish. It leaves half of the counter's
+/// range unused, and is above a timestamp in microseconds, which some scripts use as
+/// `config_version`.
 const MAX_AGREED: u64 = 1 << 52;
 
 /// The highest value of a counter that a host may report. `recorded` is the highest value in the
-/// cluster's changes, and `reported` has one value for each host that is not declared absent.
+/// cluster's `PveChange` objects, and `reported` has one value for each host that is not declared
+/// powered off.
 #[must_use]
 pub fn highest_plausible(recorded: u64, mut reported: Vec<u64>) -> u64 {
     reported.sort_unstable();

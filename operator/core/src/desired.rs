@@ -22,8 +22,9 @@ pub struct DesiredCluster {
     /// The desired links. If empty, the links follow from the nodes' addresses and are not managed
     /// further.
     pub links: Vec<DesiredLink>,
-    /// The desired `totem` keys. The token timeout is the value for two nodes. The coefficient for
-    /// further nodes is added with any set of links, also without link 0.
+    /// The desired `totem` keys. The token timeout is the base value for two nodes.
+    /// `token_coefficient` is always added for further nodes, even without link 0, where corosync
+    /// itself would not add it.
     pub totem: TotemOptions,
     /// The desired `logging` keys.
     pub logging: LoggingOptions,
@@ -31,7 +32,8 @@ pub struct DesiredCluster {
     pub datacenter: BTreeMap<Traffic, TransferWish>,
     /// The desired QDevice, or `None` if it is not managed.
     pub device: Option<DeviceWish>,
-    /// The desired authkey generation. With 0, the spec requests no rotation.
+    /// A counter that the administrator raises to rotate the authkey. With 0, the spec requests no
+    /// rotation.
     pub key_generation: u32,
     /// How changes are rolled out.
     pub rollout: Rollout,
@@ -83,7 +85,7 @@ pub struct Rollout {
     pub confirm_timeout_secs: u32,
     /// How to handle manual edits.
     pub drift: Drift,
-    /// How to handle references to a leaving node.
+    /// How to handle entries in /etc/pve that name a leaving node, such as storages and HA rules.
     pub removal: Removal,
     /// No new change starts while this is true.
     pub paused: bool,
@@ -92,14 +94,14 @@ pub struct Rollout {
 /// How to handle manual edits.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Drift {
-    /// Revert them with a normal change.
+    /// Revert manual edits with a normal change.
     #[default]
     Correct,
-    /// Report them, and start no change only to revert them.
+    /// Report manual edits, and start no change only to revert them.
     Report,
 }
 
-/// How to handle references to a leaving node.
+/// How to handle entries in /etc/pve that name a leaving node, such as storages and HA rules.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Removal {
     /// The removal is blocked until an administrator removes the references.

@@ -59,9 +59,9 @@ impl Encoding {
         })
     }
 
-    /// Returns the one finding to show in place of `symptoms`, which are the findings of a file in
-    /// this encoding. It has the reader and effect of the worst symptom. Without a harmful symptom
-    /// it says that `reader` misreads the file.
+    /// Returns one finding about the encoding, to show in place of the lint findings that it causes
+    /// (`symptoms`). It takes the program and effect of the worst of them. If none is harmful, it
+    /// says that the program `reader` misreads the file.
     #[must_use]
     pub fn finding(self, symptoms: &[Finding], reader: Reader) -> Finding {
         let effects = symptoms.iter().map(|symptom| (symptom.effect, symptom.reader));

@@ -1,4 +1,5 @@
-//! Help texts for reasons: the meaning, the outage that stopping prevents, and the next step.
+//! Help texts for condition reasons: the meaning, the outage that the operator prevents by
+//! stopping, and the next step.
 //!
 //! The texts are defined next to [`crate::plan::Blocker`] and [`crate::guard::Refusal`], and a
 //! variant without one does not compile. A help text is general. The condition's message names the
@@ -24,8 +25,9 @@ pub struct Page {
 }
 
 impl Page {
-    /// Finds the help text for a blocker or a guard. A few reasons exist for both, and then the
-    /// guard's is used if the message says that the plan is refused.
+    /// Finds the help text for a reason why the planner cannot plan (blocker) or a safety check
+    /// refuses a plan (guard). If a reason exists for both, the guard's text is used when the
+    /// message says that the plan is refused.
     #[must_use]
     pub fn of(reason: &str, sentence: &str) -> Option<&'static Self> {
         let (blockers, guards) = (Blocker::PAGES, Refusal::PAGES);

@@ -46,7 +46,8 @@ impl HostView {
         u64::from_str_radix(sequence, 16).ok()
     }
 
-    /// Sequence numbers are comparable only between rings with a common member: separate partitions
+    /// Whether this report shows a newer ring than `other`, which makes `other` outdated. Sequence
+    /// numbers are comparable only between rings with a common member, because separate partitions
     /// count on their own. A disconnected host supersedes nothing, since the others may have reset
     /// their counters in the meantime.
     fn supersedes(&self, other: &Self) -> bool {
@@ -57,14 +58,15 @@ impl HostView {
             && (self.is_in_cluster_of(other) || self.reports_same_change(other))
     }
 
-    /// A host that fails during an authkey rotation last reported an older key and an older file
-    /// than the others.
+    /// Whether both hosts last worked on the same change. This identifies their cluster when one
+    /// failed during an authkey rotation and last reported an older key and file.
     fn reports_same_change(&self, other: &Self) -> bool {
         let stages = self.applied.as_ref().zip(other.applied.as_ref());
         stages.is_some_and(|(own, other)| own.digest == other.digest)
     }
 
-    /// Node IDs repeat across clusters, and a spec may name a host of another cluster by mistake.
+    /// Whether both hosts have the same authkey or corosync.conf. Node IDs repeat across clusters,
+    /// and a spec may name a host of another cluster by mistake.
     fn is_in_cluster_of(&self, other: &Self) -> bool {
         let keys = self.authkey.zip(other.authkey);
         let files = self.disk_file.as_ref().zip(other.disk_file.as_ref());

@@ -126,7 +126,8 @@ impl fmt::Display for ConfigVersion {
     }
 }
 
-/// The number of a change, counted per cluster from 1. Hosts keep the highest one they accepted.
+/// The number of a change, counted per cluster from 1. Each host remembers the highest number that
+/// it has accepted.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]

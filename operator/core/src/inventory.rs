@@ -10,7 +10,7 @@ use crate::node_settings::NodeSetting;
 use crate::observed::HostView;
 use crate::references::Reference;
 
-/// Whether the agent could read a host's inventory.
+/// Whether the agent could read a host's guests, storages and other entries from /etc/pve.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum InventoryState {
     /// The inventory was read.
@@ -43,7 +43,7 @@ impl<'a> Inventory<'a> {
 }
 
 impl HostView {
-    /// The host's inventory, or `None` if it is unknown.
+    /// The host's guests, storages and other entries in /etc/pve, or `None` if they are unknown.
     #[must_use]
     pub const fn inventory(&self) -> Option<Inventory<'_>> {
         match self.inventory_state {

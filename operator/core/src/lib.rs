@@ -1,5 +1,5 @@
-//! Every decision of the operator: the models of a cluster, the planner, the guards, and the
-//! protocol by which hosts agree on a stage.
+//! Every decision of the operator: the models of a cluster, the planner, the safety checks of a
+//! plan (guards), and the protocol by which hosts agree on each step (stage) of a plan.
 //!
 //! Pure by rule: no I/O, no clock, no randomness, no async runtime. The controller, the agent and
 //! the kubectl plugin read the state of the world, pass it in as plain values, and carry out the

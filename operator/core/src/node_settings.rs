@@ -118,7 +118,7 @@ impl fmt::Display for NodeSetting {
     }
 }
 
-/// The settings of one kind that name a node. `contents` is the file of that kind.
+/// The settings of one type that name a node. `contents` is the file with such settings.
 #[must_use]
 pub fn settings_of(kind: SettingKind, contents: &str, node: &str) -> BTreeSet<NodeSetting> {
     let names = match kind {

@@ -1,4 +1,4 @@
-//! What the hosts report, as the planner and the guards see it.
+//! The hosts' reports, as input for the planner and its safety checks (guards).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -26,27 +26,30 @@ pub use crate::compat::Met;
 pub struct ObservedCluster {
     /// The hosts that the spec names and that have a `PveHost`, by name.
     pub hosts: BTreeMap<HostName, HostView>,
-    /// The highest change number in any object or ledger. The next change uses the number after it.
+    /// The highest change number in any Kubernetes object or agent's state file (ledger). The next
+    /// change uses the number after it.
     pub last_change: ChangeNumber,
-    /// The spec generation of the last change that a host accepted, according to the ledgers.
-    /// `None` if no host has accepted a change of this `PveCluster`.
+    /// The spec generation of the last change that a host accepted, according to the agents' state
+    /// files. `None` if no host has accepted a change of this `PveCluster`.
     pub obeyed_generation: Option<i64>,
-    /// The highest `config_version` that any retained change has written or reserved.
+    /// The highest `config_version` that any `PveChange` that still exists has written or reserved.
     pub reserved_version: ConfigVersion,
-    /// The configuration that this cluster's changes produced: the active one if an open change
-    /// wrote it, otherwise the result of the last finished change, apart from its `config_version`.
-    /// `None` if no retained change shows it.
+    /// The corosync.conf that the operator's own changes produced: the active one if an unfinished
+    /// change wrote it, otherwise the result of the last finished change, apart from its
+    /// `config_version`. `None` if no remaining `PveChange` shows it.
     pub left: Option<ConfText>,
     /// The last spec and corosync.conf that matched. Any later difference that no change explains
-    /// is a manual edit. This also works if the cluster was never changed or no change is retained.
+    /// is a manual edit. This also works if the cluster was never changed or its `PveChange`
+    /// objects were deleted.
     pub met: Option<LastSynced>,
-    /// Temporary extra votes that interrupted changes of this cluster left behind.
+    /// Extra quorum votes that a change gave to nodes temporarily, and did not take back because it
+    /// was interrupted.
     pub lent: Votes,
-    /// The witness that the spec names, if its `PveHost` exists.
+    /// The QNetd host (witness) that the spec names, if its `PveHost` exists.
     pub witness: Option<WitnessView>,
     /// The Secret with the certificates for an external QNetd, or `None` if it has not been read.
     pub secret: Option<SecretView>,
-    /// The lines of datacenter.cfg that this cluster's retained changes wrote.
+    /// The lines of datacenter.cfg that this cluster's remaining `PveChange` objects wrote.
     pub left_datacenter: Lines,
 }
 
@@ -124,13 +127,13 @@ pub struct HostView {
     pub ha: HaState,
     /// The host's `ha-manager` supports `disarm-ha`.
     pub can_disarm: bool,
-    /// The removed nodes in this host's ledger.
+    /// The records of removed nodes (tombstones) in the state file of this host's agent.
     pub tombstones: BTreeSet<Tombstone>,
     /// The last stage that this host worked on.
     pub applied: Option<AppliedStage>,
     /// An administrator's declaration that the machine is powered off, unless it has expired.
     pub absence: Option<Absence>,
-    /// The facts that decide whether the machine can join.
+    /// The properties that decide whether the machine can join, such as versions and clock offset.
     pub fitness: Fitness,
     /// The storages that this machine shares with another node, according to its storage.cfg.
     pub shared_storages: BTreeSet<String>,
@@ -158,11 +161,11 @@ pub struct Absence {
 /// The `PveCluster` that manages a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Claim {
-    /// No cluster has claimed the host.
+    /// No `PveCluster` manages the host.
     Free,
-    /// The cluster being reconciled has claimed it.
+    /// The `PveCluster` being reconciled manages it.
     Ours,
-    /// The `PveCluster` with this name has claimed it.
+    /// Another `PveCluster`, with this name, manages it.
     Other(String),
 }
 
@@ -171,7 +174,8 @@ pub enum Claim {
 pub struct KeyView {
     /// Identifies the key.
     pub fingerprint: Fingerprint,
-    /// The generation that this host has recorded. 0 if the key was never rotated on it.
+    /// The key's rotation counter as this host has recorded it. 0 if the key was never rotated on
+    /// it.
     pub generation: u32,
 }
 
@@ -203,7 +207,7 @@ pub struct AppliedStage {
 }
 
 impl ObservedCluster {
-    /// The tombstones of all hosts.
+    /// The records of removed nodes (tombstones) from all hosts.
     pub fn tombstones(&self) -> impl Iterator<Item = &Tombstone> {
         self.hosts.values().flat_map(|host| &host.tombstones)
     }
@@ -239,7 +243,7 @@ impl HostView {
             .map(|absence| absence.because.as_str())
     }
 
-    /// The administrator's reason, if this machine is declared away.
+    /// The administrator's reason, if this machine is declared temporarily off (away).
     #[must_use]
     pub fn declared_away(&self) -> Option<&str> {
         self.absence

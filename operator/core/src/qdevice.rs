@@ -1,4 +1,5 @@
-//! The QDevice: its desired state, and the reports of the nodes and the witness.
+//! The QDevice: its desired state, and the reports of the nodes and of the host that runs
+//! corosync-qnetd (witness).
 //!
 //! [`crate::whatif`] models which partition gets the votes of QNetd.
 
@@ -24,14 +25,14 @@ pub struct DesiredDevice {
     pub voter: Voter,
     /// The voting algorithm.
     pub algorithm: AlgorithmWish,
-    /// The desired generation of the nodes' certificates.
+    /// A counter that the administrator raises to renew the nodes' certificates.
     pub generation: u32,
 }
 
 /// The QNetd that provides the QDevice's votes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Voter {
-    /// A witness that runs the agent.
+    /// A QNetd host (witness) that runs the agent and is managed by the operator.
     Managed {
         /// Its `PveHost`.
         witness: HostName,
@@ -104,7 +105,7 @@ pub struct StagedCertificateView {
     pub request: Option<String>,
 }
 
-/// The report of a witness, and whether its agent is connected.
+/// The report of a QNetd host (witness), and whether its agent is connected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts about one host, no states")]
 pub struct WitnessView {
@@ -125,8 +126,8 @@ pub struct WitnessView {
     pub addresses: Vec<IpAddr>,
     /// Its CA certificate.
     pub authority: Option<Authority>,
-    /// The cluster names that other clusters use at this witness, each with a description of its
-    /// user.
+    /// The cluster names that are already taken at this QNetd, each with a description of the other
+    /// cluster that uses it.
     pub names: BTreeMap<ClusterName, String>,
     /// The addresses of the nodes that are connected under this cluster's name.
     pub voters: BTreeSet<IpAddr>,
@@ -162,7 +163,7 @@ pub enum SecretView {
     Unusable(String),
 }
 
-/// The CA certificate of a witness.
+/// The CA certificate of a QNetd host (witness).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Authority {
     /// The certificate in PEM.

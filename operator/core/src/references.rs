@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-/// A kind of entry that can name a node. Each kind has its own file.
+/// A type of entry in /etc/pve that can name a node. Each type has its own file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ReferenceKind {
     /// A replication job. Without its node it can neither run nor be removed (pve.md 4.1).
@@ -51,7 +51,7 @@ impl ReferenceKind {
         Self::CephService,
     ];
 
-    /// The file of this kind, relative to /etc/pve.
+    /// The file that contains such entries, relative to /etc/pve.
     #[must_use]
     pub const fn file(self) -> &'static str {
         match self {

@@ -84,12 +84,13 @@ pub fn was_dead(view: &HostView, observed: &ObservedCluster) -> bool {
 }
 
 /// Whether the operator removed this host from the nodelist. The members then verified that it had
-/// no guests.
-/// A manual `pvecm delnode` verifies nothing and leaves no tombstone.
+/// no guests. A manual `pvecm delnode` verifies nothing and leaves no record of the removal
+/// (tombstone).
 #[must_use]
 pub fn was_removed_by_operator(view: &HostView, observed: &ObservedCluster) -> bool {
     let own = own_ids(view);
-    // A host learns the tombstones of its earlier memberships when it joins again.
+    // A host that joins again receives the removal records of its own earlier memberships. Those do
+    // not describe this removal.
     let is_earlier = |id| view.tombstones.iter().any(|gone| gone.node_id == id);
     let is_own = |gone: &Tombstone| {
         // A host that was online during its removal has the nodelist without itself.
@@ -99,7 +100,8 @@ pub fn was_removed_by_operator(view: &HostView, observed: &ObservedCluster) -> b
     observed.tombstones().any(|gone| gone.name.as_str() == view.hostname && is_own(gone))
 }
 
-/// Whether a host must not leave because its inventory is unknown.
+/// Whether a host must not leave because its guests and other entries in /etc/pve (inventory) are
+/// unknown.
 ///
 /// A removal itself stops pmxcfs, so it has to be able to resume without the inventory. That is
 /// safe for a stopped or dead member, because the other members check its guests before they remove
@@ -130,9 +132,9 @@ pub fn is_key_lost(observed: &ObservedCluster, config: &Config, in_force: Finger
 
 /// Whether a desired node has left this cluster before and still has its old files.
 ///
-/// A member must have a tombstone for the machine. The node's files must list that member, and list
-/// the node itself with its old ID or not at all. A cluster of the same name that was created on
-/// the machine since then does not match.
+/// A member must have a record of the machine's removal (tombstone). The node's files must list
+/// that member, and list the node itself with its old ID or not at all. A cluster of the same name
+/// that was created on the machine since then does not match.
 #[must_use]
 pub fn has_left(node: &DesiredNode, observed: &ObservedCluster) -> bool {
     let Some(view) = observed.hosts.get(&node.host).filter(|view| view.claim == Claim::Ours) else {

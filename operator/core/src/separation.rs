@@ -21,9 +21,9 @@ const LOCAL_TYPES: [&str; 6] = ["dir", "lvm", "lvmthin", "zfspool", "btrfs", "es
 
 /// If a leaving host becomes standalone, returns the storages that it may keep sharing.
 ///
-/// A host becomes standalone if its spec says so, if its tombstone shows that it already left that
-/// way, or if the cluster is dissolved. `None` means that it archives its cluster files instead, is
-/// declared dead, or has no cluster files.
+/// A host becomes standalone if its spec says so, if the record of its removal (tombstone) shows
+/// that it already left that way, or if the cluster is dissolved. `None` means that it archives its
+/// cluster files instead, is declared dead, or has no cluster files.
 #[must_use]
 pub fn separates(
     desired: &DesiredCluster,
@@ -44,7 +44,8 @@ fn has_separated(node: &DesiredNode, view: &HostView, observed: &ObservedCluster
     observed.tombstones().any(|gone| gone.lives_alone && is_own(gone))
 }
 
-/// The node IDs that a host has in its own files. No other machine ever had these IDs.
+/// The node IDs that a host has in its own copies of corosync.conf. IDs are never reused, so they
+/// identify this machine.
 pub(crate) fn own_ids(view: &HostView) -> BTreeSet<NodeId> {
     let files = view.pmxcfs_file.iter().chain(&view.disk_file);
     let texts = files.filter_map(|file| file.text.as_deref());
@@ -53,8 +54,8 @@ pub(crate) fn own_ids(view: &HostView) -> BTreeSet<NodeId> {
     nodes.filter(|node| node.name.as_str() == view.hostname).map(|node| node.id).collect()
 }
 
-/// Whether a separating node takes this entry with it. That is true for a storage that only this
-/// node uses.
+/// Whether a node that becomes standalone takes this /etc/pve entry with it. That is true for a
+/// storage that only this node uses.
 #[must_use]
 pub fn goes_along(reference: &Reference) -> bool {
     reference.kind == ReferenceKind::Storage && !reference.names_others

@@ -27,10 +27,10 @@ pub struct CurrentState<'a> {
     pub quorate_members: usize,
 }
 
-/// Something in a stage that the operator's planner never produces.
+/// A reason to reject a stage: it contains something that the operator's planner never produces.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Violation {
-    /// The stage would avoid an approval by its label.
+    /// The stage declares a lower risk than it has, which would bypass approval.
     #[error("the stage declares the risk {declared:?}, but its risk is at least {actual:?}")]
     RiskUnderstated {
         /// The risk in the stage.
@@ -41,13 +41,14 @@ pub enum Violation {
     /// The stage was admitted under the approval settings of another cluster.
     #[error("the stage's corosync.conf is not for this host's cluster, {0}")]
     OtherCluster(String),
-    /// The stage would make corosync use a file, a command or a user.
+    /// The stage sets a corosync.conf key that names a file, a command or a local user.
     #[error("the stage sets `{0}` in corosync.conf, which only an administrator may do")]
     PrivilegedKey(String),
     /// The risk of the stage cannot be derived.
     #[error("the stage's corosync.conf is invalid: {0}")]
     InvalidConfig(String),
-    /// A join as a local action would skip the checks of the joining host.
+    /// The stage joins this host without involving the members, which would skip the checks of the
+    /// joining host.
     #[error("the stage joins this host without the members")]
     LocalJoin,
 }
@@ -66,7 +67,8 @@ pub fn check(stage: &Stage, local: CurrentState<'_>) -> Result<(), Violation> {
         if own.iter().any(Action::leaves_for_good) && is_active(&current, local) {
             actual = actual.max(Risk::NodeRestart);
         }
-        // A local stage writes no file of its own on a host that already has one.
+        // A stage in which each host acts alone never overwrites an existing corosync.conf with its
+        // own.
         if !is_local {
             let rollback = stage.back.as_ref().map(|back| Document::parse(back.text.as_bytes()));
             for written in rollback.iter().chain([&planned]) {
@@ -98,7 +100,8 @@ fn risk_of_steps(stage: &Stage) -> Risk {
     stage.actions.values().flatten().map(of_action).fold(of_course, Risk::max)
 }
 
-/// Whether the host works as a member. A removed host may be quorate alone by its outdated file.
+/// Whether the host is an active member. Quorum alone does not prove that, since a removed host may
+/// be quorate by itself under its outdated file.
 fn is_active(current: &Document, local: CurrentState<'_>) -> bool {
     let is_only_node = || Config::read(current).is_ok_and(|config| config.nodes.len() == 1);
     local.quorate_members > 1 || local.quorate_members == 1 && is_only_node()
@@ -132,7 +135,8 @@ fn check_privileged_keys(current: &Document, written: &Document) -> Result<(), V
     }
 }
 
-/// The privileged keys of all sections, with their values.
+/// The keys in any section that name a file, a secret, a device, a user or a command, with their
+/// values.
 fn privileged_keys(document: &Document) -> BTreeSet<(String, &[u8])> {
     // corosync joins section names and keys with dots, so a name with dots is a path.
     let is_privileged =

@@ -46,7 +46,8 @@ impl Results<'_> {
     }
 }
 
-/// Every known difference. The first that explains a file counts.
+/// Every known reason for a disagreement between the lints and corosync. The first that explains a
+/// file counts.
 const REASONS: &[Reason] = &[
     Reason {
         name: "checked only at a real start: provider, quorum options, priority",

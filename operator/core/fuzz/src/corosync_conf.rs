@@ -13,7 +13,7 @@ use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
 
 use crate::{is_within, lines_changed};
 
-/// A name and an address that no seed has.
+/// A node name and an address that appear in none of the fuzzer's seed files.
 const NEW_NODE: &str = "zz-new";
 const NEW_ADDRESS: &str = "192.0.2.";
 

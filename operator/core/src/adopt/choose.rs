@@ -10,8 +10,8 @@ use crate::observed::HostView;
 /// Returns the hosts whose corosync.conf has this cluster name. If none has, returns all hosts with
 /// a corosync.conf.
 ///
-/// The result also includes hosts whose file content is unknown, and hosts without a file that a
-/// selected file lists. Leaving them out would hide a problem.
+/// The result also includes hosts whose file content is unknown, and hosts that are in a selected
+/// nodelist but have no corosync.conf themselves. Leaving them out would hide a problem.
 #[must_use]
 pub fn choose(hosts: BTreeMap<HostName, HostView>, name: &str) -> BTreeMap<HostName, HostView> {
     let all = || hosts.values().flat_map(files);

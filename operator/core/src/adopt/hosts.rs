@@ -106,7 +106,7 @@ fn has(view: &HostView, ip: std::net::IpAddr) -> bool {
     view.addresses.iter().any(|net| net.addr() == ip)
 }
 
-/// Checks that no other PveCluster has claimed the host, and that its agent is connected.
+/// Checks that no other PveCluster manages the host, and that its agent is connected.
 fn check_manageable(Member { host, view, .. }: &Member<'_>, found: &mut Findings) {
     if let Claim::Other(owner) = &view.claim {
         let message = format!("{host} is already managed by the PveCluster {owner}");
@@ -124,7 +124,8 @@ fn check_manageable(Member { host, view, .. }: &Member<'_>, found: &mut Findings
     }
 }
 
-/// Checks that /etc/pve, /etc/corosync and the running daemon all have the reference configuration.
+/// Checks that /etc/pve, /etc/corosync and the running daemon all have the corosync.conf that is
+/// being adopted.
 fn check_config(Member { host, view, .. }: &Member<'_>, conf: &ConfText, found: &mut Findings) {
     let places = [("/etc/pve", &view.pmxcfs_file), ("/etc/corosync", &view.disk_file)];
     for (place, file) in places {

@@ -41,7 +41,7 @@ pub struct Adoption {
     pub findings: Vec<Finding>,
 }
 
-/// One fact that the administrator should know.
+/// One problem or note from the inspection that the administrator should know about.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Finding {
     /// The consequence for adoption.
@@ -50,7 +50,7 @@ pub struct Finding {
     pub sentence: String,
 }
 
-/// The kind of a finding, from most to least severe.
+/// The severity of a finding, from most to least severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     /// A problem that must be fixed before adoption.
@@ -67,11 +67,11 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// All kinds, in the order in which they are reported.
+    /// All severities, in the order in which they are reported.
     pub const ALL: [Self; 5] =
         [Self::Refusal, Self::Difference, Self::Trap, Self::Risk, Self::Unmanaged];
 
-    /// Whether it keeps a cluster from being adopted.
+    /// Whether a finding of this severity prevents adoption.
     #[must_use]
     pub const fn refuses(self) -> bool {
         match self {
@@ -117,7 +117,7 @@ impl Findings {
         self.0.iter().any(|finding| finding.kind.refuses())
     }
 
-    /// Sorts by kind, and keeps the order within each kind.
+    /// Sorts the findings by severity, and keeps their order within each severity.
     fn sorted(mut self) -> Vec<Finding> {
         self.0.sort_by_key(|finding| finding.kind);
         self.0

@@ -16,7 +16,8 @@ pub(super) fn check(config: &Config, members: &[Member<'_>], found: &mut Finding
     watchdog(config, members, found);
 }
 
-/// Lint finds QNetd on a ring address. Only the hosts know their other addresses.
+/// The file alone shows only a QNetd on a node's ring address. Finding one on a node's other
+/// addresses needs the hosts' reports.
 fn qnetd_on_member(config: &Config, members: &[Member<'_>], found: &mut Findings) {
     let qnetd = config.quorum.device.as_ref().and_then(|device| device.host.as_ref());
     let Some(qnetd) = qnetd else { return };
@@ -33,7 +34,8 @@ fn qnetd_on_member(config: &Config, members: &[Member<'_>], found: &mut Findings
     }
 }
 
-/// Lint reports long timers in any file. Only the hosts show whether HA makes them a risk.
+/// The lints report long timeouts in any file. Only the hosts' reports show whether HA is active,
+/// which makes such timeouts a fencing risk.
 fn watchdog(config: &Config, members: &[Member<'_>], found: &mut Findings) {
     let stall = stall_millis(config);
     let uses_ha = members.iter().any(|member| member.view.connected && member.view.ha.is_in_use());

@@ -62,8 +62,8 @@ fn node(member: &Member<'_>, networks: &BTreeMap<LinkNumber, IpNet>) -> DesiredN
     DesiredNode {
         name: node.name.clone(),
         host: (*host).clone(),
-        // A removed node's ID gets a tombstone. With the ID in the spec, a replacement machine
-        // could not join.
+        // The ID of a removed node is never reused. If the spec pinned the ID, a replacement
+        // machine could not join.
         node_id: None,
         votes: node.quorum_votes,
         addresses: stated.map(|(link, address)| (*link, address.clone())).collect(),
@@ -116,8 +116,8 @@ fn totem(config: &Config, members: &[Member<'_>], found: &mut Findings) -> Totem
     totem
 }
 
-/// Converts the token timeout to the spec's base value for two nodes. Without link 0, corosync adds
-/// nothing per node, so the file contains the total (corosync.md 6.2).
+/// Converts the token timeout to the spec's base value for two nodes. Without link 0, corosync does
+/// not apply `token_coefficient`, so `token` in the file is already the total (corosync.md 6.2).
 fn token(config: &Config, totem: &mut TotemOptions, found: &mut Findings) {
     let Some(written) = totem.token_millis.filter(|_| !config.has_link(LinkNumber::ZERO)) else {
         return;

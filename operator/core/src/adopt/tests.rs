@@ -46,7 +46,7 @@ fn summary(adoption: &Adoption) -> String {
     summary
 }
 
-/// Damages a healthy cluster and returns the message of the only refusal.
+/// Damages a healthy cluster and returns the message of the one finding that prevents adoption.
 #[track_caller]
 fn refused(kind: Kind, damage: impl FnOnce(&mut World)) -> String {
     let mut world = grown();
@@ -133,7 +133,7 @@ fn the_spec_has_the_settings_of_the_file_and_no_defaults() {
     assert_eq!(desired.name.as_str(), "grown");
     let votes: Vec<_> = desired.nodes.iter().map(|node| node.votes).collect();
     assert_eq!(votes, [Some(1), Some(1), None]);
-    // With a fixed ID, a replacement for a dead machine could not join.
+    // If the spec pinned the node ID, a replacement for a dead machine could not join.
     assert!(desired.nodes.iter().all(|node| node.node_id.is_none()));
     assert_eq!(desired.links[0].network, Some("10.0.0.0/24".parse().unwrap()));
     assert_eq!(desired.links[1].options.priority, Some(20));
@@ -341,7 +341,7 @@ fn reports_all_refusals_at_once() {
 
 #[test]
 fn refuses_when_only_the_planner_objects() {
-    // No host reports its membership. The hosts do not differ, but the planner is blocked.
+    // No host reports its membership. Their configurations agree, but the planner cannot proceed.
     let message = refused(Kind::Refusal, |world| {
         world.observed.hosts.values_mut().for_each(|view| view.ring = None);
     });

@@ -5,7 +5,8 @@ use super::Held;
 /// Why corosync is not running.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Idle {
-    /// The boot check blocks its start.
+    /// The agent's check at boot found that this host is no longer a member, and blocks corosync's
+    /// start.
     Held(Held),
     /// It exited with code 0, because the other members run a higher `config_version`.
     Outrun {

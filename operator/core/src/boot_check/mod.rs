@@ -5,7 +5,8 @@
 //! If no peer answers, the host starts anyway: after a power cut every host is in that situation,
 //! and the cluster has to come up.
 //!
-//! This module only evaluates the answers. `pvecm-agent gate` collects them and writes the files.
+//! This module only evaluates the copies of corosync.conf that peers and the API server return
+//! (answers). `pvecm-agent gate` collects them and writes the files.
 
 mod exit_reason;
 #[cfg(test)]
@@ -50,7 +51,8 @@ pub struct Said {
 pub enum Weight {
     /// A quorate member. Its file is the current one.
     Quorate,
-    /// A finished change. Its file was active once, but may have been edited since.
+    /// A finished `PveChange` on the API server. Its corosync.conf was active once, but may have
+    /// been edited since.
     Change,
     /// A node without quorum. Its file was active once, but may be as outdated as this host's. It
     /// is ignored once a quorate member answers.
@@ -61,9 +63,9 @@ impl Said {
     /// Builds a node's answer from its files in /etc/pve and on its disk. With quorum, the file in
     /// /etc/pve counts.
     ///
-    /// Without quorum the newer file counts. /etc/pve is read-only then, so a rollback
-    /// configuration exists only on the disks. The older file must not block a host that the
-    /// rollback lists again.
+    /// Without quorum the newer file counts. /etc/pve is read-only then, so a rollback writes its
+    /// corosync.conf only to the local disks. The older file in /etc/pve must not keep a host from
+    /// starting if the rollback put that host back into the nodelist.
     #[must_use]
     pub fn by_node(by: String, weight: Weight, (cluster, disk): (String, Option<String>)) -> Self {
         let version = |text: &String| Document::parse(text.as_bytes()).version();
@@ -73,11 +75,11 @@ impl Said {
     }
 }
 
-/// A block on starting corosync, and its reason. It persists across reboots.
+/// The marker that blocks corosync's start, with its reason. It persists across reboots.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Held {
-    /// The version that does not list this host.
+    /// The `config_version` of the corosync.conf that does not list this host.
     pub version: ConfigVersion,
     /// The reason, as a message.
     pub because: String,
@@ -94,7 +96,7 @@ pub enum Verdict {
     Hold(Held),
 }
 
-/// A parsed answer that belongs to this host's cluster.
+/// A parsed corosync.conf from a peer or the API server that belongs to this host's cluster.
 struct Answer<'a> {
     said: &'a Said,
     config: Config,
@@ -126,13 +128,15 @@ impl Own {
         self.config.nodes.iter().filter(|node| node.id != self.me.id).map(peer).collect()
     }
 
-    /// Whether this answer makes it unnecessary to wait for more.
+    /// Whether this answer comes from a quorate member, so that there is no need to wait for other
+    /// peers.
     #[must_use]
     pub fn is_settled_by(&self, said: &Said) -> bool {
         said.weight == Weight::Quorate && self.parse_answer(said).is_some()
     }
 
-    /// Decides from the answers, and from the block of an earlier boot if there is one.
+    /// Decides whether corosync may start, from the peers' answers and any blocking marker left by
+    /// an earlier boot.
     #[must_use]
     pub fn decide(&self, said: &[Said], before: Option<&Held>) -> Verdict {
         let mut answers: Vec<Answer<'_>> =
@@ -179,7 +183,8 @@ impl Own {
         is_same.then_some(Answer { said, config })
     }
 
-    /// A node that was added again with another ID is not the node that this disk describes.
+    /// Compares the node ID too. After a node is removed and added again with another ID, this
+    /// disk's files are obsolete.
     fn is_listed(&self, config: &Config) -> bool {
         has(config, &self.me)
     }

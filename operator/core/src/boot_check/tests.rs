@@ -38,8 +38,8 @@ fn is_held(verdict: &Verdict) -> bool {
     matches!(verdict, Verdict::Hold(_))
 }
 
-/// A recovery without n3 was rolled back on the disks while no node had quorum. If the older file
-/// in /etc/pve blocked n3, the cluster would never regain quorum.
+/// A recovery that removed n3 was rolled back on the local disks while no node had quorum. If the
+/// older file in /etc/pve kept n3 from starting, the cluster would never regain quorum.
 #[test]
 fn a_peer_without_quorum_reports_its_newer_file() {
     let files = || (text(6, &ALL[..2]), Some(text(7, &ALL)));
@@ -75,7 +75,7 @@ fn blocks_a_host_that_a_newer_version_does_not_list() {
     }
 }
 
-/// Otherwise its corosync would exit, and the cluster would lack its votes.
+/// With the outdated file, the host's corosync would exit and the cluster would lack its votes.
 #[test]
 fn a_member_installs_a_newer_version_that_lists_it() {
     for weight in WEIGHTS {
@@ -98,7 +98,7 @@ fn ignores_versions_that_are_not_newer() {
     assert_eq!(newest.unwrap().decide(&[said], None), Verdict::Start, "the newest copy counts");
 }
 
-/// Another cluster at a peer's address must not block a healthy member.
+/// A file from another cluster at a peer's address must not keep a healthy member from starting.
 #[test]
 fn only_a_file_of_the_same_cluster_counts() {
     let recreated = text(9, &[(7, "n7")]);
@@ -118,7 +118,7 @@ fn the_same_name_with_another_id_is_another_node() {
     assert!(is_held(&own().decide(&[said(Weight::Quorate, again)], None)));
 }
 
-/// A node that is no longer a member itself must not block the others with its file.
+/// The file of a node that is no longer a member must not keep the others from starting.
 #[test]
 fn a_quorate_peer_overrides_a_peer_without_quorum() {
     let alone = said(Weight::Alone, text(9, &ALL[..2]));
@@ -138,7 +138,8 @@ fn the_newest_answer_counts_unless_two_files_share_its_version() {
     assert_eq!(own().decide(&either, None), Verdict::Start, "conflicting answers do not block");
 }
 
-/// Blocked hosts that reboot while no member is reachable must not form a cluster with each other.
+/// Removed hosts whose start was blocked must not form a cluster with each other when they reboot
+/// while no member is reachable.
 #[test]
 fn a_block_stays_until_a_quorate_or_newer_answer_lifts_it() {
     let before = held(6);

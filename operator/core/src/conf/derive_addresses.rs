@@ -17,7 +17,7 @@ pub enum CarryError {
     /// The subnet has host bits set.
     #[error("{0} has host bits set; use the network address {trunc}", trunc = .0.trunc())]
     NotANetwork(IpNet),
-    /// A host name has no host part.
+    /// A node has a host name instead of an IP address, so there are no host bits to reuse.
     #[error("cannot derive an address for node {node}: link {link} uses the host name {name}")]
     HostName {
         /// The node.

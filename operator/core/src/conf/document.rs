@@ -14,8 +14,9 @@ use crate::text::lines;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Document {
     bytes: Vec<u8>,
-    /// A flat list in file order, so that deep nesting cannot overflow the stack. The first and
-    /// last marks represent the root.
+    /// The lines with a key or a section's opening or closing brace (marks), in file order. The
+    /// list is flat so that deep nesting cannot overflow the stack. Its first and last entries
+    /// represent the root.
     marks: Vec<Mark>,
     problems: Vec<Problem>,
 }
@@ -24,7 +25,8 @@ impl Document {
     /// Parses any bytes. [`Document::problems`] lists the syntax errors.
     #[must_use]
     pub fn parse(bytes: &[u8]) -> Self {
-        // Estimate the number of marks: most lines are keys, and few are shorter than 20 bytes.
+        // Estimate the number of parsed lines: most lines are keys, and few are shorter than 20
+        // bytes.
         let mut reader = Reader::new(bytes, bytes.len() / 20);
         let (mut rare, mut place) = (Rare::new(bytes), Place::FIRST);
         for line in lines(bytes) {
@@ -166,13 +168,13 @@ impl<'a> SectionView<'a> {
         self.document
     }
 
-    /// Returns the opening line. For the root, this is an empty mark before the first line.
+    /// Returns the opening line. For the root, this is an empty placeholder before the first line.
     pub(super) fn open(&self) -> &'a Mark {
         &self.document.marks[self.at]
     }
 
-    /// Returns the closing line. For the root or an unclosed section, this is an empty mark after
-    /// the last line.
+    /// Returns the closing line. For the root or an unclosed section, this is an empty placeholder
+    /// after the last line.
     pub(super) fn close(&self) -> &'a Mark {
         &self.document.marks[self.open().partner()]
     }
@@ -245,7 +247,7 @@ impl<'a> SectionView<'a> {
     }
 }
 
-/// The marks directly inside a section: its keys, and the lines that open its sections.
+/// The parsed lines directly inside a section: its keys, and the lines that open its subsections.
 #[derive(Debug)]
 struct Inside<'a> {
     marks: &'a [Mark],

@@ -42,8 +42,9 @@ pub(super) fn taken<'a>(
     if let Some(pair) = shared {
         return Some((pair[1].2, pair[0].1));
     }
-    // Equal entries now belong to one node, so any match will do. A link usually has its own
-    // subnet, so the bounds check skips the addresses of all other links.
+    // After the check above, equal new addresses belong to the same node, so the binary search may
+    // return any of them. A link usually has its own subnet, so the bounds check skips the
+    // addresses of all other links.
     let bounds = new.first()?.0..=new.last()?.0;
     let used = config.nodes.iter().flat_map(|node| node.addresses.values().map(|a| (*a, node.id)));
     used.into_iter().find_map(|(address, owner)| {

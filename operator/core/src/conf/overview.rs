@@ -240,7 +240,8 @@ fn quorum(settings: &Settings) -> QuorumView {
     }
 }
 
-/// Lists a section's known keys with their values or defaults. Former names appear only if set.
+/// Lists a section's known keys with their values or defaults. Obsolete aliases of keys appear only
+/// if the file sets them.
 fn rows(settings: &Settings, section: &str) -> Vec<Row> {
     let known = sections().filter(|known| known.path == section).flat_map(|known| known.keys);
     let row = |key: &Key| {

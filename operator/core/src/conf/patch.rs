@@ -115,7 +115,8 @@ impl<'d> Patch<'d> {
     pub(super) fn apply(self) -> Document {
         let Self { document, splices } = self;
         let Spliced { bytes, changes } = splices.apply(document.as_bytes());
-        // Skip the first and last marks, which represent the root.
+        // Skip the first and last entries, which are placeholders for the root section and not real
+        // lines.
         let (old, end) = (document.marks(), document.marks().len() - 1);
         let mut reader = Reader::new(&bytes, old.len() + changes.len());
         let (mut at, mut moved) = (1, Moved { from: Place::FIRST, to: Place::FIRST });

@@ -108,7 +108,7 @@ impl Mark {
     }
 }
 
-/// Narrows an offset within a line that corosync accepts.
+/// Converts an offset within a line to `u16`. It fits, because corosync limits the line length.
 fn in_line(at: usize) -> u16 {
     u16::try_from(at).expect("corosync only accepts lines of at most 511 bytes")
 }
@@ -116,7 +116,7 @@ fn in_line(at: usize) -> u16 {
 /// An open section, with the length and validity of its cmap prefix.
 #[derive(Debug, Clone, Copy)]
 struct Open {
-    /// The index of its opening mark.
+    /// The index of its opening line in the list of parsed lines (marks).
     at: usize,
     path_length: usize,
     storable: bool,
@@ -145,7 +145,7 @@ impl Open {
 /// The result of parsing a file.
 #[derive(Debug)]
 pub(super) struct Read {
-    /// The first and last marks represent the root.
+    /// The parsed lines. The first and last entries are placeholders for the root section.
     pub(super) marks: Vec<Mark>,
     pub(super) problems: Vec<Problem>,
 }
@@ -161,14 +161,14 @@ pub(super) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// Creates a reader with capacity for about `marks` marks.
+    /// Creates a parser with capacity for about `marks` keys and braces.
     pub(super) fn new(bytes: &'a [u8], marks: usize) -> Self {
         let mut read = Read { marks: Vec::with_capacity(marks + 2), problems: Vec::new() };
         read.marks.push(Mark::default());
         Self { bytes, read, current: Open::ROOT, enclosing: Vec::new() }
     }
 
-    /// Parses the next line, of `length` bytes. See [`scan`] for `rare`.
+    /// Parses the next line, of `length` bytes. `rare` is whether it contains `{` or NUL.
     pub(super) fn take(&mut self, place: Place, length: usize, rare: bool) {
         let partner = self.read.marks.len();
         let mark = |name: Range<usize>, value: Range<usize>| Mark {
@@ -189,12 +189,14 @@ impl<'a> Reader<'a> {
         self.note(place.line, problem);
     }
 
-    /// Copies the marks of the next, unchanged lines from the old document without parsing them.
+    /// Copies the parse results (marks) of the next, unchanged lines from the old document instead
+    /// of parsing them again.
     pub(super) fn keep(&mut self, all: &[Mark], kept: Range<usize>, moved: Moved) {
         let first = self.read.marks.len();
         for mark in &all[kept.clone()] {
             let place = moved.place(mark.place);
-            // If both marks of a pair are copied, their distance is unchanged.
+            // If a section's opening and closing lines are both copied, their distance is
+            // unchanged.
             if kept.contains(&mark.partner) {
                 let partner = mark.partner - kept.start + first;
                 self.read.marks.push(Mark { place, partner, ..mark.clone() });

@@ -144,7 +144,7 @@ pub const TRANSPORT: &str = "totem.transport";
 const EFFECTIVE: &str = "runtime.config.totem.";
 const EFFECTIVE_OF_LINK: &str = "runtime.config.totem.interface.";
 
-/// The effective numbers that a reload sets at once.
+/// The `runtime.config` values that corosync updates in the same reload as the file's keys.
 fn effective_values(config: &Config) -> impl Iterator<Item = (Key, String)> + '_ {
     let TotemOptions { consensus_millis, mtu_bytes, compression, .. } = config.totem;
     let TotemOptions { compression_threshold_bytes, compression_level, .. } = config.totem;

@@ -128,7 +128,8 @@ fn edited(desired: &DesiredCluster, observed: &ObservedCluster, text: &ConfText)
     Edited { text: flat(&Document::parse(text.text.as_bytes())), wanted }
 }
 
-/// Returns a host's rows: differences between its own copies, and cluster-wide edits.
+/// Returns a host's drifted keys: differences between its own copies of the configuration, and
+/// manual edits that apply to the whole cluster.
 fn of_view(desired: &DesiredCluster, view: &HostView, edited: &Edited) -> Vec<Row> {
     let own = view.drift.iter().map(|drift| {
         let spec = match edited.wanted.get(&drift.key) {

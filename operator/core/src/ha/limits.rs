@@ -8,8 +8,8 @@ use crate::observed::{HostView, ObservedCluster};
 /// 60 s after its last update, and that update can be 10 s old when the stall begins.
 pub const MAX_STALL_MILLIS: u64 = 50_000;
 
-/// The longest confirm timeout for a reload while HA is armed. It leaves 10 s of
-/// [`MAX_STALL_MILLIS`] for the rollback and the new membership.
+/// The longest time that hosts may wait for a reload to be confirmed while HA is armed. It leaves
+/// 10 s of [`MAX_STALL_MILLIS`] for the rollback and the new membership.
 pub const MAX_CONFIRM_TIMEOUT_SECS: u32 = 40;
 
 /// The first corosync package in which a node that joins with an outdated corosync.conf and exits
@@ -24,8 +24,8 @@ pub fn stall_millis(config: &Config) -> u64 {
     token + consensus.map_or(token * 6 / 5, u64::from)
 }
 
-/// Whether these stages leave a member that is away with an outdated corosync.conf, and its return
-/// could get the cluster fenced.
+/// Whether these stages leave a member that is declared temporarily off (away) with an outdated
+/// corosync.conf, and its return could get the cluster fenced.
 #[must_use]
 pub fn endangers_return(stages: &[Stage], observed: &ObservedCluster) -> bool {
     let is_away = |view: &&HostView| !view.connected && view.declared_away().is_some();
@@ -38,7 +38,8 @@ pub fn endangers_return(stages: &[Stage], observed: &ObservedCluster) -> bool {
         && hosts().filter(|view| is_away(view) || is_running(view)).any(is_affected)
 }
 
-/// An unknown version counts as affected.
+/// Whether this corosync version has the fix for /etc/pve hanging when an outdated node joins.
+/// False if the version is unknown.
 fn has_join_fix(version: Option<&str>) -> bool {
     let parse = |version: &str| {
         let (upstream, revision) = version.rsplit_once('-')?;

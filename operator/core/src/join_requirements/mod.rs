@@ -9,7 +9,8 @@ use std::net::IpAddr;
 pub use name_resolution::{StrayName, stray_names};
 pub use sshd::root_login_refusal;
 
-/// The facts that a machine reports for the join checks. An unreported fact never blocks a join.
+/// The properties that a machine reports for the join checks, such as versions and name resolution.
+/// A missing value never blocks a join.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fitness {
     /// Version of the agent.

@@ -14,7 +14,7 @@ pub struct LinkFigures {
     /// The current `knet_link_priority`. The highest priority is active, and the lowest link number
     /// breaks ties.
     pub priority: u8,
-    /// The worst class of its paths.
+    /// The worst quality rating among the link's paths between two nodes.
     pub class: LinkClass,
     /// The highest median round-trip time of its paths, in microseconds.
     pub round_trip_us: u32,

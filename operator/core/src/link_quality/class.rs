@@ -1,4 +1,5 @@
-//! Classifies a link in use, with hysteresis so that the class does not change with every packet.
+//! Rates the quality (class) of a link in use, with hysteresis so that the rating does not change
+//! with every packet.
 //!
 //! knet pings every link continuously and counts the replies. The caller passes these counters in.
 //! They are evaluated in windows, and the reported class changes only after several consecutive
@@ -52,16 +53,17 @@ const WINDOW: u64 = 100;
 const WORSE_AFTER: u32 = 2;
 const BETTER_AFTER: u32 = 5;
 
-/// Tracks the reported class of a link and the current window.
+/// Tracks the reported quality class of a link and the current window of pings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LinkWatch {
     reported: Judged,
     window: Option<Window>,
-    /// The result of the latest windows that differ from the reported class, and their number.
+    /// The pending new class, and the number of consecutive ping windows that differed from the
+    /// reported one.
     differs: Option<(Judged, u32)>,
 }
 
-/// A class, and a message with the measurements behind it.
+/// A link's quality class, and a message with the measurements behind it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Judged {
     class: LinkClass,
@@ -69,7 +71,7 @@ struct Judged {
 }
 
 impl LinkWatch {
-    /// Resumes from a previously reported class.
+    /// Resumes from a previously reported quality class.
     #[must_use]
     pub fn of(class: LinkClass, because: Option<String>) -> Self {
         Self { reported: Judged { class, because }, ..Self::default() }
@@ -112,7 +114,8 @@ impl LinkWatch {
             return;
         }
         let is_worse = judged.class > self.reported.class;
-        // If several windows differ in the same direction, only the smallest change is certain.
+        // If consecutive windows are all worse, or all better, use the class closest to the
+        // reported one. Only that much is confirmed by all of them.
         let (sure, times) = match self.differs.take() {
             Some((before, times)) if (before.class > self.reported.class) == is_worse => {
                 let is_milder = (judged.class < before.class) == is_worse;
@@ -164,8 +167,8 @@ impl Window {
         sorted.get(sorted.len().saturating_sub(1) / 2).copied().unwrap_or_default()
     }
 
-    /// Classifies the window. To leave the reported class, a value must fall clearly below its
-    /// limit.
+    /// Rates the link's quality in this window of pings. To improve on the reported class, a value
+    /// must fall clearly below its limit.
     fn judged(&self, now: Pings, limits: Limits, reported: LinkClass) -> Judged {
         let above = |class, value: u64, limit: u64| {
             let eased = if class <= reported { limit * 3 / 4 } else { limit };

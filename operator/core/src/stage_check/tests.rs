@@ -1,4 +1,4 @@
-//! Stages that a stolen operator account could write.
+//! Tests with stages that an attacker could write using the operator's `ServiceAccount`.
 
 use std::collections::BTreeMap;
 

@@ -12,7 +12,7 @@ const WITNESS: &str = "witness";
 /// A what-if query, as given on the command line.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Asked {
-    /// The nodes that fail, by name, or `witness`.
+    /// The nodes that fail, by name. `witness` stands for the QNetd host.
     pub lose: Vec<String>,
     /// The links that fail, as `link:N`.
     pub cut: Vec<String>,
@@ -30,7 +30,7 @@ pub enum Misasked {
     /// A node is named `witness`, and the cluster has a QDevice.
     #[error("`witness` is ambiguous: it names both a node and the QDevice's host")]
     TwoWitnesses,
-    /// The query names the witness, but there is no QDevice.
+    /// The query names the QNetd host (`witness`), but there is no QDevice.
     #[error("there is no witness: the file has no QDevice")]
     NoWitness,
     /// There is no such link.
@@ -165,7 +165,7 @@ impl fmt::Display for Called<'_> {
     }
 }
 
-/// Returns every single failure: each node, each link, and the witness.
+/// Returns every single failure: each node, each link, and the QNetd host.
 #[must_use]
 pub fn singles(model: &VoteModel) -> Vec<Event> {
     let nodes = model.nodes.iter().filter(|_| model.nodes.len() > 1);
@@ -193,7 +193,7 @@ pub(super) fn names(model: &VoteModel, ids: &BTreeSet<NodeId>) -> Vec<String> {
     named.map(|node| node.name.clone()).collect()
 }
 
-/// Returns the ID of the node with this name, or `None` for the witness.
+/// Returns the ID of the node with this name, or `None` for the QNetd host (`witness`).
 fn find(model: &VoteModel, name: &str) -> Result<Option<NodeId>, Misasked> {
     let node = model.nodes.iter().find(|node| node.name == name);
     match (node, name == WITNESS) {

@@ -63,15 +63,15 @@ impl Faults {
         faults
     }
 
-    /// Whether an event loses a node or a witness that is already lost.
+    /// Whether a simulated failure affects a node or the QNetd host that is already down.
     #[must_use]
     pub fn overlaps(&self, model: &VoteModel, event: &Event) -> bool {
         let lacks_device = self.without_device.len() + self.offline.len() == model.nodes.len();
         !event.lost.is_disjoint(&self.offline) || event.witness_lost && lacks_device
     }
 
-    /// The event together with these faults. The witness counts as lost if any remaining node lacks
-    /// its vote.
+    /// Combines a simulated failure with the existing faults. The QNetd host counts as lost if any
+    /// remaining node lacks its vote.
     #[must_use]
     pub fn added_to(&self, model: &VoteModel, event: &Event) -> Event {
         let lost = &event.lost | &self.offline;

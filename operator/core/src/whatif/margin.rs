@@ -26,15 +26,16 @@ pub struct Standing {
 /// quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Margin {
-    /// The margin with the QDevice in its current state.
+    /// The number of nodes that may fail with the QDevice in its current state.
     pub nodes: usize,
-    /// The margin if the QDevice's votes are also lost. `None` if there is no QDevice.
+    /// The number of nodes that may fail if the QDevice's votes are also lost. `None` if there is
+    /// no QDevice.
     pub without_device: Option<usize>,
 }
 
 impl Margin {
-    /// Predicts the margin. Returns `None` if the running vote counts do not match the file, for
-    /// example after `pvecm expected`.
+    /// Predicts how many more nodes may fail. Returns `None` if the running vote counts do not
+    /// match the file, for example after `pvecm expected`.
     #[must_use]
     pub fn of(model: &VoteModel, now: &Standing) -> Option<Self> {
         let is_lost = !now.has_device;

@@ -9,7 +9,7 @@
 //! have passed. [`Faults`] adds the existing faults of a running cluster. An option whose effect
 //! depends on state stored on the hosts yields [`Unclear`] instead of a guess.
 //!
-//! The lab scenario `whatif` checks every rule against real corosync and QNetd daemons. If they
+//! The end-to-end test `whatif` checks every rule against real corosync and QNetd daemons. If they
 //! disagree, this model is wrong.
 //! The rules come from `exec/votequorum.c` of corosync 3.1.7, `qnetd-algo-ffsplit.c` and
 //! `qnetd-algo-lms.c` of corosync-qdevice 3.0.3, and facts/corosync.md 5.7, 5.8 and 8.

@@ -10,7 +10,7 @@ use super::vote_model::{TieBreaker, Unclear, VoteModel};
 use crate::ids::NodeId;
 use crate::quorum::needed_by;
 
-/// The stable state after an event.
+/// The stable state after a simulated failure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Outcome {
@@ -56,7 +56,7 @@ pub struct Member {
 }
 
 impl Outcome {
-    /// Predicts the outcome of an event.
+    /// Predicts the outcome of a simulated failure.
     pub fn of(model: &VoteModel, event: &Event) -> Result<Self, Unclear> {
         let sides = event.sides(model);
         let counted = match model.device() {
@@ -163,8 +163,8 @@ impl Rule<'_> {
             None => false,
             Some(TieBreaker::Lowest) => has(model.nodes.first().map(|node| node.id)),
             Some(TieBreaker::Highest) => has(model.nodes.last().map(|node| node.id)),
-            // Only the first listed member counts, because it may be running in the other
-            // partition.
+            // Only the first node of the tie breaker's list that is in the nodelist counts, because
+            // it may be running in the other partition.
             Some(TieBreaker::List(list)) => {
                 let listed = |id: &&u32| model.nodes.iter().any(|node| node.id.get() == **id);
                 let first = list.iter().find(listed);

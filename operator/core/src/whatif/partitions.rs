@@ -40,7 +40,8 @@ fn interchangeable_nodes(model: &VoteModel) -> Vec<Vec<NodeId>> {
     groups.into_values().collect()
 }
 
-/// Reads `number` as one digit per group: how many of its nodes are in the partition.
+/// Decodes `number` into a partition. It has one digit per group of interchangeable nodes, which
+/// says how many of them are in the partition.
 fn partition(groups: &[Vec<NodeId>], mut number: usize) -> BTreeSet<NodeId> {
     let mut members = BTreeSet::new();
     for group in groups {

@@ -46,7 +46,8 @@ impl Device {
         let Some(votes) = &quorum.votes.device_votes else { return Ok(None) };
         let value = |key: &str| {
             let row = quorum.device.iter().find(|row| row.key == format!("quorum.device.{key}"));
-            // A row without a line describes a default for display, and is not a real value.
+            // A row without a line number is not in the file. It only describes the default for
+            // display.
             row.filter(|row| row.line.is_some()).map(|row| row.value.as_str())
         };
         let unpredictable = |key: &str, value: &str, why| {
@@ -153,8 +154,8 @@ impl Device {
         match self.preferred {
             Preferred::Lowest => part_of(ids.min()),
             Preferred::Highest => part_of(ids.max()),
-            // QNetd 3.0.3 votes only for that node. It looks up a node's partition only for
-            // `lowest` and `highest`.
+            // With a node ID as tie breaker, QNetd 3.0.3 votes only for that node and not for its
+            // whole partition, unlike with `lowest` and `highest`.
             Preferred::Node(id) => ids.filter(|other| other.get() == id).collect(),
         }
     }

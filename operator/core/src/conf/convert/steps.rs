@@ -107,7 +107,8 @@ impl<'a> Steps<'a> {
         }
     }
 
-    /// corosync 2 uses port 5405 on both rings. Keeping the key would deny link 1 its own port.
+    /// corosync 2 uses port 5405 on both rings. Keeping that `mcastport` would stop knet from
+    /// giving link 1 its own default port.
     fn is_default_port(&self, name: &str, value: &str) -> bool {
         self.dialect != Dialect::Knet && name == "mcastport" && value == "5405"
     }

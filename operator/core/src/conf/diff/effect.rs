@@ -6,7 +6,7 @@ use super::super::keys::{Kind, TakesEffect, Width, find};
 use super::display::parts;
 use super::{Change, Sides, What};
 
-/// Facts about both files that are needed to assess a single change.
+/// Properties of the old and the new file that are needed to assess a single change.
 pub(super) struct Context {
     /// Whether the cluster runs corosync 2, which cannot add or remove links live (pve.md 2.6).
     is_corosync2: bool,
@@ -101,7 +101,8 @@ fn seconds(millis: u64) -> String {
     format!("{}.{}", millis / 1000, millis % 1000 / 100)
 }
 
-/// corosync.md 5.2: `Not all nodes have the same number of links`.
+/// Assesses a change that corosync rejects with `Not all nodes have the same number of links`
+/// (corosync.md 5.2).
 fn uneven() -> Judgement {
     let message = "every node rejects the file, because the nodes do not all have the same links";
     (TakesEffect::RefusesFile, message.to_owned())

@@ -159,7 +159,7 @@ impl Found<'_> {
         }
     }
 
-    /// Compares the keys of one section, except those that have a dedicated kind of change.
+    /// Compares the keys of one section, except those that have their own variant of `What`.
     fn keys(&mut self, path: &str, (old, new): (&Keys, &Keys), is_own: impl Fn(&str) -> bool) {
         let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
         for name in names.into_iter().filter(|name| !is_own(name)) {

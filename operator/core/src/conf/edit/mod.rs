@@ -242,8 +242,8 @@ pub fn with_votes(document: &Document, like: &Config) -> Result<Document, EditEr
 
 /// Sets `totem.token` so that the effective token timeout is `millis`.
 ///
-/// This compensates for the per-node addition, which only applies while link 0 exists
-/// (corosync.md 6.2). If the addition leaves no valid base value, the document is returned
+/// This subtracts the per-node `token_coefficient`, which only applies while link 0 exists
+/// (corosync.md 6.2). If that leaves no valid value for `token`, the document is returned
 /// unchanged.
 pub fn hold_token(document: &Document, millis: u32) -> Result<Document, EditError> {
     /// The smallest `token` that corosync accepts (pve.md 2.5).

@@ -4,14 +4,15 @@ use std::fmt;
 
 use serde::{Serialize, Serializer};
 
-/// A kind of finding. Codes are stable because scripts depend on them.
+/// A lint code, which identifies a type of finding. Codes are stable because scripts depend on
+/// them.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Code {
     /// The kebab-case name, such as `comment-in-value`.
     pub name: &'static str,
     /// A one-line summary.
     pub title: &'static str,
-    /// The reader's behaviour, the consequence for the cluster, and the fix.
+    /// How the program that reads the file behaves, the consequence for the cluster, and the fix.
     pub explanation: &'static str,
     /// The evidence: a measurement, or a source file of a specific version.
     pub source: &'static str,

@@ -107,7 +107,7 @@ static SECAUTH_OFF: Code = Code {
     source: "exec/totemconfig.c of 2.4.6, read, not measured",
 };
 
-/// The codes that only this reader has.
+/// The lint codes that only apply to corosync 2.
 pub(super) static CODES: &[&Code] = &[
     &LINE_PASSED_OVER,
     &TRANSPORT_IS_UDP,

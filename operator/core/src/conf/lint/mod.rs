@@ -1,5 +1,6 @@
-//! Lints a corosync.conf for each program that reads it. A reader can reject the file, misread it,
-//! or accept it with harmful results.
+//! Lints a corosync.conf for each program that reads it (reader): corosync 2 or 3, Proxmox VE's
+//! Perl parser, and pmxcfs. A reader can reject the file, misread it, or accept it with harmful
+//! results.
 //!
 //! The lints check only the file. Unlike `corosync -t`, they do not check a host's addresses, names
 //! or keys.
@@ -44,7 +45,7 @@ impl Reader {
     /// All readers, in the order in which their findings are reported.
     pub const ALL: [Self; 4] = [Self::Corosync3, Self::Corosync2, Self::Pve, Self::Pmxcfs];
 
-    /// The readers on a current Proxmox VE host.
+    /// The programs that read corosync.conf on a current Proxmox VE host.
     pub const TODAY: [Self; 3] = [Self::Corosync3, Self::Pve, Self::Pmxcfs];
 
     /// The name, as on the command line.
@@ -78,15 +79,15 @@ impl FromStr for Reader {
     }
 }
 
-/// The effect of a finding on its reader, from most to least severe.
+/// The effect of a finding on the program that reads the file, from most to least severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Effect {
-    /// The reader rejects the whole file.
+    /// The program rejects the whole file.
     Refuses,
-    /// The reader accepts the file, and the cluster is harmed.
+    /// The program accepts the file, and the cluster is harmed.
     Breaks,
-    /// The reader interprets the file differently than it appears to read.
+    /// The program interprets the file differently than an administrator would expect.
     Misreads,
     /// The file works, but the administrator should know about this.
     Advice,
@@ -103,7 +104,7 @@ impl fmt::Display for Effect {
     }
 }
 
-/// A problem that one reader has with a file.
+/// A problem that one program, such as corosync or pmxcfs, has with a file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Finding {
     /// The lint code, as accepted by `--explain`.
@@ -118,7 +119,7 @@ pub struct Finding {
     pub message: String,
 }
 
-/// Returns the findings of these readers, sorted by line, reader and code.
+/// Returns the findings for these programs, sorted by line, program and code.
 #[must_use]
 pub fn lint(document: &Document, readers: &[Reader]) -> Vec<Finding> {
     let chosen = Reader::ALL.into_iter().filter(|reader| readers.contains(reader));
@@ -136,7 +137,7 @@ fn read(reader: Reader, document: &Document) -> Vec<Finding> {
     }
 }
 
-/// Returns the codes of all readers, sorted by name and without duplicates.
+/// Returns the lint codes for all programs, sorted by name and without duplicates.
 pub fn codes() -> impl Iterator<Item = &'static Code> {
     let all = syntax::CODES.iter().chain(corosync2::CODES).copied().chain(corosync3::codes());
     let all = all.chain(pve::CODES.iter().chain(pmxcfs::CODES).copied());

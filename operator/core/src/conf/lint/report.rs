@@ -1,8 +1,8 @@
-//! Collects the findings of one reader.
+//! Collects the lint findings for one program that reads corosync.conf.
 
 use super::{Code, Effect, Finding, Reader};
 
-/// The findings of one reader so far.
+/// The findings so far for one program, such as corosync 3 or pmxcfs.
 pub(super) struct Report {
     reader: Reader,
     findings: Vec<Finding>,
@@ -17,7 +17,7 @@ impl Report {
         self.findings
     }
 
-    /// Whether any finding so far makes the reader reject the file.
+    /// Whether any finding so far makes the program reject the file.
     pub(super) fn is_refused(&self) -> bool {
         self.findings.iter().any(|finding| finding.effect == Effect::Refuses)
     }

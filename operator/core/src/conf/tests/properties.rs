@@ -31,7 +31,7 @@ fn noise() -> impl Strategy<Value = String> {
     (before, "[ \t]{0,6}").prop_map(|(before, blank)| before + &blank)
 }
 
-/// A cluster of 2 to 5 nodes on links 0 and 1, every line with noise around it.
+/// A cluster of 2 to 5 nodes on links 0 and 1, with random spacing and comments around every line.
 fn any_file() -> impl Strategy<Value = Document> {
     let line = |text: String| {
         let end = prop::sample::select(vec!["\n", "\r\n", " \n", "\t\r\n"]);

@@ -82,7 +82,7 @@ fn removed_ping_timers_revert_to_derived_values() {
     let interval = "runtime.config.totem.interface.0.knet_ping_interval";
     let derived = old.token_in_force_millis() / 4;
     assert_eq!(set(&new), BTreeMap::from([(interval.to_owned(), derived.to_string())]));
-    // If the token timeout also changes, they are only derived at the next reload.
+    // If the token timeout also changes, the ping timers are only derived at the next reload.
     let totem = TotemOptions { token_millis: Some(5000), ..TotemOptions::default() };
     assert!(!set(&set_totem(&new, &totem).unwrap()).contains_key(interval));
 }

@@ -53,7 +53,8 @@ fn writes_preserve_all_other_bytes() {
     assert_eq!(write("", &both[1..]).unwrap(), "replication: secure\n");
 }
 
-/// Otherwise two hosts could write different files and overwrite each other.
+/// If an edit applied to any version of the file, two hosts could write different files and
+/// overwrite each other.
 #[test]
 fn write_fails_for_a_different_parent_or_an_invalid_line() {
     let set = DatacenterWrite {

@@ -13,7 +13,7 @@ fn standing(votes: &[u64], quorum: &str, online: usize, has_device: bool) -> Sta
     Standing { members, has_device, present, expected, needed: expected / 2 + 1 }
 }
 
-/// Returns the margin with and without the QDevice.
+/// Returns how many more nodes may fail, with and without the QDevice.
 fn margin(votes: &[u64], quorum: &str, online: usize, has_device: bool) -> (usize, Option<usize>) {
     let now = standing(votes, quorum, online, has_device);
     let margin = Margin::of(&model(votes, quorum), &now).unwrap();

@@ -1,4 +1,5 @@
-//! Tests of the quorum rules. The lab scenario `whatif` checks the same rules against real daemons.
+//! Tests of the quorum rules. The end-to-end test `whatif` checks the same rules against real
+//! daemons.
 
 mod margin;
 mod properties;
@@ -89,7 +90,7 @@ fn expected_votes_apply_only_above_the_total() {
     assert_eq!(quorate(&ONES[..4], "expected_votes: 5;", &lose("n1")), "n2,n3,n4");
 }
 
-/// Both halves then start the other's guests.
+/// This is a split brain: each half would start the other's guests.
 #[test]
 fn two_node_keeps_both_halves_quorate() {
     assert_eq!(quorate(&ONES[..2], "two_node: 1;", &lose("n1")), "n2");
@@ -133,7 +134,8 @@ fn a_tie_breaker_gives_quorum_to_one_half() {
     assert_eq!(quorate(&ONES[..5], "wait_for_all: 1; auto_tie_breaker: 1;", &five), "n3,n4,n5");
 }
 
-/// The half is rounded down, and the check of the other partition counts nodes instead of votes.
+/// The tie breaker rounds half of the votes down, and sizes the other partition by nodes instead of
+/// votes.
 #[test]
 fn a_tie_breaker_with_unequal_votes_allows_a_split_brain() {
     let rules = "wait_for_all: 1; auto_tie_breaker: 1;";
@@ -198,7 +200,8 @@ fn reports_a_split_brain_in_the_verdict() {
     assert!(result.verdict(&BTreeMap::new()).starts_with("SPLIT BRAIN: [n1] and [n2] keep quorum"));
 }
 
-/// The danger is in the file, so it must be found without a query for that partition.
+/// A file that allows a split brain must be detected even if the user did not ask about that
+/// partition.
 #[test]
 fn finds_a_split_brain_by_checking_all_splits() {
     let found = |votes: &[u64], quorum: &str| {

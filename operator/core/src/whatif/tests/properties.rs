@@ -51,8 +51,8 @@ fn partitions(nodes: u32) -> Vec<Vec<BTreeSet<NodeId>>> {
     all
 }
 
-/// Returns the outcome of every partitioning, once with the witness reachable from all partitions
-/// and once from each alone.
+/// Returns the outcome of every partitioning, once with the QNetd host reachable from all
+/// partitions and once from each alone.
 fn outcomes(model: &VoteModel) -> Vec<Outcome> {
     let nodes = u32::try_from(model.nodes().len()).unwrap();
     let events = partitions(nodes).into_iter().flat_map(|parts| {

@@ -33,7 +33,8 @@ fn rejects_an_unknown_algorithm_or_model() {
     assert!(message.contains("`quorum.device.model: disk`"), "{message}");
 }
 
-/// The corosync-qdevice that connected first wins, which the file does not show.
+/// With such a tie breaker, the node that connected to QNetd first wins, which the file does not
+/// show.
 #[test]
 fn cannot_predict_a_tie_breaker_that_names_no_node() {
     let two = model(&ONES[..2], &FFSPLIT.replace("host: w;", "host: w; tie_breaker: 7;"));

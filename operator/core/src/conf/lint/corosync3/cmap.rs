@@ -124,7 +124,7 @@ impl<'a> Cmap<'a> {
     }
 }
 
-/// The kind of the enclosing section. It determines how keys are read, also in subsections.
+/// The type of the enclosing section. It determines how corosync parses keys, also in subsections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum SectionKind {
     Plain,
@@ -138,7 +138,8 @@ enum SectionKind {
 }
 
 impl SectionKind {
-    /// Returns the kind of the subsection at `path`. Unlisted paths inherit their parent's kind.
+    /// Returns the type of the subsection at `path`. A path that is not listed here inherits its
+    /// parent's type.
     fn inside(self, path: &str) -> Self {
         match path {
             "totem.interface" => Self::Interface,
@@ -236,7 +237,7 @@ impl<'a> Walk<'a, '_> {
         }
     }
 
-    /// Stores a key with the type that it has in the section `typed`.
+    /// Stores a key under `path`, parsing its value as the key of that name in the section `typed`.
     fn typed(&mut self, typed: &str, (path, name): (&str, &str), value: Value<'a>) {
         let entry = self.entry(typed, name, value);
         self.store(joined(path, name), entry);

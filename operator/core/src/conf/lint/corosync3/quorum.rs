@@ -369,7 +369,7 @@ fn check_tie_breaker(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) 
     }
 }
 
-/// Whether `total` votes are enough for two partitions that have never seen each other.
+/// Whether two partitions that start separately can both reach quorum out of `total` votes.
 fn allows_split_at_start(expected: i128, total: i128, facts: &Facts<'_, '_>) -> bool {
     let needed = if is_on(facts, "wait_for_all") { expected } else { expected / 2 + 1 };
     let largest = facts.nodes.all.iter().map(Node::votes).max().unwrap_or(0);

@@ -266,7 +266,8 @@ impl Walk<'_, '_, '_, '_> {
             );
             return self.report.misreads(&NOT_IN_COROSYNC_2, Some(value.line), message);
         }
-        // `interfaces` checks this key, because its effect depends on the rest of the section.
+        // The function `interfaces` checks this key, because its effect depends on the rest of the
+        // section.
         if name == "ringnumber" && self.facts.dialect == Dialect::Three {
             return;
         }
@@ -310,8 +311,8 @@ impl Walk<'_, '_, '_, '_> {
             );
             return self.report.misreads(&LINK_ADDR_IGNORED, Some(value.line), message);
         }
-        // `foreign-key` covers `uidgid` and `member`. Loggers and IPC have valid keys that the
-        // table lacks.
+        // The lint `foreign-key` reports unknown keys in `uidgid` and `member`. `logging_daemon`
+        // and `qb` have valid keys that the key catalogue lacks.
         let elsewhere = ["uidgid", "totem.interface.member", "logging.logging_daemon", "qb"];
         if elsewhere.contains(&path) {
             return;

@@ -250,7 +250,7 @@ fn check_word(
     report.misreads(&WORD_IGNORED, Some(value.line), message);
 }
 
-/// Reports a ping key that passes validation and is then dropped.
+/// Reports a ping option so large that corosync accepts it but silently uses the default.
 pub(super) fn dropped(name: &str, line: usize, report: &mut Report) {
     let message = format!(
         "`{name}` is above 2147483647; corosync silently drops it and uses the default; use a \

@@ -2,11 +2,11 @@
 
 use crate::conf::lint::Code;
 
-/// The source for the parser's behaviour.
+/// The evidence cited in help texts about Proxmox VE's parser.
 const PARSER: &str = "src/PVE/Corosync.pm (parse_conf) of pve-cluster 9.1.6, run on the same files";
-/// The source for the validation's behaviour.
+/// The evidence cited in help texts about Proxmox VE's validation.
 const VERIFY: &str = "src/PVE/Corosync.pm (verify_conf) of pve-cluster 9.1.6";
-/// The source for the writer's behaviour.
+/// The evidence cited in help texts about how Proxmox VE rewrites the file.
 const WRITER: &str = "src/PVE/Corosync.pm (write_conf) of pve-cluster 9.1.6";
 
 macro_rules! codes {
@@ -81,7 +81,7 @@ codes! {
         "corosync splits a line at its first colon, while Proxmox VE splits the file at white \
          space. They can therefore disagree about a line that contains more than `key: value`. \
          Write one `key: value` per line, with a single word as the value.";
-    /// The rest of the file is silently nested.
+    /// Proxmox VE silently nests the rest of the file inside an unclosed section.
     UNCLOSED = "pve-unclosed-section", "a section is never closed", PARSER,
         "Proxmox VE does not check that all sections are closed. Later sections become subsections \
          of the open one, so the nodelist is not found, and the next write makes the nesting \
@@ -90,7 +90,7 @@ codes! {
     NAME_WITH_COLON = "pve-name-with-colon", "a section's name with a colon", PARSER,
         "corosync drops colons after a section's name, but Proxmox VE does not. It reads `totem: \
          {` as a section named `totem:` and finds no totem. Write `totem {`.";
-    /// `foo { .. } foo: x`.
+    /// A key replaces an earlier section of the same name, as in `foo { .. } foo: x`.
     SECTION_REPLACED = "pve-section-replaced", "a key replaces a section", PARSER,
         "In Proxmox VE, keys and sections share one namespace. A key replaces an earlier section \
          of the same name, and the next write drops the section. corosync keeps both.";

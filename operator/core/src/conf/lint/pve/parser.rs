@@ -73,7 +73,8 @@ pub(super) enum NoColon<'a> {
     SpaceBefore,
     /// `key: one two`.
     SecondWord { key: Word<'a> },
-    /// The previous key had no value and consumed the key of this word.
+    /// The previous key had no value, so the parser took the next key as its value. This word is
+    /// that next key's value.
     AfterEmptyValue { key: Word<'a> },
     /// Any other word.
     Stray,

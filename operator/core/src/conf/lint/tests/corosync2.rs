@@ -104,7 +104,7 @@ quorum {
 }
 ";
 
-/// Returns files that are not edits of the valid one.
+/// Returns the test files that cannot be made by one replacement in the valid file.
 pub(super) fn more() -> Vec<String> {
     vec![WITHOUT_NODELIST.replace("    bindnetaddr: 10.0.0.0\n", "")]
 }

@@ -266,7 +266,7 @@ fn a_missing_brace_after_knet_transport_crashes_corosync() {
             .iter()
             .any(|finding| finding.contains("breaks nested-section-aborts"))
     );
-    // Without the key nothing is freed twice.
+    // Without `knet_transport`, the nested section causes no double free.
     let plain = VALID.replace("linknumber: 0\n  }", "linknumber: 0\n");
     assert!(!all(&plain, Reader::Corosync3).iter().any(|finding| finding.contains("aborts")));
 }

@@ -78,7 +78,7 @@ impl Case {
         valid.replacen(self.old, self.new, 1)
     }
 
-    /// Asserts that the reader reports this code, with this effect and line.
+    /// Asserts that the lints for this program report this code, with this effect and line.
     #[track_caller]
     pub(super) fn assert_found(&self, valid: &str, reader: Reader) {
         let file = self.file(valid);
@@ -102,7 +102,7 @@ pub(super) fn format_finding(found: &Finding) -> String {
     format!("{:?} {} {}: {}", found.line, found.effect, found.code, found.message)
 }
 
-/// Returns the formatted findings of one reader.
+/// Returns the formatted findings for one program that reads the file.
 pub(super) fn all(file: &str, reader: Reader) -> Vec<String> {
     lint(&Document::parse(file.as_bytes()), &[reader]).iter().map(format_finding).collect()
 }
@@ -119,7 +119,8 @@ fn every_code_has_a_test_case_and_is_listed() {
         let document = Document::parse(file.as_bytes());
         emitted.extend(lint(&document, &[reader]).iter().map(|found| found.code.name));
     }
-    // The tests of the other two readers spell out their expected codes, so search their source.
+    // The lint tests for Proxmox VE and pmxcfs spell out their expected codes, so search their
+    // source.
     let sources = [include_str!("../pve/tests.rs"), include_str!("../pmxcfs/tests.rs")].concat();
     let missing =
         |name: &&&str| !emitted.contains(**name) && !sources.contains(&format!(" {name}: "));
@@ -136,7 +137,8 @@ fn codes_are_sorted_unique_and_explained() {
         assert!(code.name.bytes().all(plain), "{}", code.name);
         assert!(code.title.len() > 15 && code.explanation.len() > 60, "{}", code.name);
         assert!(!code.title.ends_with('.') && code.explanation.ends_with('.'), "{}", code.name);
-        // A source must be verifiable: a measurement, a manual page or an upstream file.
+        // The evidence that a lint code cites must be verifiable: a measurement, a manual page or
+        // an upstream file.
         let known = ["measured", "exec/", "(5)", "(8)", "src/PVE/", "pmxcfs"];
         assert!(known.iter().any(|word| code.source.contains(word)), "{}", code.name);
         assert!(!code.source.contains(".md"), "{}: {}", code.name, code.source);
