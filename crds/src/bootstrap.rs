@@ -1,4 +1,5 @@
-//! The bootstrap file, which enrolment creates and the agent reads at startup.
+//! The bootstrap file with the agent's API credentials. `kubectl pvecm host enrol` creates it, and
+//! the agent reads it at startup.
 
 use std::fmt;
 

@@ -12,7 +12,8 @@ use serde_json::Value;
 
 use crate::{PveClusterStatus, PveHostStatus};
 
-/// Strings with a higher limit hold files or certificates, which are useless once they are cut.
+/// Strings whose `maxLength` is above this hold files or certificates, which are useless once they
+/// are truncated.
 const MAX_MESSAGE_CHARS: usize = 1024;
 
 static HOST: LazyLock<Schema> = LazyLock::new(|| status(include_str!("../yaml/pvehosts.yaml")));
@@ -28,13 +29,13 @@ pub struct Fitted {
     pub adjusted: BTreeSet<String>,
 }
 
-/// Fits the status of a host.
+/// Shortens or clamps the values in a host's status, so that the API server accepts it.
 #[must_use]
 pub fn host_status(status: &PveHostStatus) -> Fitted {
     fitted(status, &HOST)
 }
 
-/// Fits the status of a cluster.
+/// Shortens or clamps the values in a cluster's status, so that the API server accepts it.
 #[must_use]
 pub fn cluster_status(status: &PveClusterStatus) -> Fitted {
     fitted(status, &CLUSTER)
@@ -124,14 +125,16 @@ impl Schema {
         items.len() != length
     }
 
-    /// Missing items cannot be made up, so an entry with too few of them is left out.
+    /// Whether an entry has a list with fewer than `minItems` items. Such an entry is left out,
+    /// because the missing items cannot be made up.
     fn has_short_list(&self, entry: &Value) -> bool {
         self.properties.iter().any(|(name, schema)| {
             entry[name].as_array().is_some_and(|items| items.len() < schema.min_items)
         })
     }
 
-    /// A short name is padded, because its entry may be what blocks the removal of a node.
+    /// Truncates or pads a string to its length limits. A name that is too short is padded and not
+    /// dropped, because its entry may be what blocks the removal of a node.
     fn fit_string(&self, text: &mut String) -> bool {
         let length = text.chars().count();
         let fitting = length.clamp(self.min_length, self.max_length.unwrap_or(usize::MAX));

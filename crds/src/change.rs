@@ -34,8 +34,8 @@ use crate::reference::ClusterRef;
     derive = "PartialEq",
     doc = "One change of a Proxmox VE cluster, planned by the operator, carried out by the hosts.",
     cel,
-    // The rule omits the number. The API server assumes that `string(...)` can have any length,
-    // which would put the rule far above its cost limit.
+    // The rule's message omits the change number. The API server assumes that `string(...)` can
+    // have any length, which would put the rule far above its cost limit.
     validation = Rule::new("self.metadata.name.startsWith(self.spec.clusterRef.name + '-')")
         .message("`metadata.name` must begin with the cluster's name and a dash"),
     validation = Rule::new(

@@ -137,7 +137,7 @@ pub struct PveClusterSpec {
 }
 
 impl PveClusterSpec {
-    /// The name of the witness's `PveHost`.
+    /// The name of the `PveHost` that runs QNetd (the witness).
     #[must_use]
     pub fn witness(&self) -> Option<&str> {
         self.quorum.as_ref().and_then(Quorum::witness)

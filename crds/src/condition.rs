@@ -1,4 +1,5 @@
-//! Condition types and reasons. `pvecm-core` defines the reasons of guards and blockers.
+//! Condition types and reasons. `pvecm-core` defines the reasons why no plan can be made (blockers)
+//! and why a safety check refuses a plan (guards).
 
 /// Types of conditions.
 pub mod kind {
@@ -32,13 +33,14 @@ pub mod kind {
 macro_rules! reasons {
     ($($name:ident = $reason:literal { means: $means:literal, act: $act:literal })+) => {
         $(#[doc = $means] pub const $name: &str = $reason;)+
-        /// The help texts of all these reasons. None comes from a guard, so `prevents` is empty.
+        /// The help texts of all these reasons. Their `prevents` is empty, because only the safety
+        /// checks on a plan (guards) use that field.
         pub const PAGES: &[Page] =
             &[$(Page { reason: $reason, means: $means, prevents: "", act: $act }),+];
     };
 }
 
-/// The reasons other than those of guards and blockers, which `pvecm-core` defines.
+/// The condition reasons, except those for a blocked or refused plan, which `pvecm-core` defines.
 pub mod reason {
     use pvecm_core::explain::Page;
 

@@ -49,7 +49,7 @@ pub enum ConvertError {
     /// A field could not be decoded. The string has its path and the cause.
     #[error("{0}")]
     Undecodable(String),
-    /// One host's counter is far above the rest of its cluster.
+    /// One host reports a change number or `config_version` far above the rest of its cluster.
     #[error("{counter} is {value}, but the cluster's hosts and changes allow at most {limit}")]
     Implausible {
         /// The counter's name.

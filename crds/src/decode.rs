@@ -38,7 +38,7 @@ pub struct Unreadable {
     pub cause: String,
 }
 
-/// A kind that can be decoded in part.
+/// A Kubernetes resource type whose objects can be decoded even if some fields are unreadable.
 pub trait Decode: Resource<DynamicType = ()> + DeserializeOwned {
     /// Placeholders for the required fields of the spec.
     #[must_use]
@@ -66,7 +66,8 @@ impl Decode for Event {}
 impl Decode for Pod {}
 impl Decode for Secret {}
 
-/// An object that may be partial. Use `Api<Decoded<K>>` in place of `Api<K>`.
+/// An object that may be partial, that is, without its unreadable fields. Use `Api<Decoded<K>>` in
+/// place of `Api<K>`.
 #[derive(Debug, Clone)]
 pub struct Decoded<K>(K);
 
@@ -83,7 +84,7 @@ impl<K: Decode> Decoded<K> {
     }
 }
 
-/// Fails if the object is partial.
+/// Fails if some of the object's fields could not be decoded.
 pub fn check<K: Decode>(object: &K) -> Result<(), Unreadable> {
     let Some(cause) = object.annotations().get(MARKER) else { return Ok(()) };
     let namespace = object.namespace().map(|namespace| namespace + "/").unwrap_or_default();

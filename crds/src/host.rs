@@ -152,7 +152,7 @@ pub struct Absence {
     #[schemars(length(min = 1, max = 1024))]
     pub because: String,
     /// When the declaration expires. If unset, it is valid until withdrawn. Expiry does not reverse
-    /// a removal: the boot check still blocks corosync on a removed machine.
+    /// a removal: the agent still blocks corosync when a removed machine boots.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Time>,
 }

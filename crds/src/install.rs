@@ -28,9 +28,9 @@ fn status(definition: &mut CustomResourceDefinition) -> Option<&mut JSONSchemaPr
     schema.open_api_v3_schema.as_mut()?.properties.as_mut()?.get_mut("status")
 }
 
-/// Each part of these statuses has a single writer, and so does each entry of a keyed list. Unless
-/// they are atomic, the API server records an owner for every field. Those `managedFields` are half
-/// of the object, and are sent with every list.
+/// Marks the parts of a status as atomic for server-side apply. Each part has a single writer, and
+/// so does each entry of a keyed list. Unless they are atomic, the API server records an owner for
+/// every field. Those `managedFields` are half of the object, and are sent with every list.
 fn make_atomic(part: &mut JSONSchemaProps) {
     let has_keys = part.x_kubernetes_list_map_keys.is_some();
     match &mut part.items {

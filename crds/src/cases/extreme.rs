@@ -23,7 +23,7 @@ const DATES: [&str; 9] = [
     "2026-01-01t00:00:00z",
 ];
 
-/// Repeated or cut to the length that is needed.
+/// Sample strings, which are repeated or cut to the length that is needed.
 const STRINGS: [&str; 12] = [
     "a",
     "0",
@@ -182,7 +182,8 @@ mod tests {
     use super::*;
     use crate::{PveHostStatus, bounds};
 
-    /// Checks the generator and the fitting of statuses against each other.
+    /// Checks the generator of extreme values against the code that fits a status into its schema's
+    /// bounds.
     #[test]
     fn a_generated_status_is_within_its_bounds() {
         let schema = &SCHEMAS["PveHost"]["properties"]["status"];

@@ -77,7 +77,7 @@ pub struct Stage {
     pub risk: Risk,
     /// The stage type, which determines how the hosts coordinate.
     pub course: Course,
-    /// The members that prepare and confirm together. Empty for a local stage.
+    /// The members that prepare and confirm together. Empty if each host acts on its own.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub group: Vec<Member>,
@@ -131,12 +131,12 @@ pub enum Course {
     Local,
     /// The group prepares, one member writes `config` through pmxcfs, and all members confirm.
     Write,
-    /// The joining hosts start and the group watches.
+    /// The joining hosts start corosync, and the members in `group` watch them join.
     Start,
-    /// The member in `joining` restarts corosync while the group watches.
+    /// The member in `joining` restarts corosync, and those in `group` watch it return.
     Restart,
-    /// The group agrees. Then every member stops corosync, writes `config` to its local disk and
-    /// starts corosync again. /etc/pve is updated when all members are back.
+    /// The agents in `group` agree to start. Then every member stops corosync, writes `config` to
+    /// its local disk and starts corosync again. /etc/pve is updated when all members are back.
     Outage,
     /// The group prepares, one member edits datacenter.cfg through pmxcfs, and all members confirm.
     Datacenter,
@@ -197,7 +197,7 @@ pub enum Action {
         /// Name of the `PveHost` that can decrypt it.
         #[schemars(length(min = 1, max = 63))]
         to: String,
-        /// That host's `sealingKey` (age recipient) at planning time.
+        /// That host's public key (`sealingKey`) at planning time.
         #[schemars(length(min = 1, max = 256))]
         recipient: String,
     },
@@ -273,7 +273,7 @@ pub enum Action {
         #[schemars(length(min = 1, max = 64), inner(range(min = 1, max = 4_294_967_295_i64)))]
         dead: Vec<i64>,
     },
-    /// Record a tombstone for a removed node, once the configuration without it is active.
+    /// Record on this host that a node was removed, once the configuration without it is active.
     Bury(Tombstone),
     /// Clean up a removed node's directory and keys in /etc/pve.
     Sweep(Tombstone),
@@ -286,7 +286,7 @@ pub enum Action {
         #[schemars(length(min = 1, max = 64))]
         references: Vec<Reference>,
     },
-    /// Change these lines of datacenter.cfg. The whole group takes part.
+    /// Change these lines of datacenter.cfg. All members in `group` take part.
     WriteDatacenterConfig {
         /// SHA-256 of the file before the edit, 64 lower-case hexadecimal digits.
         #[schemars(length(min = 64, max = 64))]
@@ -298,8 +298,8 @@ pub enum Action {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         replication: Option<DatacenterLine>,
     },
-    /// Generate a key and a certificate request for this witness, and stage them next to the
-    /// current ones.
+    /// Generate a key and a certificate request for this witness (QNetd host), and store them next
+    /// to the current ones.
     RequestCertificate {
         /// The cluster name for the certificate, as in corosync.conf.
         #[schemars(length(min = 1, max = 15))]
@@ -393,7 +393,7 @@ pub struct Receiver {
     /// Name of the `PveHost` that can decrypt it.
     #[schemars(length(min = 1, max = 63))]
     pub to: String,
-    /// That host's `sealingKey` (age recipient) at planning time.
+    /// That host's public key (`sealingKey`) at planning time.
     #[schemars(length(min = 1, max = 256))]
     pub recipient: String,
 }

@@ -14,11 +14,11 @@ pub struct PveChangeStatus {
     #[serde(default)]
     #[schemars(range(min = 0, max = 64))]
     pub released_stage: i32,
-    /// The released stage and the number of stages, such as `2/4`.
+    /// `releasedStage` and the number of stages, such as `2/4`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16))]
     pub stage: Option<String>,
-    /// Set while the released stage starts a joining host: the time, by that host's own clock, at
+    /// Set while the current stage starts a joining host: the time, by that host's own clock, at
     /// which the members stop waiting for it. The host does not begin the stage after that time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub join_deadline: Option<Time>,
@@ -33,7 +33,8 @@ pub struct PveChangeStatus {
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["host".into()]))]
     pub sealed: Vec<SealedFor>,
-    /// Certificates that a witness issued for hosts of this change, kept until they are received.
+    /// Certificates that the witness (QNetd host) issued for hosts of this change, kept until they
+    /// are received.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["host".into()]))]
@@ -60,8 +61,8 @@ pub struct HostProgress {
     /// The stage, counted from 1.
     #[schemars(range(min = 1, max = 64))]
     pub stage: i32,
-    /// `Prepared`: nothing has changed yet. `Acting`: the host runs its actions or waits for the
-    /// probes. `Confirmed`: the stage is applied on every host. `RolledBack`: it was rolled back.
+    /// `Prepared`: nothing has changed yet. `Acting`: the host runs its actions or waits for its
+    /// checks. `Confirmed`: the stage is applied on every host. `RolledBack`: it was rolled back.
     /// `Refused`: it did not start, and nothing changed. `Failed`: it is neither applied nor rolled
     /// back, and an administrator must intervene.
     pub result: StageResult,
@@ -76,7 +77,7 @@ pub struct HostProgress {
 pub enum StageResult {
     /// The host has accepted and prepared the stage. Nothing has changed yet.
     Prepared,
-    /// The host runs its actions or waits for the probes to pass.
+    /// The host runs its actions or waits for the stage's checks (probes) to pass.
     Acting,
     /// The stage is applied on all hosts.
     Confirmed,

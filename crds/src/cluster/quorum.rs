@@ -18,7 +18,7 @@ pub struct Quorum {
 }
 
 impl Quorum {
-    /// The name of the witness's `PveHost`.
+    /// The name of the `PveHost` that runs QNetd (the witness).
     #[must_use]
     pub fn witness(&self) -> Option<&str> {
         let device = self.device.as_ref().filter(|device| device.kind == DeviceType::Managed)?;
@@ -79,7 +79,7 @@ pub struct Device {
 pub enum DeviceType {
     /// No QDevice.
     None,
-    /// A witness that runs the agent.
+    /// A host that runs pvecm-agent and corosync-qnetd (a witness).
     Managed,
     /// A QNetd that the operator does not manage.
     External,

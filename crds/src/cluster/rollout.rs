@@ -33,8 +33,8 @@ pub struct Rollout {
     /// `CleanReferences`: the operator removes the node from those that also name other nodes. An
     /// entry that names only this node still blocks the removal.
     pub removal: Removal,
-    /// If true, no new change starts. A running change stops after the first stage that ends with
-    /// no vote missing. Set by `kubectl pvecm pause` and `kubectl pvecm resume`.
+    /// If true, no new change starts. A running change stops after the first stage that leaves no
+    /// quorum vote missing. Set by `kubectl pvecm pause` and `kubectl pvecm resume`.
     pub paused: bool,
 }
 

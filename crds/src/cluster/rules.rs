@@ -74,7 +74,7 @@ pub(super) fn links_have_addresses() -> Rule {
     .message("a link without `network` needs an address in every node's `addresses`")
 }
 
-/// corosync refuses more than one link on its old transports.
+/// corosync refuses more than one link on the udp and udpu transports.
 pub(super) fn old_transports_have_one_link() -> Rule {
     Rule::new(
         "!has(self.totem) || !has(self.totem.transport) || self.totem.transport == 'Knet' || \
@@ -84,7 +84,7 @@ pub(super) fn old_transports_have_one_link() -> Rule {
     .message("the transports Udp and Udpu have one link only")
 }
 
-/// corosync refuses a link priority on its old transports.
+/// corosync refuses a link priority on the udp and udpu transports.
 pub(super) fn old_transports_have_no_priority() -> Rule {
     Rule::new(
         "!has(self.totem) || !has(self.totem.transport) || self.totem.transport == 'Knet' || \
@@ -93,7 +93,7 @@ pub(super) fn old_transports_have_no_priority() -> Rule {
     .message("`priority` needs the transport Knet")
 }
 
-/// A witness inside the cluster would fail together with it.
+/// A QNetd host (witness) that is also a cluster node would fail together with the cluster.
 pub(super) fn witness_is_no_member() -> Rule {
     Rule::new(concat!(
         "!has(self.quorum) || !has(self.quorum.device) || !has(self.quorum.device.hostRef) || ",
@@ -125,7 +125,8 @@ pub(super) fn transfer_network_has_type() -> Rule {
         .message("`network` needs `type` Secure or Insecure")
 }
 
-/// An eavesdropper could read the guests' memory, so this must not be enabled by accident.
+/// With `type: Insecure` an eavesdropper could read the guests' memory, so it must not be enabled
+/// by accident.
 pub(super) fn in_the_clear_is_accepted() -> Rule {
     Rule::new("self.type != 'Insecure' || has(self.unencryptedTraffic)").message(
         "`type` Insecure sends guest memory, including passwords and keys, over the network \
@@ -139,7 +140,7 @@ pub(super) fn cipher_and_hash() -> Rule {
         .message("`cipher` and `hash` must both be None or both be given")
 }
 
-/// corosync refuses to encrypt on its old transports.
+/// corosync refuses to encrypt on the udp and udpu transports.
 pub(super) fn crypto_needs_knet() -> Rule {
     Rule::new(
         "!has(self.transport) || self.transport == 'Knet' || !has(self.crypto) || \
@@ -148,7 +149,7 @@ pub(super) fn crypto_needs_knet() -> Rule {
     .message("`crypto` needs the transport Knet")
 }
 
-/// A replaced key is deleted on every host, so it cannot be restored.
+/// `keyGeneration` cannot be lowered, because a replaced authkey is deleted on every host.
 pub(super) fn key_generation_ascends() -> Rule {
     Rule::new(
         "(has(self.totem) && has(self.totem.keyGeneration) ? self.totem.keyGeneration : 0) >= \

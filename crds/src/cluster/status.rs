@@ -54,8 +54,8 @@ pub struct PveClusterStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub drift: Vec<Drifted>,
-    /// The last spec and corosync.conf that matched. Any later difference that the operator did not
-    /// cause is a manual edit.
+    /// The last spec and corosync.conf that matched each other. Any later difference that the
+    /// operator did not cause is a manual edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub met: Option<SpecMet>,
     /// The change in progress.
@@ -66,7 +66,7 @@ pub struct PveClusterStatus {
     pub plan: Option<PlanReport>,
 }
 
-/// A spec and a corosync.conf that matched.
+/// A spec and a corosync.conf that matched each other.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SpecMet {

@@ -1,4 +1,4 @@
-//! Builds the `PveCluster` for an adopted cluster. This is the inverse of `desired`.
+//! Builds the `PveCluster` that describes an existing cluster. This is the inverse of `desired`.
 //!
 //! An existing corosync.conf may have numbers that the API server would refuse. They are checked
 //! against the CRD schema and omitted from the spec.

@@ -1,4 +1,4 @@
-//! A `PveHost` as the planner and the guards see it.
+//! Converts a `PveHost` to the input of the planner and of the safety checks on a plan (guards).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{AddrParseError, IpAddr};
@@ -103,7 +103,8 @@ pub fn host_view(
     })
 }
 
-/// Every agent version reports `mounted`. Older ones do not report a failed read.
+/// Whether the agent could read the guests in /etc/pve. Every agent version reports
+/// `pmxcfs.mounted`, but older ones do not report a failed read.
 fn inventory_state(status: &PveHostStatus) -> InventoryState {
     if status.knows_guests() {
         InventoryState::Read
@@ -148,7 +149,8 @@ fn storage_servers(reported: Vec<StorageServer>) -> Result<BTreeMap<IpAddr, Stri
     reported.into_iter().map(server).collect()
 }
 
-/// Collects the facts for the join checks. The caller adds the clock offset, from the heartbeats.
+/// Collects what the checks before a join need, such as versions, name resolution and SSH access.
+/// The caller adds the clock offset, from the heartbeats.
 fn fitness(status: &PveHostStatus) -> Result<Fitness, ConvertError> {
     let addresses = |reported: &Vec<String>| {
         reported.iter().map(|address| address.parse()).collect::<Result<BTreeSet<IpAddr>, _>>()
@@ -185,7 +187,7 @@ fn has_exit_reason(condition: &Condition) -> bool {
     condition.type_ == kind::QUORATE && [reason::HELD, reason::OUTRUN].contains(&reason)
 }
 
-/// Returns the declaration unless it has expired.
+/// Returns the administrator's declaration that the host is powered off, unless it has expired.
 pub(super) fn absence(stated: &host::Absence, now: Timestamp) -> Option<Absence> {
     let host::Absence { kind, because, until } = stated;
     let is_dead = *kind == AbsenceKind::Dead;
@@ -193,7 +195,8 @@ pub(super) fn absence(stated: &host::Absence, now: Timestamp) -> Option<Absence>
     is_valid.then(|| Absence { is_dead, because: because.clone() })
 }
 
-/// Compares UIDs, because a recreated `PveCluster` with the same name is another cluster.
+/// Which cluster manages the host. Compares UIDs, because a recreated `PveCluster` with the same
+/// name is another cluster.
 fn claim(cluster: Option<&HostCluster>, uid: &str) -> Claim {
     match cluster {
         None => Claim::Free,

@@ -18,7 +18,7 @@ impl From<core::TransferType> for TransferType {
     }
 }
 
-/// Converts an adopted line to its spec form.
+/// Converts a line of an existing cluster's datacenter.cfg to its spec form.
 pub(super) fn adopted(desired: TransferWish) -> Transfer {
     let line = |kind: core::TransferType, network| Transfer {
         kind: kind.into(),

@@ -47,8 +47,9 @@ pub fn observed<'a>(
 /// Builds the observed state of one cluster. Each host comes with whether its agent is connected.
 /// `changes` are all retained changes with the cluster's name, and `uid` is the cluster's UID.
 ///
-/// The versions of an open change do not count as reserved, because the guards check that change
-/// again before it starts. The caller adds the witness ([`super::witness_view`]).
+/// The `config_version`s of an unfinished change do not count as used, because the safety checks
+/// (guards) run on that change again before it starts. The caller adds the QNetd host
+/// ([`super::witness_view`]).
 #[must_use]
 pub fn observed_with_unreadable<'a>(
     hosts: impl IntoIterator<Item = (&'a HostName, &'a PveHost, bool)>,
@@ -103,18 +104,19 @@ pub fn observed_with_unreadable<'a>(
     observed
 }
 
-/// The last spec and corosync.conf that matched, from the cluster's status.
+/// The last spec and corosync.conf that matched each other, from the cluster's status.
 #[must_use]
 pub fn met(cluster: &PveCluster) -> Option<LastSynced> {
     let SpecMet { generation, config_digest } = cluster.status.as_ref()?.met.as_ref()?;
     Some(LastSynced { generation: *generation, digest: config_digest.parse().ok()? })
 }
 
-/// A dead node's last report is outdated, and a node whose pmxcfs is down cannot read its
-/// inventory. The quorate members report what their /etc/pve contains for such a node, which is
+/// A dead node's last report is outdated, and a node whose pmxcfs is down cannot list its guests
+/// and storages. The quorate members report what their /etc/pve contains for such a node, which is
 /// also what they check before removing it.
 fn use_members_inventory(view: &mut HostView, missing: &BTreeMap<&str, &MissingNode>) {
-    // A host without cluster files has its own database, about which the members know nothing.
+    // A host without cluster files has its own pmxcfs database, about which the members know
+    // nothing.
     let is_stopped = view.inventory_state == InventoryState::NotMounted && !view.is_empty();
     let needs_it = view.declared_dead().is_some() || is_stopped;
     let reported = missing.get(view.hostname.as_str()).filter(|_| needs_it);
@@ -129,7 +131,8 @@ fn use_members_inventory(view: &mut HostView, missing: &BTreeMap<&str, &MissingN
     }
 }
 
-/// The spec generation of the newest change of this `PveCluster` in any host's ledger.
+/// The spec generation of the newest change of this `PveCluster` that any agent has recorded in its
+/// state file (ledger).
 fn obeyed_generation(ledgers: &[&Ledger], uid: &str) -> Option<i64> {
     let asked = ledgers.iter().filter_map(|ledger| {
         let spec = ledger.asked_by.as_ref().filter(|spec| spec.cluster_uid == uid)?;
@@ -200,7 +203,7 @@ pub(super) fn read(text: &ConfigText) -> Option<ConfText> {
     Some(ConfText::new(ConfigVersion(u64::try_from(*version).ok()?), text.clone()))
 }
 
-/// The last released stage, or the one `before` stages earlier.
+/// The last stage that the operator has released to the hosts, or the one `before` stages earlier.
 pub(super) fn released(change: &PveChange, before: usize) -> Option<&Stage> {
     let stages = &change.spec.plan.stages;
     let released = change.status.as_ref().map_or(0, |status| status.released_stage);
@@ -222,7 +225,7 @@ fn left_datacenter(changes: &[&PveChange], uid: &str) -> Lines {
     writes.flatten().collect()
 }
 
-/// Every configuration that these changes wrote or reserved, by digest.
+/// Every corosync.conf in these changes, including those prepared for a rollback, by digest.
 pub fn texts<'a>(
     changes: impl IntoIterator<Item = &'a PveChange>,
 ) -> BTreeMap<&'a str, &'a ConfigText> {

@@ -16,7 +16,7 @@ use crate::change::{
 };
 use crate::host::{DisarmObstacle, HaState, LinkClass, ReferenceKind, SettingKind};
 
-/// Converts a plan to its API form, whether or not the guards have checked it.
+/// Converts a plan to its API form, whether or not it has passed the safety checks (guards).
 pub fn plan_from_core<State>(plan: &core::Plan<State>) -> Result<Plan, ConvertError> {
     let parent = plan.parent.map(|parent| {
         let config_version = counter("plan.parent.configVersion", parent.version.0)?;
@@ -230,7 +230,7 @@ fn action_to_core(action: &Action) -> Result<core::Action, ConvertError> {
     })
 }
 
-/// Parses the cluster name, the witness address and the generation of a certificate action.
+/// Parses the cluster name, the QNetd address and the generation of a certificate action.
 fn certificate(
     cluster: &str,
     witness: &str,

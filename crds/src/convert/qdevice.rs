@@ -1,4 +1,4 @@
-//! Converts the QDevice status of members and witnesses.
+//! Converts the QDevice status of members and of witnesses, the hosts that run QNetd.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -33,7 +33,7 @@ fn certificate_view(certificate: HostCertificate) -> Result<CertificateView, Con
     })
 }
 
-/// The owner of a cluster entry at a witness.
+/// The owner of an entry in the list of clusters that a witness (QNetd host) votes for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Holder {
     /// The cluster being reconciled.
@@ -105,7 +105,8 @@ fn addresses_of(nodes: &ConnectedNodes) -> impl Iterator<Item = IpAddr> {
     nodes.addresses.iter().filter_map(|address| address.parse().ok())
 }
 
-/// Describes the nodes that are connected under a name and are not this cluster's hosts.
+/// Describes the nodes that are connected to QNetd under a cluster name and are not this cluster's
+/// hosts.
 fn foreign_nodes(nodes: &ConnectedNodes, own: &BTreeSet<IpAddr>) -> Option<String> {
     let is_own =
         |address: &&String| address.parse::<IpAddr>().is_ok_and(|address| own.contains(&address));

@@ -1,5 +1,5 @@
-//! Finds temporary extra votes that an interrupted change left behind. A spec without `votes` would
-//! never remove them.
+//! Finds extra quorum votes that a change gave to a node temporarily, and left behind when it was
+//! interrupted. A spec without `votes` would never remove them.
 
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::observed::ObservedCluster;

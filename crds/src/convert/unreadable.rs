@@ -1,9 +1,9 @@
-//! Views of hosts whose status may be invalid. One such host must not hide the state of all the
-//! others.
+//! Converts hosts whose status may be invalid to the planner's input. One such host must not hide
+//! the state of all the others.
 //!
-//! The view of an invalid status has no facts and is not connected. It has no declared absence
-//! either: the machine may be running, and a disconnected host that is declared dead would be
-//! removed.
+//! A host with an invalid status counts as not connected, and only its host name and cluster are
+//! kept from that status. Its `spec.absence` is ignored too: the machine may be running, and a
+//! disconnected host that is declared dead would be removed.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -30,7 +30,7 @@ pub fn host_view_or_unreadable(
 /// The view of a host that is invalid for this reason.
 pub(super) fn unreadable_view(host: &PveHost, error: &ConvertError, cluster_uid: &str) -> HostView {
     let view = host_view(&without_facts(host), (false, Timestamp::MIN), cluster_uid, None);
-    let view = view.expect("a status without facts has no value to parse");
+    let view = view.expect("a status with only `hostname` and `cluster` always converts");
     HostView { unreadable: Some(error.to_string()), ..view }
 }
 
@@ -43,12 +43,13 @@ pub fn witness_view_or_unreadable(
 ) -> WitnessView {
     witness_view(host, (connected, now), (&holder, own)).unwrap_or_else(|error| {
         let view = witness_view(&without_facts(host), (false, now), (&holder, own));
-        let view = view.expect("a status without facts has no value to parse");
+        let view = view.expect("a status with only `hostname` and `cluster` always converts");
         WitnessView { unreadable: Some(error.to_string()), ..view }
     })
 }
 
-/// Keeps only the host name and the claim, which tie the host to its node and its cluster.
+/// Keeps only `hostname` and `cluster` of the status, which tie the host to its node and its
+/// cluster.
 fn without_facts(host: &PveHost) -> PveHost {
     let status = host.status.as_ref().map(|status| PveHostStatus {
         hostname: status.hostname.clone(),

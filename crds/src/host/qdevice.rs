@@ -1,5 +1,5 @@
-//! The QDevice status of members and witnesses. It contains requests and certificates, which are
-//! public, but never keys.
+//! The QDevice status of members and of witnesses, the hosts that run QNetd. It contains signing
+//! requests and certificates, which are public, but never keys.
 
 #![expect(
     clippy::struct_excessive_bools,

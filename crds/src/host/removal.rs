@@ -1,4 +1,4 @@
-//! Facts in a host's status that only the removal of a node needs.
+//! The parts of a host's status that only the removal of a node needs.
 
 use kube::KubeSchema;
 use schemars::JsonSchema;

@@ -160,8 +160,8 @@ pub struct PveHostStatus {
     /// Values from the ledger, the agent's persistent state on this host's disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ledger: Option<Ledger>,
-    /// Nodes that have left the cluster, according to this host's ledger. Their node IDs are never
-    /// reused.
+    /// Nodes that have left the cluster, according to this agent's state file. Their node IDs are
+    /// never reused.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["nodeId".into()]))]
@@ -199,8 +199,8 @@ pub struct HostCluster {
     /// copies, so the agent may replace that database.
     #[serde(default, skip_serializing_if = "is_false")]
     pub removed_as_dead: bool,
-    /// The root keys of the cluster's hosts. The agent uses them to revoke the right key when a
-    /// node leaves.
+    /// Root's public SSH keys on the cluster's hosts. The agent uses them to revoke the right key
+    /// when a node leaves.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 384))]
     pub root_keys: Vec<NodeRootKey>,

@@ -69,7 +69,7 @@ fn datacenter_write() -> DatacenterWrite {
     DatacenterWrite { parent: Digest::of(b""), lines: lines.into() }
 }
 
-/// The actions that the first host does not have.
+/// The actions of the plan's second host. They cover those that its first host does not have.
 fn of_joiner() -> Vec<Action> {
     vec![
         Action::ReceiveAuthkey { generation: 1 },
@@ -395,7 +395,8 @@ fn an_invalid_status_is_an_error_and_not_an_empty_host() {
     assert!(host_view(&reporting(&status), (true, NOW), "u1", None).is_err());
 }
 
-/// A finished change with one stage per configuration, its outcome and its last released stage.
+/// A finished change with one stage per configuration, its outcome, and the last stage that the
+/// hosts were allowed to start.
 fn ended(number: i64, uid: &str, texts: &[&str], (outcome, released): (&str, i64)) -> PveChange {
     let text = |text: &str| {
         let digest = Digest::of(text.as_bytes()).to_string();

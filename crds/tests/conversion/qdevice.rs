@@ -107,8 +107,8 @@ fn a_members_qdevice_status_is_converted() {
     assert!(view(json!({ "certificate": { "authority": "0", "generation": 1 } })).is_err());
 }
 
-/// The witness as seen by the cluster `u1`, whose hosts have these addresses. The cluster `u9` no
-/// longer exists.
+/// The QNetd host (witness) as seen by the cluster `u1`, whose hosts have these addresses. The
+/// cluster `u9` no longer exists.
 fn view_of(status: &Value, own: &[&str]) -> Result<WitnessView, ConvertError> {
     let holder = |served: &ServedCluster| match served.uid.as_str() {
         "u1" => Holder::Own,
@@ -170,7 +170,7 @@ fn a_name_that_foreign_nodes_use_is_taken_regardless_of_the_entry() {
     assert_eq!(taken("u9", &["10.0.0.1", "10.0.0.3"]), foreign);
     // The same cluster, adopted again.
     assert_eq!(taken("u9", &["10.0.0.1", "10.0.0.2"]), None);
-    // Its own nodes may come from anywhere.
+    // The cluster's own nodes may connect from any address.
     assert_eq!(taken("u1", &[]), None);
     let mut unregistered = status("u9");
     unregistered["clusters"] = json!([]);

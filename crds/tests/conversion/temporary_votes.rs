@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// The history must show them, because a spec without `votes` would never remove them.
+/// The extra votes must be found in the earlier changes, because a spec without `votes` would never
+/// remove them.
 #[test]
 fn temporary_votes_are_tracked_until_a_change_removes_them() {
     let text = |version: u64, votes: u32| {

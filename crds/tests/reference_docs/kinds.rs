@@ -1,4 +1,4 @@
-//! One page per kind: every field with its type, meaning, bounds and default.
+//! Generates one reference page per CRD: every field with its type, meaning, bounds and default.
 
 use pvecm_crds::install;
 use serde_json::Value;

@@ -8,13 +8,13 @@ const CONTEXT: usize = 3;
 /// A text with its name.
 type Named<'a, T> = (&'a str, &'a T);
 
-/// The unified difference; empty when there is none.
+/// The unified diff; empty if the texts are equal.
 pub fn unified(old: Named<'_, str>, new: Named<'_, str>) -> String {
     let bytes = unified_bytes((old.0, old.1.as_bytes()), (new.0, new.1.as_bytes()));
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// The same of files that may hold anything, byte for byte.
+/// The unified diff of two files that need not be UTF-8, byte for byte.
 pub fn unified_bytes(old: Named<'_, [u8]>, new: Named<'_, [u8]>) -> Vec<u8> {
     let mut text = Vec::new();
     TextDiff::from_lines(old.1, new.1)

@@ -8,7 +8,7 @@ use clap::error::ErrorKind;
 
 use crate::cli::Args;
 
-/// The spellings of a call: through kubectl, directly, and in a lab.
+/// The ways to call the plugin: through kubectl, directly, and in the end-to-end test lab.
 const CALLS: [&str; 3] = ["kubectl pvecm ", "kubectl-pvecm ", "-- pvecm "];
 
 #[test]

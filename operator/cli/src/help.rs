@@ -13,7 +13,8 @@ Exit codes:
   2  A usage error, or a file or an object cannot be read or written
 `status --check` has its own exit codes.";
 
-/// A purpose and the arguments of `kubectl pvecm`. The command that they start with shows them.
+/// Each example's purpose and its arguments to `kubectl pvecm`. It appears in the `--help` of the
+/// command that the arguments start with.
 const EXAMPLES: &[(&str, &str)] = &[
     ("Show a cluster", "status prod"),
     ("List the clusters of all namespaces", "status -A"),

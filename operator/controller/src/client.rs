@@ -129,7 +129,8 @@ impl ApiClient {
         if self.leads() { Ok(()) } else { Err(ApiError::NotLeading) }
     }
 
-    /// The objects that it reads may be partial. See [`pvecm_crds::decode`].
+    /// The objects that it reads may lack fields that could not be decoded. See
+    /// [`pvecm_crds::decode`].
     fn api<K: Kind>(&self, namespace: &str) -> Api<Decoded<K>> {
         Api::namespaced(self.client.clone(), namespace)
     }

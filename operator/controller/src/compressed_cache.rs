@@ -27,15 +27,15 @@ pub enum Mark {
     Named(String),
     /// A cluster whose spec lists this host as a node.
     Wants(String),
-    /// A cluster whose spec names this host as its witness.
+    /// A cluster whose spec names this host as its witness (QNetd host).
     Asks(String),
-    /// A host that this PveCluster has claimed, or a change with its label.
+    /// A host that this PveCluster manages, or a change with its label.
     Of(String),
-    /// A host that votes for the cluster of this name in corosync.
+    /// A QNetd host that votes for the cluster of this name in corosync.
     Serves(String),
 }
 
-/// A kind that can be cached.
+/// A Kubernetes resource type that can be cached.
 pub trait Cacheable: Kind + 'static {
     /// Returns the object's index keys.
     fn marks(&self) -> BTreeSet<Mark>;
@@ -50,7 +50,7 @@ type Place = (Box<str>, Box<str>);
 #[derive(Debug)]
 struct Slot {
     version: Option<Box<str>>,
-    /// The number of the list that contained or preceded the object.
+    /// The value of the relist counter when the object was last listed or updated.
     list: u64,
     /// `None` while the object exists only in decoded form.
     packed: Option<Box<[u8]>>,
@@ -69,7 +69,7 @@ struct Namespaces<K> {
     by_namespace: HashMap<Box<str>, NamespaceCache>,
     /// The recently used objects, decoded.
     open: LruCache<Place, Arc<K>>,
-    /// The number of the current list.
+    /// The relist counter, incremented at the start of each list request.
     list: u64,
 }
 
@@ -335,7 +335,8 @@ mod tests {
         assert!(cache.names().is_empty() && cache.rooms().open.is_empty());
     }
 
-    /// An idle host reports corosync.conf twice unless a change contains it. That compresses well.
+    /// A host's status contains corosync.conf twice (/etc/pve and local disk) unless a `PveChange`
+    /// has that file. That compresses well.
     #[test]
     fn a_host_with_its_files_takes_less_than_two_kibibytes() {
         let nodes = (1..=16).map(|n| {

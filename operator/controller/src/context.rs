@@ -22,7 +22,7 @@ use crate::reconcile::{Prediction, Question, Stages};
 use crate::recorder::EventRecorder;
 use crate::stores::Stores;
 
-/// The state that all reconciles share. It contains no decisions.
+/// The state that all reconciles share. No decision is carried from one reconcile to the next.
 pub struct Context {
     /// Calls to the API server.
     pub access: ApiClient,
@@ -36,7 +36,7 @@ pub struct Context {
     pub cluster_backoff: Backoff<ClusterKey>,
     /// Errors in a row per host.
     pub host_backoff: Backoff<HostKey>,
-    /// When an outcome was first seen here.
+    /// When this operator process first saw that a change had ended.
     pub outcomes: Outcomes,
     /// The cached quorum predictions.
     pub margins: Margins,
@@ -121,7 +121,7 @@ impl Outcomes {
     }
 }
 
-/// The last quorum prediction per cluster, cached with its inputs.
+/// The last prediction of how many node failures each cluster survives, cached with its inputs.
 #[derive(Debug, Default)]
 pub struct Margins(Mutex<HashMap<ClusterKey, (Question, Prediction)>>);
 

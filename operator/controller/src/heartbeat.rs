@@ -38,7 +38,8 @@ struct Beat {
     renewed: Timestamp,
     since: Instant,
     moved: bool,
-    /// The renewal was seen as it happened, so its time shows the host's current clock.
+    /// The renewal came from a watch event and not from a list, so its time shows the host's
+    /// current clock.
     prompt: bool,
     duration: Duration,
 }
@@ -122,7 +123,7 @@ impl Heartbeats {
     }
 
     /// Returns how many whole seconds each host's clock is ahead of the majority. The offset is
-    /// unknown if the host's last heartbeat was not seen as it happened.
+    /// unknown if the host's last heartbeat came from a list, which hides its age.
     pub fn clocks_ahead(&self, keys: &[HostKey]) -> Vec<Option<i64>> {
         let hosts = self.0.lock();
         let now = Instant::now();

@@ -1,5 +1,5 @@
 //! Reconciles `PveHost`s: sets the `Connected` condition, and releases the claim of a deleted
-//! PveCluster.
+//! PveCluster. A claim is `status.cluster`, which names the cluster that manages the host.
 //!
 //! It never changes the agent's fields, and never releases the claim of an existing cluster.
 
@@ -19,7 +19,7 @@ use crate::heartbeat::Liveness;
 use crate::object_key::{ClusterKey, HostKey};
 use crate::stores::Notifiers;
 
-/// The recheck interval for a deleted cluster's claim while a change is still running.
+/// How often to recheck a host whose PveCluster was deleted while a change is still running.
 const CLAIM_AGAIN: Duration = Duration::from_secs(5);
 
 /// The polling interval for expired heartbeats.
@@ -103,7 +103,7 @@ fn connected(heard: Liveness, old: Option<&Condition>, now: Timestamp) -> Option
     })
 }
 
-/// Releases the claim of a deleted PveCluster, so that a new one can adopt the host.
+/// Clears `status.cluster` if it names a deleted PveCluster, so that a new one can manage the host.
 async fn release_claim(
     key: &HostKey,
     host: &PveHost,

@@ -1,4 +1,5 @@
-//! Serves `/live`, `/ready` and `/metrics`. The probes reflect this process, never a cluster.
+//! Serves `/live`, `/ready` and `/metrics`. Liveness and readiness reflect the operator process,
+//! never a Proxmox VE cluster.
 
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};

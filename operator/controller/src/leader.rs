@@ -2,7 +2,8 @@
 //!
 //! Only local monotonic time is used: a lease expires when this process has seen no change to it
 //! for its duration. Leadership is not fencing, because a suspended process still believes that it
-//! leads when it resumes. The ledger on each host stops a stale leader.
+//! leads when it resumes. The agents stop a stale leader: each records the highest change number in
+//! its state file (ledger), and refuses older changes.
 
 use std::time::Duration;
 
@@ -79,7 +80,7 @@ impl Leadership {
         Some(())
     }
 
-    /// Returns a leadership that lasts a day.
+    /// Returns a handle that counts as the leader for a day, without an election.
     #[cfg(test)]
     #[must_use]
     pub fn always() -> Self {
@@ -87,7 +88,7 @@ impl Leadership {
         Self::new(watch::channel(LeaseState { until, term: 1 }).1)
     }
 
-    /// Returns the leadership of a standby replica.
+    /// Returns the handle of a standby replica, which is not the leader.
     #[cfg(test)]
     #[must_use]
     pub fn never() -> Self {
@@ -141,8 +142,8 @@ impl Claim {
         (claim, Leadership::new(leadership))
     }
 
-    /// Returns a counter of detected API server restores. They show in the lease, which is polled
-    /// constantly.
+    /// Returns a counter of detected restores of etcd from a backup. They show as a lower
+    /// `resourceVersion` of the lease, which is polled constantly.
     #[must_use]
     pub fn restores(&self) -> watch::Receiver<u64> {
         self.restores.subscribe()
@@ -215,7 +216,7 @@ impl Claim {
 
     /// Whether this process holds the lease after this try.
     async fn try_once(&mut self) -> Result<bool, kube::Error> {
-        // A partial record is still good for a takeover, which replaces it.
+        // A Lease with fields that cannot be decoded can still be taken over, which replaces them.
         let client = self.api.clone().into_client();
         let api: Api<Decoded<Lease>> =
             Api::namespaced(client, self.api.namespace().unwrap_or_default());

@@ -1,4 +1,5 @@
-//! The operator: watches, plans, releases stages, reports.
+//! The operator: it watches the custom resources, plans changes, releases their stages to the hosts
+//! one by one, and reports the status.
 //!
 //! This crate connects the Kubernetes API to `pvecm_core`, which makes the decisions. It never
 //! connects to a host: the agents read released stages and apply them. Start with [`reconcile`] for

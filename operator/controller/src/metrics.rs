@@ -89,7 +89,7 @@ fn label_value(message: &str) -> String {
     message.chars().take(512).map(safe).collect()
 }
 
-/// The kind of a vote count.
+/// Which count of quorum votes a series shows, such as the expected or the present votes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]
 enum Votes {
     /// The votes that are present.
@@ -120,7 +120,7 @@ struct ClusterMetrics {
     nodes_online: i64,
     link_faults: i64,
     config_version: Option<i64>,
-    /// Every node, with the message of its agent if its keys are not shared.
+    /// Every node, with the message of its agent if the cluster does not have its SSH keys yet.
     unshared: Vec<(String, Option<String>)>,
     /// The Unix time at which each host's token expires.
     token_expiry: Vec<(String, i64)>,
@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_that_is_told() {
+    fn renders_every_metric() {
         let text = populated().render(true).unwrap();
         // The series of a family are unordered.
         let mut lines: Vec<_> = text.lines().filter(|line| !line.starts_with('#')).collect();

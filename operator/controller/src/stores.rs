@@ -91,13 +91,13 @@ impl Stores {
         names.iter().filter_map(|name| find(&self.changes, &key.namespace, name)).collect()
     }
 
-    /// The names of the hosts that a cluster of this name has claimed.
+    /// The names of the hosts whose `status.cluster` has this cluster name.
     #[must_use]
     pub fn claimed(&self, key: &ClusterKey) -> Vec<String> {
         marked(&self.hosts, &key.namespace, &Mark::Of(key.name.clone()))
     }
 
-    /// The names of the witnesses that have an entry for this cluster name.
+    /// The names of the witnesses (QNetd hosts) that have an entry for this cluster name.
     #[must_use]
     pub fn serving(&self, key: &ClusterKey, effective: &str) -> Vec<String> {
         marked(&self.hosts, &key.namespace, &Mark::Serves(effective.to_owned()))
@@ -113,7 +113,8 @@ impl Stores {
         all.map(|cluster| ClusterKey::new(&namespace, &cluster)).collect()
     }
 
-    /// The name of the cluster that has claimed a host, or else of the clusters that list it.
+    /// The name of the cluster in a host's `status.cluster`, or else of the clusters that list the
+    /// host.
     fn members_of(&self, host: &PveHost) -> Vec<String> {
         if let Some(claim) = host.status.as_ref().and_then(|status| status.cluster.as_ref()) {
             return vec![claim.name.clone()];
@@ -234,7 +235,7 @@ pub fn intakes(scopes: usize, news: &Notifiers) -> (Arc<Stores>, Vec<Intake>) {
     let stores = Arc::new(stores);
     let intake = |(clusters, hosts, changes)| {
         let (to, known) = (news.clone(), stores.clone());
-        // Hosts get no event of their own when the cluster that claimed them is deleted.
+        // Hosts get no watch event of their own when the cluster that manages them is deleted.
         let about_cluster = move |cluster: &PveCluster| {
             let key = cluster_key(cluster);
             if known.cluster(&key).is_none_or(|now| now.metadata.uid != cluster.metadata.uid) {

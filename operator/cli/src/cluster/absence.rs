@@ -3,7 +3,7 @@
 use pvecm_crds::cluster::{NodeStatus, PveClusterStatus};
 use pvecm_crds::host::{Absence, AbsenceKind};
 
-/// One message for each node with a valid declaration.
+/// One message for each node that is declared away or dead, unless the declaration has expired.
 pub fn sentences(status: &PveClusterStatus) -> Vec<String> {
     status.nodes.iter().filter_map(sentence).collect()
 }

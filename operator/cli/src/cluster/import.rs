@@ -58,7 +58,7 @@ struct Import {
     object: Option<Value>,
 }
 
-/// Runs `import`. The verdict is `Findings` if the cluster cannot be adopted.
+/// Runs `import`. The exit code is 1 if the operator could not take over (adopt) the cluster.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let import = match &args.conf {
         Some(conf) => of_file(&args.name, conf, args.known.as_ref())?,
@@ -76,8 +76,8 @@ async fn of_cluster(client: &Client, namespace: &str, args: &Args) -> anyhow::Re
     let existing = read::get(&clusters, &args.name).await?;
     let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
     let found = read::list(&api, &ListParams::default()).await?;
-    // A host omits its corosync.conf if a change contains it. That change may belong to another
-    // cluster, so read all of them.
+    // An agent omits corosync.conf from its status if a `PveChange` contains it. That change may
+    // belong to another cluster, so read all of them.
     let api: Api<Decoded<PveChange>> = Api::namespaced(client.clone(), namespace);
     let changes = read::list(&api, &ListParams::default()).await?;
     let changes: Vec<_> = changes.iter().collect();
@@ -85,7 +85,8 @@ async fn of_cluster(client: &Client, namespace: &str, args: &Args) -> anyhow::Re
     let mut all = BTreeMap::new();
     for host in &found {
         match host.name_any().parse::<HostName>() {
-            // One at a time, because the counters of different clusters must not be compared.
+            // Convert one host at a time, because the change numbers and `config_version`s of
+            // different clusters must not be compared.
             Ok(name) => {
                 let one = [(&name, host, read::is_connected(host))];
                 let now = Timestamp::now();

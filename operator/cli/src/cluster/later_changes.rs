@@ -26,7 +26,7 @@ pub struct RemainingWork {
     pub blocked_by: Option<String>,
 }
 
-/// A change that has no `PveChange` yet.
+/// A predicted change, for which the operator has not created a `PveChange` yet.
 #[derive(Debug, Serialize)]
 pub struct LaterChange {
     /// Its description in one line.
@@ -37,7 +37,7 @@ pub struct LaterChange {
 }
 
 impl RemainingWork {
-    /// The changes after these stages; `None` if the stages reach the spec.
+    /// The changes after these stages; `None` if the cluster matches the spec after them.
     pub fn after(
         stages: &[Stage],
         desired: &DesiredCluster,

@@ -211,7 +211,7 @@ impl LinksOutput {
         text
     }
 
-    /// Counts each path with the worse of its reported and its measured class.
+    /// Summarises all paths. Each counts with the worse of its reported and its measured quality.
     fn verdict(&self) -> (Tone, String) {
         let faulty = self.measured.iter().filter(|one| one.way.class != LinkClass::Good);
         let measured: BTreeMap<_, _> =
@@ -381,7 +381,8 @@ mod tests {
     use super::*;
     use crate::cluster::fake;
 
-    /// `prod` of three nodes with two links, and its hosts with these statuses besides.
+    /// The cluster `prod` of three nodes with two links, and its hosts. `of` returns extra status
+    /// fields for each host.
     fn objects(of: impl Fn(u32) -> Value) -> Vec<Value> {
         let mut cluster = fake::cluster();
         let node = |n: u32| {

@@ -58,7 +58,8 @@ pub fn answer(files: Files<'_>, hosts: Option<&Input>) -> anyhow::Result<PlanOut
     }
 }
 
-/// The `InvalidSpec` answer, if the only fault of a file is the values of one `PveCluster`.
+/// The `InvalidSpec` output of `plan`, if a file's only fault is invalid values in one
+/// `PveCluster`.
 fn invalid_spec(invalid: &Invalid) -> Option<PlanOutput> {
     let [(kind, name)] = invalid.objects.as_slice() else { return None };
     (kind == "PveCluster" && !invalid.is_malformed)
@@ -112,8 +113,8 @@ fn facts(hosts: &[PveHost]) -> anyhow::Result<Facts> {
     hosts.iter().map(view).collect()
 }
 
-/// The witness of the spec, assumed to be connected. A registration there belongs to this cluster
-/// if it has the name of this object.
+/// The QNetd host (witness) of the spec, assumed to be connected. An entry in its list of clusters
+/// belongs to this cluster if it has the name of this object.
 fn witness(
     cluster: &PveCluster,
     hosts: &[PveHost],
@@ -178,7 +179,7 @@ fn refuse_to_form(desired: &DesiredCluster, facts: &Facts) -> Option<PlanOutput>
     (!members.is_empty()).then(|| PlanOutput::blocked(name.to_string(), reason, message))
 }
 
-/// The current corosync.conf, and the facts that all its members share.
+/// The current corosync.conf, and the other state that all its members share.
 struct CurrentConfig<'a> {
     config: &'a Config,
     conf: ConfText,
@@ -201,7 +202,7 @@ impl<'a> CurrentConfig<'a> {
 }
 
 /// The nodes that are in corosync.conf but not in the spec. Their hosts are assumed to have the
-/// default names and to be claimed by this cluster.
+/// default names and to be managed by this cluster.
 fn unnamed(desired: &DesiredCluster, config: &Config) -> impl Iterator<Item = DesiredNode> {
     let named = |node: &&Node| desired.nodes.iter().any(|wanted| wanted.name == node.name);
     config

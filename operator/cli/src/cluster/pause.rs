@@ -72,7 +72,7 @@ mod tests {
     use super::*;
     use crate::cluster::fake::{client, cluster, server};
 
-    /// The verdict, and the values that were written to `spec.rollout`.
+    /// The command's result, and the values that were written to `spec.rollout`.
     async fn rollouts(object: Value, paused: bool) -> (Verdict, Vec<Value>) {
         let server = server(&[object]);
         let code = set(&client(&server), "pve", ("prod", paused)).await.unwrap();

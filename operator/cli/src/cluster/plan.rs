@@ -47,7 +47,7 @@ pub struct Args {
     output: Format,
 }
 
-/// Prints the plan. The verdict is not fine if the plan is blocked.
+/// Prints the plan. The exit code is 1 if the plan is blocked.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let answer = match (&args.cluster, &args.file) {
         (name, None) => of_cluster(&online(async {
@@ -76,7 +76,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     Ok(Verdict::when(!answer.stopped))
 }
 
-/// The plan that starts with the open change, or a new plan if no change is open.
+/// The plan that starts with the unfinished `PveChange`, or a new plan if there is none.
 pub(super) fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
     let desired = match convert::desired(&snapshot.cluster) {
         Ok(desired) => desired,
@@ -115,7 +115,8 @@ fn held_back(answer: PlanOutput, cluster: &PveCluster) -> PlanOutput {
     }
 }
 
-/// The number of the last stage that the operator has released; 0 before the change starts.
+/// The number of the last stage that the operator has allowed the hosts to start; 0 before the
+/// change starts.
 pub(super) fn released(change: &PveChange) -> i32 {
     change.status.as_ref().map_or(0, |status| status.released_stage)
 }

@@ -1,4 +1,5 @@
-//! The data that `plan` prints. It comes from the operator's own planner, guards and approval rules.
+//! The data that `plan` prints. It comes from the operator's own planner, safety checks (guards)
+//! and approval rules.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -32,7 +33,8 @@ pub struct PlanOutput {
     pub reason: String,
     /// The message for that reason.
     pub sentence: String,
-    /// Whether a blocker, a guard or an invalid spec prevents every change.
+    /// Whether no change can start: the planner is blocked, a safety check refuses the plan, or the
+    /// spec is invalid.
     pub stopped: bool,
     /// The next change.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -42,7 +44,7 @@ pub struct PlanOutput {
     pub outlook: Option<RemainingWork>,
     /// Preconditions, later work and warnings.
     pub waiting_for: Vec<String>,
-    /// Facts that the plan could not take into account.
+    /// Information that the plan could not take into account.
     pub not_known: Vec<String>,
     /// Whether the plan was made from files alone.
     #[serde(skip)]
@@ -66,7 +68,7 @@ pub struct PlanView {
     pub approve_with: Option<String>,
     /// The hosts that it interrupts.
     pub interruption: Interruption,
-    /// The last released stage, counted from 1; 0 before the change starts.
+    /// The last stage that the hosts may start, counted from 1; 0 before the change starts.
     pub released: u32,
     /// The stages.
     pub stages: Vec<StageView>,
@@ -94,7 +96,8 @@ pub struct StageView {
     pub config_version: u64,
     /// Its diff of corosync.conf or datacenter.cfg; empty if it writes neither.
     pub diff: String,
-    /// The fingerprint of the sealing key of each joining host that receives the authkey.
+    /// For each joining host, the fingerprint of the public key with which the authkey is encrypted
+    /// for it.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub sealing_keys: BTreeMap<HostName, Fingerprint>,
 }
@@ -104,7 +107,8 @@ pub struct StageView {
 pub struct PlanSource<'a> {
     /// The description of the change.
     pub summary: &'a str,
-    /// The name of the `PveChange` and its released stage, if it exists already.
+    /// The name of the `PveChange` and the last stage that the hosts may start, if it exists
+    /// already.
     pub change: Option<(String, u32)>,
     /// Whether it is approved.
     pub approved: bool,
@@ -118,8 +122,8 @@ pub struct PlanSource<'a> {
     pub stages: &'a [Stage],
 }
 
-/// Runs the planner and the guards, also during a pause. The plugin does not read Secrets, so a
-/// Secret in the spec is assumed to be usable.
+/// Runs the planner and its safety checks (guards), also during a pause. The plugin does not read
+/// Secrets, so a Secret in the spec is assumed to be usable.
 pub fn plan_spec(desired: &DesiredCluster, observed: &ObservedCluster) -> PlanOutput {
     let mut answer = plan_and_prove(desired, &with_secret(desired, observed));
     answer.not_known.extend(external(desired).map(|(secret, address)| {
@@ -290,7 +294,8 @@ impl StageView {
     }
 }
 
-/// The key is taken from the plan, because the sender uses that one. Offline plans have none.
+/// The fingerprint of the public key for which an action encrypts the authkey. It is taken from the
+/// plan, because the sender uses that key. Offline plans have none.
 fn sealing_key(action: &Action) -> Option<(HostName, Fingerprint)> {
     let Action::SealAuthkey { to, recipient } = action else { return None };
     recipient.starts_with("age1").then(|| (to.clone(), Fingerprint::of(recipient.as_bytes())))

@@ -1,4 +1,4 @@
-//! The text form of a plan: a verdict, then one block of aligned facts for each change.
+//! The text form of a plan: a summary line, then one block of labelled values for each change.
 
 use pvecm_core::change::Risk;
 use pvecm_crds::condition::reason;

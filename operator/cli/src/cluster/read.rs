@@ -24,15 +24,17 @@ const FIND_CLUSTERS: &str = "list all with `kubectl pvecm status -A`, and pass -
 pub struct ClusterSnapshot {
     /// The cluster.
     pub cluster: PveCluster,
-    /// The existing hosts that its spec names or that it has claimed.
+    /// The existing hosts that its spec names or whose `status.cluster` names it.
     pub hosts: BTreeMap<HostName, PveHost>,
-    /// The witness, if it exists, and all clusters of the namespace, which may share it.
+    /// The QNetd host (witness), if it exists, and all clusters of the namespace, which may share
+    /// it.
     pub witness: Option<(PveHost, Vec<PveCluster>)>,
     /// Its changes, the oldest first.
     pub changes: Vec<PveChange>,
 }
 
-/// Lists objects. An unreadable one is partial, so it does not fail the list.
+/// Lists objects. One that cannot be decoded keeps only its readable fields, so it does not fail
+/// the list.
 pub async fn list<K: Decode + Clone + Debug>(
     api: &Api<Decoded<K>>,
     params: &ListParams,
@@ -42,7 +44,7 @@ pub async fn list<K: Decode + Clone + Debug>(
     Ok(list.items.into_iter().map(Decoded::or_partial).collect())
 }
 
-/// Leaves out the partial objects, and names each on standard error.
+/// Leaves out the objects that could not be decoded fully, and names each on standard error.
 pub fn readable<K: Decode>(mut objects: Vec<K>) -> Vec<K> {
     let warn = |error: &_| crate::output::note(format!("warning: {error}"));
     objects.retain(|object| decode::check(object).inspect_err(warn).is_ok());
@@ -100,7 +102,7 @@ pub async fn changes(
     Ok(changes)
 }
 
-/// Like [`changes`], but an unreadable change is partial.
+/// Like [`changes`], but an unreadable change is returned with only its readable fields.
 pub async fn changes_or_partial(
     client: &Client,
     namespace: &str,
@@ -184,7 +186,8 @@ impl ClusterSnapshot {
         observed
     }
 
-    /// The owner of a cluster name at the witness. A deleted cluster of the same name owns nothing.
+    /// Which `PveCluster` has registered a cluster name at the witness (QNetd host). A deleted
+    /// cluster of the same name owns nothing.
     fn holder(&self, served: &ServedCluster, clusters: &[PveCluster]) -> Holder {
         let is_there = |uid: &str| clusters.iter().any(|one| one.uid().as_deref() == Some(uid));
         let is_same = served.cluster_name == self.cluster.effective_name();
@@ -204,7 +207,7 @@ pub fn is_connected(host: &PveHost) -> bool {
     conditions.into_iter().any(|c| c.type_ == kind::CONNECTED && c.status == "True")
 }
 
-/// The refusal for an unknown nodelist. The operator learns the nodelist from the members.
+/// The error message if the nodelist is unknown. The operator learns it from the members' agents.
 pub fn unknown_nodelist(cluster: &str) -> String {
     format!(
         "the nodelist of {cluster} is unknown, because no member's agent is connected; check the \

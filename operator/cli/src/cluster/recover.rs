@@ -79,7 +79,7 @@ async fn recover(
     }
     for name in &args.dead {
         let because = args.because.clone();
-        // A witness may return unchanged, so it is only declared away.
+        // A witness (QNetd host) may return unchanged, so it is declared away and not dead.
         let (host, kind) = match host_of(&desired, name) {
             Some(host) => (host, AbsenceKind::Dead),
             None => (name.clone(), AbsenceKind::Away),
@@ -117,7 +117,7 @@ fn refuse(args: &Args, snapshot: &ClusterSnapshot, desired: &DesiredCluster) -> 
         .and_then(|()| refuse_witness(args, witness))
 }
 
-/// Refuses if the survivors still have quorum, for example through a witness or `two_node`.
+/// Refuses if the survivors still have quorum, for example through a QDevice or `two_node`.
 fn refuse_if_quorate(args: &Args, snapshot: &ClusterSnapshot) -> Result<(), String> {
     let status = snapshot.cluster.status.as_ref();
     let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
@@ -134,8 +134,8 @@ fn refuse_if_quorate(args: &Args, snapshot: &ClusterSnapshot) -> Result<(), Stri
     Ok(())
 }
 
-/// A disconnected witness may vote for the other partition, so the administrator must confirm that
-/// it is off.
+/// A disconnected witness (QNetd host) may vote for the other partition, so the administrator must
+/// confirm that it is off.
 fn refuse_witness(args: &Args, witness: Option<&PveHost>) -> Result<(), String> {
     let Some(host) = witness else { return Ok(()) };
     let name = host.name_any();
@@ -265,7 +265,7 @@ fn confirm_powered_off(args: &Args, ask: Ask<'_>) -> anyhow::Result<Result<(), S
     Ok(Ok(()))
 }
 
-/// Waits until a recovery is planned or the timeout expires, and returns the last snapshot.
+/// Waits until a recovery is planned or the timeout expires, and returns the objects as last read.
 async fn proposed(
     client: &Client,
     namespace: &str,
@@ -328,7 +328,7 @@ mod tests {
         [vec![cluster], hosts.to_vec(), vec![change(7, "Recovery")]].concat()
     }
 
-    /// Runs `recover`, and returns the verdict, the prompts and the specs written.
+    /// Runs `recover`, and returns its result, the prompts and the specs written.
     async fn said(
         objects: &[Value],
         args: &Args,

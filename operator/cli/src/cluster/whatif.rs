@@ -99,8 +99,8 @@ struct Cluster {
     assumed: Vec<String>,
 }
 
-/// Runs `whatif`. The verdict is `Findings` if a failure is not survived, or if a split brain
-/// cannot be ruled out.
+/// Runs `whatif`. The exit code is 1 if a failure is not survived, or if a split brain cannot be
+/// ruled out.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let cluster = match &args.conf {
         None => {
@@ -401,7 +401,7 @@ mod tests {
         insta::assert_snapshot!(outputs + &transcript(&cluster(2, ""), "prod --all-pairs"));
     }
 
-    /// Three hosts that report this cluster, all well.
+    /// Three healthy hosts that report this cluster.
     fn observed() -> ObservedCluster {
         let mut hosts = offline::members(&cluster(3, "").text, &offline::Facts::new()).unwrap();
         for host in hosts.values_mut() {

@@ -1,4 +1,4 @@
-//! `conf lint`: checks how each program would read a file.
+//! `conf lint`: checks how corosync, Proxmox VE and pmxcfs would each parse a file.
 
 use anyhow::{Context as _, Result, bail};
 use clap::Args as ClapArgs;
@@ -52,7 +52,8 @@ impl Lint {
         };
         if let Some(encoding) = Encoding::detect(&bytes) {
             findings = vec![encoding.finding(&findings, readers[0])];
-            // The findings of the other readers are hidden, so their verdicts would be wrong.
+            // The findings for the parsers that were not selected are hidden, so their summaries
+            // would be wrong.
             readers.clear();
         }
         output::print(self.output, &findings, || text(&file, &findings, &readers))?;
@@ -91,7 +92,7 @@ fn text(file: &Input, findings: &[Finding], readers: &[Reader]) -> Text {
     text
 }
 
-/// Summarises how a reader treats the file.
+/// Summarises how one parser, such as corosync 3 or pmxcfs, treats the file.
 fn verdict(findings: &[Finding], reader: Reader) -> &'static str {
     let worst = findings.iter().filter(|finding| finding.reader == reader).map(|one| one.effect);
     match worst.min() {

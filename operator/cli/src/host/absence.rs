@@ -34,7 +34,7 @@ pub struct Statement {
     pub holds: Option<SignedDuration>,
 }
 
-/// Declares a host absent or, without a statement, withdraws the declaration.
+/// Declares that a host is powered off or, if no declaration is given, withdraws the current one.
 pub async fn run(
     name: &str,
     statement: Option<Statement>,
@@ -68,7 +68,8 @@ async fn try_once(
 ) -> anyhow::Result<Option<Verdict>> {
     let host = api.get(name).await.with_context(|| format!("cannot read PveHost {name}"))?;
     let host = host.or_partial();
-    // `host back` needs no facts about the host, and it removes an unreadable declaration.
+    // `host back` does not need the host's state, and it also removes a declaration that cannot be
+    // decoded.
     if statement.is_some() {
         decode::check(&host)?;
     }
@@ -159,7 +160,7 @@ mod tests {
         Statement { kind: AbsenceKind::Dead, because: "PDU port 7 off".to_owned(), holds }
     }
 
-    /// The verdict, and the values that were written to `spec.absence`.
+    /// The command's result, and the values that were written to `spec.absence`.
     async fn written(object: Value, statement: Option<Statement>) -> (Verdict, Vec<Value>) {
         let server = server(&[object]);
         let asked = ("n3", statement);

@@ -16,7 +16,8 @@ use rustls::pki_types::pem::PemObject as _;
 pub enum Authority {
     /// Only these, from `--certificate-authority`.
     Given(Vec<Vec<u8>>),
-    /// These from the kubeconfig, and the published ones, which `--server` may need.
+    /// These from the kubeconfig, plus those that Kubernetes publishes in the namespace, which
+    /// `--server` may need.
     Kubeconfig(Vec<Vec<u8>>),
 }
 

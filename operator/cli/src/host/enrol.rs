@@ -43,13 +43,14 @@ pub struct Request {
     pub host: HostName,
     /// The namespace of all objects made here.
     pub namespace: String,
-    /// The machine never becomes a member.
+    /// The machine only runs QNetd, and never becomes a member.
     pub witness: bool,
     /// Recreate the `ServiceAccount` of a host that is already enrolled.
     pub renew: bool,
     /// Seconds between two heartbeats.
     pub heartbeat_secs: u32,
-    /// Seconds after which the hosts arm high availability again by themselves.
+    /// Seconds after which the hosts re-arm HA on their own, if a change disarmed it and the
+    /// operator is unreachable.
     pub arm_after_secs: u32,
     /// The API server as the host reaches it.
     pub server: String,
@@ -221,7 +222,7 @@ fn account_object(owner: &Value) -> Value {
     json!({"metadata": {"ownerReferences": owner}, "automountServiceAccountToken": false})
 }
 
-/// Exactly the host's own objects, plus reading the changes of its namespace.
+/// RBAC rules for exactly the host's own objects, plus reading the `PveChange`s of its namespace.
 fn role_object(owner: &Value, request: &Request, account: &str) -> Value {
     let own = [request.host.as_str()];
     json!({

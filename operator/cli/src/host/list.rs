@@ -48,14 +48,15 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     if is_table && hosts.is_empty() && !all_namespaces {
         note(format!("no hosts found in the namespace {namespace}; try --all-namespaces"));
     }
-    // The table names an unreadable host in its row. Data for programs has only whole objects.
+    // The table names an unreadable host in its row. Output for programs has only fully decoded
+    // objects.
     let hosts = if is_table { hosts } else { read::readable(hosts) };
     let rows = || rows(&hosts, outage.is_some(), Timestamp::now());
     print_listing(*output, &hosts, |wide| table(rows(), wide, *all_namespaces))?;
     Ok(Verdict::Fine)
 }
 
-/// The cluster that has claimed a host.
+/// The `PveCluster` that manages a host.
 fn cluster_of(host: &PveHost) -> Option<&str> {
     Some(host.status.as_ref()?.cluster.as_ref()?.name.as_str())
 }
@@ -155,7 +156,8 @@ fn condition<'a>(status: &'a PveHostStatus, kind: &str) -> Option<(&'a str, &'a 
     Some((&found.status, &found.message))
 }
 
-/// The running version, and those of the files that differ from it.
+/// The `config_version` that corosync runs, and those in /etc/pve and on the local disk if they
+/// differ.
 fn config(status: &PveHostStatus) -> String {
     let files = status.files.clone().unwrap_or_default();
     let version = |file: Option<FileView>| file.map(|file| file.version);

@@ -234,14 +234,14 @@ mod tests {
         cluster
     }
 
-    /// n1, which remembers that the machine `old` has left as n3.
+    /// The host n1, which has recorded that the machine `old` was removed as node n3.
     fn remembering() -> Value {
         let mut n1 = host("n1", true, "one");
         n1["status"]["tombstones"] = json!([{"name": "n3", "nodeId": 3, "machineId": "old"}]);
         n1
     }
 
-    /// The verdict, and the values that were written to `spec.absence`.
+    /// The command's result, and the values that were written to `spec.absence`.
     async fn typed(objects: &[Value], because: Option<&str>) -> (Verdict, Vec<Value>) {
         let server = server(objects);
         let asked = ("n3", because.map(str::to_owned));
@@ -286,7 +286,7 @@ mod tests {
         assert_eq!(answer.unwrap().unwrap(), Verdict::Findings);
     }
 
-    /// The declarations that `recover` makes expire.
+    /// `recover` declares hosts dead only for a limited time.
     #[tokio::test]
     async fn an_expired_declaration_does_not_block_a_connected_host() {
         let ended = |connected| {

@@ -168,7 +168,7 @@ pub struct Manifests {
 /// What the objects of a file are used for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Purpose {
-    /// They are to be applied, so they get the API server's verdict.
+    /// They are to be applied, so they are validated as the API server would.
     Apply,
     /// They came from an API server, whose CRDs may have a newer status than this program knows.
     Report,

@@ -84,7 +84,7 @@ fn schema_of(crd: &Value) -> Value {
     crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"].clone()
 }
 
-/// A keyword that the checker skips would let the offline verdict drift from the API server's.
+/// If the checker skipped a schema keyword, offline validation could disagree with the API server.
 #[test]
 fn the_checker_knows_every_keyword_of_the_crds() {
     let known = "additionalProperties default description enum format items maxItems maxLength \

@@ -102,7 +102,7 @@ pub fn render<T: Into<Text>>(
     Ok(document.into_bytes().into())
 }
 
-/// Formats a duration as kubectl formats ages: in the largest unit of which there are two.
+/// Formats a duration as kubectl formats ages: in the largest unit that fits at least twice.
 pub fn age(secs: i64) -> String {
     let (minutes, hours, days) = (secs / 60, secs / 3600, secs / 86400);
     match secs {

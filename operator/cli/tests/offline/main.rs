@@ -1,4 +1,4 @@
-//! The offline commands as people run them: the built program, files in a folder, what comes out.
+//! Runs the offline commands of the built plugin on files in a directory, and checks their output.
 
 #![expect(clippy::unwrap_used, reason = "a test ends at the first thing that goes wrong")]
 

@@ -8,7 +8,8 @@ use serde_json::{Value, from_value, json};
 use crate::plugin::Plugin;
 use crate::server::{Server, stored_objects};
 
-/// Commands that show the cluster `prod`. Each seed runs one of them, and the list of its kind.
+/// Commands that show the cluster `prod`. Each random seed runs one of them, and the command that
+/// lists the modified object.
 const COMMANDS: [&str; 7] = [
     "plan prod",
     "status prod",

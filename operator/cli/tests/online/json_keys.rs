@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::plugin::Plugin;
 use crate::server::{Server, stored_objects};
 
-/// Each command with the arguments that together bring out all of its keys.
+/// Each command with the arguments that together make it print all of its JSON keys.
 const RUNS: [(&str, &[&str]); 12] = [
     ("conf show", &["device.conf", "odd.conf", "invalid.conf"]),
     ("conf lint", &["trap.conf"]),
@@ -32,7 +32,8 @@ const RUNS: [(&str, &[&str]); 12] = [
 /// Commands that print API objects, whose fields are in the list of CRD fields.
 const OBJECTS: [&str; 3] = ["hosts", "history prod", "import prod --conf corosync.conf"];
 
-/// Differs from the sample corosync.conf in nodes, ids, addresses, links and encryption, and has an unknown key.
+/// Differs from the sample corosync.conf in nodes, ids, addresses, links and encryption, and has an
+/// unknown key.
 const ODD: &str = "nodelist {
   node {
     name: n1

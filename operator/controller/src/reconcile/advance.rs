@@ -1,9 +1,10 @@
-//! Advances an open change: releases its next stage, finishes it, or waits.
+//! Advances an open (unfinished) change: releases its next stage to the hosts, finishes it, or
+//! waits.
 //!
-//! Pure. A host's confirmation of a stage counts only if the state that the host reports agrees,
-//! because a successful reload command proves nothing about other nodes. A stage is never skipped
-//! and a release is never withdrawn: the hosts finish a released stage with or without the
-//! operator.
+//! This module does no I/O. A host's confirmation of a stage counts only if the state that the host
+//! reports agrees, because a successful reload command proves nothing about other nodes. A stage is
+//! never skipped and a release is never withdrawn: the hosts finish a released stage with or
+//! without the operator.
 
 mod progress;
 
@@ -38,7 +39,7 @@ pub struct OpenChange {
     pub approved: bool,
     /// Its stages, in order. Never empty.
     pub stages: Vec<Stage>,
-    /// The highest released stage, counted from 1; 0 before the first.
+    /// The highest stage that the hosts may start, counted from 1; 0 before the first.
     pub released: u32,
     /// Its object, or its cluster, is being deleted.
     pub ending: bool,
@@ -53,7 +54,7 @@ impl OpenChange {
     }
 }
 
-/// The inputs of `drive` other than the change.
+/// The inputs for deciding a change's next step, other than the change itself.
 #[derive(Debug, Clone, Copy)]
 pub struct AdvanceContext<'a> {
     /// The observed hosts.
@@ -109,7 +110,7 @@ pub enum Next {
     Ask(Need),
     /// Wait for this reason.
     Wait(String),
-    /// Wait for a witness, for this reason.
+    /// Wait for QDevice certificates, for this reason.
     WaitForWitness(String),
 }
 
@@ -136,8 +137,9 @@ pub fn drive(change: &OpenChange, context: AdvanceContext<'_>) -> Next {
     }
 }
 
-/// Whether a host has started a later stage than the released one. That happens when a restore of
-/// the API server loses a release. The release must be repeated, or the change would wait forever.
+/// Whether a host has started a later stage than the one that the operator has released. That
+/// happens when etcd is restored from a backup that predates the release. The release must be
+/// repeated, or the change would wait forever.
 fn was_released_further(change: &OpenChange, hosts: &BTreeMap<HostName, HostView>) -> bool {
     let of = |view: &HostView| {
         let applied = view.applied.as_ref().filter(|applied| change.is_of(applied))?;
@@ -158,12 +160,12 @@ pub(super) fn current_stage(change: &OpenChange) -> Option<&Stage> {
     change.stages.get(index)
 }
 
-/// The stage after the released one.
+/// The next stage to release to the hosts.
 pub(super) fn next_stage(change: &OpenChange) -> Option<&Stage> {
     change.stages.get(usize::try_from(change.released).ok()?)
 }
 
-/// Starts a change that has no released stage, or drops it if it is obsolete.
+/// Starts a change of which no stage has been released to the hosts, or drops it if it is obsolete.
 fn before(change: &OpenChange, context: AdvanceContext<'_>) -> Next {
     let superseded = |why: &str| Next::Finish(Ending::Superseded, why.to_owned());
     if change.ending || context.generation.is_none() {
@@ -182,7 +184,8 @@ fn before(change: &OpenChange, context: AdvanceContext<'_>) -> Next {
     if let Some(why) = outdated(change, context.hosts, parent) {
         return superseded(why);
     }
-    // The change could never start, and no recovery is planned while it waits.
+    // A change that needs an absent host could never start, and no quorum recovery is planned while
+    // it waits.
     let mut hosts = change.stages.iter().flat_map(Stage::hosts);
     match hosts.find_map(|host| gone(host, context.hosts.get(host))) {
         Some(why) => superseded(&why),
@@ -203,8 +206,8 @@ fn is_lost(change: &OpenChange, hosts: &BTreeMap<HostName, HostView>) -> bool {
 }
 
 /// Releases the next stage or ends the change, once all hosts have applied the current stage. A
-/// change that is being deleted continues if its next stage restores missing votes and can start
-/// now.
+/// change that is being deleted continues if its next stage restores missing quorum votes and can
+/// start now.
 fn at_boundary(change: &OpenChange, context: AdvanceContext<'_>) -> Next {
     let Some(next) = next_stage(change) else {
         return Next::Finish(Ending::Succeeded, "applied on all hosts".to_owned());
@@ -238,8 +241,8 @@ fn step(change: &OpenChange, context: AdvanceContext<'_>, parent: Option<Digest>
     if context.paused && rests {
         return Next::Wait(format!("stage {} waits: paused", change.released + 1));
     }
-    // A risky stage would wait for the watchdog forever, even if a vote is missing until it has
-    // run.
+    // A risky stage would wait forever for the HA watchdog to stop. So the change ends, even if a
+    // quorum vote stays missing without that stage.
     let may_end = rests || stage.risk > Risk::Live;
     if context.disarms && may_end && lacks_disarming(change, context.hosts) {
         let why = "the remaining stages need high availability disarmed, which requires a new plan";
@@ -262,8 +265,8 @@ fn step(change: &OpenChange, context: AdvanceContext<'_>, parent: Option<Digest>
     }
 }
 
-/// Whether votes are missing until `next` has run: it restores them itself, or the current stage
-/// stopped corosync-qdevice.
+/// Whether quorum votes are missing until `next` has run: it restores them itself, or the current
+/// stage stopped corosync-qdevice.
 fn restores_votes(change: &OpenChange, next: &Stage) -> bool {
     let stopped = |stage: &Stage| stage.has_action(&Action::StopDevice {});
     next.restores_votes() || current_stage(change).is_some_and(stopped)
@@ -281,14 +284,15 @@ fn mixed(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> Option<String> 
     Some(format!("{first} and {other} run different corosync versions: finish the upgrade first"))
 }
 
-/// Returns a message if a watchdog runs on a host that this stage may stall, because HA became
-/// active after the change started. The guards cover the first stage.
+/// Returns a message if an HA watchdog runs on a host that this stage may stall, because HA became
+/// active after the change started. The plan's safety checks (guards) cover the first stage.
 fn may_reset(
     change: &OpenChange,
     stage: &Stage,
     hosts: &BTreeMap<HostName, HostView>,
 ) -> Option<String> {
-    // The guards decide this for a recovery, which loses quorum again without its next stage.
+    // A quorum recovery is exempt, because it would lose quorum again without its next stage. The
+    // plan's safety checks (guards) decide for it.
     let recovers = stage.risk == Risk::Recovery;
     let exposed = change.released > 0 && stage.risk > Risk::Live && !recovers;
     let resets = |host: &&HostName| hosts.get(*host).is_some_and(|view| view.ha.may_reset());
@@ -296,8 +300,8 @@ fn may_reset(
     Some(Refusal::HaActive { host: host.clone() }.to_string())
 }
 
-/// Whether a remaining stage would wait forever for a watchdog. At planning time, either no
-/// watchdog ran or the spec did not allow disarming it.
+/// Whether a remaining stage would wait forever for an HA watchdog to stop. At planning time,
+/// either no watchdog ran or the spec did not allow disarming it.
 fn lacks_disarming(change: &OpenChange, hosts: &BTreeMap<HostName, HostView>) -> bool {
     let needs_none =
         |stage: &Stage| stage.has_action(&Action::DisarmHa {}) || stage.risk == Risk::Recovery;
@@ -347,8 +351,8 @@ fn outdated(
     parent: Option<Digest>,
 ) -> Option<&'static str> {
     let stage = next_stage(change)?;
-    // A removal that was approved while a dead node ran must not start when it goes offline
-    // again.
+    // If a node that was declared dead is seen running, drop its removal. Otherwise an earlier
+    // approval would start it when the node goes offline again.
     let released = usize::try_from(change.released).unwrap_or(usize::MAX);
     let mut rest = change.stages.iter().skip(released);
     if let Some(why) = rest.find_map(|stage| removes_live_node(stage, hosts)) {
@@ -364,7 +368,8 @@ fn outdated(
         Some(parent) if replaced(stage, hosts, parent) => {
             Some("corosync.conf was replaced on all hosts after this change was planned")
         }
-        // The repair is planned as soon as no change is open.
+        // The edited file is repaired by a new change, which is planned only once this one has
+        // ended.
         Some(parent) => (change.released == 0 && has_drifted_member(stage, hosts, parent))
             .then_some("a host's local corosync.conf was edited and differs from /etc/pve"),
         None => stage
@@ -375,8 +380,8 @@ fn outdated(
     }
 }
 
-/// Returns why a node that this stage removes as dead no longer counts as dead. The guards do not
-/// check later stages again, and the machine may have been powered on since the first.
+/// Returns why a node that this stage removes as dead no longer counts as dead. The plan's safety
+/// checks (guards) run only before the first stage, and the machine may have been powered on since.
 fn removes_live_node(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> Option<&'static str> {
     let dead = stage.actions.values().flatten().filter_map(|action| match action {
         Action::Bury(gone) if gone.keeps_key.is_some() => Some(gone.name.as_str()),

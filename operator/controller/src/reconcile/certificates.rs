@@ -1,6 +1,6 @@
-//! Finds the certificates that a change still waits for. A witness signs the requests in the
-//! cluster's entry asynchronously. For an external QNetd, an administrator puts the certificates
-//! into a Secret.
+//! Finds the QDevice certificates that a change still waits for. A witness (managed QNetd host)
+//! asynchronously signs the requests in the cluster's entry in its status. For an external QNetd,
+//! an administrator puts the certificates into a Secret.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ pub fn issued<'a>(host: &HostView, witnesses: &'a BTreeMap<HostName, Witness>) -
     found.map_or(Issued::Unsigned(certificate.authority), Issued::Here)
 }
 
-/// Why the next stage cannot begin without a witness.
+/// Why the next stage has to wait for QDevice certificates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Awaited {
     /// The message.

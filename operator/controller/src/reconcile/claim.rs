@@ -1,5 +1,5 @@
-//! The contents of `status.cluster`, which the operator writes on each host that a cluster has
-//! claimed.
+//! Builds a host's claim: `status.cluster`, which the operator writes on each host that a cluster
+//! manages.
 
 use kube::ResourceExt;
 use pvecm_core::ids::HostName;
@@ -9,7 +9,7 @@ use pvecm_crds::host::{HostCluster, NodeRootKey};
 
 use super::observe::Observation;
 
-/// The claim that a host should have, or `None` if the cluster's object is gone.
+/// The `status.cluster` that a host should have, or `None` if the PveCluster is gone.
 pub(super) fn desired(seen: &Observation, host: &HostName) -> Option<HostCluster> {
     let cluster = seen.cluster.as_ref()?;
     Some(HostCluster {
@@ -22,8 +22,8 @@ pub(super) fn desired(seen: &Observation, host: &HostName) -> Option<HostCluster
     })
 }
 
-/// Whether a host's claim differs from the desired one in anything but the digest, which has its
-/// own rule.
+/// Whether a host's `status.cluster` differs from the desired one. `configDigest` is ignored,
+/// because the caller decides when to update it.
 pub(super) fn is_outdated(
     seen: &Observation,
     host: &HostName,
@@ -34,7 +34,8 @@ pub(super) fn is_outdated(
     desired.is_some_and(|desired| claim != Some(&desired))
 }
 
-/// The last report of a dead host counts here, because it identifies the key on that host's disk.
+/// Root's public SSH key of each host. The last report of a dead host counts here, because it
+/// identifies the key on that host's disk.
 fn root_keys(seen: &Observation) -> Vec<NodeRootKey> {
     seen.hosts.values().filter_map(|host| host.status.as_ref()?.root_key()).take(384).collect()
 }

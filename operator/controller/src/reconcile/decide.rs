@@ -1,7 +1,8 @@
-//! Decides the result of a reconcile: the cluster's state and at most one effect.
+//! Decides the result of a reconcile: the cluster's state and at most one write (effect).
 //!
-//! Pure. An open change comes first, even if the spec has changed since. Claims on hosts come next,
-//! and then the planner's proposal, which the guards must accept.
+//! This module does no I/O. An open (unfinished) change comes first, even if the spec has changed
+//! since. Claiming hosts, by writing their `status.cluster`, comes next. The planner's proposal
+//! comes last, and must pass the safety checks (guards).
 
 use std::time::Duration;
 
@@ -32,23 +33,23 @@ use crate::heartbeat::Liveness;
 
 /// The number of changes to keep per cluster.
 const HISTORY_LIMIT: usize = 20;
-/// The number of consecutive failures allowed per generation.
+/// The number of consecutive failed changes allowed per spec generation.
 const TRIES: usize = 3;
 /// How long to wait after the first and the second failure.
 const DELAYS: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(15)];
 
-/// The delay until the next reconcile after hosts were released. Their updates no longer trigger
-/// one, and the status is outdated until then.
+/// The delay until the next reconcile after the cluster stopped managing some hosts. Their updates
+/// no longer trigger one, and the status is outdated until then.
 const AFTER_RELEASE: Duration = Duration::from_secs(1);
 
 /// A write to the API server.
 #[derive(Debug)]
 pub enum Effect {
-    /// Claim these hosts, or update their claims.
+    /// Mark these hosts as managed by this cluster (claim them), or update their `status.cluster`.
     Claim(Vec<HostName>),
-    /// Release the claim on these hosts.
+    /// Clear `status.cluster` of these hosts, so that this cluster no longer manages them.
     ReleaseHosts(Vec<HostName>),
-    /// Add, update or remove the cluster's entry at a witness.
+    /// Add, update or remove the cluster's entry at a witness (QNetd host).
     RegisterAtWitness(witness_registration::Registration),
     /// Create the change.
     Create(Box<Plan<Proven>>),
@@ -60,7 +61,7 @@ pub enum Effect {
     Release(u32),
     /// Write the open change's outcome.
     Finish(Ending, String),
-    /// Add or remove the finalizer that keeps the PveCluster until its hosts are separated.
+    /// Add or remove the finalizer that keeps the PveCluster until its hosts are standalone.
     SetClusterFinalizer(bool),
     /// Remove the finalizer from this finished change.
     RemoveFinalizer(String),
@@ -151,7 +152,7 @@ fn namesake(seen: &Observation) -> Option<Verdict> {
     Some(Verdict::new(Status::Stalled, reason::NAME_TAKEN, sentence))
 }
 
-/// The planner's report as a verdict.
+/// Converts the planner's report to the cluster's state, reason and message.
 fn reported(seen: &Observation, report: Report) -> Verdict {
     let (stand, reason) = match report.state {
         State::Settled => (Status::Settled, reason::AS_WANTED),
@@ -170,7 +171,7 @@ fn reported(seen: &Observation, report: Report) -> Verdict {
     Verdict { waiting: report.waiting_for, ..Verdict::new(stand, reason, report.sentence) }
 }
 
-/// Runs the planner and checks its proposal with the guards.
+/// Runs the planner, and the safety checks (guards) on its proposal.
 fn next_change(seen: &Observation, desired: &DesiredCluster) -> Verdict {
     let Planned { report, plan: proposed } = seen.planned(desired).clone();
     let verdict = reported(seen, report);
@@ -270,7 +271,7 @@ fn is_early(seen: &Observation) -> bool {
 }
 
 /// Returns the hosts of an open change whose `PveHost`s were recreated. Their agents apply no
-/// change until they are claimed again.
+/// change until the operator writes `status.cluster` again.
 fn reenrolled(seen: &Observation) -> Vec<HostName> {
     let hosts = seen.view.hosts.iter().filter(|_| !dissolution::ends(seen));
     hosts.filter(|(_, view)| view.claim == Claim::Free).map(|(name, _)| name.clone()).collect()
@@ -286,8 +287,8 @@ fn release(change: &OpenChange, stage: u32) -> Verdict {
     working(summary.unwrap_or_default()).with(Effect::Release(stage))
 }
 
-/// Releases the first stage after running the guards again. The change may have waited days for
-/// approval, and a link that it relies on may be down by now.
+/// Lets the hosts start the first stage, after running the safety checks (guards) again. The change
+/// may have waited days for approval, and a link that it relies on may be down by now.
 fn begin(
     seen: &Observation,
     (change, object): (&OpenChange, &PveChange),
@@ -301,7 +302,8 @@ fn begin(
     let summary = object.spec.plan.summary.clone();
     let again = Plan::proposed(*parent, *generation, summary, stages.clone());
     match guard(again, desired, &seen.view) {
-        // The guards only judge this change. The planner also checks the ones that follow it.
+        // The safety checks only judge this change. The planner also checks the ones that follow
+        // it.
         Ok(_) => match &seen.planned(desired).report {
             report @ Report { state: State::Blocked(_), .. } => reported(seen, report.clone()),
             Report { .. } => release(change, 1),
@@ -314,8 +316,8 @@ fn begin(
     }
 }
 
-/// Whether the cluster no longer needs a change that the guards refuse: it matches its spec, or
-/// another plan passes the guards. Waiting would then block that plan forever.
+/// Whether the cluster no longer needs a change that the safety checks (guards) refuse: it matches
+/// its spec, or another plan passes them. Waiting would then block that plan forever.
 fn has_alternative(seen: &Observation, desired: &DesiredCluster) -> bool {
     let Planned { report, plan } = seen.planned(desired);
     match plan {
@@ -324,9 +326,9 @@ fn has_alternative(seen: &Observation, desired: &DesiredCluster) -> bool {
     }
 }
 
-/// Returns the hosts whose claim has to be written: unclaimed hosts, and this cluster's hosts whose
-/// claim is outdated. A cluster that is being dissolved claims no host. A member of another cluster
-/// is skipped, because the spec lists it by mistake.
+/// Returns the hosts whose `status.cluster` (claim) has to be written: unclaimed hosts, and this
+/// cluster's hosts whose claim is outdated. A cluster that is being dissolved claims no host. A
+/// member of another cluster is skipped, because the spec lists it by mistake.
 fn unclaimed(seen: &Observation) -> Vec<HostName> {
     let ends = dissolution::ends(seen);
     let due = seen.view.hosts.iter().filter(|(name, view)| match view.claim {
@@ -336,8 +338,8 @@ fn unclaimed(seen: &Observation) -> Vec<HostName> {
             let status = seen.hosts.get(*name).and_then(|host| host.status.as_ref());
             let claim = status.and_then(|status| status.cluster.as_ref());
             let named = claim.and_then(|claim| claim.config_digest.as_ref());
-            // When a PveCluster is recreated, its old changes are deleted a moment later, with the
-            // configurations in them.
+            // A host must report corosync.conf again if no change contains it any more. That
+            // happens just after a PveCluster is recreated, when its old changes are deleted.
             let lacks_text = view.pmxcfs_file.as_ref().is_some_and(|file| file.text.is_none());
             let is_known = seen.known_digest.is_some();
             (is_known || lacks_text) && named != seen.known_digest.as_ref()
@@ -418,9 +420,9 @@ fn is_in_other_cluster(seen: &Observation, view: &HostView) -> bool {
     configs.any(|config| config.cluster_name.as_str() != own)
 }
 
-/// Returns the claimed hosts to release: the spec does not list them, they keep no state of this
-/// cluster, and no nodelist contains them. Until then, the claim records that the host may be
-/// removed from this cluster.
+/// Returns the hosts that the cluster stops managing: the spec does not list them, they keep no
+/// state of this cluster, and no nodelist contains them. Until then, their `status.cluster` records
+/// that they may be removed from this cluster.
 fn no_longer_ours(seen: &Observation) -> Vec<HostName> {
     let Some(cluster) = seen.cluster.as_ref().filter(|_| seen.open.is_none()) else {
         return Vec::new();
@@ -439,8 +441,8 @@ fn no_longer_ours(seen: &Observation) -> Vec<HostName> {
     free.map(|(name, _)| name.clone()).collect()
 }
 
-/// Whether a witness entry may be written regardless of the planner. That applies to its removal,
-/// and to an open change that needs certificate requests signed.
+/// Whether the cluster's entry at a witness (QNetd host) may be written regardless of the planner.
+/// That applies to its removal, and to an open change that needs certificate requests signed.
 fn is_for_now(due: &witness_registration::Registration, seen: &Observation) -> bool {
     let paused = seen.cluster.as_ref().is_none_or(|cluster| cluster.spec.rollout.paused);
     due.entry.is_none() || seen.open.is_some() && !paused

@@ -1,4 +1,4 @@
-//! Performs the single effect of a reconcile, which was decided from live reads.
+//! Performs the single write (effect) of a reconcile, which was decided from uncached reads.
 //!
 //! Every effect is idempotent. A change's name follows from its number, and fields are applied
 //! under one field manager. Where a second writer matters, the write is conditional on the
@@ -145,7 +145,8 @@ fn seal(hosts: &BTreeMap<HostName, String>, seen: &Observation) -> Result<Vec<Se
     hosts.iter().map(seal).collect()
 }
 
-/// Claims hosts for this cluster. Each write is conditional, so the first claim wins.
+/// Claims hosts for this cluster by writing their `status.cluster`. Each write is conditional, so
+/// the first cluster wins.
 async fn claim(names: &[HostName], seen: &Observation, access: &ApiClient) -> Result<(), ApiError> {
     let desired = |name| Some((seen.hosts.get(name)?, super::claim::desired(seen, name)?));
     let claims = names.iter().filter_map(desired).map(|(host, claim)| {
@@ -161,7 +162,7 @@ async fn claim(names: &[HostName], seen: &Observation, access: &ApiClient) -> Re
     futures::future::try_join_all(claims).await.map(drop)
 }
 
-/// Releases the claims on hosts that are unchanged since they were read.
+/// Clears `status.cluster` on the hosts that are unchanged since they were read.
 async fn release_hosts(
     names: &[HostName],
     seen: &Observation,
@@ -179,9 +180,9 @@ async fn release_hosts(
     Ok(())
 }
 
-/// Writes or removes the cluster's entry at a witness. The write is conditional, so the first
-/// cluster to register a name keeps it. One field manager per name lets several clusters share the
-/// list.
+/// Writes or removes the cluster's entry at a witness (QNetd host). The write is conditional, so
+/// the first cluster to register a name keeps it. One field manager per name lets several clusters
+/// share the list.
 async fn register(
     due: Registration,
     seen: &Observation,
@@ -243,7 +244,7 @@ fn object(plan: &Plan<Proven>, number: u64, cluster: &PveCluster) -> Result<PveC
     Ok(change)
 }
 
-/// Releases a stage. The finalizer is added first, before any host can act.
+/// Lets the hosts start a stage. The finalizer is added first, before any host can act.
 async fn release(stage: u32, seen: &Observation, access: &ApiClient) -> Result<Applied, ApiError> {
     let Some((change, object)) = &seen.open else { return Ok(Applied::Nothing) };
     let held = object.finalizers().iter().any(|name| name == IN_FLIGHT);
@@ -297,7 +298,7 @@ async fn finish(
 
 /// Writes the open change's status with the hosts' current results and one edit. The write is
 /// conditional on the version that this reconcile last read or wrote, so a stale reconcile never
-/// withdraws a release.
+/// lowers `releasedStage`.
 async fn write(
     seen: &Observation,
     access: &ApiClient,

@@ -29,8 +29,8 @@ pub fn hold(seen: &Observation) -> Option<bool> {
     }
 }
 
-/// Whether the cluster has no claimed host, no witness entry and no open change. Dead hosts are
-/// ignored.
+/// Whether the cluster manages no host, is not registered at a witness (QNetd host), and has no
+/// unfinished change. Dead hosts are ignored.
 fn is_over(seen: &Observation) -> bool {
     let mut hosts = seen.view.hosts.values();
     let has_hosts = hosts.any(|view| view.claim == Claim::Ours && view.declared_dead().is_none());

@@ -83,7 +83,7 @@ fn log_release(stage: u32) {
 }
 
 fn log(seen: &Observation, news: ClusterEvent, note: &str) {
-    // A change that was just created is not in the observation yet.
+    // A change that was just created is not among the objects that this reconcile read.
     let change = seen.open.as_ref().map_or(seen.view.last_change.next(), |(open, _)| open.number);
     tracing::info!(change = change.0, reason = ?news, note, "change updated");
 }

@@ -1,5 +1,5 @@
 //! Relays data to the hosts of a change: encrypted secrets from other hosts, the key from a Secret,
-//! and certificates that a witness issued.
+//! and certificates that a witness (QNetd host) issued.
 //!
 //! Only the receiver can decrypt a secret, and only the host with the private key can use a
 //! certificate. Both are copied into the PveChange, which the receiver may read, and removed after
@@ -89,7 +89,8 @@ fn sealed_by_hosts(
     hosts: &BTreeMap<HostName, Arc<PveHost>>,
 ) -> Vec<SealedFor> {
     let number = i64::try_from(change.number.0).unwrap_or(i64::MAX);
-    // Any other host could offer a key of its own choice, and the receiver would install it.
+    // Relay only from the senders that the plan names. Any other host could offer a key of its own
+    // choice, and the receiver would install it.
     let actions = change.stages.iter().flat_map(|stage| &stage.actions);
     let routes = actions.flat_map(|(sender, own)| {
         own.iter().flat_map(Action::receivers).map(move |(receiver, _)| (sender, receiver))

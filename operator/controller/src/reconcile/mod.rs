@@ -1,4 +1,4 @@
-//! Reconciles one cluster: observe -> validate -> plan -> guard -> dispatch -> report.
+//! Reconciles one cluster: observe -> validate -> plan -> check the plan -> write -> report.
 //!
 //! A reconcile first decides from the watch caches, which costs no request. If a write is needed,
 //! it reads the objects from the API server, decides again and performs that second decision,
@@ -46,17 +46,17 @@ pub use spans::Stages;
 pub use status::quorum::{Prediction, Question};
 pub use status::ssh_keys::Unshared;
 
-/// The finalizer on a change from its first released stage until its outcome.
+/// The finalizer on a change, from when the hosts may start its first stage until it ends.
 pub const IN_FLIGHT: &str = "pvecm.io/in-flight";
 
-/// The finalizer on a cluster whose deletion separates its hosts.
+/// The finalizer on a cluster whose deletion makes its hosts standalone.
 pub const DISSOLVES: &str = "pvecm.io/dissolve";
 
 /// The resync period of an idle cluster. Watches trigger all other reconciles.
 const IDLE_RESYNC: Duration = Duration::from_mins(10);
 /// The resync period of a cluster that waits for a report or an administrator.
 const WAITING: Duration = Duration::from_secs(30);
-/// The approximate time that hosts need to start a released stage.
+/// The approximate time that hosts need to start a stage after the operator allows it.
 const BEGUN: Duration = Duration::from_millis(100);
 /// The number of consecutive failures from which the status reports the error.
 const REPORT_AFTER_FAILURES: u32 = 3;
@@ -67,7 +67,7 @@ pub enum Error {
     /// Nothing could be observed.
     #[error("cannot observe the cluster")]
     Observe(#[from] ObserveError),
-    /// The effect could not be carried out.
+    /// The write that the reconcile decided on failed.
     #[error("cannot perform the next step")]
     Dispatch(#[from] DispatchError),
     /// The status could not be written.
@@ -99,10 +99,10 @@ async fn reconcile_once(key: ClusterKey, context: Arc<Context>) -> Option<Durati
             context.stages.passed(&seen, &sent, (context.time)());
             events::tell(&seen, &sent, &context).await;
             let reported = match sent {
-                // The object is no longer there to report in.
+                // The PveCluster is gone, so there is no status to write.
                 Applied::DeletionAllowed => Ok(()),
-                // The observation predates the release, which triggers another reconcile that
-                // reports the new stage.
+                // The objects were read before the stage was released to the hosts. That write
+                // triggers another reconcile, which reports the new stage.
                 Applied::Released(..) => tokio::time::sleep(BEGUN).map(Ok).await,
                 _ => report(&seen, &verdict, &context).await.map_err(Error::Report),
             };
@@ -131,7 +131,7 @@ struct Done {
     sent: Applied,
 }
 
-/// Observes, decides, and performs at most one effect.
+/// Reads the cluster's objects, decides, and performs at most one write (effect).
 async fn step(key: &ClusterKey, context: &Context) -> Result<Done, Error> {
     let seen = observe(key, ReadFrom::Cache, context).await?;
     let verdict = decide(&seen);

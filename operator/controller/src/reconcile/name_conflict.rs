@@ -1,5 +1,5 @@
-//! Two `PveCluster` objects with the same cluster name in one namespace: the first one keeps the
-//! name. Pure.
+//! Detects two `PveCluster` objects with the same cluster name in one namespace. The older one
+//! keeps the name.
 //!
 //! The operator identifies a host's cluster by the name in its corosync.conf. With two clusters of
 //! one name, a host of one would look like a member of the other, and its configuration could be

@@ -40,7 +40,7 @@ pub enum ObserveError {
     /// A read failed.
     #[error("cannot read the cluster's objects")]
     Access(#[from] ApiError),
-    /// The cluster or one of its changes is partial.
+    /// The cluster or one of its changes has a field that cannot be decoded.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
     /// An object has a value that its schema should have rejected.
@@ -62,11 +62,12 @@ pub struct Observation {
     pub cluster: Option<Arc<PveCluster>>,
     /// Another cluster of this namespace that had the same name first.
     pub namesake: Option<String>,
-    /// The existing hosts that the spec or an open change lists, or that this cluster has claimed.
+    /// The existing hosts that the spec or an unfinished change lists, or whose `status.cluster`
+    /// names this cluster.
     pub hosts: BTreeMap<HostName, Arc<PveHost>>,
     /// The heartbeat state of these hosts and of the spec's witness.
     pub heard: BTreeMap<HostName, Liveness>,
-    /// The cluster's current and former witnesses.
+    /// The cluster's current and former witnesses (QNetd hosts).
     pub witnesses: BTreeMap<HostName, Witness>,
     /// The certificates for an external QNetd, if the spec refers to a Secret.
     pub secret: Option<secret::Found>,
@@ -74,15 +75,15 @@ pub struct Observation {
     pub changes: Vec<Arc<PveChange>>,
     /// The change without an outcome, the oldest first if there are several.
     pub open: Option<(OpenChange, Arc<PveChange>)>,
-    /// The deadline for the host that joins in the open change's next stage, if that stage is
-    /// released now.
+    /// The deadline for the host that joins in the open change's next stage, if that stage starts
+    /// now.
     pub join_deadline: Option<Timestamp>,
     /// The planner's input.
     pub view: ObservedCluster,
     /// The digest of the active corosync.conf, if a stored change contains the file. Hosts then
     /// need not report its content.
     pub known_digest: Option<String>,
-    /// How long ago this process first saw the last outcome.
+    /// How long ago this operator process first saw that the last change had ended.
     pub outcome_age: Duration,
     /// The planner's result, once it was needed.
     planned: OnceLock<Planned>,
@@ -114,7 +115,8 @@ pub async fn observe(
 ) -> Result<Observation, ObserveError> {
     let cluster = read_cluster(key, source, context).await?;
     let changes = read_changes(key, source, context).await?;
-    // An unreadable change may be running, and even a finished one has reserved versions.
+    // An unreadable change may be running. Even a finished one has `config_version`s that must not
+    // be reused.
     cluster.as_deref().map_or(Ok(()), decode::check)?;
     changes.iter().try_for_each(|change| decode::check(&**change))?;
     let uid = cluster.as_ref().and_then(|cluster| cluster.uid());
@@ -179,7 +181,8 @@ pub async fn observe(
     })
 }
 
-/// Uses the joining host's own clock, so the operator's clock may differ from it by any amount.
+/// Computes the deadline of a join by the joining host's own clock, so the operator's clock may
+/// differ from it by any amount.
 fn join_deadline(change: &OpenChange, key: &ClusterKey, context: &Context) -> Option<Timestamp> {
     let stage = next_stage(change).filter(|stage| stage.course == Course::Start)?;
     let joiner = stage.joining.values().next()?;
@@ -228,7 +231,7 @@ fn names(
     wanted.chain(working.into_iter().map(ToString::to_string)).collect()
 }
 
-/// Whether this cluster lists the host or has claimed it.
+/// Whether this cluster lists the host, or the host's `status.cluster` names this cluster.
 fn is_of(
     host: &PveHost,
     cluster: Option<&PveCluster>,

@@ -33,7 +33,7 @@ impl Stages {
         };
         let uid = object.uid().unwrap_or_default();
         let mut known = self.0.lock();
-        // A stage that another process released counts from when this process first saw it.
+        // A stage that another operator replica started counts from when this process first saw it.
         let first = Seen { change: uid.clone(), stage: change.released, since: now };
         let was = known.get(&seen.key).filter(|was| was.change == uid).cloned().unwrap_or(first);
         let (stage, outcome) = match sent {
@@ -71,7 +71,7 @@ const fn ended_badly(ending: Ending) -> bool {
     matches!(ending, Ending::RolledBack | Ending::Failed)
 }
 
-/// Returns a stage's summary, or `None` before the first release.
+/// Returns a stage's summary, or `None` before the change has started.
 fn summary(change: &OpenChange, stage: u32) -> Option<&str> {
     let index = usize::try_from(stage).ok()?.checked_sub(1)?;
     change.stages.get(index).map(|stage| stage.summary.as_str())

@@ -86,7 +86,7 @@ async fn write(
 ) -> Result<(), ApiError> {
     let target =
         Target { namespace: &key.namespace, name: &key.name, version: None, manager: MANAGER };
-    // One host's odd values must not make the API server refuse the whole status.
+    // Out-of-bounds values from one host must not make the API server refuse the whole status.
     let status = pvecm_crds::bounds::cluster_status(status).json;
     context.access.apply_status::<PveCluster>(target, &status).await.map(drop)
 }

@@ -43,7 +43,7 @@ const GROUP: &str = "/apis/pvecm.io/v1alpha1/namespaces/pve";
 struct Server {
     /// Path to object.
     objects: BTreeMap<String, Value>,
-    /// The names in lists of clusters, by path and field manager.
+    /// The entries of a witness's `status.clusters`, by object path and field manager.
     served: BTreeMap<(String, String), BTreeSet<String>>,
     writes: Vec<String>,
 }
@@ -95,15 +95,15 @@ impl Server {
         self.serve(&at, uri.query().unwrap_or_default(), &mut body);
         let held = self.objects.entry(at).or_insert_with(|| json!({}));
         if path.contains("pvechanges") && path.ends_with("/status") {
-            // The operator owns all of it, so omitted fields are removed.
+            // The operator owns the whole status of a change, so omitted fields are removed.
             held["status"] = Value::Null;
         }
         merge(held, body);
         (200, held.clone())
     }
 
-    /// Server-side apply on the list of clusters of a witness: each manager has its own entries in
-    /// it.
+    /// Server-side apply on `status.clusters` of a witness (QNetd host). Each field manager has its
+    /// own entries in it.
     fn serve(&mut self, at: &str, query: &str, body: &mut Value) {
         if !at.contains("pvehosts") {
             return;
@@ -183,7 +183,8 @@ fn lease() -> Lease {
     serde_json::from_value(json!({"spec": {"renewTime": "2026-01-01T00:00:00.000000Z"}})).unwrap()
 }
 
-/// With `just_started` the host's Lease is known and has not moved yet.
+/// Builds the operator's context. With `just_started`, the operator has listed the host's Lease but
+/// has not seen a renewal yet.
 fn hearing(server: &Shared, leadership: Leadership, just_started: bool) -> Arc<Context> {
     let held = server.lock().unwrap();
     let of = |plural: &str| {
@@ -250,7 +251,8 @@ async fn claims_creates_and_releases_with_one_effect_per_reconcile() {
 
     let created = pass(&server).await;
     assert_eq!(created[0], format!("POST {GROUP}/pvechanges"));
-    // The host's ledger knows numbers up to 41: a restored control plane must not use one again.
+    // The agent has recorded change numbers up to 41. A control plane that was restored from a
+    // backup must not reuse one.
     let change: PveChange = object(&server, "pvechanges/prod-42").unwrap();
     assert_eq!(change.metadata.owner_references.unwrap()[0].block_owner_deletion, Some(false));
 
@@ -429,7 +431,7 @@ async fn an_approved_change_waits_while_a_host_differs_from_the_plan() {
     assert_eq!(first_change(&server).released_stage, 1);
 }
 
-/// A recreated PveHost has no claim, so its agent applies no change.
+/// A recreated PveHost has no `status.cluster`, so its agent applies no change.
 #[tokio::test]
 async fn a_host_that_is_enrolled_again_is_claimed_for_the_change_that_waits_for_it() {
     let server = waiting().await;
@@ -451,7 +453,7 @@ async fn a_paused_host_stalls_a_change() {
     assert_eq!(stalled(&server), ("True".to_owned(), "HostPaused".to_owned()));
 }
 
-/// A change ends only when no vote is missing, and keeps its hosts until then.
+/// A change ends only when no quorum vote is missing, and its hosts stay managed until then.
 #[tokio::test]
 async fn a_change_keeps_its_hosts_after_the_cluster_is_deleted() {
     let server = world();
@@ -549,7 +551,7 @@ async fn reports_drift_with_key_and_host_and_publishes_one_event() {
     assert!(event_reasons(&server).is_empty());
 }
 
-/// n1, claimed by a cluster with this UID, whose spec names another host.
+/// The host n1, whose `status.cluster` has this UID, and a cluster whose spec names another host.
 fn left_out(uid: &str) -> Shared {
     let server = world();
     edit(&server, "pveclusters/prod", |cluster| cluster["spec"]["nodes"] = json!([{"name": "n2"}]));

@@ -1,5 +1,5 @@
-//! Registers a cluster at its witness. The entry exists while the witness should vote for the
-//! cluster or may still be voting.
+//! Registers a cluster at its witness, the host that runs QNetd. The entry in the witness's
+//! `status.clusters` exists while the witness should vote for the cluster or may still be voting.
 //!
 //! QNetd identifies clusters by the name in corosync.conf, so a name belongs to the first cluster
 //! that registers it. An entry is removed only when no node can be using the witness. It stays when

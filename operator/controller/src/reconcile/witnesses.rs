@@ -1,8 +1,7 @@
-//! The witnesses of a cluster: the host that its spec names, and every host that has an entry for
-//! the cluster.
+//! The witnesses (QNetd hosts) of a cluster: the host that its spec names, and every host whose
+//! `status.clusters` has an entry for the cluster.
 //!
-//! Witnesses are not members. No cluster claims them, and they only learn which clusters to vote
-//! for.
+//! Witnesses are not members. No cluster owns them, and they only learn which clusters to vote for.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -35,8 +34,8 @@ pub struct Witness {
     pub entry: Option<ServedCluster>,
 }
 
-/// Reads the witnesses of a cluster. `own` has the addresses of the cluster's hosts. A deleted
-/// PveCluster has no witnesses: its daemons keep voting, so its entry must stay.
+/// Reads the witnesses of a cluster. `own` has the addresses of the cluster's hosts. Returns none
+/// for a deleted PveCluster: its nodes keep using the QDevice, so its entry must stay.
 pub async fn read(
     (cluster, own): (Option<&PveCluster>, &BTreeSet<IpAddr>),
     (key, source): (&ClusterKey, ReadFrom),

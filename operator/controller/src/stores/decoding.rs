@@ -8,10 +8,12 @@ use pvecm_crds::decode::{self, Decoded, Unreadable};
 
 use super::prune::{Pruned, Watched};
 
-/// Tries the fast decoder first. An object that it refuses becomes a partial object.
+/// Tries the fast decoder first. An object that it refuses is decoded again with only its readable
+/// fields.
 #[derive(Debug, Default)]
 pub struct Decoder {
-    /// By namespace and name. A Lease may be renewed every second with the same bad value.
+    /// The errors already logged, by namespace and name. A Lease may be renewed every second with
+    /// the same bad value.
     logged: BTreeMap<(Option<String>, String), Unreadable>,
 }
 

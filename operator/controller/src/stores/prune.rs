@@ -66,10 +66,11 @@ impl Watched for Lease {
     type Spec = Option<LeaseSpec>;
     type Status = IgnoredAny;
 
-    /// A fleet sends hundreds of renewals per second, and a wakeup costs more than decoding one.
+    /// Lease events are batched: many hosts send hundreds of renewals per second, and a wakeup
+    /// costs more than decoding one.
     const GATHERED: Duration = Duration::from_millis(200);
 
-    /// A kubelet holds its Lease under the Lease's name, as an agent does.
+    /// Excludes the kubelets' Leases. Like an agent's, their holder is the Lease's own name.
     const FIELDS: Option<&str> = Some("metadata.namespace!=kube-node-lease");
 
     fn of(metadata: ObjectMeta, spec: Self::Spec, _: Option<IgnoredAny>) -> Self {

@@ -180,8 +180,8 @@ mod tests {
         event("ERROR", &json!({"status": "Failure", "code": code}))
     }
 
-    /// Returns the requests and events for these responses, one request each. An empty response
-    /// never arrives.
+    /// Returns the requests and events for these responses, one request each. An empty string
+    /// stands for a response that never arrives.
     async fn run_with(answers: &[String]) -> String {
         let log = Arc::new(Mutex::new(Vec::new()));
         let (asked, mut left) = (log.clone(), Vec::from(answers).into_iter());

@@ -34,7 +34,8 @@ fn empty(lists: Arc<AtomicUsize>) -> Client {
     Client::new(service, "pve")
 }
 
-/// Otherwise the deleted cluster's claims would keep a recreated cluster from its hosts.
+/// Otherwise the hosts would stay assigned to the deleted cluster, and a recreated one could not
+/// manage them.
 #[tokio::test(start_paused = true)]
 async fn deleting_a_cluster_triggers_its_hosts() {
     let object = |kind: &str, name: &str, more: serde_json::Value| {

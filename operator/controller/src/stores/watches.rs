@@ -1,4 +1,4 @@
-//! Runs the watches that fill the stores, one per kind and scope.
+//! Runs the watches that fill the caches: one per resource type and watched namespace.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -40,7 +40,7 @@ impl InitialSync {
 pub struct Source {
     /// The API client.
     pub client: Client,
-    /// The number of detected API server restores.
+    /// The number of detected restores of etcd from a backup.
     pub restores: watch::Receiver<u64>,
 }
 

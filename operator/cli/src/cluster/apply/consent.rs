@@ -57,8 +57,9 @@ impl Accepted {
     }
 }
 
-/// Removes what a forecast cannot know. A superseded change uses up version numbers, which also
-/// appear in the probes. The plugin does not read the Secret with the CA of an external QNetd.
+/// Removes the details that may differ between the previewed change and the real one. A superseded
+/// change uses up `config_version`s, which also appear in the stages' checks (probes). The plugin
+/// does not read the Secret with the CA of an external QNetd.
 fn comparable(stage: &Stage) -> Stage {
     let mut stage = Stage {
         config: without_version(&stage.config),

@@ -46,7 +46,7 @@ pub struct Args {
     timeout: Duration,
 }
 
-/// Applies a file. The verdict is fine only if the cluster becomes Ready.
+/// Applies a file. The exit code is 0 only if the cluster becomes Ready.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let manifests = Manifests::read(&args.file)?;
     let file = manifests.cluster(args.cluster.as_deref())?;

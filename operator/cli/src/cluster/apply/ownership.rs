@@ -1,8 +1,8 @@
 //! The field managers of a spec.
 //!
 //! A server-side apply removes only the fields that its own manager owns. After `kubectl apply` or
-//! `kubectl edit`, a node that is deleted from the file would therefore stay in the spec. As kubectl
-//! and Flux do, `apply` first transfers those fields to its own manager.
+//! `kubectl edit`, a node that is deleted from the file would therefore stay in the spec. As
+//! kubectl and Flux do, `apply` first transfers those fields to its own manager.
 
 use std::collections::BTreeSet;
 
@@ -56,7 +56,8 @@ fn is_own(entry: &ManagedFieldsEntry) -> bool {
     entry.manager.as_deref() == Some(MANAGER) && entry.operation.as_deref() == Some("Apply")
 }
 
-/// The plugin's other manager keeps its field, so that applying a file does not end a pause.
+/// Whether `apply` takes over this manager's fields. The manager of `kubectl pvecm pause` keeps its
+/// field, so that applying a file does not end a pause.
 fn is_transferred(entry: &ManagedFieldsEntry) -> bool {
     let owns_spec = entry.fields_v1.as_ref().is_some_and(|owned| owned.0.get(SPEC).is_some());
     owns_spec && !is_own(entry) && entry.manager.as_deref() != Some(FIELD_MANAGER)

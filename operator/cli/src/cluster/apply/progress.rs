@@ -61,7 +61,8 @@ impl State {
         let status = cluster.reported().filter(|status| status.observed_generation == generation);
         let conditions = || status.into_iter().flat_map(|status| &status.conditions);
         let is = |kind: &str| conditions().any(|c| c.type_ == kind && c.status == "True");
-        // While the cluster is not Ready, that condition has the reason for every other state.
+        // While the cluster is not Ready, the `Ready` condition has the reason, whatever the state
+        // is.
         let Some(ready) = conditions().find(|condition| condition.type_ == kind::READY) else {
             return Self::Working("waiting for the operator".to_owned());
         };

@@ -1,4 +1,4 @@
-//! `apply` against an API server in memory. The lab scenario `apply` covers the real one.
+//! Tests `apply` against an in-memory API server. The end-to-end test `apply` covers a real one.
 
 use pvecm_core::ids::Digest;
 use serde_json::{Value, json};
@@ -17,7 +17,8 @@ fn file(json: Value) -> Object<PveCluster> {
     Object { value: serde_json::from_value(json.clone()).unwrap(), json }
 }
 
-/// The cluster with the conditions that the operator writes when `state` is true.
+/// The cluster with the condition `state` true, and the others of Ready, Reconciling and Stalled
+/// false.
 fn cluster(state: &str, reason: &str) -> Value {
     let condition = |kind: &str| {
         json!({"type": kind, "status": if kind == state { "True" } else { "False" },

@@ -43,7 +43,8 @@ pub struct Health {
 }
 
 impl Health {
-    /// Judges the stored status. The caller checks that an operator keeps it current.
+    /// Rates the cluster's health from its stored status. The caller checks that an operator keeps
+    /// it current.
     pub fn of(cluster: &PveCluster) -> Self {
         let Some(status) = cluster.reported() else {
             return Self::new(Level::Unknown, "No status yet");

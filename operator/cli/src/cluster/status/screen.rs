@@ -1,4 +1,4 @@
-//! The text of `status`: the verdict, the main facts, the nodes, and then any problems.
+//! The text of `status`: the overall health, a summary, the nodes, and then any problems.
 
 use kube::ResourceExt as _;
 use pvecm_crds::PveCluster;
@@ -104,7 +104,7 @@ fn state(status: &PveClusterStatus) -> Vec<(&'static str, String)> {
     facts
 }
 
-/// The votes, and the margin if there is quorum.
+/// The quorum votes and, if there is quorum, how many nodes may still fail.
 pub(super) fn quorum(quorum: &QuorumStatus) -> String {
     let QuorumStatus { present, expected, needed, failures_survived, .. } = quorum;
     let votes = format!("{present} of {expected} votes, {needed} needed");

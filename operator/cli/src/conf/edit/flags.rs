@@ -67,7 +67,8 @@ pub(super) struct NewNode {
     pub addresses: Vec<(LinkNumber, String)>,
 }
 
-/// The flags, for clap to check and explain; [`Steps`] puts their values in order.
+/// The edit flags, which clap validates and lists in `--help`. [`Steps`] puts their values in
+/// command-line order.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Changes, applied in the given order")]
 struct Flags {

@@ -69,7 +69,7 @@ struct Report {
     text: String,
 }
 
-/// An edit in memory, with its review.
+/// An edit in memory, with the lint findings and warnings about its result.
 struct Edited {
     old: Document,
     new: Document,

@@ -7,7 +7,8 @@ use pvecm_core::conf::{Change, Document, diff};
 /// The result of the comparison.
 #[derive(Debug, Default)]
 pub(super) struct Review {
-    /// Findings that the edit adds, and all that mean a refused file or a harmed cluster.
+    /// The lint findings that block the edit: those that it adds, and any that means the file would
+    /// be rejected or harm the cluster.
     pub blocking: Vec<Finding>,
     /// Findings of the new file that the old file had too.
     pub existing: Vec<Finding>,
@@ -41,8 +42,8 @@ impl Review {
     }
 }
 
-/// The findings beyond advice, each with the content of its line. An edit shifts line numbers, so
-/// the content identifies a finding.
+/// The lint findings that are more than advice, each with the content of its line. An edit shifts
+/// line numbers, so the content identifies a finding.
 fn findings(document: &Document) -> Vec<(Finding, &[u8])> {
     let lines: Vec<&[u8]> = document.as_bytes().split(|byte| *byte == b'\n').collect();
     let with_line = |finding: Finding| {

@@ -1,4 +1,5 @@
-//! Combines the hosts' results for the released stage, and checks each against the host's state.
+//! Combines the hosts' results for the stage that the operator has released to them, and checks
+//! each result against the host's state.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,21 +10,21 @@ use pvecm_core::observed::HostView;
 
 use super::{Ending, OpenChange, current_stage, replaced};
 
-/// The overall progress of the released stage.
+/// The progress of the current stage across all hosts.
 pub(super) enum Progress {
     Held,
     Ended(Ending, String),
     Running(String),
 }
 
-/// Returns one host's result for the released stage.
+/// Returns one host's result for the current stage.
 fn result(change: &OpenChange, view: &HostView) -> Option<StageResult> {
     let applied = view.applied.as_ref()?;
     let same = change.is_of(applied) && applied.stage == change.released;
     same.then_some(applied.result)
 }
 
-/// Combines the hosts' results for the released stage.
+/// Combines the hosts' results for the current stage.
 pub(super) fn progress(
     change: &OpenChange,
     stage: &Stage,
@@ -33,7 +34,8 @@ pub(super) fn progress(
     let mut running = None;
     let mut silent = None;
     let mut gone = None;
-    // If corosync.conf was edited right after all hosts confirmed, the stage's version never shows.
+    // If corosync.conf was edited right after all hosts confirmed, no host may ever report the
+    // stage's `config_version`.
     let past = stage.course != Course::Local && replaced(stage, hosts, stage.config.digest);
     // For equal outcomes, prefer a joining host's message. The members only know that it is
     // unreachable.
@@ -94,9 +96,9 @@ fn is_left_behind(
     hosts.get(host).is_some_and(|view| !view.quorate) && stage.group.values().any(has_moved_on)
 }
 
-/// Whether dead nodes keep the others from deciding the stage: no host has quorum, or most hosts
-/// that vote on the stage are dead. A recovery or removal can start only after this stage has
-/// ended.
+/// Whether dead nodes keep the other agents from agreeing to commit or roll back the stage: no host
+/// has quorum, or most hosts that take part in that agreement are dead. A recovery or removal can
+/// start only after this stage has ended.
 fn blocked_by_dead_nodes(stage: &Stage, hosts: &BTreeMap<HostName, HostView>) -> bool {
     let views = || stage.group.values().filter_map(|host| hosts.get(host));
     let is_dead = |view: &HostView| !view.connected && view.declared_dead().is_some();
@@ -114,7 +116,7 @@ pub(super) fn gone(host: &HostName, view: Option<&HostView>) -> Option<String> {
     Some(format!("{host} was declared {state} meanwhile ({})", absence.because))
 }
 
-/// Returns the hosts that must end the released stage as failed, because the change ends without
+/// Returns the hosts that must end the current stage as failed, because the change ends without
 /// their result. Either their peers are dead or they are absent themselves, and no peer may be left
 /// to give them the outcome later.
 pub fn given_up<'a>(
@@ -134,7 +136,7 @@ pub fn given_up<'a>(
     given_up.map(|(host, _)| host)
 }
 
-/// One host's state in the released stage.
+/// One host's state in the current stage.
 enum HostResult {
     /// Confirmed, and the host's state agrees.
     Seen,
@@ -173,14 +175,15 @@ fn host_result(
         Some(StageResult::Failed) => Ending::Failed,
     };
     let message = view.applied.as_ref().map_or("", |applied| applied.message.as_str());
-    // A result that the group agreed on already starts with the name of the affected host.
+    // The message of a result that the agents agreed on already starts with the name of the
+    // affected host.
     let named = stage.hosts().any(|host| message.starts_with(host.as_str()));
     HostResult::Ended(ending, if named { message.to_owned() } else { format!("{host}: {message}") })
 }
 
 /// Returns a message if a host has applied a newer change, or another one with this number. That
-/// happens after a restore of the API server. Agents never go back, so this change would wait
-/// forever.
+/// happens after etcd is restored from a backup. Agents never accept an older change, so this one
+/// would wait forever.
 fn applied_newer_change(change: &OpenChange, host: &HostName, view: &HostView) -> Option<String> {
     let applied = view.applied.as_ref()?;
     let newest = applied.change.0;

@@ -35,7 +35,8 @@ fn stage(version: u64, course: Course) -> Stage {
     }
 }
 
-/// A change from version 4 over 5 to 7, with so many stages released.
+/// A change of two stages, from `config_version` 4 to 5 and then 7. The hosts may start the first
+/// `released` stages.
 fn change(released: u32) -> OpenChange {
     let ConfText { version, digest, text: _ } = conf(4);
     OpenChange {
@@ -103,7 +104,7 @@ fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
 
 type Hosts = BTreeMap<HostName, HostView>;
 
-/// n1, n2 and n3, all the same.
+/// The hosts n1, n2 and n3, all in the same state.
 fn hosts(version: u64, applied: impl Into<Option<AppliedStage>>) -> Hosts {
     let applied = applied.into();
     ["n1", "n2", "n3"].map(|name| (host(name), view(version, applied.clone()))).into()
@@ -193,7 +194,7 @@ fn another_configuration_blocks_on_one_host_and_supersedes_on_all() {
     ends(&at(&change(0), &hosts(40, None)), Ending::Superseded);
 }
 
-/// The repair is planned only while no change is open.
+/// The edited file is repaired by a new change, which is planned only once this one has ended.
 #[test]
 fn a_disk_that_was_edited_while_it_waited_supersedes_what_has_not_begun() {
     let mut edited = hosts(4, None);
@@ -440,7 +441,8 @@ fn a_change_ends_if_ha_was_rearmed() {
     waits_for(&disarmed(HaState::Unknown), "n2");
 }
 
-/// This applies with or without approval and at any stage, because the guards check only once.
+/// This applies with or without approval and at any stage, because the plan's safety checks
+/// (guards) run only before the first stage.
 #[test]
 fn the_removal_of_a_dead_host_ends_if_it_reconnects_or_is_no_longer_declared_dead() {
     let gone = Tombstone {
@@ -571,8 +573,8 @@ fn a_stage_that_needs_a_host_which_died_before_is_not_begun() {
     ends(&at(&change(0), &hosts), Ending::Superseded);
 }
 
-/// Two of three hosts die in a stage. The third would wait for their votes, and the recovery for
-/// the third.
+/// Two of three hosts die during a stage. The third agent would wait for their agreement on the
+/// stage, and the quorum recovery would wait for the third.
 #[test]
 fn a_stage_whose_majority_died_has_failed() {
     let mut hosts = without_n3(true, hosts(4, applied(1, StageResult::Acting)));
@@ -582,7 +584,7 @@ fn a_stage_whose_majority_died_has_failed() {
         view.quorate = false;
     }
     ends(&at(&change(1), &without_quorum), Ending::Failed);
-    // n1 keeps quorum by votes of its own.
+    // n1 has enough corosync votes to keep quorum alone.
     hosts.insert(host("n2"), hosts[&host("n3")].clone());
     let Next::Finish(Ending::Failed, why) = at(&change(1), &hosts) else { panic!() };
     assert!(why.ends_with("(PDU port 7 off), and the others are too few to decide"), "{why}");

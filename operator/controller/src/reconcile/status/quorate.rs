@@ -1,8 +1,8 @@
 //! The `Quorate` condition of a cluster.
 //!
-//! After a partition the minority may report its new ring first. The reports of the majority are
-//! then superseded, as they would be if its nodes had lost power. The condition is `Unknown` for a
-//! moment to tell these cases apart.
+//! After a partition the minority may report its new ring first. The majority's reports then count
+//! as outdated (superseded), as they would if its nodes had lost power. The condition is `Unknown`
+//! for a moment to tell these cases apart.
 
 use std::time::Duration;
 
@@ -16,10 +16,10 @@ use pvecm_crds::limited;
 use super::Observation;
 use super::conditions::Claim;
 
-/// How long the majority has to report. Transition times are rounded down to seconds, so one second
-/// is guaranteed.
+/// How long the majority partition has to report its new ring. Transition times are rounded down to
+/// seconds, so one second is guaranteed.
 const GRACE: SignedDuration = SignedDuration::from_secs(2);
-/// How often the cluster is reconciled during that time.
+/// How often the cluster is reconciled during [`GRACE`].
 const RECHECK: Duration = Duration::from_millis(500);
 
 /// The condition, from current reports only.
@@ -55,8 +55,8 @@ pub fn recheck(seen: &Observation) -> Option<Duration> {
     undecided(seen).map(|_| RECHECK)
 }
 
-/// The stored condition, if only superseded reports claim quorum and the condition is not `False`
-/// yet.
+/// The stored `Quorate` condition, if only reports from an older ring show quorum and the condition
+/// is not `False` yet.
 fn undecided(seen: &Observation) -> Option<&Condition> {
     let conditions = &seen.cluster.as_ref()?.status.as_ref()?.conditions;
     let old = conditions.iter().find(|old| old.type_ == kind::QUORATE && old.status != "False")?;

@@ -1,5 +1,5 @@
-//! Reports the votes, the number of tolerated failures, and the members that lack the QDevice's
-//! votes. Pure, apart from a cache of the last prediction.
+//! Reports the quorum votes, the number of tolerated failures, and the members that lack the
+//! QDevice's votes. It does no I/O, and caches only the last computed failure tolerance.
 
 use pvecm_core::conf::{Document, Overview};
 use pvecm_core::ids::Digest;

@@ -1,5 +1,5 @@
-//! New members whose certificate and SSH keys are not set up yet. A join is complete only when they
-//! are. Pure.
+//! Reports new members whose certificate and SSH keys are not set up yet. A join is complete only
+//! when they are.
 
 use pvecm_core::ids::HostName;
 use pvecm_crds::cluster::{NodeStatus, PveClusterSpec};
@@ -44,7 +44,8 @@ pub fn mark(nodes: &mut [NodeStatus], unshared: &[Unshared]) {
     }
 }
 
-/// The verdict that the conditions report instead of a settled one. It stops no change.
+/// The state to report if the cluster matches its spec but a member's SSH keys are missing. It
+/// stops no change.
 pub fn verdict(planned: &Verdict, unshared: &[Unshared]) -> Option<Verdict> {
     let worst = unshared.iter().min_by_key(|unshared| !unshared.has_failed);
     let Unshared { node, has_failed, message } =

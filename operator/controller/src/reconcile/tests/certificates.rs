@@ -1,4 +1,4 @@
-//! Tests changes whose hosts need certificates from a witness.
+//! Tests changes whose hosts need QDevice certificates from a witness (QNetd host).
 
 use pvecm_crds::PveChangeStatus;
 use pvecm_crds::change::CertificateFor;
@@ -62,7 +62,7 @@ fn certificate() -> CertificateFor {
     CertificateFor { host: "n1".to_owned(), certificate: "certificate".to_owned() }
 }
 
-/// Returns the verdict, with or without a heartbeat from w1.
+/// Returns the reconcile's decision, with or without a heartbeat from the witness w1.
 async fn verdict(server: &Shared, is_heard: bool) -> Verdict {
     let context = context(server, Leadership::always());
     if !is_heard {
@@ -71,7 +71,7 @@ async fn verdict(server: &Shared, is_heard: bool) -> Verdict {
     decide(&observe(&ClusterKey::new("pve", "prod"), ReadFrom::Live, &context).await.unwrap())
 }
 
-/// Returns the message with which a verdict ends the change.
+/// Returns the message with which a reconcile's decision ends the change.
 fn ends(verdict: &Verdict) -> Option<&str> {
     match &verdict.effect {
         Some(Effect::Finish(Ending::Superseded, why)) => Some(why),
@@ -79,7 +79,8 @@ fn ends(verdict: &Verdict) -> Option<&str> {
     }
 }
 
-/// Otherwise the witness would reject the daemons, and their expected votes would be missing.
+/// Otherwise QNetd would reject the corosync-qdevice daemons, and the QDevice's votes would be
+/// missing.
 #[tokio::test]
 async fn a_stage_starts_once_the_witness_has_signed_all_certificates() {
     let server = asked();

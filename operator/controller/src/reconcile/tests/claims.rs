@@ -53,7 +53,8 @@ fn of_another(host: &mut Value) {
     host["status"]["files"] = json!({"pmxcfs": file, "disk": file});
 }
 
-/// The host name is a typo. A permanent claim would block both clusters.
+/// The host name is a typo. If the host stayed assigned to this cluster, both clusters would be
+/// blocked.
 #[tokio::test]
 async fn a_member_of_another_cluster_is_released_and_not_claimed() {
     let patch = format!("PATCH {GROUP}/pvehosts/n1/status");
@@ -91,7 +92,8 @@ async fn of_two_clusters_of_one_name_the_second_is_refused_and_touches_no_host()
     assert!(pass(&server).await.contains(&format!("POST {GROUP}/pvechanges")), "prod goes on");
 }
 
-/// The agent needs this fact to replace a database that contains outdated copies of guests.
+/// The agent needs `removedAsDead` to replace a pmxcfs database that contains outdated copies of
+/// guests.
 #[tokio::test]
 async fn the_claim_of_a_host_says_that_it_was_removed_as_dead() {
     let server = world();

@@ -21,7 +21,7 @@ fn held(server: &Shared) -> Vec<String> {
     cluster.metadata.finalizers.unwrap_or_default()
 }
 
-/// Without the finalizer, a deletion would finish before any host was separated.
+/// Without the finalizer, a deletion would finish before any host became standalone.
 #[tokio::test]
 async fn adds_the_finalizer_first_and_only_for_dissolve() {
     let server = dissolving();
@@ -58,7 +58,8 @@ async fn a_dissolving_cluster_releases_its_empty_hosts_and_is_then_deleted() {
     assert!(held(&server).is_empty());
 }
 
-/// An older cluster of that name was orphaned, and its nodes go on voting at a witness.
+/// An older cluster of that name was deleted with `Orphan`, and its nodes still use a QNetd host
+/// (witness).
 #[tokio::test]
 async fn the_witness_entry_of_an_older_cluster_does_not_block_deletion() {
     let server = witness::voting();
@@ -82,7 +83,8 @@ async fn the_witness_entry_of_an_older_cluster_does_not_block_deletion() {
     assert_eq!(w1.status.unwrap().clusters, [older]);
 }
 
-/// The cluster runs on, whatever it was called before.
+/// With `deletionPolicy: Orphan` the cluster keeps running, even if the policy was `Dissolve`
+/// before.
 #[tokio::test]
 async fn a_cluster_that_is_orphaned_goes_at_once() {
     let server = dissolving();

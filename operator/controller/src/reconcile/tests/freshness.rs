@@ -167,7 +167,7 @@ async fn an_unreadable_host_is_named_and_the_others_are_still_reported() {
     }
 }
 
-/// An unreadable host may be running, so the declaration must not start a removal.
+/// A host with an unreadable status may be running, so declaring it dead must not start a removal.
 #[tokio::test]
 async fn an_unreadable_host_is_not_removed_as_dead() {
     let server = healthy().await;

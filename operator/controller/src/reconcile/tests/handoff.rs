@@ -1,4 +1,4 @@
-//! The authkey on its way from one host to another.
+//! Tests how the operator relays the encrypted authkey from one host to another.
 
 use super::*;
 

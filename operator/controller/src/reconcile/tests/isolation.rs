@@ -1,4 +1,4 @@
-//! One bad object stops only its own cluster, and is named there.
+//! An invalid object stops only its own cluster, and is named in that cluster's status.
 
 use kube::runtime::watcher::Event;
 use pvecm_crds::cases::extreme;
@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use super::*;
 use crate::stores::{Notifiers, Source, intakes, watch_all};
 
-/// Fills the stores by the real lists, as a starting operator does.
+/// Fills the caches through list requests, as a starting operator does.
 async fn listed(objects: Vec<Value>) -> Arc<Stores> {
     let service = tower::service_fn(move |request: Request<Body>| {
         let kind = request.uri().path().rsplit('/').next().unwrap().trim_end_matches('s');

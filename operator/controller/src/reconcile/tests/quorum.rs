@@ -91,7 +91,8 @@ async fn uses_the_reported_votes_if_they_differ_from_the_configuration() {
     assert_eq!((votes.failures_survived, votes.failures_survived_without_device), (2, Some(1)));
 }
 
-/// Otherwise hosts would omit a configuration that the operator no longer has, which is a deadlock.
+/// Otherwise the agents would keep omitting corosync.conf from their status although the operator
+/// no longer has it, which is a deadlock.
 #[tokio::test]
 async fn requests_a_configuration_again_when_no_change_contains_it() {
     let (server, text) = (running("", (2, 2, 2), &[]), text(2, ""));
@@ -111,7 +112,8 @@ async fn requests_a_configuration_again_when_no_change_contains_it() {
     assert!(!claims(pass(&server).await), "it is on its way");
 }
 
-/// On an adopted cluster, only this record distinguishes a manual edit from a spec edit.
+/// On a cluster that the operator did not create, only `status.met` distinguishes a manual edit
+/// from a spec edit.
 #[tokio::test]
 async fn records_the_last_synced_generation_and_configuration() {
     let (server, text) = (running("", (2, 2, 2), &[]), text(2, ""));

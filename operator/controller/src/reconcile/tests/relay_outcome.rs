@@ -14,7 +14,8 @@ fn applied(server: &Shared, host: &str, (plan, result): (&str, &str)) {
     });
 }
 
-/// n2 has rolled back the start of n1, which is still working. Also returns the plan's digest.
+/// n2 has rolled back the stage in which n1 joins, and n1 is still working on it. Also returns the
+/// plan's digest.
 fn rolled_back(course: &str, result: &str) -> (Shared, String) {
     let server = world();
     server.lock().unwrap().put("pvehosts", host("n2"));
@@ -63,7 +64,8 @@ async fn relays_a_rollback_to_the_joining_host_once() {
     }
 }
 
-/// Every host is busy for a moment. Only a joining host needs the operator to relay results.
+/// It is normal for a host to report later than the others. Only a joining host needs the operator
+/// to relay results.
 #[tokio::test]
 async fn relays_nothing_without_a_rollback_or_to_a_member() {
     for (course, result) in [("Start", "Acting"), ("Start", "Confirmed"), ("Restart", "RolledBack")]
@@ -74,7 +76,8 @@ async fn relays_nothing_without_a_rollback_or_to_a_member() {
     }
 }
 
-/// Another change has its number, since the API server was restored from a backup.
+/// The result belongs to another change with the same number, because etcd was restored from a
+/// backup.
 #[tokio::test]
 async fn does_not_relay_a_result_of_another_plan() {
     let (server, own) = rolled_back("Start", "RolledBack");

@@ -13,7 +13,7 @@ const SECRET: &str = "/api/v1/namespaces/pve/secrets/qnetd";
 const BUNDLE: &[u8] = &[0x30, 0x80, 0x02, 0x01, 0x03, 0x42];
 const OF_QNETD: &[u8] = include_bytes!("../secret/qnetd-cacert.crt");
 
-/// A claimed single node n1, with an external QNetd in the spec.
+/// A managed cluster of the single node n1, with an external QNetd in the spec.
 fn lent() -> Shared {
     let server = world();
     edit(&server, "pveclusters/prod", |cluster| {

@@ -16,7 +16,8 @@ async fn an_approved_change_waits_while_the_rest_of_the_spec_cannot_be_applied()
         pass(&server).await;
     }
     edit(&server, "pvechanges/prod-42", |change| change["spec"]["approved"] = json!(true));
-    // The guards of the first change do not look at the guests of a host that joins later.
+    // The safety checks (guards) of the first change do not look at the guests of a host that joins
+    // later.
     edit(&server, "pvehosts/n2", |host| host["status"]["guests"] = json!([100]));
     pass(&server).await;
     assert_eq!(first_change(&server).released_stage, 0);

@@ -3,8 +3,8 @@
 use super::quorum::running;
 use super::*;
 
-/// The true ones of Ready, Reconciling and Stalled, the status and the metrics, while n2 reports
-/// this reason.
+/// Reconciles while n2 reports this reason. Returns which of Ready, Reconciling and Stalled are
+/// true, the status and the metrics.
 async fn reported(reason: Option<&str>) -> (Vec<String>, Value, String) {
     let server = running("", (2, 2, 2), &[]);
     edit(&server, "pveclusters/prod", |cluster| cluster["spec"]["rollout"] = json!({}));

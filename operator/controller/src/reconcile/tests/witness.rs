@@ -1,4 +1,4 @@
-//! Tests the registration of clusters at witnesses.
+//! Tests the registration of clusters at witnesses, the hosts that run QNetd.
 
 use pvecm_crds::host::ServedCluster;
 
@@ -20,7 +20,7 @@ fn witness(name: &str) -> Value {
                                   "fingerprint": fingerprint(AUTHORITY)}}})
 }
 
-/// A claimed single node n1, with w1 as its witness. Changes wait for approval.
+/// A managed cluster of the single node n1, with w1 as its witness. Changes wait for approval.
 pub fn voting() -> Shared {
     let server = world();
     edit(&server, "pveclusters/prod", |cluster| {
@@ -199,7 +199,7 @@ async fn relays_only_requests_of_own_hosts_for_this_witness() {
     assert!(!writes_to_witness(&server).await);
 }
 
-/// A member that runs with a device at this address.
+/// A member whose corosync.conf has a QDevice at this address.
 fn member(address: &str) -> Value {
     let text = format!(
         "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: 3\n}}\nquorum {{\n  \
@@ -287,7 +287,7 @@ fn widowed() -> Shared {
     server
 }
 
-/// A reconcile has one effect, and the first one marks the claim of n2 as `removedAsDead`.
+/// A reconcile makes one write, and the first one sets `status.cluster.removedAsDead` on n2.
 async fn update_claims_and_witness(server: &Shared) {
     pass(server).await;
     pass(server).await;

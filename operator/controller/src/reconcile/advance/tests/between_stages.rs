@@ -32,7 +32,7 @@ fn a_change_does_not_pause_while_the_qdevice_daemons_are_stopped() {
     }
 }
 
-/// HA became active after planning, and the stall message advises `Disarm`.
+/// HA became active after planning, and the `Stalled` message advises the HA policy `Disarm`.
 #[test]
 fn a_change_that_would_wait_for_a_watchdog_makes_room_for_one_that_disarms_it() {
     let begun = hosts(5, applied(1, StageResult::Confirmed));
@@ -53,7 +53,8 @@ fn a_change_that_would_wait_for_a_watchdog_makes_room_for_one_that_disarms_it() 
     }
 }
 
-/// Its create request timed out, but reached the API server after the next change had started.
+/// The request that created this change timed out, but reached the API server after the next change
+/// had started.
 #[test]
 fn a_change_that_appears_behind_a_newer_one_never_begins() {
     let late = OpenChange { overtaken: true, ..change(0) };
@@ -62,8 +63,8 @@ fn a_change_that_appears_behind_a_newer_one_never_begins() {
     ends(&at(&late, &before_a_restore), Ending::Superseded);
 }
 
-/// n1 lost power during the stage, and a later change removed it. Its corosync is blocked, so the
-/// stage never ends there.
+/// n1 lost power during the stage, and a later change removed it. Its agent blocks corosync's
+/// start, so the stage never ends there.
 #[test]
 fn a_restored_change_does_not_wait_for_a_host_without_quorum_that_the_others_have_left_behind() {
     let stuck = HostView {
@@ -83,7 +84,7 @@ fn a_restored_change_does_not_wait_for_a_host_without_quorum_that_the_others_hav
     waits_for(&at(&change(1), &rolled_back), "n1");
 }
 
-/// HA became active after the leaving node had stopped. Waiting would leave its vote missing
+/// HA became active after the leaving node had stopped. Waiting would leave its quorum vote missing
 /// forever.
 #[test]
 fn a_removal_that_meets_a_watchdog_after_the_stop_is_planned_again_with_disarming() {
