@@ -1,4 +1,4 @@
-//! Installs a lab's agents from the Debian package and enrols them with the plugin, as on real
+//! Installs a lab's agents from the Debian package and enrols them with `kubectl pvecm`, as on real
 //! hosts.
 
 use std::fs;
@@ -14,7 +14,7 @@ use crate::hosts::Host;
 use crate::previous_release::Previous;
 use crate::supervisor::Supervisor;
 
-/// A short interval, so that scenarios notice a lost agent within seconds.
+/// A short heartbeat interval, so that tests notice a lost agent within seconds.
 const HEARTBEAT_SECONDS: &str = "2";
 /// A short delay, so that agents re-arm HA soon after they lose the operator.
 const ARM_AFTER_SECONDS: &str = "20";
@@ -51,7 +51,8 @@ pub fn install_previous(
     host.run(&["systemctl", "start", "pvecm-agent"]).map(|_| ())
 }
 
-/// Creates a host's ServiceAccount and returns the bootstrap file for its agent.
+/// Creates a host's ServiceAccount and returns the bootstrap file, with which its agent first
+/// connects to the API server.
 pub fn enrol(
     supervisor: &Supervisor,
     control_plane: &ControlPlane<'_>,

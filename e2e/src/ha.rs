@@ -38,13 +38,14 @@ const DEADLINE: Duration = Duration::from_secs(150);
 /// A master writes its status at least every 10 s.
 const FRESH_SECONDS: u64 = 12;
 
-/// Installs and starts it on every node.
+/// Installs and starts the HA stand-in on every node.
 pub fn install(lab: &Lab) -> Result<()> {
     lab.hosts().iter().filter(|host| !host.is_witness()).try_for_each(install_on)
 }
 
-/// Installs and starts it on one host, and restarts the agent so that it sees the package. A host
-/// that has an HA manager from `PVECM_HOST_OVERLAY` keeps that one and gets an empty package.
+/// Installs and starts the HA stand-in on one host, and restarts the agent so that it sees the
+/// package. A host that has an HA manager from `PVECM_HOST_OVERLAY` keeps that one and gets an
+/// empty package.
 pub fn install_on(host: &Host<'_>) -> Result<()> {
     if !host.exec(&["test", "-e", "/usr/sbin/pve-ha-crm"])?.success() {
         for (name, text) in PROGRAMS {

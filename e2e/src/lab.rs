@@ -27,7 +27,7 @@ const MAX_HOSTS: u8 = 16;
 pub enum Level {
     /// Hosts with nothing but Debian's own packages, and networks.
     Debian,
-    /// Hosts with pmxcfs and the recorder, and networks.
+    /// Networks, and hosts with pmxcfs and the recorder, which logs quorum and membership.
     Hosts,
     /// Hosts and a control plane, without the operator and the agents.
     Bare,
@@ -51,7 +51,7 @@ pub struct Options {
     pub name: String,
     /// Number of hosts `n1`, `n2`, ...
     pub hosts: u8,
-    /// Number of additional witnesses `w1`, `w2`, ...
+    /// Number of additional hosts `w1`, `w2`, ... that run corosync-qnetd (witnesses).
     pub witnesses: u8,
     /// How much to bring up.
     pub level: Level,

@@ -154,7 +154,8 @@ pub fn repository() -> PathBuf {
     root
 }
 
-/// Returns a pod's process name. Every lab with an operator has pod 0.
+/// Returns the name under which the lab's supervisor runs a pod. Every lab with an operator has
+/// pod 0.
 fn process(pod: u16) -> String {
     if pod == 0 { "operator".to_owned() } else { format!("operator-{pod}") }
 }

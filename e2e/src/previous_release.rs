@@ -45,7 +45,7 @@ impl Previous {
         self.directory.join("pvecm-agent.deb")
     }
 
-    /// The plugin, which enrols its hosts.
+    /// The previous release's kubectl plugin, which enrols the hosts that run its agent.
     #[must_use]
     pub fn plugin(&self) -> PathBuf {
         self.directory.join("kubectl-pvecm")
@@ -70,7 +70,7 @@ fn build(entry: &Path) -> Result<()> {
     build.args(PROGRAMS.iter().chain(&["pvecm-agent", "xtask"]).flat_map(|name| ["--bin", name]));
     command::run(&mut build).context("could not build the previous release")?;
     let mut pack = Command::new(target.join("debug/xtask"));
-    // Everything is already built, so `true` replaces cargo.
+    // Everything is already built, so xtask runs `/bin/true` in place of cargo.
     pack.arg("package").env("CARGO", "true").env("CARGO_TARGET_DIR", &target);
     let package =
         command::run(&mut pack).context("could not package the previous release's agent")?;

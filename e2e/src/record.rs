@@ -32,7 +32,7 @@ pub struct Gap {
     pub from_ms: u64,
     /// The exclusive end. It equals the start if the gap lasted less than a millisecond.
     pub to_ms: u64,
-    /// The cause at the start of the gap.
+    /// The reason why the condition was false at the start of the interval.
     pub cause: Cause,
 }
 
@@ -236,7 +236,8 @@ fn within(at_ms: u64, from_ms: u64, to_ms: u64) -> bool {
     (from_ms..to_ms).contains(&at_ms)
 }
 
-/// Classifies an event for the quorum timeline. Every line shows that the recorder is running.
+/// Determines how an event affects whether the host counts as quorate. Any event shows that the
+/// recorder is running.
 fn quorate(event: &Event) -> State {
     match event {
         Event::Started | Event::CorosyncLost => State::Bad(Cause::CorosyncDown),
@@ -260,8 +261,8 @@ fn watched(event: &Event) -> State {
     }
 }
 
-/// Only samples of /etc/pve count as heartbeats here, because other events continue while an access
-/// to /etc/pve hangs.
+/// Only samples of /etc/pve show that writability is still being recorded, because other events
+/// continue while an access to /etc/pve hangs.
 fn writable(event: &Event) -> State {
     match event {
         Event::Started => State::Bad(Cause::NotRecorded),

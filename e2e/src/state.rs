@@ -47,7 +47,7 @@ impl StateDir {
         Path::new(STATE_ROOT).join(&self.name)
     }
 
-    /// A file or directory below it.
+    /// The path of a file or directory in the lab's state directory.
     #[must_use]
     pub fn join(&self, below: impl AsRef<Path>) -> PathBuf {
         self.path().join(below)

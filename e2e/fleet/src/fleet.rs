@@ -136,8 +136,8 @@ impl Bench<'_> {
         self.all(metrics.lines().filter(is_ready).count())
     }
 
-    /// Also counts reconciles, because a new leader briefly reports no unseen clusters before it
-    /// has listed any.
+    /// Checks that a pod has reconciled every cluster. The `unseen_clusters` metric is not enough,
+    /// because it is also 0 before a new leader has listed any clusters.
     fn are_reconciled(&self, pod: u16) -> Result<(), String> {
         let metrics = self.operator.metrics_with(pod, "pvecm_operator_unseen_clusters 0")?;
         let reconciles =

@@ -22,7 +22,7 @@ pub struct IdleLoad {
     pub cpu: f64,
     /// Whether it started any process.
     pub started: bool,
-    /// Bytes that it wrote to a disk.
+    /// The number of bytes that the process wrote to disk.
     pub written: u64,
 }
 

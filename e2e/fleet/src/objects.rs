@@ -1,8 +1,8 @@
-//! The objects of a fleet, and the heartbeats of its hosts.
+//! The API objects of the benchmark's many clusters (the fleet), and the heartbeats of their hosts.
 //!
 //! The production operator and agents run one cluster in the simulation, and the fleet consists of
-//! copies of the resulting objects. The real operator then writes its own fields: claims,
-//! `Connected` and statuses.
+//! copies of the resulting objects. The real operator then writes its own fields: the cluster that
+//! each host belongs to, the `Connected` condition and the statuses.
 
 use std::fmt::Debug;
 use std::io::{IsTerminal as _, Write as _, stderr};
@@ -144,7 +144,8 @@ impl Fleet {
         Ok(())
     }
 
-    /// Does not parse the response, because real agents would not use the operator's CPU for that.
+    /// Does not parse the response. Real agents parse it on their own hosts, but here that would
+    /// take CPU time from the measured operator.
     async fn renew(&self, client: &Client, namespace: &str, host: &str) -> Result<String> {
         let lease = Patch::Apply(typed::<Lease>(self.lease(host)));
         let leases = Request::new(Lease::url_path(&(), Some(namespace)));
@@ -186,13 +187,13 @@ fn named(object: &Value) -> Value {
     json!({"name": name(object)})
 }
 
-/// Copies a change of the simulated cluster, and replaces the cluster's UID with `uid`.
+/// Copies a `PveChange` of the simulated cluster, and replaces the cluster's UID with `uid`.
 fn with_cluster_uid(change: &Value, cluster: &Value, uid: &str) -> Result<Value> {
     let simulated = cluster["metadata"]["uid"].to_string();
     Ok(serde_json::from_str(&change.to_string().replace(&simulated, &json!(uid).to_string()))?)
 }
 
-/// The agent's part of a host's status.
+/// The fields of a `PveHost` status that the agent writes.
 fn own_status(host: &Value) -> Value {
     let mut status = host["status"].clone();
     if let Some(fields) = status.as_object_mut() {
@@ -205,7 +206,7 @@ fn own_status(host: &Value) -> Value {
     status
 }
 
-/// The kinds of object that this module writes.
+/// The Kubernetes resource types that this module writes.
 trait Written: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug {}
 impl<K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug> Written for K {}
 

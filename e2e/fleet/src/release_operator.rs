@@ -10,10 +10,10 @@ use serde_json::Value;
 
 use crate::process::Process;
 
-/// The lab's process name for the first pod.
+/// The name under which the lab's supervisor runs the first operator pod.
 const FIRST: &str = "operator";
 
-/// The release operator in a lab.
+/// The release build of the operator, running in a lab.
 #[derive(Debug)]
 pub struct ReleaseOperator<'lab> {
     lab: &'lab Lab,

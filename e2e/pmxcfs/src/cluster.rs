@@ -23,11 +23,11 @@ use crate::tree::{Op, Origin, Tree};
 use crate::wire::{Message, Reassembly};
 
 const CONF: &str = "corosync.conf";
-/// How long a member waits for a merge before requesting another. This is ten times the duration on
-/// a busy machine.
+/// How long a member waits for the members' trees to be synchronised (a merge) before it requests
+/// another merge. This is ten times the duration on a busy machine.
 const MERGE: Duration = Duration::from_secs(2);
 
-/// This process's view of its group.
+/// This pmxcfs daemon's view of its corosync process group.
 #[derive(Debug, Default)]
 pub(crate) struct Link {
     quorum: bool,
@@ -51,7 +51,8 @@ pub(crate) struct Link {
 enum Answer {
     /// The operation was applied or rejected. With `reload`, corosync must be reloaded.
     Done { result: Result<(), Errno>, reload: bool },
-    /// The operation was delivered during a merge, so no member applied it.
+    /// The operation was delivered while the members were synchronising their trees, so no member
+    /// applied it.
     Again,
     /// The connection was lost before it was delivered.
     Lost,
@@ -86,7 +87,8 @@ impl Link {
         self.runtime.iter().flat_map(|runtime| runtime.nodes.values()).cloned().collect()
     }
 
-    /// Returns the members and the outlet while this member takes part in an unfinished merge.
+    /// Returns the members and the handle for sending to them, while this member takes part in an
+    /// unfinished merge.
     fn merging(&self) -> Option<(Vec<Member>, Outlet)> {
         let is_member = self.me.is_some_and(|me| self.merge.view().contains(&me));
         let outlet = self.outlet.clone().filter(|_| is_member && !self.merge.synced())?;
@@ -320,7 +322,7 @@ fn writes_conf(op: &Op) -> bool {
 }
 
 /// Queries corosync for quorum. After a merge, the result applies to the current membership,
-/// because members can only send their states after the votes were counted.
+/// because members can only send their states after corosync has recounted the quorum votes.
 fn query_quorum(state: &mut MutexGuard<'_, State>) {
     let quorate = MutexGuard::unlocked(state, group::quorate);
     set_quorum(state, quorate);

@@ -1,4 +1,5 @@
-//! Selects the leader after a membership change, and detects when all members have the same tree.
+//! A merge synchronises the members' file trees after a membership change. This module selects the
+//! member whose tree wins (the leader), and detects when all members have that tree.
 //!
 //! Every member computes the same result from the same messages in the same order. This module
 //! never changes a tree.
@@ -95,8 +96,8 @@ impl Merge {
         adopt
     }
 
-    /// Selects by highest version, then newest time, then lowest member. Returns `None` until all
-    /// states have arrived.
+    /// Selects the member whose tree wins: by highest version, then newest time, then lowest
+    /// member. Returns `None` until all members have sent their states.
     fn leader(&self) -> Option<Member> {
         if self.standings.len() < self.view.len() {
             return None;

@@ -24,8 +24,8 @@ use crate::tree::{self, Op};
 
 /// Disables the kernel's cache, so that another member's change is visible immediately.
 const TTL: Duration = Duration::ZERO;
-/// A call may block for a second (a rename to corosync.conf) or for a merge, and must not stall
-/// other calls.
+/// A call may block for a second (a rename to corosync.conf) or until the members have synchronised
+/// their trees, and must not stall other calls.
 const THREADS: usize = 16;
 /// Debian's ID for www-data, the group with read access.
 const WWW_DATA: u32 = 33;

@@ -80,8 +80,8 @@ impl Store {
 
 /// The tree of a fresh database, with this host's corosync.conf when it has one.
 ///
-/// Its version is always 1 and its time 0, so that a joining host with a fresh database never wins
-/// a merge.
+/// Its version is always 1 and its time 0, so that a joining host's fresh database never replaces
+/// the cluster's.
 #[must_use]
 pub fn fresh(corosync_conf: Option<Vec<u8>>) -> Tree {
     let mut tree = Tree::default();

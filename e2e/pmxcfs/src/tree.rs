@@ -91,7 +91,8 @@ pub struct Origin {
 /// The whole tree.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tree {
-    /// Incremented by every change. The tree with the highest version wins a merge.
+    /// Incremented by every change. After a membership change, all members adopt the tree with the
+    /// highest version.
     pub version: u64,
     /// Unix seconds of the last change; breaks ties of `version`.
     pub mtime: u64,

@@ -23,7 +23,8 @@ const MAGIC: [u8; 4] = *b"PSI1";
 pub enum Message {
     /// Sent by every member after the membership has changed to `view`.
     State { view: Vec<Member>, standing: Standing },
-    /// Asks all members of `view` to resend their states. Sent when a merge times out.
+    /// Asks all members of `view` to resend their states. Sent when the synchronisation of their
+    /// trees times out.
     Again { view: Vec<Member> },
     /// The address that the sender's name resolves to; sent after every change of the membership.
     Address(IpAddr),

@@ -59,8 +59,8 @@ fn track(handle: &Handle) -> Result<()> {
     Ok(())
 }
 
-/// Forwards only the key's name. The binding swaps the old and new values, and holds a process-wide
-/// mutex during the callback.
+/// Forwards only the key's name. rust-corosync swaps the old and new values, and holds a
+/// process-wide mutex during the callback.
 #[expect(clippy::too_many_arguments, reason = "the binding sets the signature")]
 fn on_change(_: &Handle, _: &TrackHandle, _: TrackType, key: &str, _: &Data, _: &Data, _: u64) {
     if let Some(changed) = CHANGED.get() {

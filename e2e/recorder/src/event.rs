@@ -1,6 +1,6 @@
-//! The lines of a record: timestamped events of one host.
+//! The lines of the recorder's output file (the record): timestamped events of one host.
 //!
-//! This file is compiled into both the recorder and the scenario crate. They therefore share one
+//! This file is compiled into both the recorder and the end-to-end tests. They therefore share one
 //! format, and the reader does not need corosync's libraries. It does no I/O.
 
 use serde::{Deserialize, Serialize};

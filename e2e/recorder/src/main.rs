@@ -28,7 +28,8 @@ use crate::sink::Sink;
 
 /// The delay between attempts to connect to corosync.
 const RETRY: Duration = Duration::from_millis(100);
-/// The entry that is sampled. Unlike most others, it exists whenever /etc/pve is mounted.
+/// The entry of /etc/pve whose mode is sampled. Unlike most others, it exists whenever /etc/pve is
+/// mounted.
 const PVE_ENTRY: &str = "/etc/pve/local";
 
 /// Records quorum, membership, configuration versions and the writability of /etc/pve.

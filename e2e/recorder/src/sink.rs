@@ -12,8 +12,8 @@ use nix::time::{ClockId, clock_gettime};
 
 use crate::event::{Event, Line};
 
-/// Accepts events from any thread. It never blocks, because the binding holds a process-wide mutex
-/// while it runs corosync's callbacks.
+/// Accepts events from any thread. It never blocks, because rust-corosync holds a process-wide
+/// mutex while it runs corosync's callbacks.
 #[derive(Clone, Debug)]
 pub struct Sink(Sender<Line>);
 

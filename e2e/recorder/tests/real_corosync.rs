@@ -19,7 +19,7 @@ fn records_corosync_starting_crashing_and_restarting() {
     host.send("start");
     let quorate_ms = host.wait("quorum", |record| record.first_quorate_after(0));
     let before = host.record();
-    // The end of a window is exclusive, and the change may be in the current millisecond.
+    // A queried time range excludes its end, and the change may be in the current millisecond.
     assert_eq!(before.membership_changes(0, now_ms() + 1)[0].members, [1]);
 
     let killed_ms = host.send("kill");

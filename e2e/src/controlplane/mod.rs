@@ -215,12 +215,12 @@ impl<'lab> ControlPlane<'lab> {
         command::output(&mut self.kubectl_command(arguments)?)
     }
 
-    /// Applies one object (or a `List`) with server-side apply, as the lab.
+    /// Applies one object (or a `List`) with server-side apply, under the lab's field manager.
     pub fn apply(&self, object: &Value) -> Result<()> {
         self.apply_text(&object.to_string())
     }
 
-    /// Applies YAML or JSON text with server-side apply, as the lab.
+    /// Applies YAML or JSON text with server-side apply, under the lab's field manager.
     pub fn apply_text(&self, text: &str) -> Result<()> {
         let arguments =
             ["apply", "--server-side", "--force-conflicts", "--field-manager=lab", "-f", "-"];

@@ -80,7 +80,7 @@ impl Snapshot {
         Some(format!("{}{later}", plan.sentence))
     }
 
-    /// Returns all messages that currently apply, each with its source.
+    /// Returns all progress messages that currently apply, each with the object that it is about.
     fn messages(&self) -> Vec<(String, String)> {
         let mut all = Vec::new();
         for change in &self.changes {
@@ -120,8 +120,8 @@ impl Narrator {
     }
 }
 
-/// Describes the plan and all stages released so far. This includes stages that started and
-/// finished between two polls.
+/// Describes the plan and all stages that the operator has released to the hosts so far. This
+/// includes stages that started and finished between two polls.
 fn change_messages(change: &PveChange) -> Vec<String> {
     let plan = &change.spec.plan;
     let released = change.status.as_ref().map_or(0, |status| status.released_stage);

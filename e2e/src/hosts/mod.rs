@@ -22,7 +22,7 @@ use crate::state::StateDir;
 use crate::supervisor::{Process, Supervisor, children};
 use crate::wait::wait_until;
 
-/// The last address byte of the first witness, well above those of the nodes.
+/// The last address byte of the first witness (corosync-qnetd host), well above those of the nodes.
 pub const WITNESS_NUMBER: u8 = 101;
 
 /// SIGRTMIN+4, which makes systemd power off when it runs as PID 1.

@@ -10,8 +10,8 @@ use crate::command;
 
 const VARIABLE: &str = "PVECM_HOST_OVERLAY";
 
-/// Debian has these as links into /usr. A directory of the same name would hide the link, and the
-/// host could not boot.
+/// In Debian, these top-level directories are symbolic links into /usr. A real directory of the
+/// same name would hide the link, and the host could not boot.
 const LINKS_INTO_USR: [&str; 4] = ["bin", "lib", "lib64", "sbin"];
 
 /// A directory whose files replace those of Debian and of the lab.
@@ -40,8 +40,8 @@ impl Overlay {
         Ok(Self(directory))
     }
 
-    /// Copies it into a lab's layer. The copies belong to root, and the directory itself is never
-    /// written.
+    /// Copies the directory into the overlayfs layer that a lab's hosts share. The copies belong to
+    /// root, and the source is never modified.
     pub fn write(&self, layer: &Path) -> Result<()> {
         let mut copy = Command::new("cp");
         // Without --remove-destination, cp would write through the link that masks a unit.

@@ -41,8 +41,8 @@ const MASKED: [&str; 9] = [
 const PVE_CLUSTER_UNIT: &str = include_str!("units/pve-cluster.service");
 const COROSYNC_DROP_IN: &str = include_str!("units/corosync.conf");
 const AGENT_DROP_IN: &str = include_str!("units/pvecm-agent.conf");
-/// A systemd-tmpfiles rule that copies the boot ID at each boot. The agent's drop-in mounts the
-/// copy.
+/// A systemd-tmpfiles rule that copies the boot ID at each boot. The lab's drop-in for the agent's
+/// unit mounts the copy.
 const COPY_BOOT_ID: &str = "C /run/boot_id - - - - /proc/sys/kernel/random/boot_id\n";
 const RECORDER_UNIT: &str = include_str!("units/pvecm-recorder.service");
 const PVECM: &str = include_str!("pvecm");
@@ -113,7 +113,7 @@ impl Programs {
         Ok(Self { pmxcfs, recorder: binaries::find("pvecm-recorder")? })
     }
 
-    /// Adds the binaries and their units to a layer.
+    /// Adds the binaries and their systemd units to an overlayfs layer.
     pub fn write(&self, layer: &Path) -> Result<()> {
         let units = layer.join("etc/systemd/system");
         install(&self.pmxcfs, &layer.join("usr/bin/pmxcfs"))?;

@@ -6,7 +6,7 @@ use super::{Cause, Gap};
 /// The recorder writes a line every second. A longer pause than this counts as not recorded.
 const MAX_PAUSE_MS: u64 = 5000;
 
-/// The effect of one line on the condition.
+/// The effect of one recorded line on a condition such as quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
     /// The condition is true from this line on.

@@ -28,7 +28,8 @@ pub struct Supervisor {
     lab: StateDir,
     /// The PID in the machine's PID namespace.
     pid: i32,
-    /// Keeps the standard input of a bound supervisor open. The supervisor exits when it closes.
+    /// Keeps the supervisor's standard input open if the lab must end with this process. The
+    /// supervisor exits when it closes.
     _bound_child: Option<Child>,
 }
 

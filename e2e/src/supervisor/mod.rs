@@ -39,7 +39,7 @@ pub const OUTSIDE_VARIABLE: &str = "PVECM_LAB_OUTSIDE";
 pub struct Life {
     /// Exit when standard input closes, so that the lab stops with the process that started it.
     pub bound: bool,
-    /// Keep the machine's network namespace open for the relay.
+    /// Keep the machine's network namespace open, for the relay to an external API server.
     pub way_out: bool,
 }
 

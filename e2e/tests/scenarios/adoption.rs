@@ -224,7 +224,8 @@ pub fn adopted(lab: &Lab) -> Result<Value> {
     let object: Value = pvecm_crds::yaml::read(&text).context("no object is printed")?;
     apply(lab, &object)?;
     wait_ready(lab, SOON)?;
-    // A single check could miss a change after Ready. The recorders see every version.
+    // A single check could miss a change after Ready. The hosts' recorders log every
+    // `config_version`.
     let until = now_ms() + u64::try_from(QUIET_PERIOD.as_millis())?;
     wait_until(2 * QUIET_PERIOD, "three more heartbeats", || {
         if now_ms() >= until { Ok(()) } else { Err("not yet".to_owned()) }

@@ -65,7 +65,8 @@ fn every_shown_change_is_approved(lab: &Lab, edited: &Value) -> Result<()> {
     Ok(())
 }
 
-/// A plain server-side apply would keep link 0 and the key, because other managers own them.
+/// A plain server-side apply would keep link 0 and the omitted setting, because other field
+/// managers own them.
 fn a_removed_entry_leaves_the_spec(lab: &Lab, edited: &mut Value) -> Result<()> {
     let patch = r#"{"spec":{"logging":{"toSyslog":true}}}"#;
     kubectl(lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", patch])?;

@@ -66,7 +66,8 @@ fn a_change_waits_for_an_authorised_approver() -> Result<()> {
     assert_undisturbed(&lab, began)
 }
 
-/// The plugin owns `paused` only during a pause, and refuses to override another field manager.
+/// The kubectl plugin is the field manager of `paused` only during a pause, and refuses to override
+/// another field manager.
 fn pauses(lab: &Lab, admin: &Path) -> Result<()> {
     let run = |verb: &str| plugin(lab, admin, &[verb, CLUSTER, "--namespace", "pve"]);
     let paused =
@@ -108,7 +109,8 @@ fn manual_spec() -> Value {
     spec
 }
 
-/// Returns the name of the only open change, and checks that no stage is released.
+/// Returns the name of the only unfinished change, and checks that the operator has released none
+/// of its stages to the hosts.
 fn open_change(lab: &Lab) -> Result<String> {
     let all = changes(lab)?;
     let open: Vec<_> = all.iter().filter(|change| change["status"]["outcome"].is_null()).collect();

@@ -110,7 +110,7 @@ fn a_different_authkey_on_one_disk_blocks_reloads() -> Result<()> {
     assert_undisturbed(&lab, began)
 }
 
-/// Edits the spec and waits until the cluster has a key of this generation.
+/// Edits the spec and waits until the cluster has rotated its authkey to this generation.
 fn want_generation(lab: &Lab, generation: i32) -> Result<()> {
     let mut spec = with_links(&serde_json::from_str::<Value>(LINKS)?);
     spec["spec"]["totem"] = json!({"keyGeneration": generation});

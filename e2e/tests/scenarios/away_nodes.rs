@@ -1,5 +1,5 @@
-//! While a host is declared away, the other members apply the changes that do not need it. The host
-//! catches up when it returns.
+//! While an administrator has declared a host temporarily absent (away), the other members apply
+//! the changes that do not need it. The host catches up when it returns.
 
 use std::time::{Duration, Instant};
 
@@ -193,7 +193,7 @@ fn returns(lab: &Lab, back: u64) -> Result<()> {
     for host in PRESENT {
         undisturbed_but_for(lab, host, back, &[&[1, 2, 3]])?;
         let mut versions = record(lab, host)?.config_versions(back, now_ms());
-        // A joining node announces its own version.
+        // A joining node announces its own `config_version`.
         versions.retain(|change| change.node != Some(3));
         ensure!(versions.is_empty(), "{host} reloaded: {versions:?}");
     }

@@ -1,4 +1,5 @@
-//! The boot check handles a host that was off while its cluster changed, before corosync starts.
+//! Before corosync starts, the agent's boot check updates or blocks a host that was off while its
+//! cluster changed.
 
 use std::time::{Duration, Instant};
 
@@ -56,8 +57,8 @@ fn updates_an_outdated_host_and_blocks_removed_hosts_at_boot() -> Result<()> {
     }
     lab.control_plane()?.start_api_server()?;
     println!("{}", wait_quorate_reason(&lab, "n4", "Held")?);
-    // Only the outdated file is blocked. corosync must start with a new one, such as from
-    // `pvecm add`.
+    // The boot check blocks only a start with the outdated corosync.conf. corosync must start with
+    // a new one, such as from `pvecm add`.
     n4.sh(&format!("echo '# another one' >>{DISK}; systemctl start corosync"))?;
     n4.run(&["systemctl", "is-active", "corosync"]).map(drop)
 }
@@ -87,8 +88,9 @@ fn lets_in(lab: &Lab, host: &Host<'_>) -> Result<()> {
     Ok(())
 }
 
-/// The API server is down. At the first boot a member reports the removal. At the second, no member
-/// is reachable and the stored result blocks the start.
+/// Boots the removed hosts twice while the API server is down. At the first boot, a member tells
+/// them of their removal. At the second, no member is reachable, and the stored answer blocks
+/// corosync's start.
 fn removed_hosts_are_blocked(lab: &Lab) -> Result<()> {
     let (n3, n4, booted) = (lab.host("n3")?, lab.host("n4")?, now_ms());
     assert_start_blocked(&[&n3, &n4], "with a survivor in reach")?;
@@ -127,7 +129,7 @@ fn repairs_an_outdated_corosync_and_allows_a_cold_start() -> Result<()> {
     ensure!(state.contains("ExecMainStatus=0\n"), "{state}");
     let cluster = get(&lab, &["pvecluster", CLUSTER])?;
     ensure!(cluster["status"].to_string().contains("exited because"), "{}", cluster["status"]);
-    // Once the unit is unmasked, the agent runs the boot check itself.
+    // Once the boot check's unit is unmasked, the running agent starts the check by itself.
     n3.run(&["systemctl", "unmask", "pvecm-agent-gate"])?;
     wait_votes(&n1, (3, 3))?;
     same_files(&n1, &n3)?;

@@ -59,7 +59,8 @@ fn rejects_invalid_values_by_name() -> Result<()> {
     Ok(())
 }
 
-/// `helm upgrade --reuse-values` omits newer values. These groups are not in 0.0.1.
+/// `helm upgrade --reuse-values` omits values that were added later. Chart 0.0.1 lacks these groups
+/// of values.
 #[test]
 fn renders_with_the_values_of_the_first_release() -> Result<()> {
     let lacking = "--set=tracing=null,rbac=null,networkPolicy=null,monitoring=null";
@@ -80,7 +81,8 @@ fn the_image_tag_may_include_a_digest() -> Result<()> {
     Ok(())
 }
 
-/// Without the link, an installation would have no CRDs and an upgrade would keep the old ones.
+/// Without the symlink to the CRDs, an installation would have no CRDs and an upgrade would keep
+/// the old ones.
 #[test]
 fn rejects_a_chart_without_the_crd_symlink() -> Result<()> {
     let folder = tempfile::tempdir()?;
@@ -92,7 +94,8 @@ fn rejects_a_chart_without_the_crd_symlink() -> Result<()> {
     chart::objects_of(&copy, &["--set=crds.enabled=false"]).map(drop)
 }
 
-/// Helm rejects defaults that the schema lacks. This test checks the other direction.
+/// Helm rejects default values that the schema lacks. This test checks that the schema has no
+/// values that the defaults lack.
 #[test]
 fn every_value_in_the_schema_has_a_default() -> Result<()> {
     let read = |name: &str| fs::read_to_string(chart::folder().join(name)).context(name.to_owned());
@@ -304,7 +307,8 @@ fn the_production_overlay_matches_the_chart() -> Result<()> {
     Ok(())
 }
 
-/// Every reference to the namespace must follow, including those in role bindings.
+/// When kustomize changes the namespace, every reference to it must change too, including those in
+/// role bindings.
 #[test]
 fn the_base_can_move_to_another_namespace() -> Result<()> {
     // The directory is inside the repository, because kustomize rejects absolute paths.

@@ -27,7 +27,7 @@ fn removes_a_dead_host_once_it_is_unreachable_and_rotates_the_authkey() -> Resul
     n3.sh(&format!("mkdir -p {NODES}/n3/qemu-server && echo 'name: web' >{NODES}/n3/{GUEST}"))?;
     declare(&lab)?;
     reason(&lab, "DeadIsSeen", "n3 is declared dead (PDU port 7 off), but its agent is connected")?;
-    // Its corosync still votes after its agent has stopped.
+    // The host's corosync still counts towards quorum after its agent has stopped.
     n3.run(&["systemctl", "stop", "pvecm-agent"])?;
     reason(&lab, "DeadIsSeen", "in the membership")?;
     ensure!(changes(&lab)?.len() == known, "a change was created for a running host");
@@ -75,7 +75,8 @@ fn removes_a_dead_host_once_it_is_unreachable_and_rotates_the_authkey() -> Resul
     Ok(())
 }
 
-/// The plugin refuses to declare a connected host dead, so this patches the spec directly.
+/// The kubectl plugin refuses to declare a host dead while its agent is connected, so this patches
+/// the spec directly.
 fn declare(lab: &Lab) -> Result<()> {
     let words = ["host", "dead", "n3", "--because", "PDU port 7 off", "--namespace", "pve"];
     let output = plugin(lab, &lab.control_plane()?.kubeconfig(), &words)?;

@@ -1,5 +1,5 @@
-//! Manual edits are reported with host and key within 15 s, and reverted if the spec says so. No
-//! host loses quorum.
+//! Manual edits of corosync.conf are reported within 15 s, with the host and the edited key, and
+//! reverted if the spec says so. No host loses quorum.
 
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
@@ -151,8 +151,9 @@ pub(crate) fn watch_drift(lab: &Lab) -> Result<Receiver<DriftEvent>> {
     })
 }
 
-/// Waits for the drift entry with this key, these hosts and this spec value, and for a message that
-/// names them. It reads watch events, because the edit may be reverted within a second.
+/// Waits for the `status.drift` entry with this corosync.conf key, these hosts and this spec value,
+/// and for a message that names them. It reads watch events, because the edit may be reverted
+/// within a second.
 pub(crate) fn shown(
     events: &Receiver<DriftEvent>,
     edited: Instant,

@@ -63,7 +63,7 @@ fn a_host_reconnects_after_losing_its_token_ca_or_pvehost() -> Result<()> {
     assert_undisturbed(&lab, began)
 }
 
-/// Returns the output of `doctor` on a host, and whether all checks passed.
+/// Returns the output of `pvecm-agent doctor` on a host, and whether all checks passed.
 fn doctor(lab: &Lab, host: &str) -> Result<(String, bool)> {
     let done = lab.host(host)?.exec(&["pvecm-agent", "doctor"])?;
     ensure!(done.code < 2, "doctor could not run: {}", done.stderr);

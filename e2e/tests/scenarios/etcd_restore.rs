@@ -15,7 +15,8 @@ use crate::support::{
 
 const SOON: Duration = Duration::from_secs(60);
 
-/// More revisions than the rest of this test writes, so that the restored revision stays lower.
+/// More etcd revisions than the rest of this test writes, so that the revision stays lower after
+/// the restore.
 const HOURS: u32 = 20_000;
 
 /// Returns the sample cluster with this link priority and approval mode.
@@ -89,7 +90,8 @@ fn waits(lab: &Lab, why: &str) -> Result<String> {
     })
 }
 
-/// Releases a restored change that the hosts have already applied, and checks that they refuse it.
+/// Tells the hosts to run a restored change that they have already applied, and checks that they
+/// refuse it.
 fn agents_refuse_old_change(lab: &Lab, change: &str) -> Result<()> {
     let release = ["patch", "pvechange", change, "--subresource=status", "--type=merge", "-p"];
     kubectl(lab, &[&release[..], &[r#"{"status":{"releasedStage":1}}"#]].concat())?;

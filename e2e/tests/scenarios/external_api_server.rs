@@ -9,13 +9,14 @@ use pvecm_e2e::{Lab, Level, Options};
 
 use crate::support::{apply_sample, current_conf, kubectl, wait_ready};
 
-/// A bare lab provides the existing API server.
+/// A second lab without operator and agents provides the existing API server.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn forms_a_cluster_on_an_external_api_server_and_cleans_up() -> Result<()> {
     let owner = Options { level: Level::Bare, hosts: 1, ..Options::scenario("owner") };
     let owner = Lab::up(owner, &mut |_| ())?;
-    // The first lab created `pve` itself. A user's cluster has no such namespace.
+    // The lab that provides the API server created the namespace `pve`. A user's cluster has no
+    // such namespace.
     kubectl(&owner, &["delete", "namespace", "pve"])?;
     kubectl(&owner, &["create", "namespace", "pve"])?;
     let refused =

@@ -26,7 +26,7 @@ fn every_host_has_its_own_ssh_keys_and_certificate() -> Result<()> {
     Ok(())
 }
 
-/// A removed node has such a database until pveproxy starts again.
+/// A removed node has an empty pmxcfs database until pveproxy starts again.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_cluster_forms_on_hosts_with_an_empty_database() -> Result<()> {
@@ -42,7 +42,7 @@ fn a_cluster_forms_on_hosts_with_an_empty_database() -> Result<()> {
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn an_overlay_adds_and_replaces_files_on_every_host() -> Result<()> {
-    // A new file, one of Debian's, and one of the lab's.
+    // The overlay adds a new file, and replaces one of Debian's and one of the lab's.
     let paths = ["opt/new/file", "etc/issue", "etc/tmpfiles.d/lab.conf"];
     let overlay = tempfile::tempdir()?;
     for path in paths.map(|path| overlay.path().join(path)) {

@@ -1,4 +1,4 @@
-//! A cluster forms from one apply.
+//! A corosync cluster is created with a single `kubectl apply`.
 
 use std::time::Duration;
 

@@ -18,9 +18,9 @@ use crate::support::{CLUSTER, apply, cmap_table, kubectl, two_links, wait_ready}
 
 /// The time from a failure until it is shown.
 const TARGET: Duration = Duration::from_secs(10);
-/// The time from corosync's detection until a failure is shown. It applies to a lost node on a busy
-/// machine:
-/// corosync's token and consensus timeouts alone take 8 s with three nodes.
+/// The time allowed from corosync's detection of a failure until it is shown. It applies to a lost
+/// node on a busy machine, where corosync's token and consensus timeouts alone take 8 s with three
+/// nodes.
 const AFTER_DETECTION: Duration = Duration::from_secs(4);
 const DEADLINE: Duration = Duration::from_secs(60);
 const FORMED: Duration = Duration::from_secs(180);
@@ -82,7 +82,8 @@ fn a_failed_witness_is_shown_with_the_default_heartbeat() -> Result<()> {
         whatif: "not survived: n1 lost; n2 lost",
         after_detection: None,
     };
-    // A machine that loses power closes no connection, so the network goes first.
+    // A machine that loses power closes no connection, so disconnect the witness before killing its
+    // processes.
     let w1 = lab.host("w1")?;
     measure(&lab, &witness, || w1.cut(Network::Mgmt).and_then(|()| w1.crash()))?;
     ensure!(ask(&lab, &["whatif", CLUSTER])?.code == 1);
@@ -111,7 +112,7 @@ fn ask(lab: &Lab, words: &[&str]) -> Result<Output> {
     plugin(lab, &lab.control_plane()?.kubeconfig(), &[words, &["--namespace", "pve"]].concat())
 }
 
-/// What each source shows after a failure.
+/// The output that corosync, the status and the metrics are expected to show after a failure.
 struct Expected {
     failure: &'static str,
     /// A key of corosync's statistics or a line of `corosync-quorumtool` on n1, and its value.
@@ -120,11 +121,11 @@ struct Expected {
     /// A part of the metric's name, and the end of its line.
     metric: (&'static str, &'static str),
     whatif: &'static str,
-    /// The time allowed after corosync's detection, if that ends later than the target.
+    /// The time allowed after corosync detects the failure, if that ends later than `TARGET`.
     after_detection: Option<Duration>,
 }
 
-/// Causes a failure, prints how long each source takes to show it, and checks those times.
+/// Causes a failure, prints how long it takes to appear in each output, and checks those times.
 fn measure(lab: &Lab, expected: &Expected, fail: impl FnOnce() -> Result<()>) -> Result<()> {
     let shows = |verb: &str, wanted: &str| {
         let output = ask(lab, &[verb, CLUSTER])?;

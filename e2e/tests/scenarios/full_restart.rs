@@ -105,8 +105,8 @@ pub fn approved(lab: &Lab) -> Result<Value> {
     })
 }
 
-/// Runs the plugin as an administrator. `plan` and `explain` may fail, because their exit code
-/// reports a finding.
+/// Runs the kubectl plugin as an administrator. `plan` and `explain` may exit non-zero, because
+/// that is how they report a problem with the cluster.
 pub fn ask(lab: &Lab, words: &[&str]) -> Result<String> {
     let admin = lab.control_plane()?.kubeconfig();
     let output = plugin(lab, &admin, &[words, &["--namespace", "pve"]].concat())?;

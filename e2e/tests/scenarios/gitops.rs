@@ -89,7 +89,8 @@ fn gains_a_link_at_the_second_try(git: &Git<'_>) -> Result<()> {
     lab.host("n3")?.heal(Network::Net1)?;
     let mut change = get(lab, &["pvechange", &change])?;
     git.argo_says(&change, "Degraded")?;
-    // A real `Failed` needs a manual edit during a stage, and differs only in the outcome.
+    // Set `Failed` directly. Causing it needs a manual edit during a stage, and the object would
+    // differ only in `status.outcome`.
     change["status"]["outcome"] = json!("Failed");
     git.argo_says(&change, "Degraded")?;
     git.waits(&cluster)?;
@@ -105,8 +106,8 @@ fn loses_that_link(git: &Git<'_>, without: &Value) -> Result<()> {
     git.waits(without)
 }
 
-/// A change above `maxRisk` waits for approval. With Git, a commit that raises `maxRisk` approves
-/// it.
+/// A change whose risk exceeds the spec's `maxRisk` waits for approval. With Git, a commit that
+/// raises `maxRisk` approves it.
 fn is_approved_by_a_commit(git: &Git<'_>, cluster: &mut Value) -> Result<()> {
     let began = now_ms();
     cluster["spec"]["totem"] = json!({"linkMode": "RoundRobin"});

@@ -203,8 +203,8 @@ fn trades_a_node_for_a_witness(reader: &mut Reader<'_>) -> Result<()> {
     wait_votes(&lab.host("n1")?, (3, 3))
 }
 
-/// The witness acts as both machines of the guide. `qdevice::external` tests voting with such a
-/// Secret.
+/// The witness host plays both machines of the guide, the `QNetd` server and the node.
+/// `qdevice::external` tests that the `QDevice` votes with such a Secret.
 fn creates_a_certificate_secret(reader: &mut Reader<'_>) -> Result<()> {
     let w1 = reader.lab.host("w1")?;
     let (of_qnetd, of_node) = ("/etc/corosync/qnetd/nssdb", "/etc/corosync/qdevice/net/nssdb");

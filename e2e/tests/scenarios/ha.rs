@@ -14,7 +14,8 @@ use crate::support::{
 };
 
 const SOON: Duration = Duration::from_secs(60);
-/// The agents' delay after the last stage, plus the time for the command and the stand-in.
+/// The time until HA must be re-armed: the agents' delay after the last stage, plus the time for
+/// the command and the HA stand-in.
 const ARMED_AGAIN: Duration = Duration::from_secs(20 + 40);
 
 #[test]
@@ -23,7 +24,8 @@ fn a_disruptive_change_waits_for_idle_ha_or_disarms_and_rearms_it() -> Result<()
     ha::install(&lab)?;
     wait_ha(&lab, "n2", "Idle")?;
     ha::add_guest(&lab.host("n2")?, 100)?;
-    // The CRM master has a watchdog too, and the refusal names only one host.
+    // Make n2 the CRM master too. The master also has a watchdog, and the operator's refusal names
+    // only one host.
     ha::make_master(&lab, "n2")?;
     wait_ha(&lab, "n2", "Active")?;
     let (before, began) = (current_conf(&lab)?, now_ms());

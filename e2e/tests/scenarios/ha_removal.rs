@@ -13,7 +13,7 @@ use crate::removal::{of, votes, wait_standalone};
 use crate::support::{HOSTS, apply, changes, formed, get, kubectl, wait_ready};
 
 const LONG: Duration = Duration::from_secs(120);
-/// The stand-in's locks expire after 30 s.
+/// The locks of the lab's HA stand-in expire after 30 s.
 const BEFORE_THE_LOCK_EXPIRES: Duration = Duration::from_secs(20);
 
 /// The beginnings of the summaries of a removal's stages. The last stage ends the change.
@@ -93,7 +93,8 @@ fn a_leaving_crm_master_hands_over_and_its_status_stays_until_the_crm_forgets_it
     })?;
     let manager = ha::manager_status(&n1)?;
     ensure!(manager["node_status"]["n3"].is_null(), "deleted too early: {manager}");
-    // One round may fall between archiving the directory and writing the placeholder.
+    // The CRM may miss n3's `lrm_status` once, after the agent has archived n3's directory and
+    // before it writes a placeholder file.
     let log = ha::crm_log(&lab.host(&ha::master(&n1)?)?)?;
     ensure!(log.matches("n3/lrm_status").count() <= 1, "{log}");
     is_armed_and_fenced_no_host(&lab)
@@ -132,9 +133,8 @@ fn remove_with_interruptions(lab: &Lab, after: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Takes the operator's place for one change: releases its stages up to this one, and ends it
-/// there.
-/// A running operator would release the next stage before the test could stop it.
+/// Acts as the operator for one change: releases its stages to the hosts up to this one, and ends
+/// the change there. A running operator would release the next stage before the test could stop it.
 fn interrupt_after(lab: &Lab, summary: &str) -> Result<()> {
     let (change, last) = eventually("a change with that stage to wait for approval", || {
         let open = changes(lab)?.into_iter().rfind(|change| change["status"]["outcome"].is_null());

@@ -1,4 +1,5 @@
-//! The HA stand-in itself, on a cluster without operator: it behaves as e2e/ha/README.md says.
+//! Checks that the lab's stand-in for Proxmox VE's HA manager behaves as e2e/ha/README.md says, on
+//! a cluster without the operator.
 
 use std::time::Duration;
 

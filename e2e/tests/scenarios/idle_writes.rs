@@ -11,8 +11,8 @@ use crate::support::{HOSTS, changes, formed, get};
 
 const IDLE_PERIOD: Duration = Duration::from_secs(60);
 
-/// Lists the files written since the marker, on the host's disk and in /etc/pve (a separate file
-/// system). It skips logs and the state of chrony and systemd.
+/// Lists the files written after the marker file /run/rest, on the host's disk and in /etc/pve (a
+/// separate file system). It skips logs and the state of chrony and systemd.
 const WRITTEN: &str = "find / /etc/pve -xdev -type f -cnewer /run/rest ! -path '/etc/pve/.*' ! \
                        -path '/var/log/*' ! -path '/var/lib/chrony/*' ! -path \
                        '/var/lib/systemd/*' ! -path '/tmp/*' ! -path '/var/tmp/*'";

@@ -176,7 +176,7 @@ fn the_documented_repair_after_a_rollback_leaves_the_crds_to_helm() -> Result<()
     let crd = ["get", "crd/pvehosts.pvecm.io", "--show-managed-fields", "--output=json"];
     let crd = kubectl(&lab, &crd)?;
     ensure!(crd.contains("guestsUnknown"), "the CRD is still the old one");
-    // A second owner makes the next upgrade with Helm 4 fail.
+    // A second field manager of the CRD's versions makes the next upgrade with Helm 4 fail.
     ensure!(crd.matches(r#""f:versions""#).count() == 1, "the CRD has several owners");
     Ok(())
 }
@@ -186,7 +186,7 @@ pub fn helm(lab: &Lab, arguments: &[&str]) -> Result<String> {
     command::run(&mut lab.control_plane()?.helm_command(arguments)?)
 }
 
-/// Runs the rehearsal in install.md verbatim.
+/// Runs the commands of the trial installation in install.md verbatim.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_documented_rehearsal_forms_a_cluster() -> Result<()> {

@@ -20,7 +20,7 @@ use crate::support::{
 const SOON: Duration = Duration::from_secs(60);
 const OUTAGE: Duration = Duration::from_secs(30);
 
-/// A shell command that exits when the agent's ledger has a pending stage.
+/// A shell command that exits when the agent's state file (ledger) has a pending stage.
 const UNTIL_PENDING: &str =
     r#"until grep -q '"pending":{' /var/lib/pvecm-agent/ledger.json; do :; done"#;
 
@@ -57,7 +57,8 @@ fn stages_of(change: &Value) -> Vec<(i64, i64)> {
     (1..=i64::try_from(count).unwrap_or(0)).map(|stage| (number, stage)).collect()
 }
 
-/// Kills the operator once in each stage that it releases, and starts another one.
+/// Kills the operator once in each stage that it releases to the hosts, and starts another
+/// operator.
 struct OperatorKiller<'lab> {
     lab: &'lab Lab,
     released: Receiver<(i64, i64)>,
@@ -73,7 +74,8 @@ impl<'lab> OperatorKiller<'lab> {
             let mut numbers = line.split(' ').map(str::parse);
             Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
         })?;
-        // A short lease, because each successor waits for the previous one to expire.
+        // Use a short leader lease, because each new operator waits for the previous one's lease to
+        // expire.
         let successor = chart::objects(&[
             "--set=leaderElection.leaseDurationSeconds=4",
             "--set=leaderElection.renewDeadlineSeconds=3",

@@ -102,7 +102,8 @@ fn status_of_an_odd_host_is_accepted(lab: &Lab) -> Result<()> {
     )
 }
 
-/// A deployment tool may run under a ServiceAccount that is named after the release.
+/// Only the operator's own `ServiceAccount` is barred from editing specs. A deployment tool may use
+/// one with the same name in another namespace.
 fn only_the_operator_is_kept_from_specs(lab: &Lab) -> Result<()> {
     let run = |line: &str| kubectl(lab, &line.split(' ').collect::<Vec<_>>());
     run("create role editor --verb=get,patch --resource=pveclusters.pvecm.io")?;

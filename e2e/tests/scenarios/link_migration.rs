@@ -125,7 +125,8 @@ fn assert_addresses(lab: &Lab, links: &[Network]) -> Result<()> {
     Ok(())
 }
 
-/// corosync only notices a lost peer after its timeouts, so this waits for them first.
+/// Waits for corosync's token and consensus timeouts before checking, because it notices a lost
+/// peer only after them.
 fn assert_nothing_is_lost(lab: &Lab) -> Result<()> {
     let from = now_ms();
     std::thread::sleep(A_LOSS_WOULD_SHOW);

@@ -1,5 +1,5 @@
-//! A network is measured before corosync uses it. If it exceeds the limits, the change is refused
-//! with the measurements.
+//! A network's quality is measured before corosync uses it. If it is outside the limits, the change
+//! is refused with the measurements.
 
 use std::time::{Duration, Instant};
 
@@ -71,8 +71,8 @@ fn reports_a_lossy_link_and_missing_firewall_rules() -> Result<()> {
     let began = now_ms();
     let n3 = lab.host("n3")?;
 
-    // Drop randomly. Pings and replies alternate, so every 20th packet would always be the same
-    // kind.
+    // Drop randomly. Pings and replies alternate, so dropping every 20th packet would hit only
+    // pings or only replies.
     let lossy = "INPUT -i net1 -p udp -m statistic --mode random --probability 0.05 -j DROP";
     n3.sh(&format!("iptables -A {lossy}"))?;
     let clock = Instant::now();

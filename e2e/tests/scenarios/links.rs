@@ -53,8 +53,8 @@ fn the_last_link_that_works_everywhere_is_not_removed() -> Result<()> {
     let began = now_ms();
 
     lab.host("n3")?.cut(pvecm_e2e::network::Network::Net0)?;
-    // Wait for the operator's view, so that the planner refuses the removal before the guards see a
-    // change.
+    // Wait until the operator knows of the fault. It then refuses the link's removal while
+    // planning, before its later safety checks (guards) see a change.
     wait_until(SOON, "the operator to know of a fault of link 0 to n3", || {
         let status = get(&lab, &["pvecluster", "three-nodes"]).map_err(|e| format!("{e:#}"))?;
         let faults = status["status"]["links"].as_array().cloned().unwrap_or_default();

@@ -29,7 +29,7 @@ fn a_manually_removed_node_keeps_its_guest_while_pmxcfs_restarts() -> Result<()>
     apply(&lab, &of(&["n1", "n2"]))?;
     wait_stalled(&lab, "StillReferenced")?;
 
-    // The restart has two steps here, so that the operator always sees the state in between.
+    // Stop and start pmxcfs separately, so that the operator always sees the state in between.
     n3.run(&["systemctl", "stop", "pve-cluster"])?;
     println!("{}", wait_stalled(&lab, "GuestsUnknown")?);
     n3.run(&["systemctl", "start", "pve-cluster"])?;

@@ -12,7 +12,7 @@ use crate::removal::{edit, follows, of, undisturbed_but_for, votes};
 use crate::support::{apply, changes, get, kubectl, now_ms, record, wait_ready};
 
 const LONG: Duration = Duration::from_secs(120);
-/// The confirm timeout of a stage, plus the time for its rollback.
+/// The time that the hosts have to confirm a stage, plus the time for its rollback.
 const ROLLBACK_LIMIT: Duration = Duration::from_secs(10 + 5);
 const BACKUPS: &str = "/var/lib/pve-cluster/backup";
 
@@ -30,7 +30,7 @@ fn adds_two_members_and_removes_two_with_one_edit_each() -> Result<()> {
     for host in ["n1", "n2", "n3"] {
         undisturbed_but_for(&lab, host, began, &[&[1, 2, 3, 4], &[1, 2, 3, 4, 5]])?;
     }
-    // This also removes n1, which has the lowest ID and therefore writes the file.
+    // This also removes n1, which has the lowest node ID and therefore writes corosync.conf.
     let (began, seen) = edit(&lab, &["n2", "n3", "n4"], ("n2", 2))?;
     follows(&seen, &[(5, 5), (5, 4), (4, 4), (4, 3), (3, 3)])?;
     for host in ["n2", "n3", "n4"] {
@@ -42,7 +42,7 @@ fn adds_two_members_and_removes_two_with_one_edit_each() -> Result<()> {
     }
     let nodes = lab.host("n2")?.run(&["ls", "/etc/pve/nodes"])?;
     ensure!(nodes.split_whitespace().eq(["n2", "n3", "n4"]), "{nodes}");
-    // A node that joins later receives both tombstones.
+    // A node that joins later receives the records of both removed nodes (tombstones).
     edit(&lab, &["n2", "n3", "n4", "n5"], ("n2", 1))?;
     let tombstones = &get(&lab, &["pvehost", "n5"])?["status"]["tombstones"];
     ensure!(
@@ -73,7 +73,7 @@ fn a_join_killed_at_any_step_keeps_quorum_and_succeeds_on_retry() -> Result<()> 
     join_and_kill(&lab, ("the key is there", KEY))?;
     apply(&lab, &paused(of(&["n1", "n2", "n3"])))?;
     n3.run(&["systemctl", "start", "pvecm-agent"])?;
-    // The join waits with the authkey installed. Deleting the change must remove the key.
+    // The join waits with the authkey installed. Deleting the `PveChange` must remove the key.
     let all = changes(&lab)?;
     let open = all.iter().find(|change| change["status"]["outcome"].is_null());
     let name =
@@ -125,7 +125,7 @@ fn kill_and_stop_agent(lab: &Lab, moment: &str) -> Result<Child> {
     shell.stdin(Stdio::null()).spawn().context("cannot watch for the moment")
 }
 
-/// Waits until only n1 and n2 are listed and no vote is missing.
+/// Waits until the nodelist has only n1 and n2, and all expected votes are present.
 fn wait_two_again(lab: &Lab) -> Result<Duration> {
     let began = Instant::now();
     wait_until(ROLLBACK_LIMIT, "the old nodelist to be restored", || {

@@ -49,7 +49,7 @@ fn sets_changes_and_removes_the_migration_network() -> Result<()> {
     unusable_networks_are_refused(&lab, &before)?;
     reads(&lab, &with("migration: secure,network=10.52.0.0/24\nreplication: secure\n"))?;
 
-    // A manual edit of a managed line is reverted. An edit of an unmanaged line stays.
+    // A manual edit of a line that the spec manages is reverted. An edit of any other line stays.
     let edit = format!(
         "sed 's/secure,network/insecure,network/; s/keyboard: de/keyboard: fr/' {FILE} > \
          {FILE}.new && mv {FILE}.new {FILE}"

@@ -11,7 +11,7 @@ use pvecm_e2e::operator::repository;
 use pvecm_e2e::{binaries, command};
 use serde_json::{Value, json};
 
-/// Specs whose verdict depends on how YAML is read.
+/// Specs that are valid or invalid depending on how their YAML is parsed.
 const SPECS: &str = "\
 {nodes: [{name: no}]}
 {nodes: [{name: 'no'}]}

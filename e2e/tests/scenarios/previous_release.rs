@@ -61,13 +61,15 @@ fn agent_before_crds(lab: &Lab, previous: &Previous) -> Result<()> {
     is_left_alone(lab).context("the previous agent is back")
 }
 
-/// The versions that run now leave the cluster as it is, and carry out a change.
+/// Checks that the running mix of versions leaves the cluster unchanged, and can then apply a
+/// change.
 fn manages(lab: &Lab, priority: u8) -> Result<()> {
     is_left_alone(lab)?;
     changes_a_priority(lab, priority)
 }
 
-/// A removal and a join, which have far more kinds of actions than a change of a priority.
+/// Removes and joins a node, which covers far more types of agent actions than changing a link
+/// priority.
 fn removes_and_adds_a_node(lab: &Lab) -> Result<()> {
     let before = changes(lab)?.len();
     let links = get(lab, &["pvecluster", CLUSTER])?["spec"]["links"].take();

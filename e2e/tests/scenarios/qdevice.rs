@@ -1,4 +1,5 @@
-//! The `QDevice`, with a real corosync-qnetd on the witness and corosync-qdevice on every node.
+//! The `QDevice`, with a real corosync-qnetd on a separate host (the witness) and corosync-qdevice
+//! on every node.
 
 mod dead_nodes;
 mod external;
@@ -237,7 +238,8 @@ fn changes_algorithm_certificates_and_witness_and_shares_a_witness() -> Result<(
     second["spec"]["clusterName"] = json!("three-nodes");
     apply(&lab, &second)?;
     println!("the same name: {}", wait_condition(&lab, "second", ("Stalled", "NameTaken"))?);
-    // The first cluster keeps voting after its object is deleted, so its name stays reserved.
+    // The first cluster keeps using the witness after its `PveCluster` is deleted, so its name
+    // stays reserved there.
     second["spec"]["rollout"]["approval"] = json!("Manual");
     kubectl(&lab, &["delete", "pvecluster", "three-nodes"])?;
     apply(&lab, &second)?;

@@ -113,7 +113,8 @@ fn recovers(lab: &Lab, n1: &Host<'_>) -> Result<()> {
     println!("{}", ask(lab, &[&["recover", CLUSTER][..], &line, &WHY].concat())?);
     wait_votes(n1, (1, 1))?;
     println!("quorate alone: {:.1} s", clock.elapsed().as_secs_f64());
-    // The authkey rotation needs its own approval, because `maxRisk` is `Live`.
+    // The authkey rotation needs its own approval, because it is riskier than the spec's
+    // `maxRisk: Live` allows.
     wait_until(LONG, "the authkey rotation to wait for approval", || {
         let (.., output) = condition(lab, "Reconciling").map_err(|error| format!("{error:#}"))?;
         let is_it = output.contains("Rotate the authkey") && output.contains("approve");

@@ -56,7 +56,7 @@ logging {
 }
 ";
 
-/// A part of the configuration and its replacement.
+/// A text in corosync.conf and its replacement.
 type Edit = (&'static str, &'static str);
 
 /// The name and the edits of each case.

@@ -54,19 +54,20 @@ fn removed_members_stay_out_after_a_reboot() -> Result<()> {
     }
 
     let (began, votes) = remove(&lab, &["n1"])?;
-    // n1 keeps its temporary extra vote. It has no effect on a single node, and the next join needs
-    // it.
+    // n1 keeps the extra quorum vote that it was given for the removal. It has no effect on a
+    // single node, and the next join needs it.
     follows(&votes, &[(2, 2), (3, 3), (3, 2), (2, 2)])?;
     undisturbed_but_for(&lab, "n1", began, &[&[1]])?;
     keeps_nothing(&lab, "n2")
 }
 
-/// A guest blocks its host's removal. Restoring the spec leaves no change behind.
+/// A guest blocks its host's removal. Restoring the spec leaves no `PveChange` behind.
 fn a_guest_blocks_the_removal(lab: &Lab) -> Result<()> {
     let (n3, count) = (lab.host("n3")?, changes(lab)?.len());
     let guest = "/etc/pve/nodes/n3/qemu-server/100.conf";
     n3.sh(&format!("mkdir -p $(dirname {guest}) && echo 'memory: 512' > {guest}"))?;
-    // Without this wait a change may begin, and n3 itself refuses it.
+    // Without this wait, the operator may start the removal before it knows of the guest. n3's
+    // agent would then refuse it.
     wait_until(LONG, "n3 to report its guest", || {
         let reported = get(lab, &["pvehost", "n3"]).map_err(|error| format!("{error:#}"))?;
         let guests = &reported["status"]["guests"];
@@ -86,7 +87,7 @@ fn a_guest_blocks_the_removal(lab: &Lab) -> Result<()> {
 const STORAGES: &str = "dir: local\n\tpath /n3\n\nnfs: shared\n\tserver n3\n\tnodes n1,n3\n";
 const ARCHIVE: &str = "/etc/pve/priv/pvecm-removed/n3-3";
 
-/// Creates the usual traces of a node in /etc/pve: a key, a certificate and a storage entry.
+/// Creates what a node usually leaves in /etc/pve: a key, a certificate and a storage entry.
 fn leave_traces(lab: &Lab) -> Result<()> {
     let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
     n3.write_file("/etc/pve/nodes/n3/pve-ssl.pem", b"certificate", 0o640)?;
@@ -100,7 +101,8 @@ fn leave_traces(lab: &Lab) -> Result<()> {
     })
 }
 
-/// Checks that the node's traces are removed and its files are archived.
+/// Checks that the node's key, certificate and storage entry are removed, and that its files are
+/// archived.
 fn no_traces(lab: &Lab) -> Result<()> {
     let n2 = lab.host("n2")?;
     let storages = n2.run(&["cat", "/etc/pve/storage.cfg"])?;
@@ -145,8 +147,8 @@ fn remove(lab: &Lab, staying: &[&str]) -> Result<(u64, Vec<Votes>)> {
     edit(lab, staying, ("n1", 1))
 }
 
-/// Edits the spec and expects this many successful changes. Returns the start time and the votes
-/// that one host saw meanwhile.
+/// Edits the spec and expects this many successful changes. Returns the start time and the quorum
+/// votes that one host saw meanwhile.
 pub(crate) fn edit(
     lab: &Lab,
     staying: &[&str],
@@ -224,7 +226,7 @@ pub(crate) fn undisturbed_but_for(
 }
 
 /// Waits until the host's cluster files are in the backup directory, its local /etc/pve is
-/// writable, and its claim is released.
+/// writable, and the operator no longer assigns it to the cluster.
 fn keeps_nothing(lab: &Lab, name: &str) -> Result<()> {
     wait_standalone(lab, name)?;
     wait_until(LONG, &format!("{name} to be released"), || {
@@ -248,8 +250,8 @@ pub(crate) fn wait_standalone(lab: &Lab, name: &str) -> Result<()> {
     })
 }
 
-/// Restores the old cluster files. The boot check blocks corosync, because the API server still has
-/// the removal.
+/// Restores the old cluster files on a removed host. The boot check blocks corosync's start,
+/// because the API server still records the removal.
 fn old_disk_is_blocked(lab: &Lab, host: &Host<'_>) -> Result<()> {
     host.sh(&format!(
         "set -e; systemctl stop pve-cluster; cd {BACKUPS}; cp $(ls -t *.corosync.conf | head -n \
@@ -266,8 +268,8 @@ fn old_disk_is_blocked(lab: &Lab, host: &Host<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Without its `PveHost` and its start block, the host starts with its old files. No member accepts
-/// it, so it has no quorum.
+/// Without its `PveHost` and the marker that blocks corosync's start, the removed host starts with
+/// its old files. No member accepts it, so it has no quorum.
 fn unknown_it_stays_alone(lab: &Lab, host: &Host<'_>) -> Result<()> {
     kubectl(lab, &["delete", "pvehost", host.name()])?;
     host.run(&["rm", "-r", "/var/lib/pvecm-agent/held"])?;

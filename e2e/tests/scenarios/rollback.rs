@@ -17,7 +17,7 @@ use crate::support::{
 };
 
 const SOON: Duration = Duration::from_secs(90);
-/// The confirm timeout in the scenarios' specs.
+/// The time that the hosts have to confirm a stage before they roll it back.
 const CONFIRM: Duration = Duration::from_secs(10);
 
 #[test]
@@ -61,7 +61,8 @@ fn rolls_back_a_stage_that_broke_quorum_without_the_operator() -> Result<()> {
         if refused { Ok(()) } else { Err(last["status"].to_string()) }
     })?;
     ensure!(current_conf(&lab)? == before, "{caught} was carried out");
-    // Simulate a bug in the guards too, by releasing the stage directly.
+    // Simulate a bug in the operator's safety checks too, by releasing the stage to the hosts
+    // directly.
     lab.operator()?.kill()?;
     let began = now_ms();
     let released = create_unsafe_change(&lab, &before)?;
@@ -184,7 +185,7 @@ pub fn wait_written(lab: &Lab) -> Result<()> {
     })
 }
 
-/// Waits until every host has the old configuration with a higher version.
+/// Waits until every host has the old configuration with a higher `config_version`.
 pub fn wait_rolled_back(lab: &Lab, before: &str, deadline: Duration) -> Result<Duration> {
     let began = Instant::now();
     wait_until(deadline, "the old configuration to be restored with a higher version", || {
@@ -251,7 +252,7 @@ fn create_unsafe_change(lab: &Lab, before: &str) -> Result<String> {
     Ok(name)
 }
 
-/// Polls on the host itself, because the moment passes before a remote check returns.
+/// Polls on the host itself, because the awaited state may end before a remote check returns.
 fn kill_agent_when(lab: &Lab, host: &str, moment: &str) -> Result<Child> {
     let script = format!("until {moment}; do :; done; systemctl kill --signal=KILL pvecm-agent");
     let mut shell = lab.host(host)?.command(&["timeout", "60", "sh", "-c", &script])?;

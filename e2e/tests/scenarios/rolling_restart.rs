@@ -1,5 +1,5 @@
-//! Keys that corosync only reads at startup. After approval the hosts restart one at a time, and
-//! the others keep quorum.
+//! Changes to settings that corosync only reads at startup. After approval the hosts restart one at
+//! a time, and the others keep quorum.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -1,4 +1,5 @@
-//! Separating a member with its guests, replacing a dead machine, and dissolving a cluster.
+//! Making a member standalone with its guests (separation), replacing a dead machine, and
+//! dissolving a cluster.
 
 use std::time::Duration;
 
@@ -131,7 +132,8 @@ fn state(lab: &Lab, host: &str, spec: &Value) -> Result<()> {
     kubectl(lab, &["patch", "pvehost", host, "--type=merge", "-p", &patch]).map(drop)
 }
 
-/// Checks that each side has only its own guests and keys, with the other's in the archive.
+/// Checks that the cluster and the separated host each have only their own guests and keys, and
+/// have archived the other's.
 fn both_sides_write(lab: &Lab) -> Result<()> {
     assert_standalone_with_guest(lab, "n3", 103)?;
     let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
@@ -244,7 +246,7 @@ fn the_dissolve_policy_ends_a_deleted_cluster_host_by_host() -> Result<()> {
             let all = changes(&lab).map_err(|error| format!("{error:#}"))?;
             match all.get(number) {
                 Some(change) if change["status"]["outcome"] == "Succeeded" => Ok(()),
-                // The last change is deleted with its cluster.
+                // The last `PveChange` is deleted with its `PveCluster`.
                 None if staying.is_empty() => Ok(()),
                 other => Err(format!("{:?}", other.map(|change| &change["status"]))),
             }

@@ -39,7 +39,7 @@ fn objects(version: &str) -> Result<Vec<Value>> {
     Ok(cases::listed(&stored(version, "objects.yaml"))?)
 }
 
-/// Creates a namespace with the objects that a version stored.
+/// Creates a namespace with the objects that an earlier release stored.
 fn make_all(lab: &Lab, namespace: &str, version: &str) -> Result<()> {
     kubectl(lab, &["create", "namespace", namespace])?;
     objects(version)?.iter().try_for_each(|object| make(lab, namespace, object))

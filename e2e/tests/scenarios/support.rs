@@ -1,4 +1,5 @@
-//! Shared helpers for querying the API server, waiting, and reading the recorders.
+//! Shared helpers for querying the API server, waiting, and reading each host's record of quorum
+//! and membership.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader};
@@ -186,7 +187,7 @@ pub fn wait_stalled(lab: &Lab, reason: &str) -> Result<String> {
     })
 }
 
-/// The changes of the cluster, in the order of their numbers.
+/// The cluster's `PveChange` objects, in the order of their numbers.
 pub fn changes(lab: &Lab) -> Result<Vec<Value>> {
     let mut list = get(lab, &["pvechanges"])?["items"].as_array().cloned().unwrap_or_default();
     list.sort_by_key(|change| change["spec"]["number"].as_i64());

@@ -1,5 +1,5 @@
-//! The claims of the threat model that the API server enforces. No operator or agent runs here:
-//! the test sends each request with the token of the account in question.
+//! The guarantees of the threat model that the API server enforces. No operator or agent runs here:
+//! the test sends each request with the token of the `ServiceAccount` in question.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -41,7 +41,8 @@ fn manual_approval_holds(operator: &Account<'_>) -> Result<()> {
     operator.wait_until_denied(&waiting, MANUAL)?;
     denied(&operator.patch_status(&waiting, &json!({"releasedStage": 2}))?, MANUAL)?;
 
-    // An invented cluster does not help, because the plan still has to name its target.
+    // Referring to a made-up `PveCluster` does not bypass approval, because the plan still has to
+    // name the real corosync cluster.
     let own_file = stage("Live", "totem {\n cluster_name :\tpve-prod\n}\n");
     let mut form = stage("Live", "");
     form["actions"] = json!([{"host": "n1", "actions": [{"formCluster": {}}]}]);
@@ -174,7 +175,7 @@ pub(crate) fn stage(risk: &str, conf: &str) -> Value {
         "config": {"version": 1, "digest": Digest::of(conf.as_bytes()), "text": conf}})
 }
 
-/// A change of one stage. The plan calls itself `Live` whatever the stage says.
+/// A `PveChange` with one stage. Its plan states the risk `Live`, whatever the stage's own risk is.
 pub(crate) fn change(cluster: &str, number: u32, stage: &Value) -> Value {
     json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange",
         "metadata": {"name": format!("{cluster}-{number}"), "namespace": "pve"},
@@ -237,7 +238,8 @@ impl<'lab> Account<'lab> {
         self.run(&["patch", object, "--subresource=status", "--type=merge", "-p", &patch], "")
     }
 
-    /// Releases the first stage as a dry run.
+    /// Sets `releasedStage` to 1 as a dry run. A real write would tell the hosts to run the first
+    /// stage.
     pub(crate) fn try_release(&self, change: &str) -> Result<Output> {
         let patch = ["patch", change, "--subresource=status", "--type=merge", "--dry-run=server"];
         self.run(&[&patch[..], &["-p", r#"{"status":{"releasedStage":1}}"#]].concat(), "")

@@ -1,4 +1,4 @@
-//! The claims of the threat model that need a real agent.
+//! The guarantees of the threat model that need a real agent to test.
 
 use std::time::Duration;
 
@@ -58,13 +58,13 @@ fn the_bootstrap_token_is_revoked_and_the_agent_keeps_its_access() -> Result<()>
     wait_ready(&lab, Duration::from_secs(30)).map(drop)
 }
 
-/// The host sees the same as behind a proxy: the published CA has not signed the certificate of
-/// the endpoint.
+/// Imitates an API server behind a proxy: the CA that Kubernetes publishes has not signed the
+/// certificate that the host sees.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_host_works_with_an_endpoint_that_the_published_ca_has_not_signed() -> Result<()> {
     let lab = formed_of("authority", 1)?;
-    // It would publish the real CA again.
+    // Suspend the controller manager, which would publish the real CA again.
     lab.supervisor().signal("kube-controller-manager", Signal::SIGSTOP)?;
     let other = repository().join("operator/agent/src/certificate/authority.crt");
     let patch = json!({"data": {"ca.crt": std::fs::read_to_string(&other)?}}).to_string();

@@ -1,5 +1,5 @@
 //! The agent is downgraded and upgraded during a stage. Each version finishes the other's stage
-//! from the ledger.
+//! from the agent's state file (ledger).
 
 use std::path::Path;
 use std::time::Duration;
@@ -23,7 +23,7 @@ const SOON: Duration = Duration::from_secs(90);
 /// Time for two installations, one after the other, on a busy machine.
 const CONFIRM_SECONDS: u32 = 30;
 
-/// The host with the lowest ID, which writes the file and rolls it back.
+/// The host with the lowest node ID, which writes corosync.conf and rolls it back.
 const LEADER: [&str; 1] = ["n1"];
 const OTHERS: [&str; 2] = ["n2", "n3"];
 
@@ -64,7 +64,8 @@ fn is_rolled_back(lab: &Lab, package: &Path) -> Result<()> {
     Ok(())
 }
 
-/// A normal stage is shorter than an installation, so this one waits for a blocked link.
+/// Installs an agent package during a stage. A normal stage is shorter than an installation, so a
+/// blocked link keeps this one waiting.
 fn install_in_a_stage(lab: &Lab, hosts: &[&str], package: &Path) -> Result<()> {
     lab.host("n3")?.block_udp(Network::Net1)?;
     let mut cluster = two_links();

@@ -74,8 +74,8 @@ fn agree(name: &str, cases: &[&Case]) -> Result<()> {
     Ok(())
 }
 
-/// Starts a fresh cluster, causes the event, and compares each node's settled state with the
-/// prediction.
+/// Starts a fresh cluster, causes the case's failure, and compares each node's settled state with
+/// the prediction.
 fn run_case(lab: &Lab, case: &Case) -> Result<String> {
     let text = case.conf();
     let model = VoteModel::of(&Document::parse(text.as_bytes()))?;

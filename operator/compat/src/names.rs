@@ -1,5 +1,5 @@
-//! Turns schemas, command lines, metrics and JSON output into names, one for each thing that a user
-//! can depend on.
+//! Lists the public names in schemas, command lines, metrics and JSON output: one string for each
+//! field, flag, metric or value that a user can depend on.
 //!
 //! An addition to the input only adds names. It never changes an existing one.
 

@@ -156,7 +156,8 @@ mod tests {
         for there in ["pvecm-core", "kube-client", "ring", "glibc", "rust-std"] {
             assert!(names.contains(there), "{there} is missing");
         }
-        // A macro, a test dependency, a dependency of the agent and one of the lab.
+        // These must not be listed: a macro, a test dependency, a dependency of the agent and one
+        // of the lab.
         for elsewhere in ["serde_derive", "proptest", "rust-corosync", "etcd-client", PACKAGE] {
             assert!(!names.contains(elsewhere), "{elsewhere} is listed although it is not linked");
         }

@@ -1,6 +1,6 @@
-//! Scenarios in which the administrator powers hosts off, declares them away or dead, and powers
-//! them on again (ADR 0006 and 0008 to 0011). About one seed in five has a scenario, in addition to
-//! its spec edits and faults.
+//! Scripted events (scenarios) in which the simulated administrator powers hosts off, declares them
+//! temporarily away or dead, and powers them on again (ADR 0006 and 0008 to 0011). About one seed
+//! in five has a scenario, in addition to its spec edits and faults.
 //!
 //! The administrator sometimes declares a host absent that is still running. A removed host is
 //! powered on only while it can reach a member or the API server, because the boot check cannot
@@ -53,7 +53,7 @@ impl Declaration {
 }
 
 impl Scenario {
-    /// Draws a scenario. About one seed in five has one.
+    /// Chooses a random scenario. About one seed in five has one.
     pub fn drawn(rng: &mut Rng) -> Self {
         match rng.below(24) {
             0 => Self::Dead,
@@ -65,8 +65,8 @@ impl Scenario {
         }
     }
 
-    /// Limits the number of hosts. In a large cluster an absent host has no effect, and returning
-    /// hosts join one at a time.
+    /// Limits a run with a scenario to 3 to 5 hosts. In a large cluster one absent host would not
+    /// matter, and returning hosts join one at a time.
     #[must_use]
     pub fn hosts(self, drawn: usize) -> usize {
         match self {
@@ -138,8 +138,8 @@ pub async fn wait(shared: &Shared, (from, to): (u64, u64)) {
     tokio::time::sleep(Duration::from_millis(millis)).await;
 }
 
-/// Lets the cluster run without the absent hosts, usually for long enough to finish a change. The
-/// administrator approves a recovery.
+/// Lets the cluster run without the absent hosts, usually for long enough to finish a change. If
+/// quorum is lost, the administrator approves its recovery.
 async fn run_without(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
     const POLL_MS: u64 = 3_000;
     let most = shared.with(|world| {
@@ -157,8 +157,8 @@ async fn run_without(shared: &Shared, (scenario, absent): (Scenario, &[usize])) 
             (is_over, approved && world.rng.chance(200))
         });
         if changes_mind {
-            // This may fall between two stages of the recovery, which must then restore the
-            // expected votes.
+            // This may fall between two stages of the quorum recovery, which must then restore the
+            // expected votes that it lowered.
             wait(shared, (60, 600)).await;
             return declare(shared, absent, None);
         }
@@ -169,8 +169,8 @@ async fn run_without(shared: &Shared, (scenario, absent): (Scenario, &[usize])) 
     }
 }
 
-/// Powers the hosts on, before or after the declaration is withdrawn. Some dead hosts stay off,
-/// whichever stage the cluster was in when they died.
+/// Powers the hosts on, before or after the administrator stops declaring them absent. Some dead
+/// hosts stay off, whichever stage the cluster was in when they died.
 async fn come_back(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
     let (first, permanently) = shared.with(|world| {
         let are_dead = absent.iter().all(|at| world.is_permanently_dead(*at));
@@ -179,8 +179,8 @@ async fn come_back(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
         let is_slow = world.features.has(Feature::Ha) && world.feature_rng.chance(500);
         (first, may_stay_off && (world.rng.chance(250) || is_slow))
     });
-    // The last survivor may have stopped to leave the cluster just before the others died. No spec
-    // can be reached without them.
+    // The last survivor may have stopped corosync to leave the cluster just before the others died.
+    // The cluster then cannot match any spec unless they come back.
     let runs_corosync = |host: &Host| host.daemon.is_some();
     if permanently && shared.with(|world| world.hosts.iter().any(runs_corosync)) {
         return;
@@ -215,8 +215,8 @@ async fn come_back(shared: &Shared, (scenario, absent): (Scenario, &[usize])) {
     }
 }
 
-/// Reboots the hosts that the boot check has blocked, isolated from all other hosts. The block from
-/// the previous boot must persist.
+/// Reboots the hosts whose corosync the boot check has blocked, isolated from all other hosts.
+/// corosync must stay blocked.
 async fn boot_again(shared: &Shared, absent: &[usize]) {
     const BOOT_CHECK_MS: u64 = 10_000;
     tokio::time::sleep(Duration::from_millis(BOOT_CHECK_MS)).await;
@@ -243,8 +243,8 @@ async fn boot_again(shared: &Shared, absent: &[usize]) {
     });
 }
 
-/// Waits until a booting host can learn that it was removed. It also waits for a recovery to end,
-/// because no check can make a boot during a recovery safe (ADR 0011).
+/// Waits until a booting host can learn that it was removed. It also waits for a quorum recovery to
+/// end, because no check can make a boot during one safe (ADR 0011).
 async fn reachable(shared: &Shared, absent: &[usize]) {
     for tries in 0.. {
         let done = shared.with(|world| {
@@ -264,7 +264,8 @@ async fn reachable(shared: &Shared, absent: &[usize]) {
 }
 
 impl World {
-    /// Removes permanently dead hosts from the spec, which cannot be reached while it lists them.
+    /// Removes permanently dead hosts from the spec, because the cluster cannot match a spec that
+    /// lists them.
     pub fn remove_dead_from_spec(&mut self, desired: &mut DesiredSpec) {
         let before = desired.nodes.len();
         desired.nodes.retain(|at, _| !self.hosts[*at].off);
@@ -275,7 +276,7 @@ impl World {
     }
 
     /// Adds a member to a spec that lists no running node, because the operator rejects such a
-    /// spec. This happens when a recovery has removed all listed nodes.
+    /// spec. This happens when a quorum recovery has removed all listed nodes.
     pub fn name_a_member(&self, desired: &mut DesiredSpec) {
         let runs = |at: &usize| self.hosts[*at].daemon.is_some();
         // The only remaining host may have stopped corosync in order to leave.
@@ -311,7 +312,7 @@ impl World {
     pub fn declare(&mut self, at: usize, dead: Option<bool>) {
         let now = self.now();
         if dead.is_none() {
-            // The withdrawal restores the expected votes, which may cost quorum.
+            // Withdrawing the declaration restores the expected votes, which may cost quorum.
             self.disturb("a person takes back", at);
         }
         self.note("a person states", at, || format!("dead: {dead:?}"));
@@ -360,13 +361,13 @@ impl World {
         all.find(|(_, change)| is_it(&change.value)).map(|(name, _)| name.clone())
     }
 
-    /// Whether a recovery is in progress, or the expected votes are still lowered.
+    /// Whether a quorum recovery is in progress, or the expected votes are still lowered.
     fn recovers(&self) -> bool {
         let lowered = |host: &Host| host.daemon.as_ref().is_some_and(|d| d.lowered.is_some());
         self.open("Recovery", true).is_some() || self.hosts.iter().any(lowered)
     }
 
-    /// Approves an open change with this risk. Returns whether one was waiting.
+    /// Approves an unfinished change with this risk level. Returns whether one was waiting.
     pub fn approve(&mut self, risk: &str) -> bool {
         let Some(name) = self.open(risk, false) else { return false };
         self.note("a person approves", 0, || name.clone());

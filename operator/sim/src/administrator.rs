@@ -1,5 +1,6 @@
-//! The administrator's actions in runs with optional features: events during the run, and the
-//! manual steps that are needed afterwards to reach the spec.
+//! The simulated administrator's actions in runs with HA, a QDevice, guests or other optional
+//! features: events during the run, and the manual steps that are needed afterwards for the cluster
+//! to match the spec.
 
 use std::collections::BTreeSet;
 
@@ -166,7 +167,7 @@ impl World {
         self.end_corosync(at);
         self.later(1_000, |world| _ = world.reload(0));
         desired.nodes.remove(&at);
-        // It would have to be reinstalled before it could join again.
+        // The deleted node would have to be reinstalled before it could join again.
         desired.hosts = at;
         self.apply_spec(desired);
         self.soon(move |world| world.restart_pve_cluster(at));
@@ -184,7 +185,7 @@ impl World {
 
     /// Takes the manual steps that the documentation asks for. `round` counts the calls.
     pub fn unblock(&mut self, desired: &mut DesiredSpec, round: u32) {
-        // The first round leaves the operator time to do harm.
+        // The first round waits, so that a harmful action of the operator has time to show.
         if round == 0 {
             if let Some(at) = self.deleted_node {
                 self.restart_pve_cluster(at);
@@ -216,8 +217,8 @@ impl World {
         !desired.options.disarm && summary.contains("set `rollout.highAvailability: Disarm`")
     }
 
-    /// Approves a change that waits only because of its risk. The scenarios approve recoveries and
-    /// dissolutions themselves.
+    /// Approves a change that waits only because of its risk level. Quorum recoveries and cluster
+    /// dissolutions are approved by the scenarios that cause them.
     pub fn approve_waiting_change(&mut self) {
         if self.ready_summary().contains("WaitingForApproval") {
             for risk in ["Live", "NodeRestart", "Outage"] {
@@ -226,7 +227,8 @@ impl World {
         }
     }
 
-    /// The operator cleans only hosts that it has claimed. The administrator reinstalls the others.
+    /// The operator removes old cluster files only from hosts that it has assigned to the cluster
+    /// (claimed). The administrator reinstalls the others.
     fn clean_unclaimed(&mut self, at: usize) {
         let object = self.api.get(Kind::Host, &self.hosts[at].name);
         let is_claimed = object.is_some_and(|host| !host.value["status"]["cluster"].is_null());

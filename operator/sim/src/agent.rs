@@ -39,7 +39,8 @@ pub async fn keep_running(shared: Shared, keys: Arc<Vec<Vec<u8>>>) {
     }
 }
 
-/// A sealing key that is already on the host's disk.
+/// The agent's key for decrypting the secrets sent to it (sealing key), as if already on the host's
+/// disk.
 struct KeyFile(Vec<u8>);
 
 impl LedgerStore for KeyFile {
@@ -199,7 +200,7 @@ async fn listen(
     }
 }
 
-/// Whether no change was updated. Comparing pointers is enough, because each version is parsed
+/// Whether no `PveChange` was updated. Comparing pointers is enough, because each version is parsed
 /// once.
 fn are_same(known: &Changes, now: &Changes) -> bool {
     let same = |((name, one), (other_name, other)): ((&String, &_), (&String, &_))| {
@@ -210,7 +211,7 @@ fn are_same(known: &Changes, now: &Changes) -> bool {
 
 type Changes = BTreeMap<String, Arc<PveChange>>;
 
-/// Renews the host's Lease, but only while its status is stored.
+/// Renews the host's Lease, but only while the API server has the host's latest status.
 async fn heartbeat(shared: Shared, (name, at): (String, usize), mut stored: watch::Receiver<bool>) {
     while stored.wait_for(|stored| *stored).await.is_ok() {
         let (wait, arrives) = shared.with(|world| draw_request(world, at));

@@ -1,5 +1,5 @@
-//! Runs the production boot check before corosync starts on a simulated host, and verifies its
-//! verdict.
+//! Runs the production boot check on a simulated host, and verifies its decision to start corosync,
+//! update corosync.conf first, or block the start.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -161,10 +161,11 @@ impl World {
         Some(answer)
     }
 
-    /// Invariant: the boot check never installs a configuration that was planned but not written.
-    /// Its `config_version` would make all other nodes outdated.
+    /// Invariant: the boot check never installs a configuration that the operator planned but no
+    /// agent wrote. Its higher `config_version` would make all other nodes outdated.
     pub(crate) fn watch_refresh(&mut self, at: usize, bytes: &[u8]) {
-        // A manual edit also counts as planned, once a change copies it to a disk.
+        // A manual edit in /etc/pve is allowed. It looks planned once a change includes it in order
+        // to copy it to a disk.
         let is_in_pmxcfs = self.hosts.iter().any(|host| host.db.conf.as_deref() == Some(bytes));
         if self.checks.was_never_written(bytes) && !is_in_pmxcfs {
             let version = self.parse(bytes).version;

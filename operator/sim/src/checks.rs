@@ -1,5 +1,5 @@
-//! The invariants, checked whenever the world changes. This module records the first violation and
-//! does not stop the run.
+//! The invariants, checked whenever the simulated state changes. This module records the first
+//! violation and does not stop the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,17 +15,21 @@ use crate::world::Parsed;
 pub struct Checks {
     /// The first violation.
     pub broken: Option<String>,
-    /// The time of the last external disturbance.
+    /// The time of the last injected fault or other event that the operator and agents did not
+    /// cause.
     pub disturbed_at: u64,
     /// The time of the last restore of the API server.
     pub restored_at: Option<u64>,
-    /// The time at which slow requests stopped. Their updates stay late for a while.
+    /// The time at which the simulation stopped slowing API requests. Updates still arrive late for
+    /// a while.
     pub slow_until: Option<u64>,
     /// The nodes that were removed from the nodelist.
     pub tombstones: Tombstones,
-    /// The approved changes, by number and plan. A restored API server forgets approvals.
+    /// The approved changes, by number and plan. Approvals are lost when the API server is restored
+    /// from a backup.
     pub approved: BTreeSet<(i64, String)>,
-    /// Whether writes are forbidden, during adoption or in the steady state.
+    /// Whether writes are forbidden, because an existing cluster is being adopted or already
+    /// matches the spec.
     pub in_steady_state: bool,
     /// The hosts that were removed as dead at some time.
     pub removed_as_dead: BTreeSet<usize>,
@@ -35,7 +39,7 @@ pub struct Checks {
     pub disarmed_manually: bool,
     /// The comparison of the status with the cluster.
     pub status: StatusCheck,
-    /// The highest change whose configuration was written.
+    /// The highest number of a change whose configuration was written.
     newest: i64,
     /// The configuration that agents wrote under each `config_version`.
     numbers: BTreeMap<u64, Digest>,
@@ -49,8 +53,8 @@ pub struct Checks {
     outcomes: BTreeMap<StageOf, BTreeMap<usize, bool>>,
 }
 
-/// A change number, a plan digest and a stage. The digest is needed because a restored API server
-/// reuses numbers.
+/// A change number, a plan digest and a stage. The digest is needed because change numbers are
+/// reused after the API server is restored from a backup.
 pub type StageOf = (i64, String, i32);
 
 impl Checks {
@@ -108,7 +112,7 @@ impl Checks {
         Ok(())
     }
 
-    /// Whether a configuration was planned but never written.
+    /// Whether the operator planned a configuration that no agent has written.
     #[must_use]
     pub fn was_never_written(&self, bytes: &[u8]) -> bool {
         let digest = Digest::of(bytes);
@@ -130,8 +134,9 @@ impl Checks {
     /// Whether a host may report a stage as failed with this message, whatever the other hosts
     /// report.
     ///
-    /// A host that was removed or declared dead no longer learns how the stage ended. The survivors
-    /// of a dead majority cannot know how that majority voted.
+    /// A host that was removed or declared dead no longer learns how the stage ended. If a majority
+    /// of the hosts died, the survivors cannot know whether those agents agreed to commit the
+    /// stage.
     #[must_use]
     pub fn may_report_failure(&self, at: usize, message: &str) -> bool {
         let was_removed = message == LET_GO || message.contains("was declared dead meanwhile");

@@ -31,7 +31,7 @@ impl World {
             }
             let config = daemon.config().ok_or("the running configuration is invalid")?;
             desired.check(config).map_err(|why| format!("on {}: {why}", host.name))?;
-            // The status may be stale, because there can be no leader for a moment.
+            // The status may be stale, because for a moment no operator may hold the leader lease.
             if host.disk.get(&DiskFile::Conf) != db.as_ref() || number != Some(daemon.version()) {
                 return Err(format!("the configuration on {} differs from /etc/pve", host.name));
             }
@@ -63,7 +63,7 @@ impl World {
         if let Some(host) = self.hosts.iter().find(|host| !runs(host)) {
             return Err(format!("{} is not running", host.name));
         }
-        // The next leader may still have something to clean up.
+        // The next operator to become leader may still have something to clean up.
         if self.leader().is_none() {
             return Err("no operator is the leader".to_owned());
         }

@@ -10,13 +10,13 @@ pub struct Rates {
     pub api: u64,
     /// A request takes seconds.
     pub api_slow: u64,
-    /// An agent is killed before or after an effect.
+    /// An agent is killed before or after a side effect, such as a write.
     pub agent_crash: u64,
     /// The operator is killed before or after a write.
     pub operator_crash: u64,
-    /// A step of the run is a host or network fault.
+    /// A random step of the run injects a host or network fault.
     pub hosts: u64,
-    /// A step of the run is a manual edit.
+    /// A random step of the run edits corosync.conf manually.
     pub manual_edit: u64,
     /// If not zero, two operators run.
     pub rivals: u64,
@@ -42,7 +42,7 @@ impl Rates {
         manual_edit: 0,
         rivals: 0,
     };
-    /// The presets, by their command-line names.
+    /// The preset fault rates, by their command-line names.
     pub const KINDS: [(&str, Self); 7] = [
         ("none", Self::NONE),
         ("api", Self { api: Self::ALL.api, api_slow: Self::ALL.api_slow, ..Self::NONE }),
@@ -53,8 +53,8 @@ impl Rates {
         ("all", Self::ALL),
     ];
 
-    /// Draws a preset. A quarter of the seeds have no faults, five in twelve have one kind, and the
-    /// rest have all.
+    /// Chooses random fault rates. A quarter of the seeds have no faults, five in twelve have one
+    /// type of fault, and the rest have all types.
     pub fn drawn(rng: &mut Rng) -> Self {
         let place = rng.below(12);
         let kind = if place < 3 { 0 } else { usize::try_from(place - 2).unwrap_or(0) };
@@ -116,7 +116,7 @@ impl World {
         }
     }
 
-    /// Restarts all agents, as a package upgrade does. Only the state in their ledgers survives.
+    /// Restarts all agents, as a package upgrade does. Only their state files (ledgers) survive.
     fn upgrade_agents(&mut self) {
         self.disturb("all agents restarted", 0);
         (0..self.hosts.len()).for_each(|at| self.kill_agent(at));
@@ -195,12 +195,14 @@ impl World {
 
     /// Ends all faults.
     pub fn heal(&mut self) {
-        // A host that was isolated then meets restarted agents.
+        // Sometimes restart all agents, so that an isolated host returns to peers that have lost
+        // their in-memory state.
         if self.rates.hosts > 0 && self.rng.chance(300) {
             self.upgrade_agents();
         }
-        // This is the worst backup, because it asks the hosts to repeat an old stage. By chance
-        // alone it would be restored once in thousands of seeds.
+        // Restore a backup from the middle of an earlier change. That is the worst case, because it
+        // asks the hosts to repeat an old stage. By chance alone it would happen once in thousands
+        // of seeds.
         if self.backup.as_ref().is_some_and(|backup| self.api.has_overtaken(backup)) {
             self.lose_history();
         }

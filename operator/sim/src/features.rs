@@ -76,7 +76,8 @@ impl Features {
         drawn.fold(Self::NONE, |set, (feature, ..)| set.with(*feature))
     }
 
-    /// Adds the implied features and drops those that conflict with the scenario.
+    /// Adds the implied features and drops those that conflict with the run's scripted events (its
+    /// scenario).
     fn fitted(mut self, scenario: Scenario) -> Self {
         // After `pvecm delnode`, a running LRM fences its host and a QDevice has the wrong votes.
         if scenario != Scenario::None || self.has(Feature::Ha) || self.has(Feature::Qdevice) {
@@ -104,8 +105,9 @@ impl fmt::Debug for Features {
 }
 
 impl World {
-    /// Chooses the features of the run, unless they are given. May also choose a scenario, unless
-    /// `keep_scenario` is set, because HA and a QDevice matter most when a node dies.
+    /// Chooses the features of the run, unless they are given. May also choose a scenario such as a
+    /// host's death, unless `keep_scenario` is set, because HA and a QDevice matter most when a
+    /// node dies.
     pub fn choose_features(&mut self, given: Option<Features>, keep_scenario: bool) {
         let drawn = Features::drawn(&mut self.feature_rng);
         let features = given.unwrap_or(drawn);
@@ -132,7 +134,8 @@ impl World {
         }
     }
 
-    /// Notes a step and counts it, so that a test can see which parts of the model were used.
+    /// Adds an event to the trace and counts it, so that a test can see which parts of the model
+    /// were used.
     pub fn record(&mut self, what: &'static str, at: usize) {
         self.note(what, at, String::new);
         *self.counts.entry(what).or_default() += 1;

@@ -7,7 +7,7 @@ use crate::features::Feature;
 use crate::spec_edits::DesiredSpec;
 use crate::world::{Mode, World};
 
-/// The guests that exist, whatever the databases say.
+/// The guests that really exist, whatever the hosts' pmxcfs databases say.
 #[derive(Debug, Default)]
 pub struct Guests {
     /// The index of the host that runs each guest.
@@ -58,7 +58,8 @@ impl World {
         let target = staying.iter().copied().find(is_target);
         for (id, at) in self.guests.hosts.clone() {
             let host = &self.hosts[at];
-            // After a recovery, a dead node can join again only when its directory has no guests.
+            // After a quorum recovery, a dead node can join again only when its directory in
+            // /etc/pve has no guests.
             let is_orphan = self.checks.removed_as_dead.contains(&at) && !host.quorate();
             if host.db.conf.is_none() && host.db.guests.contains_key(&id) {
                 if staying.contains(&at) && target.is_some() {
@@ -91,8 +92,8 @@ impl World {
         self.record("guest migrated", from);
     }
 
-    /// Invariant: the agent does not replace a database that holds a guest of this host. A host
-    /// that was removed as dead is exempt, because the cluster kept its guests.
+    /// Invariant: the agent does not replace a pmxcfs database that holds a guest of this host. A
+    /// host that was removed as dead is exempt, because the cluster kept its guests.
     pub(crate) fn check_database_replacement(&mut self, at: usize) {
         let is_kept = |id: &u32| {
             let mut others = self.hosts.iter().enumerate().filter(|(other, _)| *other != at);
@@ -106,7 +107,8 @@ impl World {
         }
     }
 
-    /// Invariant: each guest is in the database of its host, or of a member if its host died.
+    /// Invariant: each guest is in the pmxcfs database of its host, or of a member if its host
+    /// died.
     pub fn check_guests(&mut self) {
         let is_stored = |(id, at): &(&u32, &usize)| {
             self.hosts[**at].db.guests.contains_key(id)

@@ -6,7 +6,8 @@ use pvecm_core::protocol::Phase;
 
 use crate::world::World;
 
-/// The agent's delay after the deadline, plus a tolerance.
+/// How long an isolated agent waits after a stage's deadline before it rolls back, plus a
+/// tolerance.
 const ALONE_MS: u64 = 10_000 + 10_000;
 
 impl World {

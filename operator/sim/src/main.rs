@@ -66,7 +66,8 @@ fn main() -> ExitCode {
     many(&args)
 }
 
-/// Runs seeds of the protocol-only simulation sequentially. Each takes about a millisecond.
+/// Runs seeds sequentially in the simulation that covers only how agents agree on a stage. Each
+/// takes about a millisecond.
 fn agreement(args: &Args) -> ExitCode {
     let seeds = match args.seed {
         Some(seed) => seed..seed + 1,

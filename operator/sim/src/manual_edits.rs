@@ -60,7 +60,8 @@ fn next_config(world: &mut World, at: usize) -> Option<(Vec<u8>, String)> {
 
 /// Edits or truncates the file on one host's disk, bypassing pmxcfs. The next reload reads it.
 fn disk_edit(world: &mut World, at: usize, torn: bool) {
-    // A host that is off cannot be edited, and an edit would lift the boot check's block.
+    // A host that is off cannot be edited. An edit would also unblock a corosync that the boot
+    // check has blocked.
     if !world.hosts[at].up || world.hosts[at].is_blocked() {
         return;
     }
@@ -90,7 +91,8 @@ impl World {
             let listed = config.nodes.iter().any(|node| node.name.as_str() == host.name);
             // A host without corosync.conf was never a member, and joining it is not a repair.
             if host.edited && host.up && !listed {
-                // The host has left, but its agent can report that only if the file is valid.
+                // The host has left the cluster, but its agent can report that only if its
+                // corosync.conf is valid.
                 if let Some(own) = host.db.conf.clone() {
                     self.hosts[at].disk.insert(DiskFile::Conf, own);
                 }
@@ -106,8 +108,8 @@ impl World {
             if !edited && !stopped && !lost && host.mode != Mode::Down {
                 continue;
             }
-            // Hosts without quorum write an agreed configuration to their disks first. Do not
-            // overwrite it with an older one.
+            // Hosts without quorum write the configuration that their agents agreed on to disk
+            // before /etc/pve has it. Do not overwrite it with an older one.
             let disk = disk.clone();
             let is_ahead = !edited && self.parse(&disk).version > parsed.version;
             self.hosts[at].edited = false;
@@ -119,8 +121,8 @@ impl World {
                 self.end_corosync(at);
             }
             let _refused = if stopped || lost { self.start_corosync(at) } else { self.reload(at) };
-            // The host may have stopped these in order to leave, but the nodelist still contains
-            // it.
+            // The host may have stopped pmxcfs and HA in order to leave, but the nodelist still
+            // contains it.
             self.start_pmxcfs(at);
             self.start_ha_daemons(at);
         }

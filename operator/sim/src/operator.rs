@@ -47,7 +47,7 @@ pub async fn keep_running(shared: Shared) {
     }
 }
 
-/// An operator process as a client of the API server.
+/// A simulated operator process as a client of the API server.
 #[derive(Debug, Clone)]
 struct Caller {
     shared: Shared,
@@ -124,7 +124,7 @@ fn start(shared: &Shared, index: usize) {
     });
 }
 
-/// Spawns one of the operator's tasks. A panic in it is a violation.
+/// Spawns one of the operator's tasks. A panic in it fails the run.
 fn spawn(
     (shared, index, part): (Shared, usize, &'static str),
     work: impl Future<Output = ()> + Send + 'static,

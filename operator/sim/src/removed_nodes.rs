@@ -26,7 +26,7 @@ const JUST_NOW_MS: u64 = 1_500;
 /// A node that joins during its removal stays a member until the others have reloaded and it loses
 /// the token (facts/corosync.md 5.1).
 const LEAVES_MS: u64 = 8_000;
-/// After this long, a host's heartbeats or a disturbance must have been noticed.
+/// After this long, the operator and agents must have noticed a host's heartbeats or a fault.
 const KNOWN_MS: u64 = 20_000;
 
 impl World {
@@ -70,14 +70,14 @@ impl World {
     }
 
     /// Invariant: the expected votes do not stay lowered while dead nodes are in the nodelist. Two
-    /// of those nodes could otherwise start and be quorate.
+    /// of those nodes could otherwise boot and form a second quorate partition.
     fn watch_lowered(&mut self) {
         const GRACE_MS: u64 = 60_000 + 20_000;
         let now = self.now();
         let is_late = |at: &usize| {
             let host = &self.hosts[*at];
             let lowered = host.daemon.as_ref().and_then(|daemon| daemon.lowered);
-            // The nodelist cannot be written until a dead holder's lock expires.
+            // The nodelist cannot be written until the pmxcfs lock of a dead host expires.
             let is_locked = host.db.lock.is_some();
             let watches =
                 host.agent.is_some() && !is_locked && now > self.checks.disturbed_at + KNOWN_MS;
@@ -144,7 +144,8 @@ impl World {
         }
     }
 
-    /// Whether any member of a host's ring has had a connected link to `gone` for a moment.
+    /// Whether any member of a host's ring has a link to the host `gone` that has been connected
+    /// for more than a moment.
     fn is_seen_from(&self, at: usize, gone: usize) -> bool {
         let now = self.now();
         let members = self.hosts[at].daemon.iter().flat_map(|daemon| &daemon.members);
@@ -172,7 +173,7 @@ impl World {
     pub(crate) fn watch_dead_planned(&mut self, gone: &[RemovedNode]) {
         const LATE_MS: u64 = 3_000;
         let now = self.now();
-        // With API faults, the operator may plan from an outdated declaration.
+        // With API faults, the operator may not know yet that the host is no longer declared dead.
         if self.rates.api > 0 || self.rates.api_slow > 0 {
             return;
         }
@@ -189,7 +190,8 @@ impl World {
         }
     }
 
-    /// Invariant: no stage that removes a dead node is released while that node sends heartbeats.
+    /// Invariant: the operator does not tell the hosts to remove a dead node while that node sends
+    /// heartbeats.
     pub(crate) fn watch_dead_released(&mut self, gone: &[RemovedNode]) {
         const FRESH_MS: u64 = 8_000;
         let now = self.now();

@@ -25,7 +25,7 @@ pub struct Options {
     pub hosts: Option<usize>,
     /// The fault rates. `None` lets the seed choose.
     pub rates: Option<Rates>,
-    /// The scenario. `None` lets the seed choose.
+    /// The scripted events, such as a host's death. `None` lets the seed choose.
     pub scenario: Option<Scenario>,
     /// The optional features. `None` lets the seed choose.
     pub features: Option<Features>,
@@ -66,8 +66,8 @@ pub fn run(seed: u64, options: Options) -> Report {
     report
 }
 
-/// Returns sealing keys that all seeds share. Generating them is slow, and their values do not
-/// affect a run.
+/// Returns the agents' keys for decrypting secrets (sealing keys), which all seeds share.
+/// Generating them is slow, and their values do not affect a run.
 fn keys() -> Arc<Vec<Vec<u8>>> {
     static KEYS: OnceLock<Arc<Vec<Vec<u8>>>> = OnceLock::new();
     KEYS.get_or_init(|| Arc::new((0..64).map(|_| new_key()).collect())).clone()
@@ -103,7 +103,7 @@ async fn play(seed: u64, options: Options) -> Report {
     shared.with(|world| world.checks.in_steady_state = false);
     if shared.with(|world| world.witness().is_some()) {
         shared.with(|world| world.edit_device(&mut desired));
-        // Most runs continue with a QDevice that already votes.
+        // Most runs continue with a QDevice that already provides its quorum vote.
         pause(&shared, shared.with(|world| world.feature_rng.below(20_000))).await;
     }
     shared.with(|world| world.rates = rates);
@@ -220,7 +220,8 @@ fn random_event(shared: &Shared, desired: &mut DesiredSpec) {
 fn add_missing_nodes(world: &mut World, desired: &mut DesiredSpec) {
     match world.stalled().as_deref() {
         Some("NobodyStays") => world.name_a_member(desired),
-        // After a restore from before its join, a node appears to have joined manually.
+        // If the API server is restored to a time before a node joined, that node appears to have
+        // joined manually.
         Some("MemberNotManaged") if world.checks.restored_at.is_some() => {
             for at in (0..world.hosts.len()).filter(|at| world.hosts[*at].daemon.is_some()) {
                 desired.nodes.entry(at).or_default();
@@ -299,7 +300,7 @@ async fn settle(shared: &Shared, desired: &mut DesiredSpec) {
             if world.scenario.separates() {
                 world.approve_separation();
             }
-            // A single death also breaks quorum if another node has just left.
+            // The death of a single host also breaks quorum if another node has just left.
             if matches!(world.scenario, Scenario::Recovery | Scenario::Dead) {
                 world.approve("Recovery");
             }
@@ -325,8 +326,8 @@ const RETRYABLE: [&str; 2] = ["RolledBack", "Failed"];
 /// Invariant: only heartbeats are written in the steady state.
 async fn check_steady_state(shared: &Shared) {
     const QUIET_MS: u64 = 30_000;
-    // Wait for the last status updates. After a restore, agents take longer to notice that their
-    // stored status is outdated.
+    // Wait for the last status updates. After an etcd restore, agents take longer to notice that
+    // their stored status is outdated.
     let restored = shared.with(|world| world.checks.restored_at.is_some());
     pause(shared, if restored { 20_000 } else { 10_000 }).await;
     let before = shared.with(|world| {

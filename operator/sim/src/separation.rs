@@ -70,7 +70,8 @@ impl World {
         debug_assert!(deleted.is_ok(), "the PveCluster exists, because it has a finalizer");
     }
 
-    /// Randomly allows hosts to keep the shared storage, and approves a waiting separation.
+    /// Randomly allows hosts to keep the shared storage, and approves a waiting change that makes a
+    /// host standalone.
     pub fn approve_separation(&mut self) {
         for at in 0..self.hosts.len() {
             if self.has_shared_storage && !self.hosts[at].may_share && self.rng.chance(500) {
@@ -102,8 +103,7 @@ impl World {
         }
     }
 
-    /// Creates a guest, unless a change is open. A node that has just joined might still be rolled
-    /// back.
+    /// Creates a guest, unless a change is in progress. A node's join might still be rolled back.
     fn bring_guest(&mut self, at: usize) {
         if self.has_open_change() {
             return;
@@ -117,7 +117,7 @@ impl World {
         changes.any(|(_, change)| change.value["status"]["outcome"].is_null())
     }
 
-    /// Checks a host that removes the other nodes from its database.
+    /// Checks a host that becomes standalone by removing the other nodes from its pmxcfs database.
     ///
     /// No quorate node may still list it, or both sides would run each other's guests. The
     /// administrator must have allowed a shared storage, unless this is the last node.

@@ -46,13 +46,14 @@ pub struct DesiredSpec {
     pub options: SpecOptions,
 }
 
-/// One kind of edit. It returns `false` if it does not apply to the spec.
+/// A function that makes one type of spec edit. It returns `false` if the edit does not apply to
+/// the spec.
 pub type Edit = fn(&mut DesiredSpec, &mut Rng) -> bool;
 
-/// The kind of edit after which a host joins.
+/// The spec edit that makes a host join.
 pub const JOIN: &str = "let a host join";
 
-/// The kind of edit after which a host leaves.
+/// The spec edit that makes a host leave.
 const LEAVE: &str = "let a host leave";
 
 /// Every kind, with its weight.
@@ -79,7 +80,7 @@ pub const CRYPTO: [[&str; 4]; 3] = [
 ];
 
 impl DesiredSpec {
-    /// Makes one random edit and returns its kind.
+    /// Makes one random spec edit and returns which type of edit it was.
     pub fn walk(&mut self, rng: &mut Rng) -> &'static str {
         loop {
             let mut at = rng.below(KINDS.iter().map(|(_, weight, _)| weight).sum());
@@ -204,8 +205,8 @@ impl DesiredSpec {
     }
 
     fn check_totem(&self, config: &Config) -> Result<(), String> {
-        // Without link 0, the file contains the token timeout including its growth
-        // (facts/corosync.md 6.2).
+        // Without link 0, corosync does not add the token coefficient for each node, so the timeout
+        // in the file includes it (facts/corosync.md 6.2).
         let coefficient = config.totem.token_coefficient_millis;
         let grown = |base| base + token_growth_millis(coefficient, config.nodes.len());
         let token = config.token_in_force_millis();

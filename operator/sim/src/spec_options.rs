@@ -1,4 +1,5 @@
-//! The parts of the spec that belong to optional features, and the invariant for mistyped specs.
+//! The parts of the spec that belong to optional features, and the check that a misspelled node
+//! name removes no member.
 
 use pvecm_core::conf::Config;
 use serde_json::{Value, json};
@@ -86,7 +87,7 @@ impl SpecOptions {
 }
 
 impl World {
-    /// Remembers the generation of a spec that was just written, if it cannot be reached.
+    /// Remembers the generation of a spec that was just written, if it has a misspelled node name.
     pub(crate) fn watch_spec(&mut self, desired: &DesiredSpec) {
         if desired.options.typo.is_some_and(|at| desired.nodes.contains_key(&at)) {
             let cluster = self.api.get(Kind::Cluster, CLUSTER);
@@ -95,8 +96,9 @@ impl World {
         }
     }
 
-    /// Invariant: an unreachable spec removes no member. A node that is declared dead is removed
-    /// whatever the spec says. `removed` are the nodes that a newly released stage removes.
+    /// Invariant: a spec with a misspelled node name removes no member. A node that is declared
+    /// dead is removed whatever the spec says. `removed` are the nodes removed by the stage that
+    /// the operator has just released to the hosts.
     pub(crate) fn check_unreachable_spec(&mut self, plan: &Value, removed: &[RemovedNode]) {
         let generation = plan["generation"].as_i64().unwrap_or(0);
         let member = removed.iter().find(|node| !node.dead);

@@ -1,5 +1,5 @@
-//! Tracks every planned stage and its phase in each host's ledger, and checks the protocol's
-//! invariants.
+//! Tracks every planned stage and its phase in each agent's state file (ledger), and checks the
+//! invariants of the protocol by which agents agree on a stage.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +23,7 @@ pub type StageKey = (u64, u32);
 /// One planned stage.
 #[derive(Debug, Clone)]
 pub struct KnownStage {
-    /// The indexes of the voting hosts.
+    /// The indexes of the hosts whose agents vote on starting and committing the stage.
     pub group: BTreeSet<usize>,
     /// The indexes of the joining hosts.
     pub joining: BTreeSet<usize>,
@@ -53,8 +53,8 @@ pub struct KnownStage {
 #[derive(Debug, Default)]
 pub struct Stages {
     known: BTreeMap<StageKey, KnownStage>,
-    /// The stages of changes that were lost in an etcd restore. Their hosts continue, while a new
-    /// change has the same number.
+    /// The stages of changes that were lost in an etcd restore. The hosts keep running them, while
+    /// a new change reuses the number.
     lost: Vec<(StageKey, KnownStage)>,
 }
 
@@ -133,8 +133,8 @@ impl Stages {
         self.known.iter_mut().rev().map(|(key, stage)| (*key, stage)).chain(lost)
     }
 
-    /// Checks an agent's write to /etc/pve. The votes must allow it, and a stage has only one
-    /// writer.
+    /// Checks an agent's write to /etc/pve. The agents must have agreed to it, and only one host
+    /// may write for a stage.
     pub fn lands(&mut self, at: usize, digest: Digest) -> Result<(), String> {
         let wrote = |(_, s): &(StageKey, &mut KnownStage)| s.writes && s.digest == Some(digest);
         // A later change repeats a configuration if the first one wrote nothing, or if its rollback
@@ -162,7 +162,7 @@ impl Stages {
         Ok(())
     }
 
-    /// Whether this is the rollback configuration of a recovery.
+    /// Whether this is the rollback configuration of a quorum recovery.
     #[must_use]
     pub fn ends_recovery(&self, digest: Digest) -> bool {
         self.known
@@ -190,15 +190,16 @@ impl Stages {
         stages.flat_map(|(_, stage)| stage.removes.clone()).collect()
     }
 
-    /// Marks a stage as released. The first call returns the nodes that it removes.
+    /// Records that the operator has released a stage to the hosts. The first call returns the
+    /// nodes that the stage removes.
     pub fn released(&mut self, key: StageKey) -> Vec<RemovedNode> {
         let Some(stage) = self.known.get_mut(&key) else { return Vec::new() };
         let is_news = !std::mem::replace(&mut stage.released, true);
         if is_news { stage.removes.clone() } else { Vec::new() }
     }
 
-    /// Records that a host has accepted a change. It never starts an older one, so this counts as a
-    /// vote against each older stage that it has not seen.
+    /// Records that a host has accepted a change. Its agent never starts an older change, so it
+    /// counts as rejecting each older stage that it has not seen.
     fn passed(&mut self, at: usize, change: u64) -> Result<(), String> {
         let no = Phase::Unwritten { sentence: String::new() };
         for (key, stage) in self.all().filter(|((of, _), _)| *of < change) {
@@ -227,7 +228,7 @@ fn value_after<T: DeserializeOwned>(bytes: &[u8], pattern: &str) -> Option<T> {
 }
 
 impl World {
-    /// Checks a write of a host's ledger.
+    /// Checks a write of an agent's state file (ledger).
     pub fn watch_ledger(&mut self, at: usize, before: Option<&[u8]>, now: &[u8]) {
         let highest = |bytes: &[u8]| value_after::<u64>(bytes, "{\"highest\":").unwrap_or(0);
         let fenced = match before.map_or(0, highest).cmp(&highest(now)) {
@@ -244,7 +245,7 @@ impl World {
             return;
         };
         let Some(Record { phase, .. }) = value_after::<Record>(now, "\"record\":").filter(|_| {
-            // A stage that was just admitted has no record.
+            // The agent has no progress record yet for a stage that it has just accepted.
             memmem::find(now, b"\"record\":null").is_none()
         }) else {
             return;
@@ -275,7 +276,7 @@ impl World {
         if stage.group.contains(&at) && !is_exempt {
             stage.votes.cast(at, before.as_ref(), phase)?;
         }
-        // Later ledger writes in the same phase are not checked again.
+        // Later writes of the agent's state file in the same phase are not checked again.
         let is_verified = matches!(phase, Phase::Holds) && before.as_ref() != Some(phase);
         if is_verified {
             stage.verified.insert(at);
@@ -288,15 +289,15 @@ impl World {
         if starts_from_disk {
             self.check_disk_matches(at)?;
         }
-        // Before a recovery no host has quorum, so every watchdog has expired already.
+        // Before a quorum recovery no host has quorum, so every watchdog has expired already.
         if prepared && !matches!(stage.risk, Some(Risk::Live | Risk::Recovery)) {
             self.check_not_fenceable(at)?;
         }
         if is_verified { self.check_verified(at, &stage) } else { Ok(()) }
     }
 
-    /// Invariant: a prepared host's disk matches /etc/pve. Otherwise the stage would overwrite a
-    /// manual edit.
+    /// Invariant: when a host is prepared to start a stage, the corosync.conf on its disk matches
+    /// /etc/pve. Otherwise the stage would overwrite a manual edit.
     fn check_disk_matches(&self, at: usize) -> Result<(), String> {
         const JUST_NOW_MS: u64 = 50;
         let host = &self.hosts[at];

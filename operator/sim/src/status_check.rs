@@ -1,5 +1,5 @@
-//! Invariant: the status of the PveCluster is not more optimistic than the cluster for longer than
-//! a bound.
+//! Invariant: the status of the PveCluster shows the cluster as healthier than it is only for a
+//! limited time.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +9,16 @@ use crate::api::Kind;
 use crate::setup::CLUSTER;
 use crate::world::{Host, World};
 
-/// The bound while a quorate partition exists and all running hosts can report.
+/// How long the status may be wrong while a quorate partition exists and all running hosts can
+/// report.
 const PROMPT_MS: u64 = 10_000;
-/// The bound when only an expired Lease (20 s) can reveal a failure.
+/// How long the status may be wrong when only an expired Lease (20 s) can reveal a failure.
 const LEASE_MS: u64 = 45_000;
-/// The bound while API requests fail or are slow.
+/// How long the status may be wrong while API requests fail or are slow.
 const SLOW_API_MS: u64 = 120_000;
-/// A new leader keeps the old status until it has seen every Lease renewed or expired. After an
-/// etcd restore, the agents take as long to notice that their status is outdated.
+/// An operator that has just become leader keeps the old status until it has seen every host's
+/// Lease renewed or expired. After an etcd restore, the agents take as long to notice that their
+/// status is outdated.
 const WARM_UP_MS: u64 = 25_000;
 
 /// A statement of the status that can be too optimistic.
@@ -28,16 +30,16 @@ enum Claim {
     Online(usize),
     /// More votes are present than any partition has.
     Votes,
-    /// The QDevice votes, but no node counts its vote.
+    /// The status says that the QDevice provides its vote, but no node counts it.
     DeviceVote,
 }
 
 /// The state of the invariant.
 #[derive(Debug, Default)]
 pub struct StatusCheck {
-    /// The false claims, and since when each is false.
+    /// The statements of the status that are currently false, and since when.
     false_since: BTreeMap<Claim, u64>,
-    /// The current leader, and when it was first seen.
+    /// The operator that is currently leader, and when it was first seen.
     leader: Option<(String, u64)>,
     /// The last time at which [`PROMPT_MS`] did not apply.
     hindered_at: u64,

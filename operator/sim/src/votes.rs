@@ -1,18 +1,19 @@
-//! Counts a stage's two votes, to start and to commit (`pvecm_core::protocol`). It counts the
-//! voters' ledgers, never their state in memory.
+//! Counts the agents' two votes on a stage, to start it and to commit it (`pvecm_core::protocol`).
+//! These are not corosync's quorum votes. They are read from the agents' state files (ledgers),
+//! never from their state in memory.
 
 use std::collections::BTreeMap;
 
 use pvecm_core::protocol::Phase;
 
-/// The votes of one attempt, by host index.
+/// The agents' votes in one attempt at a stage, by host index.
 #[derive(Debug, Clone)]
 pub struct Votes {
     voters: usize,
-    /// Each host's first vote to start. `stay` has its first vote to commit.
+    /// Each agent's first vote on starting the stage. `stay` has its first vote on committing it.
     begin: BTreeMap<usize, bool>,
     stay: BTreeMap<usize, bool>,
-    /// Whether a host rejected the stage without ever voting.
+    /// Whether an agent rejected the stage without voting on it.
     refused: bool,
 }
 
@@ -27,7 +28,7 @@ impl Votes {
         votes.values().filter(|cast| **cast == vote).count()
     }
 
-    /// Whether the vote to start is won.
+    /// Whether the agents have agreed to start the stage.
     #[must_use]
     pub fn begins(&self) -> bool {
         2 * Self::count(&self.begin, true) > self.voters
@@ -39,25 +40,25 @@ impl Votes {
         self.refused || 2 * Self::count(&self.begin, false) >= self.voters
     }
 
-    /// Whether the vote to commit is won.
+    /// Whether the agents have agreed to commit the stage.
     #[must_use]
     pub fn stays(&self) -> bool {
         2 * Self::count(&self.stay, true) > self.voters
     }
 
-    /// Whether the vote to commit is lost, so that the stage is rolled back.
+    /// Whether the agents have decided against committing the stage, so that it is rolled back.
     #[must_use]
     pub fn rolls_back(&self) -> bool {
         2 * Self::count(&self.stay, false) >= self.voters
     }
 
-    /// Records that a required non-voting host rejected the stage.
+    /// Records a rejection by a host that the stage needs but that has no vote on it.
     pub fn refuse(&mut self) {
         self.refused = true;
     }
 
-    /// Counts a voter's ledger record. Invariant: a vote does not change before the result is
-    /// decided.
+    /// Counts the votes in an agent's state file. Invariant: an agent does not change its vote
+    /// before the result is decided.
     pub fn cast(
         &mut self,
         at: usize,

@@ -11,7 +11,7 @@ use pvecm_sim::run::{Options, run};
 /// The number of seeds within which all events of a test must happen.
 const MAX_SEEDS: u64 = 80;
 
-/// Options with these features and this many hosts, without a scenario or other faults.
+/// Options with these features and this many hosts, without scripted host outages or other faults.
 fn with_features(features: &str, hosts: usize) -> Options {
     Options {
         features: Some(Features::named(features).expect("known features")),

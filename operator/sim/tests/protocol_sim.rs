@@ -1,4 +1,4 @@
-//! Runs seeds of the protocol-only simulation.
+//! Runs seeds of the simulation that covers only how agents agree on a stage.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

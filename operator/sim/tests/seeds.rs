@@ -65,7 +65,8 @@ fn no_seed_violates_an_invariant() {
     }
 }
 
-/// A scenario in which nothing happens proves nothing.
+/// Checks that the scripted events (scenarios) have an effect. Otherwise their runs would prove
+/// nothing.
 #[test]
 fn every_scenario_triggers_its_main_event() {
     let cases = [

@@ -1,5 +1,6 @@
-//! One trace per change, across the operator and the agents. No context is propagated: the trace ID
-//! is the UID of the `PveChange`, and the shared span IDs are derived from it.
+//! One OpenTelemetry trace per `PveChange`, across the operator and the agents. No context is
+//! propagated: the trace ID is the UID of the `PveChange`, and the shared span IDs are derived from
+//! it.
 //!
 //! Tracing is off unless [`start`] is given a collector. One task then exports the spans that are
 //! passed to [`tell`]. A span is created only when it has ended, because a stage may outlive the

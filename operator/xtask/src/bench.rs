@@ -16,7 +16,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use crate::step::step;
 use crate::{cargo, image, package, packages};
 
-/// The test files, named by their numbers of nodes and links.
+/// The benchmark's corosync.conf files, named by their numbers of nodes and links.
 const SIZES: [&str; 5] = ["3x2", "16x2", "32x2", "64x2", "64x8"];
 /// The number of runs of `conf lint`, of which the median is reported.
 const STARTS: usize = 100;

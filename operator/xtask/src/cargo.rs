@@ -51,8 +51,8 @@ pub fn ensure_installed(program: &str, arguments: &[&str]) -> Result<()> {
 
 /// Builds everything that runs in a lab: binaries and the agent's package.
 ///
-/// It builds the whole workspace with the scenarios. A single package, or a build without tests,
-/// selects other features and would recompile the dependencies.
+/// It builds the whole workspace with the end-to-end tests. A single package, or a build without
+/// tests, selects other features and would recompile the dependencies.
 pub fn build_what_hosts_run() -> Result<()> {
     step("building the operator, agent, plugin and lab", || {
         run(&["build", "--quiet", "--locked", "--workspace", "--bins", "--test=scenarios"])

@@ -11,10 +11,12 @@ use crate::count::Count;
 use crate::step::step;
 use crate::{cargo, packages};
 
-/// The test targets that need root, apart from the scenarios. Their manifests say `test = false`.
+/// The test targets that need root, apart from the end-to-end tests. Their manifests say
+/// `test = false`.
 pub const ROOT_TARGETS: [&str; 2] = ["--test=standin", "--test=recorder"];
 
-/// The scenarios that only render the chart. They need helm, but no lab.
+/// The end-to-end tests that only render the chart. They need helm, but no running hosts or API
+/// server.
 const CHART_TESTS: [&str; 6] =
     ["test", "--quiet", "--workspace", "--test=scenarios", "--", "chart::"];
 
@@ -30,7 +32,7 @@ pub enum Missing {
     Fail,
 }
 
-/// Runs all steps and prints the closing line.
+/// Runs all steps and prints the final summary line.
 pub fn run() -> Result<ExitCode> {
     packages::ensure_for_building()?;
     lints()?;
@@ -48,15 +50,15 @@ pub fn lints() -> Result<()> {
     step("shell scripts", shellcheck)?;
     step("lints", || {
         clippy(&["--all-targets"])?;
-        // Targets with `test = false` are not among all targets.
+        // `--all-targets` skips targets with `test = false`.
         clippy(&[&ROOT_TARGETS[..], &["--test=scenarios"]].concat())
     })
 }
 
 /// The tests that a plain `cargo test` runs. `options` go to the test runners.
 pub fn unit_tests(missing: Missing, options: &[&str], count: &mut Count) -> Result<()> {
-    // As one workspace: single packages select other features, and their dependencies would be
-    // compiled again.
+    // Test the whole workspace at once. Single packages select other features, and their
+    // dependencies would be compiled again.
     let mut tests = cargo::command(&["test", "--workspace", "--no-fail-fast", "--"]);
     match missing {
         Missing::Skip => tests.env(MAY_SKIP, "1"),

@@ -1,4 +1,4 @@
-//! Runs cargo's test runners, and counts their results for the closing line.
+//! Runs cargo's test runners, and counts their results for the final summary line.
 
 use std::fmt;
 use std::io::{BufRead as _, BufReader, Read, Write, stderr, stdout};
@@ -13,7 +13,8 @@ pub struct Count {
     /// Tests that the runner reports as ok, including those that returned early.
     ok: u64,
     failed: u64,
-    /// Tests that returned early for lack of a prerequisite. The runner has no verdict for that.
+    /// Tests that returned early for lack of a prerequisite. The runner cannot report them as
+    /// skipped.
     returned_early: u64,
     /// Tests that were not started for lack of a prerequisite.
     pub not_started: u64,
@@ -21,7 +22,7 @@ pub struct Count {
     pub ignored: u64,
 }
 
-/// A test begins a line of its standard output with this before it returns early.
+/// The prefix of the line that a test prints when it skips itself for lack of a prerequisite.
 const SKIPPED: &str = "skipped: ";
 
 /// The number of lines of a failure that are repeated at the end.

@@ -1,5 +1,5 @@
-//! `cargo xtask fuzz`: libFuzzer on the properties of `operator/core/fuzz`, with the stable
-//! compiler.
+//! `cargo xtask fuzz`: runs libFuzzer on the property checks in `operator/core/fuzz`, with the
+//! stable compiler.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -63,7 +63,7 @@ fn fuzz(programs: &Path, target: &str, seconds: u32) -> Result<String> {
     let seeds = cargo::root().join("operator/core/fuzz/seeds").join(target);
     let output = Command::new(programs.join(target))
         .arg(format!("-max_total_time={seconds}"))
-        // A property that takes seconds on an input of this size is a bug too.
+        // A check that takes seconds on an input of this size is a bug too.
         .args(["-timeout=5", "-max_len=8192", "-print_final_stats=0"])
         .arg(format!("-artifact_prefix={}/", found.parent().unwrap_or(&found).display()))
         .args([&found, &seeds])

@@ -1,5 +1,5 @@
 //! `cargo xtask test`: runs the steps of [`crate::check`], the dependency checks, the tests that
-//! need root, fuzzing and the scenarios, and prints the totals.
+//! need root, fuzzing and the end-to-end tests (scenarios), and prints the totals.
 
 use std::path::PathBuf;
 use std::process::{ExitCode, Stdio};
@@ -14,11 +14,12 @@ use crate::{cargo, deny, fuzz, image, mutations, package, packages};
 /// The fuzzing time per parser, which is enough to rediscover earlier findings.
 const FUZZ_SECONDS: u32 = 10;
 
-/// Scenarios mostly wait for timers, so two cores can run two labs. With more, booting hosts starve
-/// corosync's timers. `RUST_TEST_THREADS` overrides this.
+/// End-to-end tests mostly wait for timers, so two cores can run two at once. With more, booting
+/// hosts starve corosync's timers. `RUST_TEST_THREADS` overrides this.
 const LABS_AT_ONCE: &str = "2";
 
-/// The scenarios that need control over etcd, and so cannot run on an external cluster.
+/// The end-to-end tests that need control over etcd, and so cannot run on an external Kubernetes
+/// cluster.
 const NEED_OWN_STORE: [&str; 5] = [
     "idle_writes::an_idle_cluster_writes_only_leases",
     "lab::the_api_server_keeps_its_data_across_a_restart",
@@ -41,11 +42,12 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     if all {
         mutations::check()?;
         image::build(false)?;
-        // Build it now. Inside its scenario, the build would starve the other running labs.
+        // Build the previous release now. Inside the test that needs it, the build would starve the
+        // other running tests.
         step("building the previous release", || cargo::lab(&["previous".to_owned()]))?;
     }
     let labs = std::env::var("RUST_TEST_THREADS").unwrap_or_else(|_| LABS_AT_ONCE.to_owned());
-    // An external cluster can host only one lab.
+    // An external Kubernetes cluster can host only one test environment (lab) at a time.
     let at_once = format!("--test-threads={}", if use_cluster { "1" } else { &labs });
     let asked = ["test", "--workspace", "--test", "scenarios", "--", "--nocapture", &at_once];
     let only: Vec<&str> = only.iter().map(String::as_str).collect();

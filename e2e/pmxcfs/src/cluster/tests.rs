@@ -40,7 +40,7 @@ fn operations_are_not_applied_during_a_merge() {
     assert!(cfs.attributes("later").is_err());
 }
 
-/// This happens when corosync was interrupted too briefly for the other members to be notified.
+/// The other members send no state if corosync was interrupted too briefly for them to be notified.
 #[test]
 fn a_merge_request_makes_members_of_that_view_resend_their_state() {
     let dir = tempfile::tempdir().unwrap();

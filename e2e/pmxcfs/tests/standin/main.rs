@@ -1,5 +1,5 @@
-//! Integration tests of the stand-in, alone and in a cluster with real corosync in namespaces. They
-//! need root, FUSE and corosync.
+//! Integration tests of the pmxcfs stand-in, alone and in a cluster with real corosync in
+//! namespaces. They need root, FUSE and corosync.
 
 #![expect(
     clippy::unwrap_used,

@@ -36,7 +36,7 @@ const NOT_IN_A_LAB: [&str; 7] = [
     "kubectl create namespace ",
 ];
 
-/// The name of the change in the documentation's examples.
+/// The name of the `PveChange` in the documentation's examples.
 const CHANGE: &str = "prod-7";
 
 pub struct Reader<'lab> {
@@ -62,14 +62,14 @@ impl<'lab> Reader<'lab> {
         self.desk.path()
     }
 
-    /// Runs the line that contains `words`, expects success, and returns its output.
+    /// Runs the documented command that contains `words`, expects success, and returns its output.
     pub fn types(&mut self, words: &str) -> Result<String> {
         let line = self.line(words)?;
         command::run(self.at_desk()?.args(["bash", "-o", "pipefail", "-c", &line]))
     }
 
-    /// Runs a read-only line and checks its output. Exit code 1 is allowed, because the plugin
-    /// reports findings with it.
+    /// Runs a documented read-only command and checks its output. Exit code 1 is allowed, because
+    /// the kubectl plugin reports problems with it.
     pub fn sees(&mut self, words: &str, shown: &str) -> Result<()> {
         let line = self.line(words)?;
         let output = command::output(self.at_desk()?.args(["bash", "-c", &line]))?;
@@ -80,7 +80,7 @@ impl<'lab> Reader<'lab> {
         Ok(())
     }
 
-    /// Runs an interactive line on a terminal with these answers.
+    /// Runs a documented interactive command on a terminal with these answers.
     pub fn answers(&mut self, words: &str, answers: &[&str]) -> Result<String> {
         let line = self.line(words)?;
         let terminal = ["script", "--quiet", "--return", "--command", &line, "/dev/null"];
@@ -88,19 +88,19 @@ impl<'lab> Reader<'lab> {
         command::run_with_input(self.at_desk()?.args(terminal), keys.as_bytes())
     }
 
-    /// Runs a line as root on a host, and confirms apt's prompt.
+    /// Runs a documented command as root on a host, and confirms apt's prompt.
     pub fn types_on(&mut self, host: &str, words: &str) -> Result<String> {
         let line = self.line(words)?;
         command::run_with_input(&mut self.lab.host(host)?.command(&["bash", "-c", &line])?, b"y\n")
     }
 
-    /// Returns the lines that could run in a lab but have not.
+    /// Returns the documented commands that could run in a lab but have not.
     pub fn left(&self) -> Vec<&String> {
         self.lines.difference(&self.typed).collect()
     }
 
-    /// Returns the line that contains `words`, with the lab's names substituted. If several do, it
-    /// picks the one that ends with them.
+    /// Returns the documented command that contains `words`, with the lab's names substituted. If
+    /// several do, it picks the one that ends with them.
     fn line(&mut self, words: &str) -> Result<String> {
         let mut found: Vec<_> = self.lines.iter().filter(|line| line.contains(words)).collect();
         if found.len() > 1 {

@@ -33,8 +33,8 @@ fn removes_a_dead_node_of_two_together_with_the_qdevice() -> Result<()> {
         "removed {:.1} s after the power loss",
         Duration::from_millis(now_ms() - began).as_secs_f64()
     );
-    // If the daemon stops after the QDevice was removed from corosync.conf, it stays registered
-    // without votes until corosync restarts.
+    // If corosync-qdevice stops after the QDevice was removed from corosync.conf, the QDevice stays
+    // registered without votes until corosync restarts.
     wait_until(LONG, "corosync-qdevice to be off", || {
         let unit = n1.exec(&["systemctl", "is-active", "corosync-qdevice"]);
         let runs = unit.map_err(|error| format!("{error:#}"))?.success();

@@ -55,7 +55,7 @@ fn recovers_without_the_witness_and_denies_the_dead_node_its_vote() -> Result<()
     joins_again(&lab, &nodes)
 }
 
-/// `--dead` must name a disconnected witness too, because it may be voting for n2.
+/// `--dead` must name an unreachable witness too, because it may be giving its quorum vote to n2.
 fn is_named_too(lab: &Lab) -> Result<()> {
     let dead = ["--dead", "n2", "--yes-they-are-off", "n2", "--namespace", "pve"];
     let admin = lab.control_plane()?.kubeconfig();
@@ -81,8 +81,8 @@ fn rotates_the_authkey(lab: &Lab) -> Result<()> {
     })
 }
 
-/// n2 starts with its old configuration and no start block, as if it could only reach the witness.
-/// With the witness's vote it would form a second cluster.
+/// n2 starts with its old configuration and without the marker that blocks corosync's start, as if
+/// it could only reach the witness. With the witness's vote it would form a second cluster.
 fn witness_rejects_n2(lab: &Lab, n2: &Host<'_>, w1: &Host<'_>) -> Result<()> {
     w1.boot()?;
     let store = "/etc/corosync/qnetd/nssdb";
@@ -93,7 +93,8 @@ fn witness_rejects_n2(lab: &Lab, n2: &Host<'_>, w1: &Host<'_>) -> Result<()> {
     })?;
     lab.control_plane()?.stop_api_server()?;
     n2.boot()?;
-    // Delete the start block that n2 recorded after it asked n1.
+    // Delete the marker that blocks corosync's start. n2 wrote it at boot, after learning of its
+    // removal from n1.
     n2.sh("rm -r /var/lib/pvecm-agent/held")?;
     // On a busy machine, the first start of corosync-qdevice may have failed.
     wait_until(LONG, "n2 to run with its old file", || {

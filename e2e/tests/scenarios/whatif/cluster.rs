@@ -100,7 +100,7 @@ impl<'lab> Cluster<'lab> {
         Ok(())
     }
 
-    /// Causes the event. A power failure kills the daemons, and a partition drops packets.
+    /// Causes the case's failure. A power failure kills the daemons, and a partition drops packets.
     pub fn suffer(&self, event: &Event) -> Result<()> {
         let lost = self.nodes.iter().filter(|(id, _)| event.lost.iter().any(|l| l.get() == **id));
         each(&lost.map(|(_, host)| *host).collect::<Vec<_>>(), kill)?;
@@ -140,7 +140,7 @@ impl<'lab> Cluster<'lab> {
         })
     }
 
-    /// Checks that each running node has the predicted view.
+    /// Checks that each running node reports the predicted membership and quorum.
     pub fn shows(&self, predicted: &BTreeMap<u32, View>) -> Result<(), String> {
         for (id, expected) in predicted {
             let seen = view(&self.nodes[id])?;

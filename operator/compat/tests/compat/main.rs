@@ -13,8 +13,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// Reads a stored value into its present type, and asserts that writing it again drops and changes
-/// nothing.
+/// Deserialises a stored value into its current type, and asserts that serialising it again drops
+/// and changes nothing.
 #[track_caller]
 fn read_whole<T: DeserializeOwned + Serialize>(stored: &Value) -> T {
     let read: T = serde_json::from_value(stored.clone()).unwrap();

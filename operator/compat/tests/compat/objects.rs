@@ -17,7 +17,7 @@ fn objects(version: &str) -> Vec<Value> {
     cases::listed(&stored(version, "objects.yaml")).unwrap()
 }
 
-/// The objects of one kind, from all versions.
+/// The stored objects of one Kubernetes kind, from all earlier releases.
 fn of_kind(kind: &str) -> Vec<Value> {
     let mut objects: Vec<Value> = VERSIONS.into_iter().flat_map(objects).collect();
     objects.retain(|object| object["kind"] == kind);
@@ -63,8 +63,8 @@ fn clusters_round_trip_and_convert() {
     }
 }
 
-/// A stage has one form in a `PveChange` and another in the ledger. `stages.json` is the ledger's
-/// form of `prod-7`.
+/// A stage is serialised differently in a `PveChange` and in the agent's state file (ledger).
+/// `stages.json` has the stages of the change `prod-7` in the ledger's format.
 #[test]
 fn every_action_probe_and_stage_type_keeps_both_formats() {
     let in_ledger: Value = serde_json::from_str(&stored(PREVIOUS, "stages.json")).unwrap();

@@ -54,7 +54,8 @@ pub enum Typed {
 /// A field manager, and whether it wrote to the `status` subresource.
 type Part = (String, bool);
 
-/// An object, stored as one part per field manager. No field has two managers here.
+/// An API object, stored as one part for each field manager with the fields that it owns. No field
+/// has two managers here.
 #[derive(Debug, Clone)]
 pub struct Object {
     name: String,
@@ -64,7 +65,7 @@ pub struct Object {
     /// The resource version. Every write that changes something increments it.
     pub version: u64,
     deleted: bool,
-    /// The result of merging all parts.
+    /// The whole object, merged from the parts of all field managers.
     pub value: Document,
     typed: Option<Typed>,
 }
@@ -74,7 +75,7 @@ pub struct Object {
 pub enum Watch {
     /// All objects, as the operator watches them.
     All,
-    /// One PveHost and all changes, as that host's agent watches them.
+    /// One `PveHost` and all `PveChange` objects, as that host's agent watches them.
     Host(String),
 }
 
@@ -311,7 +312,7 @@ impl Server {
         self.moved(kind, name);
     }
 
-    /// Takes a snapshot of all hosts and changes.
+    /// Takes a snapshot of all `PveHost` and `PveChange` objects.
     #[must_use]
     pub fn backup(&self) -> Backup {
         let kept =
@@ -379,7 +380,7 @@ impl Object {
         self.typed.get_or_insert_with(|| read(kind, &self.value)).clone()
     }
 
-    /// Merges all parts into the object's value.
+    /// Merges the parts of all field managers into the object's value.
     fn merge(&mut self, version: u64) {
         let mut value = Value::Null;
         for part in self.parts.values() {

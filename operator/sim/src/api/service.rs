@@ -18,7 +18,7 @@ use crate::world::{Shared, World};
 
 /// The process that sends requests.
 pub trait Caller: Clone + Send + Sync + 'static {
-    /// A crash point. It is called before and after each write.
+    /// Gives the simulation a chance to kill the caller. It is called before and after each write.
     fn may_die(&self);
     /// Called when a write request starts.
     fn writes(&self);

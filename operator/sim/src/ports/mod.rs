@@ -1,7 +1,7 @@
-//! The agent's ports, implemented for one process on one simulated host.
+//! The agent's interfaces to its host (ports), implemented for one simulated process.
 //!
-//! The process may be killed before and after each side effect. Its code then unwinds, but work
-//! that it handed to the kernel or to systemd continues.
+//! The simulation may kill the process before and after each side effect. Its code then unwinds,
+//! but work that it handed to the kernel or to systemd continues.
 
 mod files;
 mod ha;
@@ -36,7 +36,7 @@ pub use files::rename;
 use crate::features::Feature;
 use crate::world::{Crash, Daemon, Shared, World};
 
-/// The ports of one agent or boot check process.
+/// The host interfaces (ports) of one simulated agent or boot check process.
 #[derive(Debug, Clone)]
 pub struct Port {
     shared: Shared,
@@ -46,19 +46,20 @@ pub struct Port {
 }
 
 impl Port {
-    /// Creates the ports of an agent process.
+    /// Creates the host interfaces of a simulated agent process.
     #[must_use]
     pub const fn new(shared: Shared, at: usize, pid: u64) -> Self {
         Self { shared, at, pid, is_boot_check: false }
     }
 
-    /// Marks the process as a boot check, which only copies configurations from other hosts.
+    /// Marks the simulated process as a boot check, which only copies configurations from other
+    /// hosts.
     #[must_use]
     pub fn for_boot_check(self) -> Self {
         Self { is_boot_check: true, ..self }
     }
 
-    /// Bundles the ports for the agent.
+    /// Bundles the host interfaces in the form that the agent takes.
     #[must_use]
     pub fn host(&self) -> Host {
         Host::of(&Arc::new(self.clone()))
@@ -68,7 +69,7 @@ impl Port {
         self.shared.with(|world| inspect(world))
     }
 
-    /// A crash point, at which the process may be killed.
+    /// Gives the simulation a chance to kill the simulated process.
     fn may_die(&self) {
         let (at, pid) = (self.at, self.pid);
         let dead = self.shared.with(|world| {
@@ -95,7 +96,8 @@ impl Port {
         done
     }
 
-    /// Runs work that continues after the process is killed, as long as the host has power.
+    /// Runs work that continues after the simulated process is killed, as long as the host has
+    /// power.
     fn detached<T: Send + 'static>(
         &self,
         work: impl Future<Output = T> + Send + 'static,
@@ -103,7 +105,7 @@ impl Port {
         self.may_die();
         let (answer, answered) = oneshot::channel();
         tokio::spawn(async move {
-            // The receiver is gone if the process was killed.
+            // The receiver is gone if the simulated process was killed.
             let _ = answer.send(work.await);
         });
         async move {
@@ -276,7 +278,8 @@ impl SystemInfo for Port {
     fn root_login_refusal(&self) -> Option<String> {
         None
     }
-    /// Simulated networks fail beyond the switch port.
+    /// The interface always has a carrier, because simulated network faults happen beyond the
+    /// switch port.
     fn has_carrier(&self, _: IpAddr) -> bool {
         true
     }
@@ -389,8 +392,8 @@ impl LedgerStore for Port {
     }
 }
 
-/// Whether the only change in a ledger is the last seen start of corosync. The agent records each
-/// start once, even directly after its installation.
+/// Whether a write to the agent's state file (ledger) changes only the last observed start of
+/// corosync. The agent records each start once, even directly after its installation.
 fn notes_a_start(before: Option<&[u8]>, now: &[u8]) -> bool {
     let read = |bytes: &[u8]| serde_json::from_slice::<Ledger>(bytes).ok();
     let before = before.map_or_else(|| Some(Ledger::default()), read);

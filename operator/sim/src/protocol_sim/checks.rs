@@ -1,5 +1,5 @@
-//! The protocol's invariants. They are checked at every step against the hosts' ledgers, not
-//! against their state in memory.
+//! The invariants of the protocol by which agents agree on a stage. They are checked at every step
+//! against the agents' state files (ledgers), not against their state in memory.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,8 @@ const fn voted_to_start(phase: &Phase) -> bool {
 #[derive(Debug)]
 pub(super) struct Checks {
     voters: usize,
-    /// Whether the non-voting host is a restarting member that all voters wait for.
+    /// Whether the one host without a vote on the stage is a member that restarts corosync, and
+    /// that all other agents wait for.
     restarts: bool,
     pub(super) broken: Option<String>,
     pub(super) outcomes: BTreeMap<NodeId, Outcome>,
@@ -66,7 +67,7 @@ impl Checks {
         }
     }
 
-    /// Invariant: a host sends only state that would survive its crash.
+    /// Invariant: an agent sends its peers only state that it has already saved to disk.
     pub(super) fn sent(&mut self, at: usize, ledger: Option<&Record>, message: &Message) {
         let known = ledger.is_some_and(|record| {
             record.phase == message.phase && record.writer.or(message.writer) == message.writer
@@ -87,7 +88,7 @@ impl Checks {
         );
     }
 
-    /// Invariant: no corosync stops before all hosts have voted to start.
+    /// Invariant: no corosync stops before all agents have agreed to start the stage.
     pub(super) fn stops<'a>(&mut self, ledgers: impl Iterator<Item = Option<&'a Record>>) {
         let agreed =
             ledgers.into_iter().all(|ledger| ledger.is_some_and(|l| voted_to_start(&l.phase)));
@@ -109,8 +110,8 @@ impl Checks {
         );
     }
 
-    /// Invariant: each version has one configuration. Otherwise hosts could not detect that they
-    /// differ.
+    /// Invariant: each `config_version` belongs to one configuration. Otherwise hosts could not
+    /// detect that their files differ.
     pub(super) fn landed(&mut self, file: File) {
         let text = *self.numbers.entry(file.version).or_insert(file.text);
         self.require(text == file.text, "two configurations have the same version");

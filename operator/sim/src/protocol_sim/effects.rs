@@ -48,7 +48,7 @@ impl World {
                 self.checks.writes_back();
                 self.job(at, delay, Work::WriteBack { over_parent });
             }
-            // A host that has regained quorum meanwhile restores nothing.
+            // In an authkey rotation, a host that has regained quorum restores nothing.
             Effect::RestoreOwnDisk if self.traits.exchanges && self.quorate(at) => {}
             Effect::RestoreOwnDisk => {
                 self.hosts[at].disk = File::BACK;
@@ -159,7 +159,7 @@ impl World {
         self.announce_agents(ring);
     }
 
-    /// Runs one round of probes, if the agent is probing.
+    /// Runs the stage's health checks (probes) once, if the agent is waiting for them to pass.
     pub(super) fn probe(&mut self, at: usize) {
         if !self.hosts[at].agent.as_ref().is_some_and(|agent| agent.probing) {
             return;
@@ -169,8 +169,8 @@ impl World {
         let ring = self.hosts[at].ring;
         let all = self.hosts.iter().all(|host| host.up && host.member && host.ring == ring);
         let start = matches!(self.traits.course, Course::Start | Course::Restart);
-        // A configuration that isolates its hosts never passes, because the probes check every
-        // link.
+        // A configuration that isolates its hosts never passes, because the health checks cover
+        // every link.
         let always_fails = self.traits.cuts_off || self.traits.never_holds;
         let joiner = at >= self.traits.voters;
         let late = joiner && self.traits.course == Course::Restart && !self.hosts[at].restarted;

@@ -49,7 +49,7 @@ impl World {
         }
     }
 
-    /// Edits the file manually, under the same lock that the agents use.
+    /// Edits corosync.conf manually, under the same lock that the agents use.
     fn edit(&mut self, at: usize) {
         let renaming = self.jobs.iter().any(|job| matches!(job.work, Work::Rename { .. }));
         if self.traits.manual_edit && !renaming && self.can_write(at) && !self.keeps_lock(None) {
@@ -68,8 +68,8 @@ impl World {
     }
 
     pub(super) fn start_agent(&mut self, at: usize) {
-        // A process that is killed during a rename exits only when the rename completes, and its
-        // successor starts after that. Only authkey rotations rely on this.
+        // An agent that is killed during a rename exits only when the rename completes, and is
+        // restarted after that. Only authkey rotations rely on this.
         let renames = |job: &Job| job.host == at && matches!(job.work, Work::Rename { .. });
         let ends = self.traits.exchanges && self.jobs.iter().any(renames);
         if !self.hosts[at].up || self.hosts[at].agent.is_some() || ends {
@@ -98,8 +98,8 @@ impl World {
             self.jobs.retain(|job| job.host != at);
             let host = &mut self.hosts[at];
             host.up = false;
-            // The deadline was measured on this boot's clock, so it counts as expired after a
-            // reboot.
+            // The stage's deadline was measured on this boot's clock, so it counts as expired after
+            // a reboot.
             host.deadline = host.deadline.map(|_| 0);
         }
     }
@@ -125,7 +125,8 @@ impl World {
         }
     }
 
-    /// Whether this is a joiner that gets isolated as soon as its probes pass.
+    /// Whether this is a joining host that gets isolated as soon as its health checks (probes)
+    /// pass.
     pub(super) const fn is_lost(&self, at: usize) -> bool {
         self.traits.loses_joiner && at >= self.traits.voters
     }

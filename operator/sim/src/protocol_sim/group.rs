@@ -106,8 +106,8 @@ impl World {
         self.synchronise();
     }
 
-    /// Hosts with the same network side and authkey share a ring, unless their configuration
-    /// isolates them.
+    /// Hosts on the same side of a network partition and with the same authkey share a ring, unless
+    /// their configuration isolates them.
     fn side(&self, at: usize) -> u64 {
         let host = &self.hosts[at];
         let side = if self.cut_off(at) { 1_000 + at as u64 } else { host.side };

@@ -37,12 +37,12 @@ impl Text {
     }
 }
 
-/// The time after which a dead holder's lock expires.
+/// The time after which a pmxcfs lock expires if its holder has died.
 const LOCK_MS: u64 = 15_000;
 
 impl World {
     /// Whether a configuration isolates this host. The new one may break all its links, and the
-    /// rollback configuration removes a joiner from the nodelist.
+    /// rollback configuration removes a joining host from the nodelist.
     pub(super) fn cut_off(&self, at: usize) -> bool {
         let disk = self.hosts[at].disk.text;
         let joiner = at >= self.traits.voters;
@@ -85,8 +85,8 @@ impl World {
         }
     }
 
-    /// Completes a rename. Every host in the ring receives the file, and loads it unless its own is
-    /// newer.
+    /// Completes a rename onto corosync.conf. Every host in the ring receives the file, and loads
+    /// it unless its own is newer.
     pub(super) fn land(&mut self, at: usize, file: File) {
         self.note(|| format!("{} wrote {file:?}", at + 1));
         self.checks.landed(file);
@@ -103,11 +103,11 @@ impl World {
         self.reload_for(at, &asked);
     }
 
-    /// The hosts whose authkey the writer could have checked.
+    /// The hosts whose authkey could have been checked before host `at` wrote corosync.conf.
     ///
-    /// Hosts that just joined the ring are excluded, because a slow write cannot know their disks.
-    /// They drop out again until their own timeouts bring them back. For a manual edit, hosts
-    /// without an agent are excluded too.
+    /// Hosts that just joined the ring are excluded, because a slow write may have started before
+    /// they joined. They drop out of the ring again until their own timeouts bring them back. For a
+    /// manual edit, hosts without an agent are excluded too.
     fn asked(&self, at: usize, edit: bool) -> Vec<usize> {
         const NEW_MS: u64 = 15_000;
         let from = |at: usize| self.hosts[at].came.filter(|(came, _)| self.now < came + NEW_MS);
@@ -126,7 +126,7 @@ impl World {
         self.reload_for(at, &all);
     }
 
-    /// Reloads, and checks the invariant only for the hosts in `asked`.
+    /// Reloads corosync, and checks only for the hosts in `asked` that their authkeys are equal.
     fn reload_for(&mut self, at: usize, asked: &[usize]) {
         let ring = self.hosts[at].ring;
         let reads = |host: &&mut Host| host.ring == ring && host.up && host.member;
@@ -155,8 +155,8 @@ impl World {
         self.jobs.iter().any(|job| matches!(job.work, Work::Rename { .. }) && young(job.at))
     }
 
-    /// Whether another host holds the lock. A killed agent's lock blocks other hosts until it
-    /// expires, but its successor can reuse it.
+    /// Whether another host holds the lock on corosync.conf. A killed agent's lock blocks other
+    /// hosts until it expires, but the restarted agent can reuse it.
     pub(super) fn keeps_lock(&self, asks: Option<usize>) -> bool {
         self.lock.is_some_and(|Lock { host, pid, taken_at }| {
             let is_alive = self.hosts[host].agent.as_ref().is_some_and(|agent| agent.pid == pid);
@@ -273,8 +273,8 @@ impl World {
     }
 
     fn write_time(&mut self) -> u64 {
-        // In an authkey rotation, a write is always faster than an isolated host's fallback to the
-        // old key.
+        // In an authkey rotation, a write of corosync.conf always completes before an isolated host
+        // falls back to the old key.
         let slowest = if self.traits.exchanges { 8_000 } else { 25_000 };
         if self.traits.slow { self.rng.below(slowest) } else { 1_000 + self.rng.below(700) }
     }

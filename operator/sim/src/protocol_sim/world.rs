@@ -14,11 +14,11 @@ use pvecm_core::protocol::{Phase, View};
 
 pub(super) const ATTEMPT: Attempt = Attempt { change: ChangeNumber(7), stage: 1, attempt: 1 };
 
-/// The fault-free round in which an isolated joiner is reconnected. All other hosts have rolled
-/// back by then.
+/// The fault-free round in which an isolated joining host is reconnected. All other hosts have
+/// rolled back by then.
 const RECONNECT_ROUND: u64 = 120;
 
-/// An item in a ring's total order.
+/// A message or membership change, which all hosts in a ring receive in the same order.
 #[derive(Debug, Clone)]
 pub(super) enum Item {
     Said(Message),
@@ -53,14 +53,14 @@ pub(super) struct Host {
     pub(super) deadline: Option<u64>,
     pub(super) inbox: VecDeque<(u64, Item)>,
     pub(super) delivered: u64,
-    /// The file in this host's /etc/pve.
+    /// The corosync.conf in this host's /etc/pve.
     pub(super) sees: File,
-    /// The file on its disk, which its corosync runs.
+    /// The corosync.conf on this host's disk, which its corosync runs.
     pub(super) disk: File,
     pub(super) read_only: bool,
     /// Whether its pmxcfs rejects writes although it appears writable.
     pub(super) refuses: bool,
-    /// Whether its corosync was restarted in this attempt.
+    /// Whether its corosync was restarted during this attempt at the stage.
     pub(super) restarted: bool,
     /// The authkey on disk. `daemon_key` is the one that corosync read last.
     pub(super) key: Key,
@@ -86,7 +86,8 @@ pub(super) enum Work {
     },
     Answer(Event),
     Act,
-    /// The last step of a full restart: write the file and start corosync.
+    /// The last step of restarting corosync on all hosts at once: write corosync.conf and start
+    /// corosync.
     Start(File),
     Undo,
     Lock,
@@ -140,7 +141,8 @@ pub(super) struct Traits {
     pub(super) parts: bool,
     /// The host on which corosync fails to start with the new configuration in a full restart.
     pub(super) breaks: Option<usize>,
-    /// Whether the joiner is isolated as soon as its probes pass, for longer than the others wait.
+    /// Whether the joining host is isolated as soon as its health checks (probes) pass, for longer
+    /// than the others wait.
     pub(super) loses_joiner: bool,
 }
 
@@ -151,7 +153,7 @@ pub(super) struct World {
     pub(super) hosts: Vec<Host>,
     pub(super) jobs: Vec<Job>,
     pub(super) traits: Traits,
-    /// The file in the quorate partition's /etc/pve.
+    /// The corosync.conf in the quorate partition's /etc/pve.
     pub(super) file: File,
     pub(super) edited: bool,
     pub(super) lock: Option<Lock>,
@@ -287,7 +289,8 @@ impl World {
         }
     }
 
-    /// Passes an event to an agent and executes the effects. The agent may be killed between them.
+    /// Passes an event to an agent's state machine and executes the side effects that it requests.
+    /// The agent may be killed between them.
     pub(super) fn event(&mut self, at: usize, event: Event) {
         let now = self.now;
         if self.hosts[at].agent.is_none() {
@@ -331,8 +334,8 @@ impl World {
         }
     }
 
-    /// Relays a member's rollback to the joiners, as the operator does. A joiner that was removed
-    /// from the nodelist no longer receives group messages.
+    /// Relays a member's rollback to the joining hosts, as the operator does. Once the rollback has
+    /// removed them from the nodelist, they no longer receive group messages.
     pub(super) fn pass_on(&mut self) {
         if self.traits.course != Course::Start {
             return;
@@ -457,8 +460,8 @@ impl World {
         }
     }
 
-    /// The kinds of outcomes. Refused and rolled back count as one kind, because one host may have
-    /// voted to start while the others aborted.
+    /// The distinct outcomes that the hosts reported. Refused and rolled back count as the same
+    /// outcome, because one agent may have agreed to start the stage while the others aborted.
     fn kinds(&self) -> BTreeSet<&'static str> {
         let of = |outcome: &Outcome| match kind(outcome) {
             "rolled back" | "refused" => "not applied",

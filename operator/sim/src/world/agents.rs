@@ -1,4 +1,4 @@
-//! The processes of agents and operators, which can be killed at any point.
+//! The simulated processes of agents and operators, which can be killed at any point.
 
 use pvecm_agent::ports::CorosyncEvent;
 use tokio::sync::mpsc::UnboundedSender;
@@ -6,14 +6,14 @@ use tokio::task::AbortHandle;
 
 use super::World;
 
-/// The panic payload that unwinds a killed process.
+/// The panic payload that unwinds a simulated process when it is killed.
 #[derive(Debug, Clone, Copy)]
 pub struct Crash;
 
 /// A running operator.
 #[derive(Debug)]
 pub struct OperatorProcess {
-    /// The unique ID of this process.
+    /// The unique ID of this simulated process.
     pub pid: u64,
     /// The tasks that are aborted when it exits.
     pub tasks: Vec<AbortHandle>,
@@ -22,7 +22,7 @@ pub struct OperatorProcess {
 /// A running agent.
 #[derive(Debug)]
 pub struct AgentProcess {
-    /// The unique ID of this process.
+    /// The unique ID of this simulated process.
     pub pid: u64,
     /// Whether it is connected to corosync.
     connected: bool,
@@ -32,13 +32,13 @@ pub struct AgentProcess {
 }
 
 impl AgentProcess {
-    /// Creates a process that is not yet connected to corosync.
+    /// Creates a simulated process that is not yet connected to corosync.
     #[must_use]
     pub fn new(pid: u64, events: UnboundedSender<CorosyncEvent>) -> Self {
         Self { pid, connected: false, events, tasks: Vec::new() }
     }
 
-    /// Adds a task that is aborted when the process exits.
+    /// Adds a task that is aborted when the simulated process exits.
     pub fn owns(&mut self, task: AbortHandle) {
         self.tasks.retain(|task| !task.is_finished());
         self.tasks.push(task);
@@ -46,14 +46,14 @@ impl AgentProcess {
 
     pub(super) fn notify(&self, event: CorosyncEvent) {
         if self.connected {
-            // The receiver is gone only while the process exits.
+            // The receiver is gone only while the simulated process exits.
             let _ = self.events.send(event);
         }
     }
 }
 
 impl World {
-    /// Whether this agent or boot check process is still running.
+    /// Whether this simulated agent or boot check process is still running.
     #[must_use]
     pub fn is_running(&self, at: usize, pid: u64) -> bool {
         let host = &self.hosts[at];
@@ -95,7 +95,7 @@ impl World {
         }
     }
 
-    /// Whether this operator process is still running.
+    /// Whether this simulated operator process is still running.
     #[must_use]
     pub fn operates(&self, index: usize, pid: u64) -> bool {
         self.operators[index].as_ref().is_some_and(|operator| operator.pid == pid)

@@ -25,7 +25,7 @@ pub struct Cmap {
     values: Values,
     /// The daemon's position in its nodelist.
     position: Option<usize>,
-    /// `runtime.members`: whether each member is in the ring, and its reported version.
+    /// `runtime.members`: whether each member is in the ring, and its reported `config_version`.
     members: BTreeMap<NodeId, (bool, u64)>,
     shown: OnceCell<Arc<Values>>,
 }
@@ -59,7 +59,7 @@ impl Cmap {
         self.shown.take();
     }
 
-    /// Records the version that a member reports.
+    /// Records the `config_version` that a member reports.
     pub fn record_version(&mut self, member: NodeId, version: u64) {
         self.members.insert(member, (true, version));
         self.shown.take();

@@ -40,10 +40,10 @@ pub struct Daemon {
     pub lowered: Option<(u32, u64)>,
     /// A number that identifies this start of the daemon.
     pub started: u64,
-    /// Whether it has been in a ring with others. Versions are compared only on the first join
-    /// (corosync.md 9.2).
+    /// Whether it has been in a ring with others. corosync compares `config_version` only on the
+    /// first join (corosync.md 9.2).
     pub joined: bool,
-    /// The items that it has yet to deliver, in order.
+    /// The group messages and membership changes that it has yet to deliver, in order.
     pub inbox: VecDeque<(u64, Item)>,
     /// The sequence number of the last delivered item.
     pub delivered: u64,
@@ -56,7 +56,7 @@ pub struct Daemon {
 }
 
 impl Daemon {
-    /// The typed view of the running configuration.
+    /// The running configuration, parsed into its Rust type.
     #[must_use]
     pub fn config(&self) -> Option<&Config> {
         self.running.config()
@@ -70,8 +70,9 @@ impl Daemon {
 }
 
 impl World {
-    /// Starts corosync. Returns `Ok` without starting if the file is missing or blocked, because an
-    /// unmet unit condition is not a failure. The same applies while the boot check runs.
+    /// Starts corosync. Returns `Ok` without starting if corosync.conf is missing or the boot check
+    /// has blocked it, because an unmet systemd condition is not a failure. The same applies while
+    /// the boot check runs.
     pub fn start_corosync(&mut self, at: usize) -> Result<(), String> {
         let host = &self.hosts[at];
         if host.daemon.is_some() || !host.up || host.boot_check.is_some() || host.is_blocked() {
@@ -207,8 +208,8 @@ impl World {
         let version = parsed.version;
         self.note("runs", at, || version.to_string());
         if was_lowered {
-            // The recovery was abandoned, so a partition that needed the lowered votes loses quorum
-            // again.
+            // The quorum recovery was abandoned, so a partition that needed the lowered expected
+            // votes loses quorum again.
             self.disturb("expects all votes again", at);
         }
         for member in members {

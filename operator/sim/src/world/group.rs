@@ -7,7 +7,7 @@ use pvecm_core::ids::NodeId;
 
 use super::World;
 
-/// An item in a ring's total order.
+/// A message or membership change, which all hosts in a ring receive in the same order.
 #[derive(Debug, Clone)]
 pub enum Item {
     /// A message from an agent.

@@ -42,10 +42,10 @@ pub struct Host {
     pub boot: u64,
     /// The process ID of the running boot check.
     pub boot_check: Option<u64>,
-    /// The answers that the boot check received. They are kept across boots while corosync is
-    /// blocked.
+    /// The answers that the boot check received about this host's membership. They are kept across
+    /// boots while corosync is blocked.
     pub boot_answers: Vec<Said>,
-    /// The file with which corosync must not start, and the reason.
+    /// The corosync.conf with which the boot check has blocked corosync's start, and the reason.
     pub held: Option<(Vec<u8>, Held)>,
     /// The reason why its corosync exited on its own.
     pub exit_reason: Option<Idle>,
@@ -53,9 +53,10 @@ pub struct Host {
     pub addresses: BTreeMap<u8, String>,
     /// /etc/corosync.
     pub disk: BTreeMap<DiskFile, Vec<u8>>,
-    /// While it has no quorum: the agent's process ID, and the time since which that is so.
+    /// While the host has no quorum: the agent's process ID, and since when that agent has run
+    /// without quorum.
     pub alone: Option<(u64, u64)>,
-    /// Whether the file on its disk was edited manually.
+    /// Whether the corosync.conf on its disk was edited manually.
     pub edited: bool,
     /// The agent's ledger.
     pub ledger: Option<Vec<u8>>,
@@ -89,7 +90,7 @@ pub struct Host {
     pub keeps_guest: bool,
     /// Whether the administrator allows it to keep the shared storage.
     pub may_share: bool,
-    /// The backup of its database, and the attempt that made it.
+    /// The backup of its pmxcfs database, and the attempt at a stage that made it.
     pub aside: Option<(Attempt, Db)>,
     /// The process ID of the agent that holds /var/lock/pvecm.lock.
     pub local_lock: Option<u64>,
@@ -106,7 +107,7 @@ pub struct Host {
     pub last_heartbeat: u64,
     /// The time since which its heartbeats have arrived without a long gap.
     pub connected_since: u64,
-    /// The stage that it reports as in progress, and since when.
+    /// The stage that its agent reports as in progress, and since when.
     pub works: Option<(StageKey, u64)>,
 }
 
@@ -165,7 +166,8 @@ impl Host {
         self.addresses.iter().find(|(_, own)| own.as_str() == address).map(|(network, _)| *network)
     }
 
-    /// Whether the boot check blocks corosync. Any other file on disk lifts the block.
+    /// Whether the boot check blocks corosync's start. A different corosync.conf on disk lifts the
+    /// block.
     #[must_use]
     pub fn is_blocked(&self) -> bool {
         let disk = self.disk.get(&DiskFile::Conf);

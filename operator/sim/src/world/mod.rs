@@ -56,7 +56,7 @@ type Later = (u64, Box<dyn FnOnce(&mut World) + Send>);
 pub struct World {
     /// The main random generator.
     pub rng: Rng,
-    /// The random generator of the optional features.
+    /// The separate random generator for optional features such as HA and the QDevice.
     pub feature_rng: Rng,
     /// The optional features of this run.
     pub features: Features,
@@ -92,7 +92,7 @@ pub struct World {
     pub reform: Option<Reform>,
     /// The highest ring number so far.
     pub rings: u64,
-    /// The source of sequence numbers, process IDs and other unique numbers.
+    /// The counter for sequence numbers, simulated process IDs and other unique numbers.
     pub counter: u64,
     /// The fault rates.
     pub rates: Rates,
@@ -128,7 +128,7 @@ pub fn runtime() -> Runtime {
         .expect("a runtime without I/O needs no system resources")
 }
 
-/// A world that many tasks share. One thread runs them all.
+/// The simulated environment, shared by many tasks. One thread runs them all.
 #[derive(Debug, Clone)]
 pub struct Shared(Arc<Mutex<World>>);
 
@@ -173,7 +173,7 @@ impl Shared {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs `act` on the world, and then schedules the actions that it deferred.
+    /// Runs `act` on the simulated environment, and then schedules the actions that it deferred.
     pub fn with<T>(&self, act: impl FnOnce(&mut World) -> T) -> T {
         let (result, later) = {
             let mut world = self.lock();
@@ -217,7 +217,8 @@ impl World {
         self.counter
     }
 
-    /// Records a step. `what` enters the trace hash. `details` is called only if logging is on.
+    /// Adds an event to the trace. `what` enters the hash that identifies the run. `details` is
+    /// called only if logging is on.
     pub fn note(&mut self, what: &'static str, at: usize, details: impl FnOnce() -> String) {
         let now = self.now();
         let (known, count) = self.moment;

@@ -12,7 +12,7 @@ pub struct Parsed {
     pub version: u64,
     /// The version that pmxcfs finds, even in a comment (facts/pmxcfs.md 2).
     pub pmxcfs_version: Option<u64>,
-    /// The typed view, or the reason why corosync rejects the file.
+    /// The parsed configuration, or the reason why corosync rejects the file.
     pub config: Result<Config, String>,
     /// Whether its `config_version` aborts every daemon that reads it (facts/corosync.md 1.10).
     pub aborts: bool,
@@ -42,7 +42,7 @@ impl Parsed {
         }
     }
 
-    /// The typed view, if corosync accepts the file.
+    /// The parsed configuration, if corosync accepts the file.
     #[must_use]
     pub fn config(&self) -> Option<&Config> {
         self.config.as_ref().ok()

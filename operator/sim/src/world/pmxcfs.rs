@@ -31,14 +31,14 @@ pub struct Db {
 /// The SSH access that a removed node still has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RemovedNodeAccess {
-    /// It may only send the boot check's query.
+    /// It may only run the query with which its boot check asks for the current configuration.
     Asks,
     /// It has no access.
     Unknown,
 }
 
 impl Db {
-    /// Whether this host answers the boot check of a node.
+    /// Whether this host accepts the SSH query of a node's boot check.
     #[must_use]
     pub fn answers(&self, node: &str) -> bool {
         self.removed_nodes.get(node) != Some(&RemovedNodeAccess::Unknown)
@@ -234,7 +234,7 @@ impl World {
         self.hosts[at].db.lock.is_some_and(|lock| self.now() < lock.renewed + LOCK_ENDS_MS)
     }
 
-    /// Takes the lock if it is free or has expired.
+    /// Takes the lock on corosync.conf if it is free or has expired.
     pub fn take_lock(&mut self, at: usize) -> Result<Option<u64>, std::io::Error> {
         if !self.hosts[at].writable() || self.is_stuck(at) {
             return Err(denied());

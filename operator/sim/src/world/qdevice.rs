@@ -1,5 +1,5 @@
-//! The QDevice: corosync-qdevice on the nodes, corosync-qnetd on the witness, and which partition
-//! gets the vote (facts/corosync.md 5.8 and 8).
+//! The QDevice: corosync-qdevice on the nodes, corosync-qnetd on a separate host (the witness), and
+//! which partition gets the vote (facts/corosync.md 5.8 and 8).
 //!
 //! Connections break and votes move without delay. The real daemons suspend votequorum during a
 //! membership change until QNetd has answered, which has the same effect.
@@ -35,9 +35,10 @@ pub fn device_votes(config: &Config) -> u32 {
 pub struct QdeviceFiles {
     /// The unit is enabled.
     pub enabled: bool,
-    /// The active and the staged certificate.
+    /// The active certificate, and the one that is stored but not yet activated.
     pub certificates: InstalledCertificates,
-    /// The attempt that last activated a certificate, and the certificate that it replaced.
+    /// The attempt at a stage that last activated a certificate, and the certificate that it
+    /// replaced.
     pub replaced: Option<(Attempt, Option<StoredCertificate>)>,
 }
 

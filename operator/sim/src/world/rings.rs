@@ -137,8 +137,8 @@ impl World {
         for at in part {
             let host = &mut self.hosts[*at];
             let Some(daemon) = &mut host.daemon else { continue };
-            // A quorate, synchronised host stays synchronised. A joining host must catch up
-            // (facts/pmxcfs.md 1).
+            // A quorate host whose pmxcfs is synchronised stays synchronised. A joining host must
+            // catch up (facts/pmxcfs.md 1).
             if daemon.quorate && host.synchronised == daemon.ring {
                 host.synchronised = ring;
             }
@@ -163,7 +163,7 @@ impl World {
         self.reload_waiting(part);
     }
 
-    /// Makes a daemon with an outdated version exit, but only on its first join
+    /// Makes a corosync with an outdated `config_version` exit, but only on its first join
     /// (facts/corosync.md 9.2).
     fn compare_versions(&mut self, part: &[usize]) {
         if part.len() < 2 {

@@ -95,8 +95,8 @@ impl World {
         }
     }
 
-    /// Invariant: a change does not end while a connected host has been working on its stage for
-    /// long. The next change could otherwise race with that host's write.
+    /// Invariant: the operator does not end a change while a connected host has been working on one
+    /// of its stages for a long time. The next change could otherwise race with that host's write.
     fn check_stage_finished(&mut self, stage: StageKey) {
         const SEEN_MS: u64 = 10_000;
         const FRESH_MS: u64 = 8_000;

@@ -1,4 +1,5 @@
-//! The invariants for writes of corosync.conf, and the record of external disturbances.
+//! The invariants for writes of corosync.conf, and the record of faults and other events that the
+//! operator and agents did not cause (external disturbances).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,8 +10,8 @@ use pvecm_core::ids::Digest;
 use super::rings::expected_votes;
 use super::{World, device_votes};
 
-/// For this long after an external disturbance, a loss is not blamed on the agents. A stage that
-/// was already prepared could not have known of it.
+/// For this long after a fault or other external event, a loss of quorum or links is not blamed on
+/// the agents. They may have checked the stage before the event.
 const SETTLED_MS: u64 = 20_000;
 
 impl World {
@@ -37,7 +38,7 @@ impl World {
         }
     }
 
-    /// The version that a write would replace.
+    /// The `config_version` that a write would replace.
     fn version_over(&mut self, at: usize) -> u64 {
         let over = self.hosts[at].db.conf.clone();
         over.map_or(0, |bytes| self.parse(&bytes).version)
@@ -58,7 +59,7 @@ impl World {
     /// no pair of hosts its last connected link.
     pub fn check_act(&mut self, at: usize, bytes: &[u8]) {
         if self.stages.ends_recovery(Digest::of(bytes)) {
-            // No host had quorum before the recovery either (ADR 0011).
+            // No host had quorum before the quorum recovery either (ADR 0011).
             return self.disturb("a recovery is undone", at);
         }
         let parsed = self.parse(bytes);
@@ -146,7 +147,7 @@ impl World {
     }
 
     /// Invariant: the daemons of a quorate ring reload the same authkey, because one with another
-    /// key drops out. It does not apply just after an external disturbance.
+    /// key drops out. It does not apply just after a fault or other external event.
     pub(super) fn watch_keys(&mut self, members: &BTreeSet<usize>) {
         let here = |at: &usize| self.hosts[*at].disk.get(&DiskFile::Authkey);
         let keys: BTreeSet<_> = members.iter().map(here).collect();
@@ -158,7 +159,7 @@ impl World {
         }
     }
 
-    /// Invariant: a listed host loses quorum only after an external disturbance.
+    /// Invariant: a host in the nodelist loses quorum only after a fault or other external event.
     pub(super) fn quorum_lost(&mut self, at: usize) {
         let quiet = self.now() >= self.checks.disturbed_at + SETTLED_MS;
         let unlisted = self.hosts.iter().filter(|host| host.quorate()).any(|host| {
@@ -172,7 +173,8 @@ impl World {
         }
     }
 
-    /// Records an external disturbance. `what` enters the trace hash.
+    /// Records a fault or other event that the operator and agents did not cause. `what` enters the
+    /// hash that identifies the run.
     pub fn disturb(&mut self, what: &'static str, at: usize) {
         self.note(what, at, String::new);
         self.checks.disturbed_at = self.now();

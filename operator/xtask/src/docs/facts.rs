@@ -1,4 +1,5 @@
-//! Checks that every section of the fact pages that the sources cite exists.
+//! The pages in `facts/` document the behaviour of corosync, pmxcfs and Proxmox VE. This module
+//! checks that every section that a source file cites exists.
 
 use std::collections::BTreeSet;
 

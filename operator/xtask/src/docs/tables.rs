@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::Page;
 use crate::cargo;
 
-/// The last column of a table that names tests.
+/// The heading of a table's last column, if that column names tests.
 const SHOWN_BY: &str = "Shown by";
 /// The page with a row for each task that Proxmox VE's guides assign to the administrator.
 const DUTIES: &str = "duties.md";
@@ -15,7 +15,7 @@ const DUTIES: &str = "duties.md";
 const COUNT: usize = 83;
 /// The allowed prefixes of a cell that explains why it names no test.
 const NONE: [&str; 3] = ["not needed", "not built", "not tested"];
-/// The directory of the scenarios, whose paths have no crate name.
+/// The directory of the end-to-end tests, whose paths in the documentation have no crate name.
 const SCENARIOS: &str = "e2e/tests/scenarios";
 /// The crates whose tests can be named, with their directories.
 const CRATES: [(&str, &str); 7] = [
@@ -85,7 +85,7 @@ fn tests(cell: &str) -> impl Iterator<Item = &str> {
     cell.split('`').skip(1).step_by(2).filter(|word| word.contains("::"))
 }
 
-/// Whether a test with this path exists, in a crate or among the scenarios.
+/// Whether a test with this path exists, in a crate or among the end-to-end tests.
 fn test_exists(test: &str) -> bool {
     let Some((module, name)) = test.rsplit_once("::") else { return false };
     files(module).iter().any(|file| {

@@ -19,7 +19,8 @@ use list::{BUGS, Bug};
 
 /// The arguments for the full simulation, which must detect a bug within these seeds.
 const FULL: &[&str] = &["--first", "--seeds", "3000"];
-/// The arguments for the protocol-only simulation, which is about a hundred times faster.
+/// The arguments for the simulation that covers only how agents agree on a stage. It is about a
+/// hundred times faster than the full one.
 const PROTOCOL_ONLY: &[&str] = &["--first", "--seeds", "20000", "--agreement"];
 /// The workspace's manifest.
 const MANIFEST: &str = "Cargo.toml";

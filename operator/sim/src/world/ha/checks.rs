@@ -28,8 +28,9 @@ impl World {
         self.power_cut(at);
     }
 
-    /// Invariant: a host does not prepare a stage that may stall the cluster while HA can fence
-    /// it. That includes a restarted LRM, which is about to take its services back.
+    /// Invariant: a host does not get ready for a stage that may stall the cluster while HA can
+    /// fence that host. This includes a host whose restarted LRM is about to take its services
+    /// back.
     pub(crate) fn check_not_fenceable(&self, at: usize) -> Result<(), String> {
         /// The agent read the HA files at most this long ago.
         const JUST_NOW_MS: u64 = 1_000;
@@ -49,7 +50,7 @@ impl World {
 
     /// Checks that HA is in a steady state, and armed unless the administrator disarmed it.
     pub fn ha_converged(&self, at: usize) -> Result<(), String> {
-        /// The number of rounds in which the run checks that nothing is written.
+        /// The number of HA rounds that pass while the run checks that nothing is written.
         const QUIET_ROUNDS: u32 = 8;
         let host = &self.hosts[at];
         let (store, name) = (&host.db.ha, &host.name);

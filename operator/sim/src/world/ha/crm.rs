@@ -54,7 +54,8 @@ impl World {
         }
     }
 
-    /// Runs one round. Returns the time until the next one, or `None` if the process has ended.
+    /// Runs one round of the CRM's main loop. Returns the time until the next one, or `None` if the
+    /// CRM has exited.
     pub(super) fn crm_round(&mut self, at: usize) -> Option<u64> {
         self.check_watchdog(at);
         if self.ha_blocks(at) {

@@ -69,7 +69,8 @@ impl World {
         }
     }
 
-    /// Runs one round. Returns the time until the next one, or `None` if the process has ended.
+    /// Runs one round of the LRM's main loop. Returns the time until the next one, or `None` if the
+    /// LRM has exited.
     pub(super) fn lrm_round(&mut self, at: usize) -> Option<u64> {
         self.check_watchdog(at);
         let mut lrm = self.hosts[at].ha.lrm?;
@@ -131,7 +132,8 @@ impl World {
         }
     }
 
-    /// Writes or deletes the agent's placeholder for the `lrm_status` of a removed node.
+    /// Writes or deletes the placeholder `lrm_status` file that the agent provides for a removed
+    /// node.
     pub fn set_lrm_placeholder(
         &mut self,
         at: usize,

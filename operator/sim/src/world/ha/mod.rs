@@ -23,9 +23,9 @@ use store::{HaLock, Lease, ServiceState};
 const WATCHDOG_MS: u64 = 60_000;
 /// pmxcfs releases a lock that has not been renewed for this long.
 const LOCK_TIMEOUT_MS: u64 = 120_000;
-/// The round of an active daemon.
+/// The time between two rounds of an active LRM or CRM.
 const ACTIVE_ROUND_MS: u64 = 10_000;
-/// The round of a waiting daemon.
+/// The time between two rounds of an LRM or CRM that waits for its lock.
 const WAITING_ROUND_MS: u64 = 5_000;
 /// The time after which a daemon retries while /etc/pve blocks.
 const RETRY_MS: u64 = 1_000;
