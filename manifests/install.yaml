@@ -212,9 +212,9 @@ spec:
                                       description: Re-arm HA.
                                       type: object
                                     bury:
-                                      description: Record a tombstone for a removed
-                                        node, once the configuration without it is
-                                        active.
+                                      description: Record on this host that a node
+                                        was removed, once the configuration without
+                                        it is active.
                                       properties:
                                         keepsKey:
                                           description: The generation of the authkey
@@ -436,8 +436,8 @@ spec:
                                               is encrypted.
                                             properties:
                                               recipient:
-                                                description: That host's `sealingKey`
-                                                  (age recipient) at planning time.
+                                                description: That host's public key
+                                                  (`sealingKey`) at planning time.
                                                 maxLength: 256
                                                 minLength: 1
                                                 type: string
@@ -481,8 +481,8 @@ spec:
                                       type: object
                                     requestCertificate:
                                       description: |-
-                                        Generate a key and a certificate request for this witness, and stage them next to the
-                                        current ones.
+                                        Generate a key and a certificate request for this witness (QNetd host), and store them next
+                                        to the current ones.
                                       properties:
                                         authority:
                                           description: The CA certificate of the witness,
@@ -523,8 +523,8 @@ spec:
                                         host's public key and publish the result.
                                       properties:
                                         recipient:
-                                          description: That host's `sealingKey` (age
-                                            recipient) at planning time.
+                                          description: That host's public key (`sealingKey`)
+                                            at planning time.
                                           maxLength: 256
                                           minLength: 1
                                           type: string
@@ -654,7 +654,7 @@ spec:
                                       type: object
                                     writeDatacenterConfig:
                                       description: Change these lines of datacenter.cfg.
-                                        The whole group takes part.
+                                        All members in `group` take part.
                                       properties:
                                         migration:
                                           description: The `migration` line, if it
@@ -800,7 +800,7 @@ spec:
                           type: string
                         group:
                           description: The members that prepare and confirm together.
-                            Empty for a local stage.
+                            Empty if each host acts on its own.
                           items:
                             description: A host and its corosync node ID.
                             properties:
@@ -1012,8 +1012,9 @@ spec:
             nullable: true
             properties:
               certificates:
-                description: Certificates that a witness issued for hosts of this
-                  change, kept until they are received.
+                description: |-
+                  Certificates that the witness (QNetd host) issued for hosts of this change, kept until they
+                  are received.
                 items:
                   description: A certificate for one host.
                   properties:
@@ -1052,8 +1053,8 @@ spec:
                       type: string
                     result:
                       description: |-
-                        `Prepared`: nothing has changed yet. `Acting`: the host runs its actions or waits for the
-                        probes. `Confirmed`: the stage is applied on every host. `RolledBack`: it was rolled back.
+                        `Prepared`: nothing has changed yet. `Acting`: the host runs its actions or waits for its
+                        checks. `Confirmed`: the stage is applied on every host. `RolledBack`: it was rolled back.
                         `Refused`: it did not start, and nothing changed. `Failed`: it is neither applied nor rolled
                         back, and an administrator must intervene.
                       enum:
@@ -1082,7 +1083,7 @@ spec:
                 x-kubernetes-list-type: map
               joinDeadline:
                 description: |-
-                  Set while the released stage starts a joining host: the time, by that host's own clock, at
+                  Set while the current stage starts a joining host: the time, by that host's own clock, at
                   which the members stop waiting for it. The host does not begin the stage after that time.
                 format: date-time
                 nullable: true
@@ -1144,8 +1145,7 @@ spec:
                 - host
                 x-kubernetes-list-type: map
               stage:
-                description: The released stage and the number of stages, such as
-                  `2/4`.
+                description: '`releasedStage` and the number of stages, such as `2/4`.'
                 maxLength: 16
                 nullable: true
                 type: string
@@ -1733,8 +1733,8 @@ spec:
                   paused:
                     default: false
                     description: |-
-                      If true, no new change starts. A running change stops after the first stage that ends with
-                      no vote missing. Set by `kubectl pvecm pause` and `kubectl pvecm resume`.
+                      If true, no new change starts. A running change stops after the first stage that leaves no
+                      quorum vote missing. Set by `kubectl pvecm pause` and `kubectl pvecm resume`.
                     type: boolean
                   removal:
                     default: RefuseIfReferenced
@@ -2173,8 +2173,8 @@ spec:
                 type: array
               met:
                 description: |-
-                  The last spec and corosync.conf that matched. Any later difference that the operator did not
-                  cause is a manual edit.
+                  The last spec and corosync.conf that matched each other. Any later difference that the
+                  operator did not cause is a manual edit.
                 nullable: true
                 properties:
                   configDigest:
@@ -2220,7 +2220,7 @@ spec:
                         until:
                           description: |-
                             When the declaration expires. If unset, it is valid until withdrawn. Expiry does not reverse
-                            a removal: the boot check still blocks corosync on a removed machine.
+                            a removal: the agent still blocks corosync when a removed machine boots.
                           format: date-time
                           nullable: true
                           type: string
@@ -2481,7 +2481,7 @@ spec:
                   until:
                     description: |-
                       When the declaration expires. If unset, it is valid until withdrawn. Expiry does not reverse
-                      a removal: the boot check still blocks corosync on a removed machine.
+                      a removal: the agent still blocks corosync when a removed machine boots.
                     format: date-time
                     nullable: true
                     type: string
@@ -2705,8 +2705,8 @@ spec:
                     type: boolean
                   rootKeys:
                     description: |-
-                      The root keys of the cluster's hosts. The agent uses them to revoke the right key when a
-                      node leaves.
+                      Root's public SSH keys on the cluster's hosts. The agent uses them to revoke the right key
+                      when a node leaves.
                     items:
                       description: Root's public SSH key on one node.
                       properties:
@@ -3772,8 +3772,8 @@ spec:
                 type: string
               tombstones:
                 description: |-
-                  Nodes that have left the cluster, according to this host's ledger. Their node IDs are never
-                  reused.
+                  Nodes that have left the cluster, according to this agent's state file. Their node IDs are
+                  never reused.
                 items:
                   description: A node that has left the cluster.
                   properties:

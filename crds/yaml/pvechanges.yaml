@@ -197,7 +197,7 @@ spec:
                                       description: Re-arm HA.
                                       type: object
                                     bury:
-                                      description: Record a tombstone for a removed node, once the configuration without it is active.
+                                      description: Record on this host that a node was removed, once the configuration without it is active.
                                       properties:
                                         keepsKey:
                                           description: The generation of the authkey that the machine still has. The members must rotate that key.
@@ -395,7 +395,7 @@ spec:
                                             description: A host for which a secret is encrypted.
                                             properties:
                                               recipient:
-                                                description: That host's `sealingKey` (age recipient) at planning time.
+                                                description: That host's public key (`sealingKey`) at planning time.
                                                 maxLength: 256
                                                 minLength: 1
                                                 type: string
@@ -434,8 +434,8 @@ spec:
                                       type: object
                                     requestCertificate:
                                       description: |-
-                                        Generate a key and a certificate request for this witness, and stage them next to the
-                                        current ones.
+                                        Generate a key and a certificate request for this witness (QNetd host), and store them next
+                                        to the current ones.
                                       properties:
                                         authority:
                                           description: The CA certificate of the witness, in PEM.
@@ -471,7 +471,7 @@ spec:
                                       description: Encrypt the authkey with a joining host's public key and publish the result.
                                       properties:
                                         recipient:
-                                          description: That host's `sealingKey` (age recipient) at planning time.
+                                          description: That host's public key (`sealingKey`) at planning time.
                                           maxLength: 256
                                           minLength: 1
                                           type: string
@@ -587,7 +587,7 @@ spec:
                                       description: Stage the certificate that the witness issued next to the current one.
                                       type: object
                                     writeDatacenterConfig:
-                                      description: Change these lines of datacenter.cfg. The whole group takes part.
+                                      description: Change these lines of datacenter.cfg. All members in `group` take part.
                                       properties:
                                         migration:
                                           description: The `migration` line, if it changes.
@@ -721,7 +721,7 @@ spec:
                           - Datacenter
                           type: string
                         group:
-                          description: The members that prepare and confirm together. Empty for a local stage.
+                          description: The members that prepare and confirm together. Empty if each host acts on its own.
                           items:
                             description: A host and its corosync node ID.
                             properties:
@@ -927,7 +927,9 @@ spec:
             nullable: true
             properties:
               certificates:
-                description: Certificates that a witness issued for hosts of this change, kept until they are received.
+                description: |-
+                  Certificates that the witness (QNetd host) issued for hosts of this change, kept until they
+                  are received.
                 items:
                   description: A certificate for one host.
                   properties:
@@ -966,8 +968,8 @@ spec:
                       type: string
                     result:
                       description: |-
-                        `Prepared`: nothing has changed yet. `Acting`: the host runs its actions or waits for the
-                        probes. `Confirmed`: the stage is applied on every host. `RolledBack`: it was rolled back.
+                        `Prepared`: nothing has changed yet. `Acting`: the host runs its actions or waits for its
+                        checks. `Confirmed`: the stage is applied on every host. `RolledBack`: it was rolled back.
                         `Refused`: it did not start, and nothing changed. `Failed`: it is neither applied nor rolled
                         back, and an administrator must intervene.
                       enum:
@@ -996,7 +998,7 @@ spec:
                 x-kubernetes-list-type: map
               joinDeadline:
                 description: |-
-                  Set while the released stage starts a joining host: the time, by that host's own clock, at
+                  Set while the current stage starts a joining host: the time, by that host's own clock, at
                   which the members stop waiting for it. The host does not begin the stage after that time.
                 format: date-time
                 nullable: true
@@ -1058,7 +1060,7 @@ spec:
                 - host
                 x-kubernetes-list-type: map
               stage:
-                description: The released stage and the number of stages, such as `2/4`.
+                description: '`releasedStage` and the number of stages, such as `2/4`.'
                 maxLength: 16
                 nullable: true
                 type: string

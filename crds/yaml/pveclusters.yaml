@@ -547,8 +547,8 @@ spec:
                   paused:
                     default: false
                     description: |-
-                      If true, no new change starts. A running change stops after the first stage that ends with
-                      no vote missing. Set by `kubectl pvecm pause` and `kubectl pvecm resume`.
+                      If true, no new change starts. A running change stops after the first stage that leaves no
+                      quorum vote missing. Set by `kubectl pvecm pause` and `kubectl pvecm resume`.
                     type: boolean
                   removal:
                     default: RefuseIfReferenced
@@ -944,8 +944,8 @@ spec:
                 type: array
               met:
                 description: |-
-                  The last spec and corosync.conf that matched. Any later difference that the operator did not
-                  cause is a manual edit.
+                  The last spec and corosync.conf that matched each other. Any later difference that the
+                  operator did not cause is a manual edit.
                 nullable: true
                 properties:
                   configDigest:
@@ -989,7 +989,7 @@ spec:
                         until:
                           description: |-
                             When the declaration expires. If unset, it is valid until withdrawn. Expiry does not reverse
-                            a removal: the boot check still blocks corosync on a removed machine.
+                            a removal: the agent still blocks corosync when a removed machine boots.
                           format: date-time
                           nullable: true
                           type: string

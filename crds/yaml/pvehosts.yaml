@@ -75,7 +75,7 @@ spec:
                   until:
                     description: |-
                       When the declaration expires. If unset, it is valid until withdrawn. Expiry does not reverse
-                      a removal: the boot check still blocks corosync on a removed machine.
+                      a removal: the agent still blocks corosync when a removed machine boots.
                     format: date-time
                     nullable: true
                     type: string
@@ -295,8 +295,8 @@ spec:
                     type: boolean
                   rootKeys:
                     description: |-
-                      The root keys of the cluster's hosts. The agent uses them to revoke the right key when a
-                      node leaves.
+                      Root's public SSH keys on the cluster's hosts. The agent uses them to revoke the right key
+                      when a node leaves.
                     items:
                       description: Root's public SSH key on one node.
                       properties:
@@ -1290,8 +1290,8 @@ spec:
                 type: string
               tombstones:
                 description: |-
-                  Nodes that have left the cluster, according to this host's ledger. Their node IDs are never
-                  reused.
+                  Nodes that have left the cluster, according to this agent's state file. Their node IDs are
+                  never reused.
                 items:
                   description: A node that has left the cluster.
                   properties:
