@@ -15,7 +15,8 @@ use crate::support::{
     wait_stalled, with_links,
 };
 
-const LONG: Duration = Duration::from_secs(60);
+/// Includes the 30 s for which a restarted API server denies status writes of changes.
+const LONG: Duration = Duration::from_secs(90);
 const PRESENT: [&str; 2] = ["n1", "n2"];
 const FILE: &str = "/etc/corosync/corosync.conf";
 

@@ -13,7 +13,8 @@ use crate::support::{
     kubectl, now_ms, wait_ready, with_links,
 };
 
-const SOON: Duration = Duration::from_secs(60);
+/// Includes the 30 s for which a restarted API server denies status writes of changes.
+const SOON: Duration = Duration::from_secs(90);
 
 /// More etcd revisions than the rest of this test writes, so that the revision stays lower after
 /// the restore.

@@ -17,7 +17,8 @@ use crate::support::{
     now_ms, record, wait_connected, wait_ready, watch, with_links,
 };
 
-const SOON: Duration = Duration::from_secs(60);
+/// Includes the 30 s for which a restarted API server denies status writes of changes.
+const SOON: Duration = Duration::from_secs(90);
 const OUTAGE: Duration = Duration::from_secs(30);
 
 /// A shell command that exits when the agent's state file (ledger) has a pending stage.

@@ -17,7 +17,8 @@ use crate::support::{
     CLUSTER, apply, apply_sample, changes, condition, get, lab, now_ms, record, wait_ready,
 };
 
-const LONG: Duration = Duration::from_secs(60);
+/// Includes the 30 s for which a restarted API server denies status writes of changes.
+const LONG: Duration = Duration::from_secs(90);
 const WHY: [&str; 2] = ["--because", "room 2 burnt down"];
 
 #[test]

@@ -16,7 +16,8 @@ use crate::support::{
     with_links,
 };
 
-const LONG: Duration = Duration::from_secs(60);
+/// Includes the 30 s for which a restarted API server denies status writes of changes.
+const LONG: Duration = Duration::from_secs(90);
 const BACKUPS: &str = "/var/lib/pve-cluster/backup";
 
 /// Expected and total votes.

@@ -42,6 +42,19 @@ pub enum ApiError {
     NotLeading,
 }
 
+impl ApiError {
+    /// Whether an admission policy denied the write because the API server has not loaded the
+    /// policy's parameters yet. That lasts up to 30 s after the API server starts (Kubernetes issue
+    /// 124237), and only the message distinguishes it from other denials.
+    #[must_use]
+    pub fn is_policy_not_ready(&self) -> bool {
+        let Self::Refused(error) = self else { return false };
+        let kube::Error::Api(status) = error.as_ref() else { return false };
+        status.message.contains("denied request: failed to configure ")
+            && status.message.contains("paramKind")
+    }
+}
+
 impl From<kube::Error> for ApiError {
     fn from(error: kube::Error) -> Self {
         Self::Refused(Box::new(error))

@@ -24,7 +24,16 @@ pub mod run;
 pub mod stores;
 
 /// An error with all its causes, for one log line.
-fn chain(error: &dyn std::error::Error) -> String {
-    let causes = std::iter::successors(Some(error), |error| error.source());
-    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+fn chain(error: &(dyn std::error::Error + 'static)) -> String {
+    let mut messages = Vec::new();
+    for cause in std::iter::successors(Some(error), |error| error.source()) {
+        let boxed = cause.downcast_ref::<Box<kube::Error>>().map(AsRef::as_ref);
+        // kube displays a response of the API server as a debug dump, and repeats it as the cause.
+        if let Some(kube::Error::Api(status)) = boxed.or_else(|| cause.downcast_ref()) {
+            messages.push(status.message.clone());
+            break;
+        }
+        messages.push(cause.to_string());
+    }
+    messages.join(": ")
 }

@@ -56,6 +56,9 @@ pub const DISSOLVES: &str = "pvecm.io/dissolve";
 const IDLE_RESYNC: Duration = Duration::from_mins(10);
 /// The resync period of a cluster that waits for a report or an administrator.
 const WAITING: Duration = Duration::from_secs(30);
+/// The retry period while the API server loads an admission policy. No watch reports the end of
+/// that, and the backoff would delay a running change by minutes.
+const POLICY_RETRY: Duration = Duration::from_secs(2);
 /// The approximate time that hosts need to start a stage after the operator allows it.
 const BEGUN: Duration = Duration::from_millis(100);
 /// The number of consecutive failures from which the status reports the error.
@@ -76,6 +79,13 @@ pub enum Error {
     /// A bug in the operator.
     #[error("the reconcile panicked; this is a bug in the operator")]
     Panicked,
+}
+
+impl Error {
+    fn is_policy_not_ready(&self) -> bool {
+        let Self::Dispatch(DispatchError::Access { source, .. }) = self else { return false };
+        source.is_policy_not_ready()
+    }
 }
 
 /// Moves a cluster one step closer to its spec. Returns the delay until the next reconcile.
@@ -193,7 +203,7 @@ async fn handle_error(key: &ClusterKey, error: &Error, context: &Context) -> Opt
     if let Some(verdict) = error_verdict(error, count) {
         report_error(key, verdict, context).await;
     }
-    Some(wait)
+    Some(if error.is_policy_not_ready() { POLICY_RETRY } else { wait })
 }
 
 /// Returns the verdict for the `count`th consecutive failure. API errors are often transient.

@@ -21,6 +21,7 @@ use crate::object_key::HostKey;
 use crate::queue::Queue;
 use crate::stores::Stores;
 
+mod api_errors;
 mod certificates;
 mod claims;
 mod dissolution;
