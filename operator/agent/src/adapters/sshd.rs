@@ -16,7 +16,8 @@ const WATCHED: [&str; 3] = ["/etc/ssh/sshd_config", "/etc/ssh/sshd_config.d", "/
 /// Bounds the number of processes for one check.
 const MAX_ADDRESSES: usize = 16;
 
-/// The last result. An idle agent starts no process, so sshd runs only after an input has changed.
+/// Caches whether sshd refuses root's key. An idle agent starts no process, so `sshd -T` runs again
+/// only after one of its inputs has changed.
 #[derive(Debug, Default)]
 pub(super) struct RootLogin(Mutex<Option<(Inputs, Option<String>)>>);
 

@@ -1,4 +1,4 @@
-//! Watches this host's PveHost and the PveChanges in its namespace.
+//! Watches this host's PveHost and every PveChange in its namespace.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -59,7 +59,7 @@ pub(super) async fn watch_host(
     }
 }
 
-/// The PveChanges by name. One that cannot be fully decoded has only its readable fields.
+/// Each PveChange by name. One that cannot be fully decoded has only its readable fields.
 type Changes = BTreeMap<String, Arc<PveChange>>;
 
 fn keep(changes: &mut Changes, change: Decoded<PveChange>) {

@@ -199,7 +199,7 @@ fn links(settings: &Settings, timers: &Timers) -> Vec<LinkView> {
     numbers.into_iter().map(link).collect()
 }
 
-/// The ping timers are derived from the token timeout unless both are set (pve.md 2.5).
+/// Each ping timer that is unset or 0 is derived from the token timeout (pve.md 2.5).
 fn knet(value: &impl Fn(&str) -> Option<u64>, token_millis: u64) -> KnetView {
     let not_zero = |key: &str| value(key).filter(|number| *number > 0);
     let pong_count = Valued::new(not_zero("knet_pong_count"), u64::from(PONG_COUNT));

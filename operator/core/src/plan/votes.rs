@@ -1,7 +1,7 @@
 //! Changes the votes of members, one vote per stage.
 //!
-//! While a configuration spreads, some hosts use the old nodelist and some the new one. Only
-//! nodelists that differ by one vote can never give both sides a majority (see [`crate::quorum`]).
+//! While a configuration spreads, some hosts use the old nodelist and some the new one. If they
+//! differ by one vote, the two sides can never both have a majority (see [`crate::quorum`]).
 
 use super::baseline::Baseline;
 use super::builder::PlanBuilder;

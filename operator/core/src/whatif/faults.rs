@@ -13,7 +13,7 @@ use crate::observed::HostView;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoBaseline {
     /// Quorum is lost.
-    #[error("no host with a current report has quorum, so no further failure is survived")]
+    #[error("cannot predict failures: no host with a current report has quorum")]
     NoQuorum,
     /// Two partitions have quorum, as this message describes.
     #[error("{0}")]

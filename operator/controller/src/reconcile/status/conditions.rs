@@ -148,7 +148,8 @@ fn ready(
             AbsenceKind::Dead => (
                 reason::NODE_UNHEALTHY,
                 format!(
-                    "{name} is declared dead ({because}) and is skipped: remove it from spec.nodes"
+                    "{name} is declared dead ({because}), so changes go ahead without it: remove \
+                     it from spec.nodes"
                 ),
             ),
         };
@@ -321,8 +322,8 @@ mod tests {
         );
         let (status, reason, message) = with(absent(AbsenceKind::Dead));
         assert_eq!((status, reason.as_str()), ("False", "NodeUnhealthy"));
-        let left_out =
-            "n3 is declared dead (PDU port 7 off) and is skipped: remove it from spec.nodes";
+        let left_out = "n3 is declared dead (PDU port 7 off), so changes go ahead without it: remove it from \
+             spec.nodes";
         assert_eq!(message, format!("as wanted; {left_out}"));
         let silent = NodeStatus { absence: None, ..absent(AbsenceKind::Dead) };
         assert_eq!(said(&[silent], &[]).2, "n3 is not in the corosync membership");
