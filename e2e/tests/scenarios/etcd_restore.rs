@@ -94,8 +94,12 @@ fn waits(lab: &Lab, why: &str) -> Result<String> {
 /// Tells the hosts to run a restored change that they have already applied, and checks that they
 /// refuse it.
 fn agents_refuse_old_change(lab: &Lab, change: &str) -> Result<()> {
-    let release = ["patch", "pvechange", change, "--subresource=status", "--type=merge", "-p"];
-    kubectl(lab, &[&release[..], &[r#"{"status":{"releasedStage":1}}"#]].concat())?;
+    let patch = ["patch", "pvechange", change, "--type=merge", "-p"];
+    kubectl(lab, &[&patch[..], &[r#"{"spec":{"approved":true}}"#]].concat())?;
+    let release = [&patch[..], &[r#"{"status":{"releasedStage":1}}"#, "--subresource=status"]];
+    wait_until(SOON, "the API server to admit the release", || {
+        kubectl(lab, &release.concat()).map_err(|error| format!("{error:#}"))
+    })?;
     for host in HOSTS {
         wait_until(SOON, &format!("{host} to refuse {change}"), || {
             let found = get(lab, &["pvehost", host]).map_err(|error| format!("{error:#}"))?;

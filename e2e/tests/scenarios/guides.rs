@@ -136,6 +136,8 @@ fn approves(reader: &mut Reader<'_>) -> Result<()> {
 fn applies(reader: &mut Reader<'_>) -> Result<()> {
     let mut edited = get(reader.lab, &["pvecluster", CLUSTER])?;
     edited["spec"]["links"][0]["priority"] = json!(8);
+    // The API server filled in this default. `pause` refuses to override a file that sets it.
+    edited["spec"]["rollout"].as_object_mut().context("no spec.rollout")?.remove("paused");
     fs::write(reader.desk().join(format!("{CLUSTER}.yaml")), serde_yaml::to_string(&edited)?)?;
     reader.sees("plan prod -f", "1 change, risk Live")?;
     reader.answers("pvecm apply -f", &["y"])?;
