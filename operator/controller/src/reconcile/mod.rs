@@ -82,9 +82,10 @@ pub enum Error {
 }
 
 impl Error {
-    fn is_policy_not_ready(&self) -> bool {
-        let Self::Dispatch(DispatchError::Access { source, .. }) = self else { return false };
-        source.is_policy_not_ready()
+    /// Returns the delay until the next reconcile, which is `backoff` for most errors.
+    fn retry_delay(&self, backoff: Duration) -> Duration {
+        let Self::Dispatch(DispatchError::Access { source, .. }) = self else { return backoff };
+        if source.is_policy_not_ready() { POLICY_RETRY } else { backoff }
     }
 }
 
@@ -203,7 +204,7 @@ async fn handle_error(key: &ClusterKey, error: &Error, context: &Context) -> Opt
     if let Some(verdict) = error_verdict(error, count) {
         report_error(key, verdict, context).await;
     }
-    Some(if error.is_policy_not_ready() { POLICY_RETRY } else { wait })
+    Some(error.retry_delay(wait))
 }
 
 /// Returns the verdict for the `count`th consecutive failure. API errors are often transient.
