@@ -1,6 +1,6 @@
 //! Deprecated paths of renamed public items. Nothing in this workspace uses them.
 
-#![allow(deprecated)]
+#![allow(deprecated, reason = "keeps the paths of the first release")]
 
 /// The former name of [`crate::restore_detection`].
 #[deprecated(note = "renamed to `restore_detection`")]

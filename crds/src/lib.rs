@@ -21,7 +21,7 @@ pub mod yaml;
 
 pub use change::{PveChange, PveChangeSpec, PveChangeStatus};
 pub use cluster::{PveCluster, PveClusterSpec, PveClusterStatus};
-#[allow(deprecated)]
+#[allow(deprecated, reason = "keeps the paths of the first release")]
 pub use compat::revision;
 pub use host::{PveHost, PveHostSpec, PveHostStatus};
 

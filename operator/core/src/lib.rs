@@ -50,5 +50,5 @@ pub mod stage_check;
 mod text;
 pub mod whatif;
 
-#[allow(deprecated)]
+#[allow(deprecated, reason = "keeps the paths of the first release")]
 pub use compat::{device, fitness, gate, leaving};

@@ -17,7 +17,7 @@ use crate::qdevice::{DeviceView, SecretView, WitnessView};
 use crate::quorum::Votes;
 use crate::references::Reference;
 
-#[allow(deprecated)]
+#[allow(deprecated, reason = "keeps the paths of the first release")]
 #[doc(hidden)]
 pub use crate::compat::Met;
 

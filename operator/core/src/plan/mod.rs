@@ -74,7 +74,7 @@ use baseline::{Baseline, StartingState};
 use forecast::Motive;
 use report::Obstacle;
 
-#[allow(deprecated)]
+#[allow(deprecated, reason = "keeps the paths of the first release")]
 #[doc(hidden)]
 pub use crate::compat::Wishes;
 

@@ -146,7 +146,7 @@ use crate::ids::{HostName, NodeId};
 pub use machine::Machine;
 pub use message::{Attempt, AuthkeyState, Key, Keys, Message, Phase, Record};
 
-#[allow(deprecated)]
+#[allow(deprecated, reason = "keeps the paths of the first release")]
 #[doc(hidden)]
 pub use crate::compat::{InForce, KeyWord};
 

@@ -33,6 +33,6 @@ pub use outcome::{Member, Outcome, Part, SplitBrain};
 pub use qdevice::{Algorithm, Device, Preferred};
 pub use vote_model::{TieBreaker, Unclear, VoteModel, Voter};
 
-#[allow(deprecated)]
+#[allow(deprecated, reason = "keeps the paths of the first release")]
 #[doc(hidden)]
 pub use crate::compat::Electorate;
