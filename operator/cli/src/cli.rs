@@ -8,16 +8,17 @@ use jiff::{SignedDuration, Timestamp};
 use pvecm_crds::PveHost;
 use pvecm_crds::host::AbsenceKind;
 
-use crate::cluster::ClusterCommand;
-use crate::conf::Conf;
+use crate::commands::ClusterCommand;
+use crate::commands::conf::Conf;
+use crate::commands::host::authority::Authority;
+use crate::commands::host::enrol::{Enrolment, Form};
+use crate::commands::host::{absence, enrol, list, replace};
+use crate::commands::version;
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
-use crate::host::authority::Authority;
-use crate::host::enrol::{Enrolment, Form};
-use crate::host::{absence, enrol, list, replace};
 use crate::input::Input;
 use crate::output::{WIDTH, note, print_bytes};
-use crate::{completion, duration, help, object_name, version};
+use crate::{completion, duration, help, object_name};
 
 /// Manage Proxmox VE clusters that are described by Kubernetes custom resources.
 #[derive(Debug, Parser)]

@@ -3,7 +3,7 @@
 use kube::Resource;
 use serde_json::Value;
 
-use crate::host::enrol::FIELD_MANAGER;
+use crate::commands::host::enrol::FIELD_MANAGER;
 
 /// The annotation in which `kubectl apply` stores the applied file.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";

@@ -4,23 +4,24 @@
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
 mod cli;
-mod cluster;
+mod commands;
 mod completion;
-mod conf;
 mod connection;
-mod diff;
 #[cfg(test)]
 mod docs_test;
 mod duration;
 mod exit;
 mod failure;
+#[cfg(test)]
+mod fake;
 mod field_owner;
 mod help;
-mod host;
 mod input;
 mod object_name;
 mod output;
-mod version;
+mod prompt;
+mod render;
+mod source;
 
 use std::process::ExitCode;
 
@@ -53,7 +54,7 @@ fn usage(error: clap::Error) -> anyhow::Result<Verdict> {
         && ["status", "--check"].iter().all(|word| words.iter().any(|w| w == word))
     {
         let message = error.to_string();
-        return cluster::status::check::usage_error(message.lines().next().unwrap_or_default());
+        return commands::status::check::usage_error(message.lines().next().unwrap_or_default());
     }
     error.exit()
 }

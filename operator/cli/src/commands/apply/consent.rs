@@ -1,0 +1,82 @@
+//! The changes that the user has seen and accepted. `apply` approves no others.
+//!
+//! The operator plans each change again when its turn comes, so a later change can differ from its
+//! forecast. Changes are therefore compared by content and not by their summary or position.
+
+use pvecm_core::change::{Action, ConfText, Stage};
+use pvecm_core::ids::ConfigVersion;
+
+use crate::render::plan_output::{PlanOutput, PlanView};
+
+/// The accepted changes that have not been approved yet.
+#[derive(Debug)]
+pub(super) struct Consent(Vec<Accepted>);
+
+#[derive(Debug)]
+struct Accepted {
+    summary: String,
+    /// Why it needs approval. A different reason is a warning that the user has not seen.
+    waits: Option<String>,
+    stages: Vec<Stage>,
+}
+
+impl Consent {
+    /// Accepts every change of a plan.
+    pub fn to(answer: &PlanOutput) -> Self {
+        Self(answer.changes().map(Accepted::of).collect())
+    }
+
+    /// Whether every change of a newer plan was accepted.
+    pub fn covers(&self, answer: &PlanOutput) -> bool {
+        answer.changes().all(|change| self.position(change).is_some())
+    }
+
+    /// Uses up the consent to a change; false if there is none. A retry after a rollback interrupts
+    /// the cluster a second time, so it needs a new one.
+    pub fn take(&mut self, change: &PlanView) -> bool {
+        self.position(change).map(|at| self.0.remove(at)).is_some()
+    }
+
+    fn position(&self, change: &PlanView) -> Option<usize> {
+        let change = Accepted::of(change);
+        self.0.iter().position(|accepted| {
+            accepted.summary == change.summary
+                && accepted.stages == change.stages
+                && (change.waits.is_none() || accepted.waits == change.waits)
+        })
+    }
+}
+
+impl Accepted {
+    fn of(change: &PlanView) -> Self {
+        Self {
+            summary: change.summary.clone(),
+            waits: change.waits.clone(),
+            stages: change.planned.iter().map(comparable).collect(),
+        }
+    }
+}
+
+/// Removes the details that may differ between the previewed change and the real one. A superseded
+/// change uses up `config_version`s, which also appear in the stages' checks (probes). The plugin
+/// does not read the Secret with the CA of an external QNetd.
+fn comparable(stage: &Stage) -> Stage {
+    let mut stage = Stage {
+        config: without_version(&stage.config),
+        back: stage.back.as_ref().map(without_version),
+        probes: Vec::new(),
+        ..stage.clone()
+    };
+    for action in stage.actions.values_mut().flatten() {
+        if let Action::ImportCertificate { authority, .. } = action {
+            authority.clear();
+        }
+    }
+    stage
+}
+
+fn without_version(config: &ConfText) -> ConfText {
+    let lines = config.text.split_inclusive('\n');
+    let others = lines.filter(|line| !line.trim_start().starts_with("config_version"));
+    ConfText::new(ConfigVersion(0), others.collect())
+}

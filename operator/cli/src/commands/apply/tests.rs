@@ -1,0 +1,153 @@
+//! Tests `apply` against an in-memory API server. The end-to-end test `apply` covers a real one.
+
+use pvecm_core::ids::Digest;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::commands::plan;
+use crate::fake::{self, Shared};
+use crate::input::Object;
+use crate::source::live;
+
+fn args(yes: bool) -> Args {
+    let (file, timeout) = (Input::Stdin, Duration::ZERO);
+    Args { cluster: None, file, yes, diff: false, force_conflicts: false, timeout }
+}
+
+fn file(json: Value) -> Object<PveCluster> {
+    Object { value: serde_json::from_value(json.clone()).unwrap(), json }
+}
+
+/// The cluster with the condition `state` true, and the others of Ready, Reconciling and Stalled
+/// false.
+fn cluster(state: &str, reason: &str) -> Value {
+    let condition = |kind: &str| {
+        json!({"type": kind, "status": if kind == state { "True" } else { "False" },
+               "reason": reason, "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"})
+    };
+    let mut cluster = fake::cluster();
+    let conditions = ["Ready", "Reconciling", "Stalled"].map(condition);
+    cluster["status"] = json!({"observedGeneration": 1, "conditions": conditions});
+    cluster
+}
+
+fn waiting(change: Value) -> Shared {
+    fake::server(&[cluster("Reconciling", "WaitingForApproval"), change])
+}
+
+fn with_config(mut change: Value, version: u32, keys: &str) -> Value {
+    let text = format!("totem {{\n  config_version: {version}\n{keys}}}\n");
+    let digest = Digest::of(text.as_bytes()).to_string();
+    change["spec"]["plan"]["stages"][0]["config"] =
+        json!({"version": version, "digest": digest, "text": text});
+    change
+}
+
+/// The bodies of the writes that were not dry runs.
+fn writes(server: &Shared) -> Vec<Value> {
+    let writes = server.lock().unwrap().writes.clone().into_iter();
+    writes.filter(|(query, _)| !query.contains("dryRun")).map(|(_, body)| body).collect()
+}
+
+fn approvals(server: &Shared) -> usize {
+    writes(server).iter().filter(|body| body["spec"]["approved"] == true).count()
+}
+
+async fn run_on(server: &Shared, args: &Args, ask: prompt::Ask<'_>) -> Verdict {
+    let file = file(fake::cluster());
+    let target = Target { client: fake::client(server), namespace: "pve".into(), file: &file };
+    Box::pin(apply(&target, args, ask)).await.unwrap()
+}
+
+async fn plan_of(change: Value) -> crate::render::plan_output::PlanOutput {
+    let snapshot = live::snapshot(&fake::client(&waiting(change)), "pve", "prod").await.unwrap();
+    plan::of_cluster(&snapshot).unwrap()
+}
+
+/// Follows a rollout in which `shown` was accepted and `actual` waits. Returns the approvals.
+async fn follow(shown: Value, actual: Value, reply: Option<&str>) -> usize {
+    let (server, file, args) = (waiting(actual), file(fake::cluster()), args(reply.is_none()));
+    let target = Target { client: fake::client(&server), namespace: "pve".into(), file: &file };
+    let consent = Consent::to(&plan_of(shown).await);
+    let rollout = Rollout { target: &target, args: &args, applied: file.value.clone(), consent };
+    Box::pin(rollout.follow(&mut |_| Ok(Some(reply.unwrap().to_owned())))).await.unwrap();
+    approvals(&server)
+}
+
+#[tokio::test]
+async fn nothing_is_written_without_a_yes() {
+    for reply in [None, Some(""), Some("n")] {
+        let server = waiting(fake::change(7, "Outage"));
+        let verdict = run_on(&server, &args(false), &mut |_| Ok(reply.map(str::to_owned))).await;
+        assert_eq!((verdict, writes(&server)), (Verdict::Findings, Vec::new()));
+    }
+}
+
+#[tokio::test]
+async fn a_yes_applies_and_approves_and_a_timeout_is_not_fine() {
+    let server = waiting(fake::change(7, "Outage"));
+    let verdict = run_on(&server, &args(false), &mut |_| Ok(Some("y".to_owned()))).await;
+    assert_eq!(verdict, Verdict::Findings);
+    assert_eq!(writes(&server)[0]["spec"], fake::cluster()["spec"]);
+    assert_eq!(approvals(&server), 1);
+}
+
+#[tokio::test]
+async fn nothing_is_written_if_the_plan_changes_during_the_question() {
+    let server = waiting(fake::change(7, "NodeRestart"));
+    let mut ask = |_: &str| {
+        let other = waiting(fake::change(8, "Outage"));
+        std::mem::swap(&mut *server.lock().unwrap(), &mut *other.lock().unwrap());
+        Ok(Some("y".to_owned()))
+    };
+    assert_eq!(run_on(&server, &args(false), &mut ask).await, Verdict::Findings);
+    assert_eq!(writes(&server), Vec::<Value>::new());
+}
+
+#[tokio::test]
+async fn a_change_is_approved_only_if_its_content_was_shown() {
+    let shown = || fake::change(7, "NodeRestart");
+    let renumbered = with_config(fake::change(8, "NodeRestart"), 10, "");
+    assert_eq!(follow(shown(), renumbered, None).await, 1);
+    let other_keys = || with_config(shown(), 8, "  token: 9000\n");
+    assert_eq!(follow(shown(), other_keys(), None).await, 0);
+    assert_eq!(follow(shown(), fake::change(7, "Outage"), None).await, 0);
+    assert_eq!(follow(shown(), other_keys(), Some("n")).await, 0);
+    assert_eq!(follow(shown(), other_keys(), Some("y")).await, 1);
+}
+
+#[tokio::test]
+async fn a_retry_and_a_recovery_are_not_approved() {
+    let answer = plan_of(fake::change(7, "Outage")).await;
+    let (mut consent, change) = (Consent::to(&answer), answer.plan.as_ref().unwrap());
+    assert!(consent.take(change));
+    assert!(!consent.take(change));
+    let recovery = || fake::change(7, "Recovery");
+    assert_eq!(follow(recovery(), recovery(), None).await, 0);
+}
+
+#[tokio::test]
+async fn only_ready_for_the_applied_generation_is_fine() {
+    let verdict = async |cluster: Value| {
+        run_on(&fake::server(&[cluster]), &args(true), &mut |_| Ok(None)).await
+    };
+    assert_eq!(verdict(cluster("Ready", "AsWanted")).await, Verdict::Fine);
+    assert_eq!(verdict(cluster("Stalled", "HostMissing")).await, Verdict::Findings);
+    let mut outdated = cluster("Ready", "AsWanted");
+    outdated["metadata"]["generation"] = json!(2);
+    assert_eq!(verdict(outdated).await, Verdict::Findings);
+}
+
+#[tokio::test]
+async fn a_spec_that_another_tool_manages_needs_force() {
+    let mut managed = cluster("Ready", "AsWanted");
+    managed["metadata"]["managedFields"] = json!([{
+        "manager": "kustomize-controller", "operation": "Apply",
+        "fieldsV1": {"f:spec": {"f:nodes": {}}},
+    }]);
+    let server = fake::server(&[managed]);
+    assert_eq!(run_on(&server, &args(true), &mut |_| Ok(None)).await, Verdict::Findings);
+    assert_eq!(writes(&server), Vec::<Value>::new());
+    let forced = Args { force_conflicts: true, ..args(true) };
+    assert_eq!(run_on(&server, &forced, &mut |_| Ok(None)).await, Verdict::Fine);
+}

@@ -1,0 +1,200 @@
+//! `kubectl pvecm approve`: approves one change. The plan of a change is immutable.
+
+use anyhow::Context as _;
+use kube::api::{Patch, PatchParams};
+use kube::{Api, Client, Resource as _, ResourceExt as _};
+use pvecm_crds::decode::Decoded;
+use pvecm_crds::{PveChange, PveCluster};
+use serde_json::{Value, json};
+
+use crate::commands::host::enrol::FIELD_MANAGER;
+use crate::connection::Connection;
+use crate::exit::Verdict;
+use crate::output::say;
+use crate::source::live;
+use crate::{completion, object_name};
+
+/// The arguments of `approve`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// The name or number of a PveChange, or a PveCluster for its waiting change [default: the
+    /// only PveCluster in the namespace].
+    #[arg(add = completion::clusters_and_changes())]
+    name: Option<String>,
+    /// The number of the change, if NAME is a PveCluster.
+    number: Option<i64>,
+}
+
+/// Approves a change.
+pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    let (client, namespace) = connection.connect().await?;
+    let name = match (args.name.as_deref(), args.number) {
+        (Some(name), None) => name.to_owned(),
+        (Some(cluster), Some(number)) => {
+            let cluster = object_name::parse::<PveCluster>(cluster)?;
+            format!(
+                "pvechange/{}",
+                numbered(&client, &namespace, &cluster, number).await?.name_any()
+            )
+        }
+        (None, _) => format!("pvecluster/{}", live::cluster_name(&client, &namespace, None).await?),
+    };
+    approve(&client, &namespace, &name).await
+}
+
+/// The command that approves a change, whatever the default namespace is.
+pub(super) fn command(change: &PveChange) -> String {
+    let namespace = change.namespace().unwrap_or_default();
+    format!("kubectl pvecm approve {} -n {namespace}", change.name_any())
+}
+
+pub(super) async fn approve(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+) -> anyhow::Result<Verdict> {
+    let change = match find(client, namespace, name).await? {
+        ApprovalTarget::Change(change) => change,
+        ApprovalTarget::Nothing(why) => return Ok(Verdict::refused(&why)),
+    };
+    let name = change.name_any();
+    if let Some(outcome) = change.outcome() {
+        return Ok(Verdict::refused(&format!("{name} has already ended: {outcome:?}")));
+    }
+    let summary = &change.spec.plan.summary;
+    if change.spec.approved {
+        say(format!("{name} is already approved: {summary}"))?;
+        return Ok(Verdict::Fine);
+    }
+    grant(client, namespace, &change).await?;
+    say(format!("{name} approved: {summary}"))?;
+    Ok(Verdict::Fine)
+}
+
+/// Sets `spec.approved` on exactly this object.
+pub(super) async fn grant(
+    client: &Client,
+    namespace: &str,
+    change: &PveChange,
+) -> anyhow::Result<()> {
+    let name = change.name_any();
+    let api: Api<PveChange> = Api::namespaced(client.clone(), namespace);
+    // The operator owns the field only because it created the object, so the apply is forced.
+    let forced = PatchParams::apply(FIELD_MANAGER).force();
+    api.patch(&name, &forced, &Patch::Apply(&approval(change)))
+        .await
+        .with_context(|| format!("cannot approve {name}"))?;
+    Ok(())
+}
+
+/// The UID ties the approval to this plan, and not to a later change of the same name.
+fn approval(change: &PveChange) -> Value {
+    json!({
+        "apiVersion": PveChange::api_version(&()), "kind": PveChange::kind(&()),
+        "metadata": {"name": change.name_any(), "uid": change.uid()},
+        "spec": {"approved": true},
+    })
+}
+
+/// The change that an argument selects, or the reason why it selects none.
+enum ApprovalTarget {
+    Change(Box<PveChange>),
+    Nothing(String),
+}
+
+async fn find(client: &Client, namespace: &str, name: &str) -> anyhow::Result<ApprovalTarget> {
+    let changes: Api<Decoded<PveChange>> = Api::namespaced(client.clone(), namespace);
+    let clusters: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
+    let change = match object_name::parse::<PveChange>(name) {
+        Ok(name) => live::get(&changes, &name).await?,
+        Err(_) => None,
+    };
+    let cluster = match object_name::parse::<PveCluster>(name) {
+        Ok(name) => live::get(&clusters, &name).await?,
+        Err(_) => None,
+    };
+    Ok(match (change, cluster) {
+        (Some(change), None) => ApprovalTarget::Change(Box::new(change)),
+        (Some(_), Some(_)) => ApprovalTarget::Nothing(format!(
+            "`{name}` is ambiguous; approve pvechange/{name} or pvecluster/{name}"
+        )),
+        (None, Some(cluster)) => {
+            let mut changes =
+                live::changes(client, namespace, &cluster.name_any()).await?.into_iter();
+            match changes.find(|change| change.outcome().is_none()) {
+                Some(change) => ApprovalTarget::Change(Box::new(change)),
+                None => ApprovalTarget::Nothing(format!("{name} has no waiting change")),
+            }
+        }
+        (None, None) => {
+            let number = name.parse().ok().with_context(|| {
+                format!(
+                    "the namespace {namespace} has neither a PveChange nor a PveCluster `{name}`; \
+                     see `kubectl pvecm history -A`"
+                )
+            })?;
+            let cluster = live::cluster_name(client, namespace, None).await?;
+            ApprovalTarget::Change(Box::new(numbered(client, namespace, &cluster, number).await?))
+        }
+    })
+}
+
+async fn numbered(
+    client: &Client,
+    namespace: &str,
+    cluster: &str,
+    number: i64,
+) -> anyhow::Result<PveChange> {
+    let mut changes = live::changes(client, namespace, cluster).await?.into_iter();
+    changes.find(|change| change.spec.number == number).with_context(|| {
+        format!(
+            "{cluster} has no change {number}; see `kubectl pvecm history {cluster} -n {namespace}`"
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake::{Shared, change, client, cluster, server};
+
+    async fn approved(server: &Shared, name: &str) -> String {
+        let code = approve(&client(server), "pve", name).await;
+        code.map_or_else(|error| format!("{error:#}"), |code| format!("{code:?}"))
+    }
+
+    #[tokio::test]
+    async fn a_cluster_name_approves_its_open_change_by_uid() {
+        let mut ended = change(6, "NodeRestart");
+        ended["status"] = json!({"outcome": "Superseded"});
+        let server = server(&[cluster(), ended, change(7, "NodeRestart")]);
+        approved(&server, "prod").await;
+        let writes = server.lock().unwrap().writes.clone();
+        let [(query, body)] = writes.as_slice() else { panic!("{writes:?}") };
+        assert!(query.contains("fieldManager=pvecm"), "{query}");
+        assert_eq!(body["spec"], json!({"approved": true}));
+        assert_eq!(body["metadata"], json!({"name": "prod-7", "uid": "c-7"}));
+    }
+
+    #[tokio::test]
+    async fn an_ended_approved_or_unknown_change_is_not_written() {
+        let mut ended = change(6, "Outage");
+        ended["status"] = json!({"outcome": "Superseded"});
+        let mut agreed = change(7, "Outage");
+        agreed["spec"]["approved"] = json!(true);
+        let server = server(&[ended, agreed]);
+        assert_eq!(approved(&server, "prod-6").await, "Findings");
+        assert_eq!(approved(&server, "prod-7").await, "Fine");
+        assert!(approved(&server, "prod").await.contains("neither"));
+        assert_eq!(server.lock().unwrap().writes, []);
+    }
+
+    #[tokio::test]
+    async fn an_ambiguous_name_is_refused() {
+        let mut same_name = cluster();
+        same_name["metadata"]["name"] = json!("prod-7");
+        let server = server(&[same_name, change(7, "Outage")]);
+        approved(&server, "prod-7").await;
+        assert_eq!(server.lock().unwrap().writes, []);
+    }
+}

@@ -1,0 +1,250 @@
+//! `kubectl pvecm explain`: explains what blocks a cluster, and what to do about it.
+
+use kube::ResourceExt as _;
+use pvecm_core::explain::Page;
+use pvecm_crds::PveCluster;
+use pvecm_crds::condition::{kind, reason};
+use serde::Serialize;
+
+use super::ClusterArg;
+use crate::connection::{Connection, online};
+use crate::exit::Verdict;
+use crate::output::{Format, Text, Tone, print};
+use crate::render::absence;
+use crate::source::{live, liveness};
+
+/// The arguments of `explain`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    cluster: ClusterArg,
+    /// Explain this reason of a condition, without reading a cluster.
+    #[arg(long, conflicts_with = "cluster")]
+    reason: Option<String>,
+    /// The output format.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: Format,
+}
+
+/// The reasons for a cluster's state.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Explanation {
+    cluster: String,
+    /// The problems, the most important first.
+    matters: Vec<Problem>,
+    /// The hosts that an administrator declared away or dead.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    absences: Vec<String>,
+    /// The preconditions of the next change, and the changes after it.
+    waiting_for: Vec<String>,
+    /// The reason why the conditions may be outdated.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    stale: Option<String>,
+}
+
+/// A condition that needs an explanation.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Problem {
+    /// The type of the condition.
+    condition: &'static str,
+    reason: String,
+    /// The message of the condition.
+    sentence: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    page: Option<&'static Page>,
+}
+
+/// Each condition with the statuses that need an explanation, the most important first.
+const PROBLEMS: [(&str, &[&str]); 8] = [
+    (kind::STALLED, &["True"]),
+    (kind::PAUSED, &["True"]),
+    (kind::RECONCILING, &["True"]),
+    (kind::QUORATE, &["False", "Unknown"]),
+    (kind::HOSTS_CONNECTED, &["False", "Unknown"]),
+    (kind::DRIFTED, &["True"]),
+    (kind::READY, &["False", "Unknown"]),
+    (kind::LINKS_HEALTHY, &["False"]),
+];
+
+/// Explains a cluster, or a reason.
+pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    if let Some(reason) = &args.reason {
+        let Some(page) = page(reason, "") else {
+            return Ok(Verdict::refused(&format!(
+                "`{reason}` is not a known reason; copy it from `kubectl pvecm status`"
+            )));
+        };
+        let mut text = Text::default();
+        text.styled(Tone::Heading, page.reason);
+        text.facts(&help(page));
+        print(args.output, page, || text)?;
+        return Ok(Verdict::Fine);
+    }
+    let explanation = online(async {
+        let (client, namespace) = connection.connect().await?;
+        let name = live::cluster_name(&client, &namespace, args.cluster.name()).await?;
+        let cluster = live::cluster(&client, &namespace, &name).await?;
+        let outage = liveness::outage_if_known(&client, Some(&cluster)).await;
+        Ok(explain_during(&cluster, outage))
+    })?;
+    print(args.output, &explanation, || shown(&explanation))?;
+    Ok(Verdict::Fine)
+}
+
+fn page(reason: &str, sentence: &str) -> Option<&'static Page> {
+    Page::of(reason, sentence).or_else(|| reason::page(reason))
+}
+
+/// The warning that no operator is running replaces any other doubt about the status.
+fn explain_during(cluster: &PveCluster, outage: Option<String>) -> Explanation {
+    let explanation = explain(cluster);
+    Explanation { stale: outage.or(explanation.stale), ..explanation }
+}
+
+fn explain(cluster: &PveCluster) -> Explanation {
+    let status = cluster.status.clone().unwrap_or_default();
+    let mut matters: Vec<Problem> = Vec::new();
+    for (condition, bad) in PROBLEMS {
+        let found = status.conditions.iter().find(|c| c.type_ == condition);
+        let found = found.filter(|found| {
+            bad.contains(&found.status.as_str()) || found.reason == reason::SPLIT_BRAIN
+        });
+        let Some(found) = found else { continue };
+        // `Ready` repeats the reason of the condition that blocks it.
+        if matters.iter().any(|matter| matter.reason == found.reason) {
+            continue;
+        }
+        let (reason, sentence) = (found.reason.clone(), found.message.clone());
+        matters.push(Problem { condition, page: page(&reason, &sentence), reason, sentence });
+    }
+    let stale = stale(cluster);
+    let absences = absence::sentences(&status);
+    let waiting_for = status.plan.map(|plan| plan.waiting).unwrap_or_default();
+    Explanation { cluster: cluster.name_any(), matters, absences, waiting_for, stale }
+}
+
+/// A warning if the status does not describe the current spec.
+pub(super) fn stale(cluster: &PveCluster) -> Option<String> {
+    let seen = cluster.reported().and_then(|status| status.observed_generation);
+    match (seen, cluster.metadata.generation) {
+        (None, _) => Some(
+            "there is no status yet; check that the operator runs and watches this namespace"
+                .to_owned(),
+        ),
+        (Some(seen), Some(now)) if seen < now => Some(format!(
+            "the spec was edited, and this status is for generation {seen}, not {now}"
+        )),
+        (Some(_), _) => None,
+    }
+}
+
+/// The explanation of a cluster as text.
+pub(super) fn text(cluster: &PveCluster, outage: Option<String>) -> Text {
+    shown(&explain_during(cluster, outage))
+}
+
+fn shown(explanation: &Explanation) -> Text {
+    let Explanation { cluster, matters, absences, waiting_for, stale } = explanation;
+    let mut text = Text::default();
+    if let Some(stale) = stale {
+        text.verdict(cluster, Tone::Warning, stale);
+    } else if matters.is_empty() {
+        text.verdict(cluster, Tone::Good, "the cluster matches its spec; there is nothing to do");
+    }
+    for Problem { condition, reason, sentence, page } in matters {
+        text.line(format!("{cluster} {condition}, {reason}: {sentence}"));
+        text.facts(&page.map(help).unwrap_or_default());
+    }
+    for absence in absences {
+        text.line(format!("{cluster}: {absence}"));
+    }
+    for step in waiting_for {
+        text.line(format!("Pending: {step}"));
+    }
+    text
+}
+
+fn help(page: &Page) -> Vec<(&'static str, String)> {
+    let Page { reason: _, means, prevents, act } = page;
+    let parts = [("  Meaning", means), ("  Prevents", prevents), ("  Action", act)];
+    let parts = parts.into_iter().filter(|(_, part)| !part.is_empty());
+    parts.map(|(label, part)| (label, (*part).to_owned())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use pvecm_core::guard::Refusal;
+    use pvecm_core::plan::Blocker;
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::fake;
+
+    fn with(conditions: &[(&str, &str, &str, &str)]) -> PveCluster {
+        let condition = |(kind, status, reason, message): &(&str, &str, &str, &str)| -> Value {
+            json!({"type": kind, "status": status, "reason": reason, "message": message,
+                   "lastTransitionTime": "2026-01-01T00:00:00Z"})
+        };
+        let mut cluster = fake::cluster();
+        cluster["status"] = json!({
+            "observedGeneration": 1,
+            "conditions": conditions.iter().map(condition).collect::<Vec<_>>(),
+        });
+        serde_json::from_value(cluster).unwrap()
+    }
+
+    /// The explanation of a cluster that is stalled for this reason.
+    fn stalled(reason: &str, sentence: &str) -> String {
+        let ready = ("Ready", "False", reason, sentence);
+        shown(&explain(&with(&[("Stalled", "True", reason, sentence), ready]))).to_string()
+    }
+
+    #[test]
+    fn every_blocker_is_explained() {
+        let explained = Blocker::PAGES.iter().map(|page| stalled(page.reason, "n2 ..."));
+        insta::assert_snapshot!(explained.collect::<Vec<_>>().join("\n"));
+    }
+
+    #[test]
+    fn every_guard_is_explained() {
+        let sentence = format!("{}...", Refusal::BEGINS);
+        let explained = Refusal::PAGES.iter().map(|page| stalled(page.reason, &sentence));
+        insta::assert_snapshot!(explained.collect::<Vec<_>>().join("\n"));
+    }
+
+    #[test]
+    fn every_other_reason_is_explained() {
+        let explained = reason::PAGES.iter().map(|page| stalled(page.reason, "..."));
+        insta::assert_snapshot!(explained.collect::<Vec<_>>().join("\n"));
+    }
+
+    #[test]
+    fn each_reason_appears_once_and_the_most_important_first() {
+        let explained = explain(&with(&[
+            ("Ready", "False", "HostNotConnected", "n2 is disconnected"),
+            ("Reconciling", "False", "HostNotConnected", "nothing is being changed"),
+            ("Stalled", "True", "HostNotConnected", "n2 is disconnected"),
+            ("Quorate", "True", "Quorate", "the cluster has quorum"),
+            ("HostsConnected", "False", "HeartbeatStale", "disconnected: n2"),
+            ("Paused", "True", "Paused", "nothing new is started"),
+        ]));
+        let order: Vec<_> = explained.matters.iter().map(|matter| matter.condition).collect();
+        assert_eq!(order, ["Stalled", "Paused", "HostsConnected"]);
+        assert!(explained.matters.iter().all(|matter| matter.page.is_some()));
+    }
+
+    #[test]
+    fn a_healthy_or_unobserved_cluster_has_no_problems() {
+        let well = with(&[("Ready", "True", "AsWanted", "all is as wanted")]);
+        assert!(shown(&explain(&well)).to_string().contains("nothing to do"));
+        let outage = Some("no operator is running".to_owned());
+        assert_eq!(text(&well, outage).to_string(), "prod: no operator is running\n");
+        let fresh: PveCluster = serde_json::from_value(fake::cluster()).unwrap();
+        assert!(shown(&explain(&fresh)).to_string().contains("no status yet"));
+        let mut edited = well;
+        edited.metadata.generation = Some(2);
+        assert!(shown(&explain(&edited)).to_string().contains("generation 1, not 2"));
+    }
+}

@@ -1,0 +1,439 @@
+//! `kubectl pvecm import`: prints a `PveCluster` for an existing cluster. Applies nothing.
+
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+use clap::ValueEnum;
+use jiff::Timestamp;
+use kube::api::ListParams;
+use kube::{Api, Client, ResourceExt as _};
+use pvecm_core::adopt::{Adoption, Finding, Kind, adopt, choose, places, read_alone};
+use pvecm_core::ids::HostName;
+use pvecm_core::observed::HostView;
+use pvecm_crds::decode::Decoded;
+use pvecm_crds::{PveChange, PveCluster, PveHost, convert, yaml};
+use serde_json::Value;
+
+use crate::connection::{Connection, online};
+use crate::exit::Verdict;
+use crate::input::{Input, Validator};
+use crate::output::{self, Format, escape};
+use crate::source::{files, live};
+
+/// The arguments of `import`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    /// The name of the `PveCluster` to write.
+    name: String,
+    /// The `PveHosts` of the members. Default: the hosts whose corosync.conf has this cluster name,
+    /// or all hosts if none has it.
+    #[arg(long, value_name = "HOST,...", value_delimiter = ',')]
+    hosts: Vec<HostName>,
+    /// Work offline, from the cluster's current corosync.conf.
+    #[arg(long, value_name = "FILE", conflicts_with = "hosts")]
+    conf: Option<Input>,
+    /// With --conf: the host reports, as `kubectl get pvehosts -o yaml` prints them.
+    #[arg(long, value_name = "FILE", requires = "conf")]
+    known: Option<Input>,
+    /// The output format. With JSON, the findings go to standard error.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: Form,
+}
+
+/// The output format of the object.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+pub enum Form {
+    /// The object, with the findings as comments above it.
+    #[default]
+    Yaml,
+    /// Only the object.
+    Json,
+}
+
+/// The result of an import.
+struct Import {
+    /// The lines that describe the hosts and the findings.
+    report: Vec<String>,
+    /// `None` if the cluster cannot be adopted.
+    object: Option<Value>,
+}
+
+/// Runs `import`. The exit code is 1 if the operator could not take over (adopt) the cluster.
+pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    let import = match &args.conf {
+        Some(conf) => of_file(&args.name, conf, args.known.as_ref())?,
+        None => online(async {
+            let (client, namespace) = connection.connect().await?;
+            of_cluster(&client, &namespace, args).await
+        })?,
+    };
+    import.print(args.output)?;
+    Ok(Verdict::when(import.object.is_some()))
+}
+
+async fn of_cluster(client: &Client, namespace: &str, args: &Args) -> anyhow::Result<Import> {
+    let clusters: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
+    let existing = live::get(&clusters, &args.name).await?;
+    let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
+    let found = live::list(&api, &ListParams::default()).await?;
+    // An agent omits corosync.conf from its status if a `PveChange` contains it. That change may
+    // belong to another cluster, so read all of them.
+    let api: Api<Decoded<PveChange>> = Api::namespaced(client.clone(), namespace);
+    let changes = live::list(&api, &ListParams::default()).await?;
+    let changes: Vec<_> = changes.iter().collect();
+    let uid = existing.as_ref().and_then(PveCluster::uid).unwrap_or_default();
+    let mut all = BTreeMap::new();
+    for host in &found {
+        match host.name_any().parse::<HostName>() {
+            // Convert one host at a time, because the change numbers and `config_version`s of
+            // different clusters must not be compared.
+            Ok(name) => {
+                let one = [(&name, host, live::is_connected(host))];
+                let now = Timestamp::now();
+                all.extend(convert::observed_with_unreadable(one, &changes, (&uid, now)).hosts);
+            }
+            Err(error) => output::note(format!("warning: a PveHost is skipped: {error}")),
+        }
+    }
+    let hosts = chosen(all, args)?;
+    let mut import = Import::of(&args.name, Some(namespace), (&hosts, adopt(&hosts)))?;
+    if existing.is_some() {
+        let note = "a PveCluster with this name exists already; applying this replaces its spec";
+        import.report.push(note.to_owned());
+    }
+    Ok(import)
+}
+
+fn chosen(
+    mut all: BTreeMap<HostName, HostView>,
+    args: &Args,
+) -> anyhow::Result<BTreeMap<HostName, HostView>> {
+    if args.hosts.is_empty() {
+        return Ok(choose(all, &args.name));
+    }
+    let named = args.hosts.iter().map(|name| {
+        let view = all.remove(name).with_context(|| format!("there is no PveHost {name}"))?;
+        Ok((name.clone(), view))
+    });
+    named.collect()
+}
+
+fn of_file(name: &str, conf: &Input, known: Option<&Input>) -> anyhow::Result<Import> {
+    let text = conf.cluster_config()?;
+    let known = known.map(files::known).transpose()?.unwrap_or_default();
+    let Some(hosts) = files::members(&text, &known) else {
+        let adoption = Adoption { desired: None, findings: read_alone(&text) };
+        return Import::of(name, None, (&BTreeMap::new(), adoption));
+    };
+    let mut import = Import::of(name, None, (&hosts, adopt(&hosts)))?;
+    import.report.push(
+        "assumed: every member runs this corosync.conf, is quorate and has all links connected"
+            .to_owned(),
+    );
+    Ok(import)
+}
+
+impl Import {
+    fn of(
+        name: &str,
+        namespace: Option<&str>,
+        (hosts, adoption): (&BTreeMap<HostName, HostView>, Adoption),
+    ) -> anyhow::Result<Self> {
+        // Kubernetes names are lower case. If corosync's name differs, it goes into
+        // `spec.clusterName`.
+        let name = &name.to_ascii_lowercase();
+        let mut findings = adoption.findings.clone();
+        let object = match adoption.desired.as_ref().filter(|_| adoption.is_possible()) {
+            Some(desired) => {
+                let (mut cluster, left) = convert::adopted(name, desired)?;
+                cluster.metadata.namespace = namespace.map(ToOwned::to_owned);
+                let left = left.iter().map(ToString::to_string);
+                findings.extend(left.map(|sentence| Finding { kind: Kind::Unmanaged, sentence }));
+                let object = bare(&cluster)?;
+                let refusals = match convert::desired(&cluster) {
+                    Ok(_) => schema_refusals(&object)?,
+                    Err(why) => vec![why.to_string()],
+                };
+                let is_valid = refusals.is_empty();
+                let refusal = |sentence| Finding { kind: Kind::Refusal, sentence };
+                findings.extend(refusals.into_iter().map(refusal));
+                is_valid.then_some(object)
+            }
+            None => None,
+        };
+        let mut report = vec![match &object {
+            Some(_) => {
+                format!("PveCluster {name}: applying it unedited changes nothing on any host.")
+            }
+            None => {
+                format!("PveCluster {name} was not generated: the cluster cannot be adopted yet.")
+            }
+        }];
+        report.extend(hosts.iter().map(|(host, view)| format!("{host}: {}", places(view))));
+        for kind in Kind::ALL {
+            let of_kind: Vec<_> = findings.iter().filter(|found| found.kind == kind).collect();
+            if !of_kind.is_empty() {
+                report.push(format!("{kind}:"));
+                report.extend(of_kind.iter().map(|found| format!("- {}", found.sentence)));
+            }
+        }
+        Ok(Self { report, object })
+    }
+
+    fn print(&self, form: Form) -> anyhow::Result<()> {
+        match (form, &self.object) {
+            (Form::Yaml, _) => output::show(&self.as_yaml()?.into_bytes().into()),
+            (Form::Json, object) => {
+                self.report.iter().for_each(output::note);
+                let Some(object) = object else { return Ok(()) };
+                output::print(Format::Json, object, Vec::new)
+            }
+        }
+    }
+
+    fn as_yaml(&self) -> anyhow::Result<String> {
+        let lines = self.report.iter().map(|line| format!("# {}\n", escape::line(line)));
+        let mut text = lines.collect::<Vec<_>>().concat();
+        if let Some(object) = &self.object {
+            text.push_str(&yaml::write(object)?);
+        }
+        Ok(text)
+    }
+}
+
+/// The reasons for which the API server would refuse the `PveCluster`.
+fn schema_refusals(object: &Value) -> anyhow::Result<Vec<String>> {
+    let violations = Validator::new("PveCluster")?.validate(object).violations;
+    let refusal = |violation| format!("the API server would refuse the PveCluster: {violation}");
+    Ok(violations.iter().map(refusal).collect())
+}
+
+/// Returns the object without the sections that only contain defaults.
+fn bare(cluster: &PveCluster) -> anyhow::Result<Value> {
+    let mut value = serde_json::to_value(cluster)?;
+    if let Some(spec) = value.get_mut("spec").and_then(Value::as_object_mut) {
+        spec.remove("rollout");
+        spec.remove("deletionPolicy");
+    }
+    Ok(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use pvecm_core::datacenter::DatacenterView;
+    use pvecm_core::plan::{State, plan};
+    use serde_json::json;
+
+    use super::*;
+    use crate::fake;
+
+    const GROWN: &str = include_str!("../../../core/src/adopt/tests/grown.conf");
+    const OLD: &str = include_str!("../../../core/src/adopt/tests/old.conf");
+    const ALL: [(&str, &str); 5] = [
+        ("pair", include_str!("../../../core/src/adopt/tests/pair.conf")),
+        ("single", include_str!("../../../core/src/adopt/tests/single.conf")),
+        ("names", include_str!("../../../core/src/adopt/tests/names.conf")),
+        ("old", OLD),
+        ("grown", GROWN),
+    ];
+
+    /// Members that report this corosync.conf.
+    fn hosts(text: &str, numbers: std::ops::RangeInclusive<u32>) -> BTreeMap<HostName, PveHost> {
+        let digest = pvecm_core::ids::Digest::of(text.as_bytes()).to_string();
+        let members: Vec<u32> = numbers.clone().collect();
+        let host = |n: u32| {
+            let file = json!({"version": 7, "digest": digest, "text": text});
+            let addresses = [0, 1].map(|link| {
+                json!({"interface": format!("eth{link}"), "cidr": format!("10.0.{link}.{n}/24")})
+            });
+            let object = json!({
+                "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+                "metadata": {"name": format!("n{n}")}, "spec": {},
+                "status": {"hostname": format!("n{n}"), "addresses": addresses,
+                           "files": {"pmxcfs": file, "disk": file},
+                           "running": {"configVersion": 7},
+                           "membership": {"ringId": "1.5", "members": members, "localNodeId": n},
+                           "quorum": {"quorate": true, "expectedVotes": 3, "totalVotes": 3,
+                        "quorumVotes": 2},
+                           "pmxcfs": {"mounted": true, "writable": true}},
+            });
+            (format!("n{n}").parse().unwrap(), serde_json::from_value(object).unwrap())
+        };
+        numbers.map(host).collect()
+    }
+
+    fn views(text: &str, numbers: std::ops::RangeInclusive<u32>) -> BTreeMap<HostName, HostView> {
+        let hosts = hosts(text, numbers);
+        let connected = hosts.iter().map(|(name, host)| (name, host, true));
+        convert::observed(connected, &[], ("u-1", Timestamp::UNIX_EPOCH)).unwrap().hosts
+    }
+
+    #[test]
+    fn five_clusters_are_written_or_refused_with_all_reasons() {
+        let mut all = String::new();
+        for (name, text) in ALL {
+            let hosts = views(text, if text.contains("n3") { 1..=3 } else { 1..=2 });
+            let import = Import::of(name, Some("pve"), (&hosts, adopt(&hosts))).unwrap();
+            all.push_str(&format!("{}\n", import.as_yaml().unwrap()));
+        }
+        insta::assert_snapshot!(all);
+    }
+
+    #[test]
+    fn the_imported_spec_plans_no_change() {
+        for (name, text) in ALL.into_iter().filter(|(name, _)| *name != "old") {
+            let hosts = views(text, if text.contains("n3") { 1..=3 } else { 1..=2 });
+            // Use another object name, so that `clusterName` must be set.
+            let import = Import::of("other", None, (&hosts, adopt(&hosts))).unwrap();
+            let written: PveCluster = yaml::read(&import.as_yaml().unwrap()).unwrap();
+            assert_eq!(written.spec.cluster_name.as_deref(), Some(name));
+            let desired = convert::desired(&written).unwrap();
+            let observed = pvecm_core::observed::ObservedCluster { hosts, ..Default::default() };
+            let report = plan(&desired, &observed).report;
+            assert_eq!(report.state, State::Settled, "{name}: {}", report.sentence);
+        }
+    }
+
+    #[test]
+    fn imports_migration_settings_and_warns_of_unencrypted_traffic() {
+        let written = |text: &str| {
+            let mut hosts = views(GROWN, 1..=3);
+            for view in hosts.values_mut() {
+                view.datacenter = Some(DatacenterView::of(text.as_bytes()));
+            }
+            let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
+            let yaml = import.as_yaml().unwrap();
+            let written: PveCluster = yaml::read(&yaml).unwrap();
+            let desired = convert::desired(&written).unwrap();
+            let observed = pvecm_core::observed::ObservedCluster { hosts, ..Default::default() };
+            let report = plan(&desired, &observed).report;
+            assert_eq!(report.state, State::Settled, "{}", report.sentence);
+            (yaml, serde_json::to_value(written.spec).unwrap())
+        };
+        let (yaml, spec) =
+            written("migration: insecure,network=10.0.1.7/24\nreplication: secure\n");
+        let insecure =
+            json!({"type": "Insecure", "network": "10.0.1.7/24", "unencryptedTraffic": "Accepted"});
+        assert_eq!(spec["migration"], insecure);
+        assert_eq!(spec["replication"], json!({"type": "Secure"}));
+        assert!(yaml.contains("is sent unencrypted"), "{yaml}");
+        let (yaml, spec) = written("migration: unsafe\n");
+        assert_eq!((&spec["migration"], &spec["replication"]), (&Value::Null, &Value::Null));
+        assert!(yaml.contains("Proxmox VE ignores `migration` in datacenter.cfg"), "{yaml}");
+    }
+
+    #[test]
+    fn omits_and_reports_a_value_outside_the_range_of_the_spec() {
+        let text = GROWN.replace("token: 4000", "token: 700000");
+        let hosts = views(&text, 1..=3);
+        let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
+        let yaml = import.as_yaml().unwrap();
+        assert!(yaml.contains("- `spec.totem.tokenMillis` does not accept 700000"), "{yaml}");
+        assert!(!yaml.contains("tokenMillis:"), "{yaml}");
+    }
+
+    #[test]
+    fn an_invalid_spec_is_reported_and_not_printed() {
+        let text = GROWN.replace("10.0.1.", "ring1-n").replace("ring1-n2", "ring1-n1");
+        let hosts = views(&text, 1..=3);
+        let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
+        assert_eq!(import.object, None);
+        let yaml = import.as_yaml().unwrap();
+        assert!(yaml.contains("`ring1-n1` is already assigned to node n1"), "{yaml}");
+        assert!(yaml.lines().all(|line| line.starts_with('#')), "{yaml}");
+    }
+
+    #[test]
+    fn sets_host_ref_when_the_host_name_differs() {
+        let mut hosts = views(GROWN, 1..=3);
+        let view = hosts.remove(&"n2".parse().unwrap()).unwrap();
+        hosts.insert("rack4-n2".parse().unwrap(), view);
+        let import = Import::of("grown", None, (&hosts, adopt(&hosts))).unwrap();
+        let written = import.object.unwrap();
+        assert_eq!(written["spec"]["nodes"][1]["hostRef"], json!({"name": "rack4-n2"}));
+        assert_eq!(written["spec"]["nodes"][0]["hostRef"], Value::Null);
+    }
+
+    fn online_hosts() -> Vec<Value> {
+        let hosts = hosts(GROWN, 1..=3).into_values().map(|host| {
+            let mut host = serde_json::to_value(host).unwrap();
+            host["status"]["conditions"] = json!([{
+                "type": "Connected", "status": "True", "reason": "Heard", "message": "",
+                "lastTransitionTime": "2026-01-01T00:00:00Z",
+            }]);
+            host
+        });
+        hosts.collect()
+    }
+
+    fn args(name: &str, hosts: &[&str]) -> Args {
+        let hosts = hosts.iter().map(|host| host.parse().unwrap()).collect();
+        Args { name: name.to_owned(), hosts, conf: None, known: None, output: Form::Yaml }
+    }
+
+    async fn online(objects: &[Value], args: &Args) -> anyhow::Result<Import> {
+        let server = fake::server(objects);
+        let import = of_cluster(&fake::client(&server), "pve", args).await;
+        assert_eq!(server.lock().unwrap().writes, [], "an import writes nothing");
+        import
+    }
+
+    #[tokio::test]
+    async fn reads_the_enrolled_hosts_and_writes_nothing() {
+        let import = online(&online_hosts(), &args("grown", &[])).await.unwrap();
+        let object = import.object.unwrap();
+        assert_eq!(object["metadata"]["namespace"], "pve");
+        assert_eq!(object["spec"]["nodes"].as_array().map(Vec::len), Some(3));
+        let existing = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
+                           "metadata": {"name": "grown", "uid": "u-1"}, "spec": object["spec"]});
+        let mut objects = online_hosts();
+        objects.push(existing);
+        let again = online(&objects, &args("grown", &[])).await.unwrap();
+        assert!(again.report.iter().any(|line| line.contains("exists already")));
+    }
+
+    #[tokio::test]
+    async fn uses_only_the_named_hosts_and_reports_a_missing_one() {
+        let two = online(&online_hosts(), &args("grown", &["n1", "n2"])).await.unwrap();
+        assert_eq!(two.object, None);
+        assert!(two.report.iter().any(|l| l.contains("reports the host name of node n3")));
+        let none = online(&online_hosts(), &args("grown", &["n9"])).await.map(drop).unwrap_err();
+        assert_eq!(none.to_string(), "there is no PveHost n9");
+    }
+
+    #[tokio::test]
+    async fn an_unreadable_member_is_named_and_an_unrelated_host_is_ignored() {
+        let mut objects = online_hosts();
+        let mut unrelated = objects[0].clone();
+        unrelated["metadata"]["name"] = json!("m1");
+        unrelated["status"]["hostname"] = json!("m1");
+        unrelated["status"]["addresses"][0]["cidr"] = json!("nonsense");
+        objects.push(unrelated);
+        assert!(online(&objects, &args("grown", &[])).await.unwrap().object.is_some());
+
+        objects[0]["status"]["addresses"][0]["cidr"] = json!("nonsense");
+        let import = online(&objects, &args("grown", &[])).await.unwrap();
+        assert_eq!(import.object, None);
+        let about_n1 = |line: &&String| line.starts_with("- ") && line.contains("n1");
+        let findings: Vec<_> = import.report.iter().filter(about_n1).collect();
+        let [finding] = findings[..] else { panic!("{:#?}", import.report) };
+        assert!(finding.contains("PveHost n1 cannot be read"), "{finding}");
+        assert!(finding.contains("run `pvecm-agent doctor` on that host"), "{finding}");
+    }
+
+    #[test]
+    fn host_reports_provide_the_networks_offline() {
+        let hosts = json!({"items": online_hosts()}).to_string();
+        let known: tempfile::NamedTempFile = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(known.path(), hosts).unwrap();
+        let conf = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(conf.path(), GROWN).unwrap();
+        let networks = |known: Option<&Input>| {
+            let object =
+                of_file("grown", &Input::File(conf.path().into()), known).unwrap().object.unwrap();
+            object["spec"]["links"][1]["network"].clone()
+        };
+        assert_eq!(networks(Some(&Input::File(known.path().into()))), "10.0.1.0/24");
+        assert_eq!(networks(None), Value::Null);
+    }
+}

@@ -1,0 +1,108 @@
+//! The commands, one module for each.
+//!
+//! They read from the API server and format the result. Decisions about a cluster come from
+//! `pvecm-core`, as they do in the operator.
+
+mod apply;
+mod approve;
+pub mod conf;
+mod explain;
+mod history;
+pub mod host;
+mod import;
+mod pause;
+pub mod plan;
+mod recover;
+mod report;
+pub mod status;
+pub mod version;
+mod whatif;
+
+use clap::Subcommand;
+use pvecm_crds::PveCluster;
+
+use crate::connection::{Connection, online};
+use crate::exit::Verdict;
+use crate::{completion, object_name};
+
+/// The commands for a cluster.
+#[derive(Debug, Subcommand)]
+pub enum ClusterCommand {
+    /// Show the state of a cluster: quorum, nodes, link faults and the current change.
+    Status(status::Args),
+    /// Explain what blocks a cluster, and what to do about it.
+    Explain(explain::Args),
+    /// Show the changes that a spec leads to: their stages, risks, interruptions and diffs.
+    ///
+    /// Writes nothing. With a cluster name and --file, it plans the file against the live hosts.
+    /// With --file alone, it works offline. The exit code is 1 if the plan is blocked.
+    Plan(plan::Args),
+    /// Show the plan for a file, ask, apply it, and wait until the cluster is Ready.
+    ///
+    /// Approves the changes that it has shown, and no others. The exit code is 1 if the file was
+    /// not applied, or if the cluster is Stalled or not Ready within the timeout.
+    Apply(apply::Args),
+    /// Approve a waiting change, so that it starts.
+    Approve(approve::Args),
+    /// List the changes of a cluster, newest first.
+    History(history::Args),
+    /// Stop new changes from starting.
+    ///
+    /// A running change stops after a stage at which no vote is missing.
+    Pause(ClusterArg),
+    /// Allow changes again after `pause`.
+    Resume(ClusterArg),
+    /// Print a PveCluster for an existing cluster, with the findings as comments.
+    ///
+    /// Applies nothing.
+    Import(import::Args),
+    /// Predict which nodes keep quorum if a node, a link or the witness fails.
+    ///
+    /// Checks each single failure, or the failures that you name. Changes nothing. The exit code
+    /// is 1 if a failure leaves no partition with quorum, or two. It is also 1 if corosync.conf
+    /// allows any split in which two partitions keep quorum.
+    Whatif(whatif::Args),
+    /// Restore quorum on the surviving nodes after the others have failed permanently.
+    ///
+    /// Declares the other hosts dead, shows the plan, asks you to confirm, and approves the plan.
+    /// Make sure that those hosts are powered off. If they still run, the cluster splits in two.
+    Recover(recover::Args),
+    /// Collect the objects, their events and the operator's log in an archive for support.
+    ///
+    /// Secrets are left out, even in encrypted form. Nothing is sent anywhere.
+    Report(report::Args),
+}
+
+/// The optional argument that names a cluster.
+#[derive(Debug, clap::Args)]
+pub struct ClusterArg {
+    /// The PveCluster [default: the only one in the namespace].
+    #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
+    cluster: Option<String>,
+}
+
+impl ClusterArg {
+    fn name(&self) -> Option<&str> {
+        self.cluster.as_deref()
+    }
+}
+
+impl ClusterCommand {
+    /// Runs the command. A command that can work offline starts the runtime itself if it needs it.
+    pub fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
+        match self {
+            Self::Status(args) => online(status::run(&args, connection)),
+            Self::Explain(args) => explain::run(&args, connection),
+            Self::Plan(args) => plan::run(&args, connection),
+            Self::Apply(args) => online(apply::run(&args, connection)),
+            Self::Approve(args) => online(approve::run(&args, connection)),
+            Self::History(args) => online(history::run(&args, connection)),
+            Self::Pause(cluster) => online(pause::run(cluster.name(), true, connection)),
+            Self::Resume(cluster) => online(pause::run(cluster.name(), false, connection)),
+            Self::Import(args) => import::run(&args, connection),
+            Self::Whatif(args) => whatif::run(&args, connection),
+            Self::Recover(args) => online(recover::run(&args, connection)),
+            Self::Report(args) => online(report::run(&args, connection)),
+        }
+    }
+}

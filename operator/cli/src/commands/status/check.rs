@@ -1,0 +1,98 @@
+//! `kubectl pvecm status --check`: one line and an exit code, by the monitoring plugin convention.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, anyhow};
+use kube::ResourceExt as _;
+use pvecm_crds::PveCluster;
+use pvecm_crds::cluster::PveClusterStatus;
+
+use super::health::{Health, Level};
+use super::screen;
+use crate::connection::Connection;
+use crate::exit::{MonitoringState, Verdict};
+use crate::failure::describe;
+use crate::output::say;
+use crate::source::{live, liveness};
+
+/// Monitoring systems kill a check that takes long, and then have no message to show.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Prints the line. A failure to read the cluster is reported in the same form, as UNKNOWN.
+pub async fn run(name: Option<&str>, connection: &Connection) -> Result<Verdict> {
+    let limit = connection.request_timeout.unwrap_or(DEFAULT_TIMEOUT);
+    let limit = if limit.is_zero() { Duration::MAX } else { limit };
+    let result = tokio::time::timeout(limit, check(name, connection)).await.unwrap_or_else(|_| {
+        let seconds = limit.as_secs_f64();
+        Err(anyhow!(
+            "no result within {seconds}s; check the API server, or raise --request-timeout"
+        ))
+    });
+    let report = result.unwrap_or_else(|error| Report::unknown(describe(&error)));
+    report.print()
+}
+
+/// Prints a usage error as UNKNOWN. The usual exit code for it, 2, would mean CRITICAL.
+pub fn usage_error(message: &str) -> Result<Verdict> {
+    Report::unknown(message.to_owned()).print()
+}
+
+async fn check(name: Option<&str>, connection: &Connection) -> Result<Report> {
+    let (client, namespace) = connection.connect().await?;
+    let name = live::cluster_name(&client, &namespace, name).await?;
+    let cluster = live::cluster(&client, &namespace, &name).await?;
+    // Without an operator the status would stay OK forever, so this check must not be skipped.
+    let outage = liveness::outage(&client, Some(&cluster)).await;
+    Ok(match outage.context("cannot check that an operator is running")? {
+        Some(outage) => Report::unknown(format!("{name}: {outage}")),
+        None => Report::of(&cluster),
+    })
+}
+
+struct Report {
+    state: MonitoringState,
+    summary: String,
+    /// Performance data, in the form `label=value;warn;crit;min;max`.
+    metrics: Option<String>,
+}
+
+impl Report {
+    const fn unknown(summary: String) -> Self {
+        Self { state: MonitoringState::Unknown, summary, metrics: None }
+    }
+
+    fn of(cluster: &PveCluster) -> Self {
+        let Health { level, verdict } = Health::of(cluster);
+        let state = match level {
+            Level::Healthy | Level::Changing => MonitoringState::Ok,
+            Level::Warning => MonitoringState::Warning,
+            Level::Critical => MonitoringState::Critical,
+            Level::Unknown => MonitoringState::Unknown,
+        };
+        let status = cluster.reported();
+        let votes = status.and_then(|status| status.quorum.as_ref()).map(screen::quorum);
+        let votes = votes.map(|votes| format!("; {votes}")).unwrap_or_default();
+        let summary = format!("{}: {verdict}{votes}", cluster.name_any());
+        Self { state, summary, metrics: status.and_then(metrics) }
+    }
+
+    fn print(self) -> Result<Verdict> {
+        // The first `|` starts the performance data.
+        let summary = self.summary.replace('|', "/");
+        let metrics = self.metrics.map(|metrics| format!(" | {metrics}")).unwrap_or_default();
+        say(format!("PVECM {} - {summary}{metrics}", self.state.label()))?;
+        Ok(Verdict::Monitored(self.state))
+    }
+}
+
+fn metrics(status: &PveClusterStatus) -> Option<String> {
+    let quorum = status.quorum.as_ref()?;
+    let online = status.nodes.iter().filter(|node| node.online).count();
+    Some(format!(
+        "votes={};;;0;{} nodes_online={online};;;0;{} failures_survived={}",
+        quorum.present,
+        quorum.expected,
+        status.nodes.len(),
+        quorum.failures_survived
+    ))
+}

@@ -1,0 +1,159 @@
+//! Reduces the conditions of a cluster to one verdict, for `status` and `status --check`.
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use pvecm_core::plan::Blocker;
+use pvecm_crds::PveCluster;
+use pvecm_crds::cluster::PveClusterStatus;
+use pvecm_crds::condition::{kind, reason};
+
+use crate::output::Tone;
+
+/// How urgently a cluster needs an administrator.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Level {
+    /// The cluster matches its spec and is healthy.
+    Healthy,
+    /// A change is running and needs no help.
+    Changing,
+    /// The cluster has quorum, but needs attention.
+    Warning,
+    /// The cluster has no quorum or a split brain, or a change could not be rolled back.
+    Critical,
+    /// It is not known whether the cluster has quorum.
+    Unknown,
+}
+
+impl Level {
+    /// The colour of a verdict of this level.
+    pub const fn tone(self) -> Tone {
+        match self {
+            Self::Healthy => Tone::Good,
+            Self::Changing => Tone::Progress,
+            Self::Warning | Self::Unknown => Tone::Warning,
+            Self::Critical => Tone::Bad,
+        }
+    }
+}
+
+/// The state of a cluster in a few words.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Health {
+    pub level: Level,
+    pub verdict: String,
+}
+
+impl Health {
+    /// Rates the cluster's health from its stored status. The caller checks that an operator keeps
+    /// it current.
+    pub fn of(cluster: &PveCluster) -> Self {
+        let Some(status) = cluster.reported() else {
+            return Self::new(Level::Unknown, "No status yet");
+        };
+        let quorate = condition(status, kind::QUORATE);
+        match quorate.map(|quorate| (quorate.status.as_str(), quorate.reason.as_str())) {
+            Some(("True", reason::SPLIT_BRAIN)) => Self::new(Level::Critical, "SPLIT BRAIN"),
+            Some(("False", _)) => Self::new(Level::Critical, "NO QUORUM"),
+            _ if status.observed_generation < cluster.metadata.generation => {
+                Self::new(Level::Warning, "Waiting for the operator to read the edited spec")
+            }
+            // A cluster that is being created has no quorum to lose.
+            Some(("True", _) | (_, reason::NOT_FORMED)) => Self::of_progress(status),
+            _ => match Self::of_progress(status) {
+                failed @ Self { level: Level::Critical, .. } => failed,
+                Self { verdict, .. } => {
+                    Self::new(Level::Unknown, format!("{verdict}, quorum unknown"))
+                }
+            },
+        }
+    }
+
+    fn new(level: Level, verdict: impl Into<String>) -> Self {
+        Self { level, verdict: verdict.into() }
+    }
+
+    fn of_progress(status: &PveClusterStatus) -> Self {
+        let Some(ready) = condition(status, kind::READY) else {
+            return Self::new(Level::Unknown, "No status yet");
+        };
+        if ready.status == "True" {
+            return Self::of_ready(status);
+        }
+        let is_stalled = condition(status, kind::STALLED).is_some_and(|one| one.status == "True");
+        let warning = |verdict: String| Self::new(Level::Warning, verdict);
+        let offline = offline_members(status).join(", ");
+        match ready.reason.as_str() {
+            reason::FAILED => Self::new(Level::Critical, "Change failed"),
+            // This reason also covers a cluster that has quorum but lacks a node.
+            code if code == Blocker::NotQuorate.reason() && !offline.is_empty() => {
+                warning(format!("Degraded ({offline} offline)"))
+            }
+            code if is_stalled => warning(format!("Stalled ({code})")),
+            reason::WAITING_FOR_APPROVAL => warning("Waiting for approval".to_owned()),
+            reason::PAUSED => warning("Paused".to_owned()),
+            code if is_progress(code) => Self::new(Level::Changing, "Change in progress"),
+            code => warning(format!("Not ready ({code})")),
+        }
+    }
+
+    /// A slow or lossy link does not make a cluster unready, but it needs attention.
+    fn of_ready(status: &PveClusterStatus) -> Self {
+        if condition(status, kind::LINKS_HEALTHY).is_some_and(|links| links.status == "False") {
+            return Self::new(Level::Warning, "Ready, with degraded links");
+        }
+        Self::new(Level::Healthy, "Ready")
+    }
+}
+
+/// Whether this reason of `Ready` is a normal step of a change.
+pub fn is_progress(code: &str) -> bool {
+    [reason::CHANGE_IN_PROGRESS, reason::WAITING_FOR_HOST, reason::KEYS_NOT_SHARED].contains(&code)
+}
+
+/// The condition of this type.
+pub fn condition<'a>(status: &'a PveClusterStatus, kind: &str) -> Option<&'a Condition> {
+    status.conditions.iter().find(|condition| condition.type_ == kind)
+}
+
+/// The nodes that are in the nodelist but not in the membership.
+pub fn offline_members(status: &PveClusterStatus) -> Vec<&str> {
+    let offline = status.nodes.iter().filter(|node| node.node_id.is_some() && !node.online);
+    offline.map(|node| node.name.as_str()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake;
+
+    #[test]
+    fn each_state_has_its_verdict_and_level() {
+        use Level::{Changing, Critical, Healthy, Unknown, Warning};
+        for (ready, quorate, level, verdict) in [
+            ("AsWanted", "Quorate", Healthy, "Ready"),
+            ("ChangeInProgress", "Quorate", Changing, "Change in progress"),
+            ("WaitingForHost", "Quorate", Changing, "Change in progress"),
+            ("ChangeInProgress", "NotFormed", Changing, "Change in progress"),
+            ("WaitingForApproval", "Quorate", Warning, "Waiting for approval"),
+            ("Paused", "Quorate", Warning, "Paused"),
+            ("NodeUnhealthy", "Quorate", Warning, "Not ready (NodeUnhealthy)"),
+            ("HostNotConnected", "Quorate", Warning, "Stalled (HostNotConnected)"),
+            ("NotQuorate", "Quorate", Warning, "Degraded (n3 offline)"),
+            ("NotQuorate", "NotQuorate", Critical, "NO QUORUM"),
+            ("ChangeInProgress", "NotQuorate", Critical, "NO QUORUM"),
+            ("NotQuorate", "SplitBrain", Critical, "SPLIT BRAIN"),
+            ("Failed", "Quorate", Critical, "Change failed"),
+            ("HostNotConnected", "Unknown", Unknown, "Stalled (HostNotConnected), quorum unknown"),
+        ] {
+            let cluster = serde_json::from_value(fake::reported(ready, quorate)).unwrap();
+            assert_eq!(Health::of(&cluster), Health::new(level, verdict), "{ready}, {quorate}");
+        }
+    }
+
+    #[test]
+    fn the_status_of_an_older_spec_is_not_called_ready() {
+        let mut cluster = fake::reported("AsWanted", "Quorate");
+        cluster["metadata"]["generation"] = 2.into();
+        let health = Health::of(&serde_json::from_value(cluster).unwrap());
+        assert_eq!(health.verdict, "Waiting for the operator to read the edited spec");
+    }
+}

@@ -1,0 +1,142 @@
+//! `kubectl pvecm status`: shows a cluster once, or whenever it changes.
+
+pub mod check;
+mod health;
+mod links;
+pub mod screen;
+
+use std::pin::pin;
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use jiff::SignedDuration;
+use kube::api::ListParams;
+use kube::runtime::WatchStreamExt as _;
+use kube::runtime::watcher::watch_object;
+use kube::{Api, Client, ResourceExt as _};
+use pvecm_crds::PveCluster;
+use pvecm_crds::decode::Decoded;
+use tokio::time::timeout;
+
+use self::screen::{overview, screen};
+use super::ClusterArg;
+use crate::connection::Connection;
+use crate::duration;
+use crate::exit::Verdict;
+use crate::failure::describe_chain;
+use crate::output::{self, Format, Text};
+use crate::source::{live, liveness};
+
+/// How often `--watch` checks that an operator is still running.
+const LIVENESS_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The arguments of `status`.
+#[derive(Debug, clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is a flag")]
+pub struct Args {
+    #[command(flatten)]
+    cluster: ClusterArg,
+    /// Show one line for each cluster of every namespace.
+    #[arg(short = 'A', long, conflicts_with_all = ["cluster", "watch", "links", "check"])]
+    all_namespaces: bool,
+    /// Print one line for a monitoring system, and exit with 0 (OK), 1 (WARNING), 2 (CRITICAL) or
+    /// 3 (UNKNOWN).
+    #[arg(long, conflicts_with_all = ["watch", "links", "output"])]
+    check: bool,
+    /// Show the status again whenever it changes, until interrupted.
+    #[arg(short, long, conflicts_with = "links")]
+    watch: bool,
+    /// Show the state of each link between each pair of nodes.
+    #[arg(long)]
+    links: bool,
+    /// Measure latency, packet loss and MTU between all nodes. This takes a few seconds.
+    #[arg(long, requires = "links")]
+    measure: bool,
+    /// How long to wait for the measurements.
+    #[arg(long, default_value = "2m", value_name = "DURATION", requires = "measure",
+          value_parser = duration::parse)]
+    timeout: SignedDuration,
+    /// The output format.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: Format,
+}
+
+/// Prints the status of a cluster.
+pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    if args.check {
+        return check::run(args.cluster.name(), connection).await;
+    }
+    let (client, namespace) = connection.connect().await?;
+    if args.all_namespaces {
+        return list(&client, args.output).await;
+    }
+    let name = live::cluster_name(&client, &namespace, args.cluster.name()).await?;
+    if args.links {
+        let timeout = args.measure.then(|| args.timeout.unsigned_abs());
+        return links::run((&client, &namespace), &name, timeout, args.output).await;
+    }
+    let cluster = live::cluster(&client, &namespace, &name).await?;
+    let outage = liveness::outage_if_known(&client, Some(&cluster)).await;
+    if args.output != Format::Text {
+        liveness::warn(outage.as_deref(), false)?;
+    }
+    if args.watch {
+        watch(&client, cluster, args.output).await?;
+    } else {
+        output::print(args.output, &cluster.status, || screen(&cluster, outage.as_deref()))?;
+    }
+    Ok(Verdict::Fine)
+}
+
+async fn list(client: &Client, format: Format) -> anyhow::Result<Verdict> {
+    let api = Api::<Decoded<PveCluster>>::all(client.clone());
+    let clusters = live::readable(live::list(&api, &ListParams::default()).await?);
+    let outage = liveness::outage_if_known(client, None).await;
+    liveness::warn(outage.as_deref(), format == Format::Text)?;
+    output::print(format, &output::list(&clusters), || overview(&clusters, outage.is_some()))?;
+    Ok(Verdict::Fine)
+}
+
+/// Prints the status whenever its output changes, until the cluster is deleted or the pipe is
+/// closed. A broken watch is restarted, so the command survives an outage of the control plane.
+async fn watch(client: &Client, mut cluster: PveCluster, format: Format) -> anyhow::Result<()> {
+    let name = cluster.name_any();
+    let api: Api<Decoded<PveCluster>> =
+        Api::namespaced(client.clone(), &cluster.namespace().unwrap_or_default());
+    let (mut printed, mut outage) = (Text::default(), None);
+    let mut states = pin!(watch_object(api, &name).default_backoff());
+    loop {
+        match timeout(LIVENESS_INTERVAL, states.next()).await {
+            Ok(Some(Ok(Some(changed)))) => cluster = changed.complete()?,
+            Ok(Some(Ok(None))) => {
+                output::note(format!("{name} was deleted"));
+                return Ok(());
+            }
+            Ok(Some(Err(error))) => {
+                output::note(format!("retrying the watch: {}", describe_chain(&error)));
+                continue;
+            }
+            Ok(None) => return Ok(()),
+            Err(_unchanged) => {}
+        }
+        outage = liveness::outage(client, Some(&cluster)).await.unwrap_or(outage);
+        let next = output::render(format, &cluster.status, || screen(&cluster, outage.as_deref()))?;
+        if next == printed {
+            continue;
+        }
+        separate(format, printed == Text::default())?;
+        if !output::show_if_open(&next)? {
+            return Ok(());
+        }
+        printed = next;
+    }
+}
+
+/// Separates one status from the previous one.
+fn separate(format: Format, is_first: bool) -> anyhow::Result<()> {
+    match format {
+        Format::Text if output::clear_screen()? || is_first => Ok(()),
+        Format::Text | Format::Yaml => output::say("---"),
+        Format::Json => Ok(()),
+    }
+}

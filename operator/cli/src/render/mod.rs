@@ -1,0 +1,7 @@
+//! Views that several commands share. [`crate::output`] prints them.
+
+pub mod absence;
+pub mod diff;
+pub mod later_changes;
+pub mod plan_output;
+pub mod plan_text;

@@ -1,0 +1,253 @@
+//! Reads the objects of one cluster from the API server.
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+
+use anyhow::{Context as _, bail};
+use ipnet::IpNet;
+use jiff::Timestamp;
+use kube::api::ListParams;
+use kube::{Api, Client, ResourceExt as _};
+use pvecm_core::ids::HostName;
+use pvecm_core::observed::ObservedCluster;
+use pvecm_crds::condition::kind;
+use pvecm_crds::convert::Holder;
+use pvecm_crds::decode::{self, Decode, Decoded};
+use pvecm_crds::host::ServedCluster;
+use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
+
+/// The usual cause of a missing cluster is the wrong namespace.
+const FIND_CLUSTERS: &str = "list all with `kubectl pvecm status -A`, and pass --namespace";
+
+/// A cluster with its hosts and its changes, at one moment.
+#[derive(Debug)]
+pub struct ClusterSnapshot {
+    /// The cluster.
+    pub cluster: PveCluster,
+    /// The existing hosts that its spec names or whose `status.cluster` names it.
+    pub hosts: BTreeMap<HostName, PveHost>,
+    /// The QNetd host (witness), if it exists, and all clusters of the namespace, which may share
+    /// it.
+    pub witness: Option<(PveHost, Vec<PveCluster>)>,
+    /// Its changes, the oldest first.
+    pub changes: Vec<PveChange>,
+}
+
+/// Lists objects. One that cannot be decoded keeps only its readable fields, so it does not fail
+/// the list.
+pub async fn list<K: Decode + Clone + Debug>(
+    api: &Api<Decoded<K>>,
+    params: &ListParams,
+) -> anyhow::Result<Vec<K>> {
+    let list =
+        api.list(params).await.with_context(|| format!("cannot read the {}s", K::kind(&())))?;
+    Ok(list.items.into_iter().map(Decoded::or_partial).collect())
+}
+
+/// Leaves out the objects that could not be decoded fully, and names each on standard error.
+pub fn readable<K: Decode>(mut objects: Vec<K>) -> Vec<K> {
+    let warn = |error: &_| crate::output::note(format!("warning: {error}"));
+    objects.retain(|object| decode::check(object).inspect_err(warn).is_ok());
+    objects
+}
+
+/// Reads one object. An unreadable one is an error that names the field.
+pub async fn get<K: Decode + Clone + Debug>(
+    api: &Api<Decoded<K>>,
+    name: &str,
+) -> anyhow::Result<Option<K>> {
+    let found =
+        api.get_opt(name).await.with_context(|| format!("cannot read the {}", K::kind(&())))?;
+    Ok(found.map(Decoded::complete).transpose()?)
+}
+
+/// The given name or, without one, the name of the only cluster in the namespace.
+pub async fn cluster_name(
+    client: &Client,
+    namespace: &str,
+    given: Option<&str>,
+) -> anyhow::Result<String> {
+    if let Some(name) = given {
+        return Ok(name.to_owned());
+    }
+    let clusters = clusters(client, namespace).await?;
+    let names: Vec<_> = clusters.iter().map(PveCluster::name_any).collect();
+    match names.as_slice() {
+        [only] => Ok(only.clone()),
+        [] => bail!("there is no PveCluster in the namespace {namespace}; {FIND_CLUSTERS}"),
+        [first, second, others @ ..] => bail!(
+            "the namespace {namespace} has {} PveClusters; name one: {first}, {second}{}",
+            names.len(),
+            if others.is_empty() { "" } else { ", ..." }
+        ),
+    }
+}
+
+/// Reads one cluster.
+pub async fn cluster(client: &Client, namespace: &str, name: &str) -> anyhow::Result<PveCluster> {
+    let api: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
+    let found = get(&api, name).await?;
+    found.with_context(|| format!("there is no PveCluster {namespace}/{name}; {FIND_CLUSTERS}"))
+}
+
+/// The changes that are labelled with a cluster's name, oldest first. Fails if one is unreadable,
+/// because it may be the one that is running.
+pub async fn changes(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+) -> anyhow::Result<Vec<PveChange>> {
+    let changes = changes_or_partial(client, namespace, name).await?;
+    changes.iter().try_for_each(decode::check)?;
+    Ok(changes)
+}
+
+/// Like [`changes`], but an unreadable change is returned with only its readable fields.
+pub async fn changes_or_partial(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+) -> anyhow::Result<Vec<PveChange>> {
+    let api: Api<Decoded<PveChange>> = Api::namespaced(client.clone(), namespace);
+    let ours = ListParams::default().labels(&format!("{CLUSTER_LABEL}={name}"));
+    let mut changes = list(&api, &ours).await?;
+    changes.sort_by_key(|change| change.spec.number);
+    Ok(changes)
+}
+
+/// Reads everything about one cluster.
+pub async fn snapshot(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+) -> anyhow::Result<ClusterSnapshot> {
+    snapshot_of(client, namespace, cluster(client, namespace, name).await?).await
+}
+
+/// Reads the hosts and changes for a cluster object, which may differ from the stored one.
+pub async fn snapshot_of(
+    client: &Client,
+    namespace: &str,
+    cluster: PveCluster,
+) -> anyhow::Result<ClusterSnapshot> {
+    let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
+    let found = list(&api, &ListParams::default()).await?;
+    let uid = cluster.uid();
+    let is_ours = |host: &PveHost| {
+        let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
+        let name = host.name_any();
+        cluster.spec.nodes.iter().any(|node| node.host() == name)
+            || claim.is_some_and(|claim| uid.as_deref() == Some(claim.uid.as_str()))
+    };
+    let wanted = cluster.spec.witness();
+    let witness = found.iter().find(|host| wanted == Some(host.name_any().as_str())).cloned();
+    let witness = match witness {
+        Some(witness) => Some((witness, clusters(client, namespace).await?)),
+        None => None,
+    };
+    let ours = found.into_iter().filter(is_ours);
+    let hosts = ours.map(|host| Ok((host.name_any().parse()?, host)));
+    let hosts = hosts.collect::<anyhow::Result<BTreeMap<HostName, PveHost>>>()?;
+    Ok(ClusterSnapshot {
+        changes: changes(client, namespace, &cluster.name_any()).await?,
+        cluster,
+        hosts,
+        witness,
+    })
+}
+
+async fn clusters(client: &Client, namespace: &str) -> anyhow::Result<Vec<PveCluster>> {
+    let api: Api<Decoded<PveCluster>> = Api::namespaced(client.clone(), namespace);
+    list(&api, &ListParams::default()).await
+}
+
+impl ClusterSnapshot {
+    /// The change without an outcome.
+    pub fn open(&self) -> Option<&PveChange> {
+        self.changes.iter().find(|change| change.outcome().is_none())
+    }
+
+    /// The planner's input. A host is connected if the operator has reported that.
+    pub fn observed(&self) -> ObservedCluster {
+        let hosts = self.hosts.iter().map(|(name, host)| (name, host, is_connected(host)));
+        let changes: Vec<_> = self.changes.iter().collect();
+        let uid = self.cluster.uid().unwrap_or_default();
+        let mut observed =
+            convert::observed_with_unreadable(hosts, &changes, (&uid, Timestamp::now()));
+        observed.met = convert::met(&self.cluster);
+        if let Some((witness, clusters)) = &self.witness {
+            let holder = |served: &ServedCluster| self.holder(served, clusters);
+            let addresses = observed.hosts.values().flat_map(|host| &host.addresses);
+            let own = addresses.map(IpNet::addr).collect();
+            let now = (is_connected(witness), Timestamp::now());
+            let view = convert::witness_view_or_unreadable(witness, now, (holder, &own));
+            observed.witness = Some(view);
+        }
+        observed
+    }
+
+    /// Which `PveCluster` has registered a cluster name at the witness (QNetd host). A deleted
+    /// cluster of the same name owns nothing.
+    fn holder(&self, served: &ServedCluster, clusters: &[PveCluster]) -> Holder {
+        let is_there = |uid: &str| clusters.iter().any(|one| one.uid().as_deref() == Some(uid));
+        let is_same = served.cluster_name == self.cluster.effective_name();
+        if self.cluster.uid().as_ref() == Some(&served.uid) {
+            Holder::Own
+        } else if is_same && !is_there(&served.uid) {
+            Holder::Nobody
+        } else {
+            Holder::Other
+        }
+    }
+}
+
+/// Whether the operator reports the host's agent as connected.
+pub fn is_connected(host: &PveHost) -> bool {
+    let conditions = host.status.iter().flat_map(|status| &status.conditions);
+    conditions.into_iter().any(|c| c.type_ == kind::CONNECTED && c.status == "True")
+}
+
+/// The error message if the nodelist is unknown. The operator learns it from the members' agents.
+pub fn unknown_nodelist(cluster: &str) -> String {
+    format!(
+        "the nodelist of {cluster} is unknown, because no member's agent is connected; check the \
+         agents with `kubectl pvecm hosts`"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::fake;
+
+    /// Like the operator, the plugin treats the name of a deleted cluster as free.
+    #[tokio::test]
+    async fn the_witness_lists_only_the_names_of_other_existing_clusters() {
+        let mut cluster = fake::cluster();
+        cluster["spec"]["quorum"] =
+            json!({"device": {"type": "Managed", "hostRef": {"name": "w1"}}});
+        let entry =
+            |name: &str, uid: &str| json!({"clusterName": name, "name": "other", "uid": uid});
+        let witness = |entries: Value| {
+            json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+                   "metadata": {"name": "w1", "namespace": "pve"}, "spec": {"role": "Witness"},
+                   "status": {"clusters": entries}})
+        };
+        let mut other = fake::cluster();
+        other["metadata"]["name"] = json!("other");
+        other["metadata"]["uid"] = json!("u-2");
+        let names = async |entries: Value| {
+            let objects = [cluster.clone(), other.clone(), witness(entries)];
+            let client = fake::client(&fake::server(&objects));
+            let snapshot = snapshot(&client, "pve", "prod").await.unwrap();
+            assert!(snapshot.hosts.is_empty());
+            let names = snapshot.observed().witness.unwrap().names;
+            names.into_keys().map(|name| name.to_string()).collect::<Vec<_>>()
+        };
+        assert_eq!(names(json!([entry("prod", "u-1"), entry("else", "u-2")])).await, ["else"]);
+        assert_eq!(names(json!([entry("prod", "u-2")])).await, ["prod"]);
+        assert_eq!(names(json!([entry("prod", "u-9"), entry("else", "u-9")])).await, ["else"]);
+    }
+}

@@ -1,0 +1,199 @@
+//! Plans a `PveCluster` from a file against the live hosts. Nothing is written.
+
+use anyhow::{Context as _, bail, ensure};
+use kube::api::{Patch, PatchParams, PostParams};
+use kube::{Api, Client, Resource as _, ResourceExt as _};
+use pvecm_crds::PveCluster;
+use serde_json::{Value, json};
+
+use super::live;
+use crate::commands::host::enrol::FIELD_MANAGER;
+use crate::commands::plan;
+use crate::connection::Connection;
+use crate::failure;
+use crate::input::Object;
+use crate::render::plan_output::PlanOutput;
+
+/// A `PveCluster` from a file, and the namespace that it is meant for.
+pub struct Target<'a> {
+    /// The connection to the API server.
+    pub client: Client,
+    /// The namespace in the file, else that of the command line or the kubeconfig.
+    pub namespace: String,
+    /// The object in the file.
+    pub file: &'a Object<PveCluster>,
+}
+
+/// What would follow if the file were applied now.
+#[derive(Debug)]
+pub struct Preview {
+    /// The object on the server; `None` if it would be created.
+    pub live: Option<PveCluster>,
+    /// The object with the file's spec.
+    pub edited: PveCluster,
+    /// The plan for `edited`.
+    pub answer: PlanOutput,
+}
+
+impl Preview {
+    /// Whether the server already has this spec.
+    pub fn keeps_spec(&self) -> bool {
+        self.live.as_ref().is_some_and(|live| live.spec == self.edited.spec)
+    }
+}
+
+impl<'a> Target<'a> {
+    /// Connects, and chooses the namespace as `kubectl apply` does.
+    pub async fn connect(
+        connection: &Connection,
+        file: &'a Object<PveCluster>,
+    ) -> anyhow::Result<Self> {
+        let in_file = file.json["metadata"]["namespace"].as_str().filter(|name| !name.is_empty());
+        if let Some((in_file, flag)) = in_file.zip(connection.namespace.as_deref()) {
+            ensure!(
+                in_file == flag,
+                "the file has the namespace {in_file}, but --namespace is {flag}; remove one of them"
+            );
+        }
+        let (client, default) = connection.connect().await?;
+        Ok(Self { client, namespace: in_file.map_or(default, str::to_owned), file })
+    }
+
+    /// The cluster's name.
+    pub fn name(&self) -> String {
+        self.file.value.name_any()
+    }
+
+    /// The `PveCluster`s of the namespace.
+    pub fn api(&self) -> Api<PveCluster> {
+        Api::namespaced(self.client.clone(), &self.namespace)
+    }
+
+    /// Reads the object on the server.
+    pub async fn live(&self) -> anyhow::Result<Option<PveCluster>> {
+        live::get(&Api::namespaced(self.client.clone(), &self.namespace), &self.name()).await
+    }
+
+    /// Reads the cluster and its hosts, and plans the file's spec.
+    pub async fn preview(&self) -> anyhow::Result<Preview> {
+        let live = self.live().await?;
+        if live.as_ref().is_some_and(|live| live.meta().deletion_timestamp.is_some()) {
+            bail!("the PveCluster {} is being deleted; wait until it is gone", self.name());
+        }
+        let edited = self.edited(live.as_ref());
+        let unchecked = self.dry_run(&edited, live.is_some()).await?;
+        let mut snapshot = live::snapshot_of(&self.client, &self.namespace, edited.clone()).await?;
+        // The operator supersedes a change for an earlier spec unless it has started.
+        snapshot.changes.retain(|change| {
+            change.outcome().is_some()
+                || plan::released(change) > 0
+                || Some(change.spec.plan.generation) == edited.metadata.generation
+        });
+        let mut answer = plan::of_cluster(&snapshot)?;
+        answer.not_known.extend(unchecked);
+        Ok(Preview { live, edited, answer })
+    }
+
+    /// The file replaces the whole spec. Only a pause by `kubectl pvecm pause` outlasts a file that
+    /// does not mention `rollout.paused`.
+    fn edited(&self, live: Option<&PveCluster>) -> PveCluster {
+        let mut spec = self.file.value.spec.clone();
+        let Some(live) = live else {
+            let mut new = PveCluster::new(&self.name(), spec);
+            new.metadata.namespace = Some(self.namespace.clone());
+            new.metadata.generation = Some(1);
+            return new;
+        };
+        if self.file.json["spec"]["rollout"]["paused"].is_null() && is_pause_ours(live) {
+            spec.rollout.paused = live.spec.rollout.paused;
+        }
+        let mut edited = PveCluster { spec, ..live.clone() };
+        if edited.spec != live.spec {
+            edited.metadata.generation = live.metadata.generation.map(|now| now + 1);
+        }
+        edited
+    }
+
+    /// Lets the API server check the rules that need the stored object, such as an immutable name.
+    /// A user who may only read gets the plan anyway, with the returned remark.
+    async fn dry_run(&self, edited: &PveCluster, exists: bool) -> anyhow::Result<Option<String>> {
+        let result = if exists {
+            let replace = json!([{"op": "replace", "path": "/spec", "value": edited.spec}]);
+            let patch = Patch::<Value>::Json(serde_json::from_value(replace)?);
+            self.api().patch(&self.name(), &PatchParams::default().dry_run(), &patch).await
+        } else {
+            self.api().create(&PostParams { dry_run: true, field_manager: None }, edited).await
+        };
+        match result {
+            Ok(_) => Ok(None),
+            Err(kube::Error::Api(status)) if status.is_forbidden() => {
+                let cause = failure::describe(&kube::Error::Api(status).into());
+                Ok(Some(format!("whether the API server accepts this spec: {cause}")))
+            }
+            Err(error) => Err(error).context("the dry run of this spec failed"),
+        }
+    }
+}
+
+fn is_pause_ours(cluster: &PveCluster) -> bool {
+    let entries = cluster.managed_fields().iter();
+    let ours = entries.filter(|entry| entry.manager.as_deref() == Some(FIELD_MANAGER));
+    ours.filter_map(|entry| entry.fields_v1.as_ref())
+        .any(|fields| fields.0.pointer("/f:spec/f:rollout/f:paused").is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake;
+
+    /// Previews a file against a server with these objects.
+    async fn preview(objects: &[Value], json: Value) -> Preview {
+        let server = fake::server(objects);
+        let file = Object { value: serde_json::from_value(json.clone()).unwrap(), json };
+        let target = Target { client: fake::client(&server), namespace: "pve".into(), file: &file };
+        let preview = target.preview().await.unwrap();
+        let writes = server.lock().unwrap().writes.clone();
+        assert!(writes.iter().all(|(query, _)| query.contains("dryRun=All")), "{writes:?}");
+        preview
+    }
+
+    fn edited_file() -> Value {
+        let mut file = fake::cluster();
+        file["spec"]["links"][1]["priority"] = json!(9);
+        file
+    }
+
+    #[tokio::test]
+    async fn a_waiting_change_is_part_of_the_plan_only_if_the_spec_stays() {
+        let objects = [fake::cluster(), fake::change(7, "NodeRestart")];
+        let same = preview(&objects, fake::cluster()).await;
+        assert_eq!(same.answer.plan.unwrap().change.as_deref(), Some("prod-7"));
+        let other = preview(&objects, edited_file()).await;
+        assert_eq!(other.edited.metadata.generation, Some(2));
+        assert!(other.answer.plan.is_none(), "{:?}", other.answer);
+    }
+
+    #[tokio::test]
+    async fn a_running_change_stays_in_the_plan() {
+        let mut running = fake::change(7, "Live");
+        running["status"] = json!({"releasedStage": 1});
+        let preview = preview(&[fake::cluster(), running], edited_file()).await;
+        assert_eq!(preview.answer.plan.unwrap().released, 1);
+    }
+
+    #[tokio::test]
+    async fn a_pause_by_the_plugin_stays_unless_the_file_ends_it() {
+        let mut paused = fake::cluster();
+        paused["spec"]["rollout"] = json!({"paused": true});
+        paused["metadata"]["managedFields"] = json!([{
+            "manager": "pvecm", "operation": "Apply",
+            "fieldsV1": {"f:spec": {"f:rollout": {"f:paused": {}}}},
+        }]);
+        let objects = [paused];
+        assert!(preview(&objects, edited_file()).await.edited.spec.rollout.paused);
+        let mut resuming = edited_file();
+        resuming["spec"]["rollout"] = json!({"paused": false});
+        assert!(!preview(&objects, resuming).await.edited.spec.rollout.paused);
+    }
+}
