@@ -19,7 +19,7 @@ use kube::core::Request;
 use kube::{Api, Client, Config, Resource, ResourceExt as _};
 use pvecm_crds::{PveChange, PveCluster, PveHost};
 use pvecm_e2e::Lab;
-use pvecm_sim::steady_cluster::{SteadyCluster, settled};
+use pvecm_sim::fixtures::steady_cluster::{SteadyCluster, settled};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::sync::watch;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use pvecm_e2e::network::Network;
 use pvecm_e2e::{Host, Lab, Level, Options, wait_until};
-use pvecm_sim::reload::{HostState, Outcome, reload};
+use pvecm_sim::fixtures::single_reload::{HostState, Outcome, reload};
 
 use crate::support::cmap_table;
 

@@ -4,42 +4,21 @@
 //!
 //! This crate contains the environment and the invariants. It never copies production code.
 //!
-//! - [`run`]: the phases of one seed.
-//! - [`world`]: the simulated hosts and network.
-//! - [`ports`] and [`api`]: the interfaces that the production code uses.
-//! - [`checks`]: the invariants.
-//! - [`spec_edits`] and [`faults`]: the random inputs.
-//! - [`absence`]: hosts that are powered off.
-//! - [`separation`]: hosts that become standalone.
-//! - [`boot_check`]: the check before corosync starts.
-//! - [`features`]: HA, a QDevice, guests and mistyped specs, in some of the seeds.
+//! - [`run`]: the phases of one seed, from the initial state in [`setup`].
+//! - [`model`]: the simulated hosts, network and API server.
+//! - [`harness`]: the production code on that model.
+//! - [`workload`]: the random inputs.
+//! - [`invariants`]: the properties that every run must keep.
+//! - [`protocol_sim`]: a faster simulation of the stage protocol alone.
+//! - [`fixtures`]: simulated clusters for other tests.
 
-pub mod absence;
-pub mod administrator;
-pub mod agent;
-pub mod api;
-pub mod boot_check;
-pub mod checks;
-pub mod convergence;
-pub mod faults;
-pub mod features;
-pub mod guests;
-pub mod isolated_rollback;
-pub mod manual_edits;
-pub mod operator;
-pub mod ports;
+pub mod fixtures;
+pub mod harness;
+pub mod invariants;
+pub mod model;
 pub mod protocol_sim;
-pub mod reload;
-pub mod removed_nodes;
 pub mod rng;
 pub mod run;
-pub mod separation;
 pub mod setup;
-pub mod spec_edits;
-pub mod spec_options;
-pub mod stages;
-pub mod status_check;
-pub mod steady_cluster;
 pub mod trace;
-pub mod votes;
-pub mod world;
+pub mod workload;

@@ -11,11 +11,11 @@ use std::time::Instant;
 use clap::Parser;
 // Replaces `malloc`, because each seed makes millions of small allocations on one thread.
 use mimalloc as _;
-use pvecm_sim::absence::Scenario;
-use pvecm_sim::faults::Rates;
-use pvecm_sim::features::Features;
 use pvecm_sim::protocol_sim::simulate;
 use pvecm_sim::run::{Options, Report, run};
+use pvecm_sim::workload::absence::Scenario;
+use pvecm_sim::workload::faults::Rates;
+use pvecm_sim::workload::features::Features;
 
 /// Run the production operator and agents on simulated hosts.
 #[derive(Debug, Parser)]

@@ -9,14 +9,15 @@ use pvecm_agent::ports::LedgerStore;
 use pvecm_core::ha::MAX_CONFIRM_TIMEOUT_SECS;
 use tokio::task::JoinHandle;
 
-use crate::absence::{self, Scenario};
-use crate::faults::Rates;
-use crate::features::Features;
+use crate::harness::{agent, boot_check, operator};
+use crate::model::{Shared, World, runtime};
 use crate::setup::hosts;
-use crate::spec_edits::{DesiredSpec, JOIN};
 use crate::trace::Trace;
-use crate::world::{Shared, World, runtime};
-use crate::{agent, boot_check, manual_edits, operator};
+use crate::workload::absence::{self, Scenario};
+use crate::workload::faults::Rates;
+use crate::workload::features::Features;
+use crate::workload::manual_edits;
+use crate::workload::spec_edits::{DesiredSpec, JOIN};
 
 /// The options of a run.
 #[derive(Debug, Clone, Copy, Default)]

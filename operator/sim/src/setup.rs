@@ -8,13 +8,13 @@ use pvecm_core::conf::{Formation, LinkOptions, LoggingOptions, NodeEntry, TotemO
 use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
 use serde_json::{Value, json};
 
-use crate::absence::{Declaration, Scenario};
-use crate::api::{Kind, Write};
-use crate::features::Feature;
-use crate::separation::STORAGE;
-use crate::spec_edits::{DesiredSpec, LinkSpec};
-use crate::spec_options::SpecOptions;
-use crate::world::{Host, Mode, Qnetd, World};
+use crate::model::api::{Kind, Write};
+use crate::model::{Host, Mode, Qnetd, World};
+use crate::workload::absence::{Declaration, Scenario};
+use crate::workload::features::Feature;
+use crate::workload::separation::STORAGE;
+use crate::workload::spec_edits::{DesiredSpec, LinkSpec};
+use crate::workload::spec_options::SpecOptions;
 
 /// The cluster's name.
 pub const CLUSTER: &str = "prod";

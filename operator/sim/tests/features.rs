@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use pvecm_sim::absence::Scenario;
-use pvecm_sim::faults::Rates;
-use pvecm_sim::features::Features;
 use pvecm_sim::run::{Options, run};
+use pvecm_sim::workload::absence::Scenario;
+use pvecm_sim::workload::faults::Rates;
+use pvecm_sim::workload::features::Features;
 
 /// The number of seeds within which all events of a test must happen.
 const MAX_SEEDS: u64 = 80;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use pvecm_sim::absence::Scenario;
-use pvecm_sim::faults::Rates;
-use pvecm_sim::features::Features;
 use pvecm_sim::run::{Options, Report, run};
+use pvecm_sim::workload::absence::Scenario;
+use pvecm_sim::workload::faults::Rates;
+use pvecm_sim::workload::features::Features;
 
 /// The number of seeds in a normal test run. `cargo xtask sim` runs more.
 const SEEDS: u64 = 60;

@@ -4,9 +4,11 @@
 //! The same planner and safety checks (guards) that will run later run now, on the cluster state
 //! that [`super::projection`] predicts.
 
+use super::Next;
 use super::baseline::Baseline;
+use super::decide;
+use super::projection;
 use super::report::{Blocker, Class, Obstacle, Report};
-use super::{Next, decide, projection};
 use crate::change::{Action, Plan, Proposed, Stage};
 use crate::desired::DesiredCluster;
 use crate::guard::guard;

@@ -6,7 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::baseline::{Baseline, Member};
-use super::{full_restart, links, logging, qdevice, rolling_restart, totem, votes};
+use super::links;
+use super::members::votes;
+use super::qdevice;
+use super::settings::full_restart;
+use super::settings::logging;
+use super::settings::rolling_restart;
+use super::settings::totem;
 use crate::change::ConfText;
 use crate::conf::{Config, Document, LINK_MODE};
 use crate::desired::DesiredCluster;

@@ -25,54 +25,39 @@
 //! - stages: `builder` (version numbers), `ha` (disarms HA around stages that may stall the
 //!   cluster).
 
-mod addresses;
-mod authkey;
-mod away_nodes;
 mod baseline;
 mod builder;
-mod create;
-mod current_config;
-mod datacenter;
 mod forecast;
-mod full_restart;
 mod ha;
 mod help;
-mod join;
 mod links;
-mod logging;
 mod managed_keys;
-mod membership;
-mod migrate_link;
-mod name_resolution;
+mod members;
 mod pending;
-mod preflight;
 mod projection;
 mod qdevice;
-mod recover;
 mod refresh;
-mod remove;
 mod report;
-mod rolling_restart;
-mod shared_nic;
-mod totem;
-mod transport;
-mod votes;
+mod settings;
 
 #[cfg(test)]
 pub(crate) mod tests;
 
 pub use forecast::{Forecast, forecast};
 pub use managed_keys::{ManagedKeys, is_managed, wishes};
-pub use name_resolution::name_warnings;
+pub use members::name_resolution::name_warnings;
 pub use report::{Blocker, Class, Report, State};
 
 use crate::change::{Plan, Proposed};
 use crate::desired::{DesiredCluster, DesiredNode, Drift};
 use crate::observed::ObservedCluster;
 use crate::removed_nodes::{in_effect, leaving};
-use baseline::{Baseline, StartingState};
+use baseline::{Baseline, StartingState, away_nodes};
 use forecast::Motive;
+use links::shared_nic;
+use members::{create, join, preflight, recover, remove};
 use report::Obstacle;
+use settings::{authkey, datacenter, transport};
 
 #[allow(deprecated, reason = "keeps the paths of the first release")]
 #[doc(hidden)]

@@ -3,13 +3,21 @@
 
 use std::collections::BTreeSet;
 
+use super::baseline::away_nodes;
 use super::baseline::{Baseline, Member};
 use super::forecast::Motive;
+use super::links;
+use super::members::join;
+use super::members::remove;
+use super::members::votes;
+use super::qdevice;
 use super::report::Obstacle;
-use super::{
-    authkey, away_nodes, datacenter, full_restart, join, links, logging, qdevice, remove,
-    rolling_restart, totem, votes,
-};
+use super::settings::authkey;
+use super::settings::datacenter;
+use super::settings::full_restart;
+use super::settings::logging;
+use super::settings::rolling_restart;
+use super::settings::totem;
 use crate::change::{ConfText, Plan, Proposed};
 use crate::conf::{LoggingOptions, TotemOptions};
 use crate::datacenter::Traffic;

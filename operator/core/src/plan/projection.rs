@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::votes;
+use super::members::votes;
 use crate::change::{Action, ConfText, Course, Probe, Stage};
 use crate::conf::{Config, Document, values_at_start};
 use crate::datacenter::{DatacenterView, DatacenterWrite};

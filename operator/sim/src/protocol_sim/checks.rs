@@ -8,7 +8,7 @@ use super::world::{id, kind};
 use pvecm_core::ids::NodeId;
 use pvecm_core::protocol::{Message, Outcome, Phase, Record};
 
-use crate::votes::Votes;
+use crate::invariants::votes::Votes;
 
 const fn voted_to_start(phase: &Phase) -> bool {
     !matches!(phase, Phase::Prepared { .. } | Phase::GaveUp { .. } | Phase::Unwritten { .. })

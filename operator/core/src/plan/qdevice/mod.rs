@@ -12,10 +12,10 @@ use std::net::IpAddr;
 
 use super::baseline::Baseline;
 use super::builder::PlanBuilder;
-use super::join::sealing_key;
 use super::managed_keys::ManagedKeys;
+use super::members::join::sealing_key;
+use super::members::votes;
 use super::report::{Blocker, Obstacle};
-use super::votes;
 use crate::change::{Action, Plan, Proposed};
 use crate::conf::{Config, Node, QuorumDevice, edit};
 use crate::desired::DesiredCluster;

@@ -147,7 +147,7 @@ fn reached_at(
 }
 
 fn serves<'a>(witness: &HostName, view: &'a WitnessView) -> Result<&'a Authority, Obstacle> {
-    crate::plan::membership::check_readable(witness, view.unreadable.as_deref())?;
+    crate::plan::baseline::membership::check_readable(witness, view.unreadable.as_deref())?;
     if !view.connected {
         let message = format!("the agent on the witness {witness} is not connected");
         return Obstacle::stop(Blocker::HostNotConnected, message);

@@ -1,0 +1,18 @@
+//! A plan: numbered, immutable, and split into stages that are each safe for the whole cluster.
+//!
+//! The planner makes a [`Plan`]`<`[`Proposed`]`>`, the safety checks (guards) turn it into a
+//! [`Plan`]`<`[`Proven`]`>`, and only that one can be sent to the hosts. Agents carry out its
+//! [`Stage`]s. A stage's group is the set of members whose agents agree on it over a corosync
+//! process group (CPG).
+
+mod action;
+mod plan;
+mod probe;
+mod stage;
+mod tombstone;
+
+pub use action::Action;
+pub use plan::{MOST_RESTARTS, Parent, Plan, Proposed, Proven};
+pub use probe::Probe;
+pub use stage::{ConfText, Course, Risk, Stage, StageResult};
+pub use tombstone::Tombstone;

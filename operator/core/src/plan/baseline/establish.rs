@@ -1,0 +1,486 @@
+//! Establishes the state that a plan starts from: no cluster, or one whose members all report the
+//! same.
+//!
+//! Planning stops here if a host is unreachable, inconsistent or has an invalid file, and the
+//! message names that host. Only names, IDs and hosts are read from the spec.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::away_nodes;
+use super::current_config::KnownConfigs;
+use super::membership;
+use crate::change::ConfText;
+use crate::conf::{Config, Document};
+use crate::desired::{DesiredCluster, DesiredNode};
+use crate::drift::HostDrift;
+use crate::ids::{HostName, NodeId, NodeName};
+use crate::observed::{Claim, HostView, ObservedCluster};
+use crate::plan::is_managed;
+use crate::plan::members::recover;
+use crate::plan::report::{Blocker, Obstacle};
+use crate::qdevice::WitnessView;
+use crate::removed_nodes::{has_left, leaving};
+
+/// The state to plan from.
+#[derive(Debug)]
+pub enum StartingState<'a> {
+    /// All hosts of the spec are connected, and none has any cluster state.
+    Empty(Vec<Member<'a>>),
+    /// A consistent cluster.
+    Cluster(Box<Baseline<'a>>),
+}
+
+/// A node of the spec with its host's report.
+#[derive(Debug, Clone, Copy)]
+pub struct Member<'a> {
+    pub node: &'a DesiredNode,
+    pub view: &'a HostView,
+}
+
+/// A consistent cluster: its current configuration and its members.
+#[derive(Debug)]
+pub struct Baseline<'a> {
+    pub conf: ConfText,
+    pub document: Document,
+    pub config: Config,
+    /// All nodes in the nodelist except `unstarted`, including those that leave.
+    pub members: BTreeMap<NodeId, Member<'a>>,
+    /// A node that is in the nodelist but has no cluster state. Its join was interrupted, or its
+    /// machine was reinstalled.
+    pub unstarted: Option<(NodeId, Member<'a>)>,
+    /// The members that are no longer in the spec.
+    pub leaving: BTreeSet<NodeId>,
+    /// The leaving members that have stopped or are declared dead. They take part in no stage.
+    pub stopped: BTreeSet<NodeId>,
+    /// The members that are declared away and unreachable. They take part in no stage.
+    pub away: BTreeSet<NodeId>,
+    /// The hosts that are no longer in the nodelist but still have cluster state.
+    pub gone: Vec<Member<'a>>,
+    /// The members that have differed from the current configuration for some time.
+    pub drifted: BTreeMap<HostName, MemberDrift>,
+    /// The cluster has lost quorum because the votes of dead nodes are missing.
+    pub is_lost: bool,
+}
+
+/// The places in which a member differs from /etc/pve.
+#[derive(Debug, Clone, Copy)]
+pub struct MemberDrift {
+    /// The file on its disk differs.
+    pub disk: bool,
+    /// Its running corosync differs.
+    pub daemon: bool,
+}
+
+/// Determines the starting state, including leaving nodes. Fails if the reports are inconsistent.
+pub fn establish<'a>(
+    desired: &'a DesiredCluster,
+    leaving: &'a [DesiredNode],
+    observed: &'a ObservedCluster,
+) -> Result<StartingState<'a>, Obstacle> {
+    let known = known(desired, leaving, observed);
+    if known.iter().all(|member| member.view.is_empty()) {
+        // An unreachable host may already run the cluster, and a second one must not be created.
+        let connected = desired.nodes.iter().map(|node| present(node, observed));
+        return Ok(StartingState::Empty(connected.collect::<Result<_, _>>()?));
+    }
+    let mut configs = KnownConfigs::read(&known);
+    let (document, config, conf) = configs
+        .reference(&desired.name, &known)
+        .map_err(|missing| membership::first_unreadable(&known).unwrap_or(missing))?;
+    let foreign_or_invalid = |member: &Member<'a>| {
+        configs
+            .foreign_or_invalid(&desired.name, member)
+            .filter(|_| counts(desired, &config, member))
+    };
+    if let Some(why) = known.iter().find_map(foreign_or_invalid) {
+        return Err(why);
+    }
+    refuse_unlisted(desired.nodes.iter().chain(leaving), &config)?;
+    membership::check_split_brain(&config, &known)?;
+    let (mut members, away) = members(desired, observed, &config)?;
+    let unstarted = unstarted(&mut members);
+    let mut gone = gone(desired, leaving, observed, &config);
+    gone.retain(|member| configs.foreign_or_invalid(&desired.name, member).is_none());
+    let leavers = leavers(leaving, observed, &config)?;
+    let leaving = leavers.keys().copied().collect();
+    let is_down =
+        |view: &HostView| view.running_version.is_none() || view.declared_dead().is_some();
+    let stopped = leavers.iter().filter(|(_, member)| is_down(member.view));
+    let stopped = stopped.map(|(id, _)| *id).collect();
+    members.extend(leavers);
+    let mut baseline = Baseline {
+        conf,
+        document,
+        config,
+        members,
+        unstarted,
+        leaving,
+        stopped,
+        away,
+        gone,
+        drifted: BTreeMap::new(),
+        is_lost: false,
+    };
+    refuse_living(&baseline, observed.witness.as_ref())?;
+    away_nodes::refuse_connected(&baseline)?;
+    membership::check_reports_current(&baseline)?;
+    baseline.up().try_for_each(|(_, member)| agrees(&baseline, member))?;
+    membership::check_complete(&baseline)?;
+    baseline.drifted = drifted_members(desired, &baseline);
+    baseline.is_lost = recover::is_due(&baseline);
+    let listed: BTreeSet<_> = baseline.up().map(|(id, _)| *id).collect();
+    baseline.up().try_for_each(|(id, member)| is_healthy(&baseline, (*id, member), &listed))?;
+    Ok(StartingState::Cluster(Box::new(baseline)))
+}
+
+/// Returns the desired and leaving nodes whose hosts have a report.
+fn known<'a>(
+    desired: &'a DesiredCluster,
+    leaving: &'a [DesiredNode],
+    observed: &'a ObservedCluster,
+) -> Vec<Member<'a>> {
+    let nodes = desired.nodes.iter().chain(leaving);
+    nodes.filter_map(|node| Some(Member { node, view: view(node, observed)? })).collect()
+}
+
+/// Whether a plan has to wait for a host: it is in the spec, or it is a listed member that is not
+/// dead. An invalid or foreign file on any other host blocks nothing.
+fn counts(desired: &DesiredCluster, config: &Config, Member { node, view }: &Member<'_>) -> bool {
+    let is_named = |name: &NodeName| *name == node.name;
+    let is_listed = config.nodes.iter().any(|listed| is_named(&listed.name));
+    desired.nodes.iter().any(|wanted| is_named(&wanted.name))
+        || is_listed && view.declared_dead().is_none()
+}
+
+/// Returns warnings about removed hosts that the operator ignores because their corosync.conf is
+/// invalid or belongs to another cluster.
+pub fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
+    let leaving = leaving(desired, observed);
+    if leaving.is_empty() {
+        return Vec::new();
+    }
+    let known = known(desired, &leaving, observed);
+    let mut configs = KnownConfigs::read(&known);
+    let Ok((_, config, _)) = configs.reference(&desired.name, &known) else { return Vec::new() };
+    let lives = |member: &&Member<'_>| member.view.declared_dead().is_none();
+    let left = known.iter().filter(lives).filter(|member| !counts(desired, &config, member));
+    let foreign_or_invalid =
+        left.filter_map(|member| configs.foreign_or_invalid(&desired.name, member));
+    let remark = |why: Obstacle| {
+        format!(
+            "{}; the host is no longer in the nodelist, so the operator ignores it; correct or \
+             remove the file",
+            why.message
+        )
+    };
+    foreign_or_invalid.map(remark).collect()
+}
+
+impl<'a> Baseline<'a> {
+    /// The members that run.
+    pub fn up(&self) -> impl Iterator<Item = (&NodeId, &Member<'a>)> {
+        self.members.iter().filter(|(id, _)| !self.stopped.contains(id) && !self.away.contains(id))
+    }
+
+    /// Whether a node is declared dead.
+    pub fn is_dead(&self, id: NodeId) -> bool {
+        self.members.get(&id).is_some_and(|member| member.view.declared_dead().is_some())
+    }
+}
+
+/// Returns the report of a node's host, if the host exists.
+pub fn view<'a>(node: &DesiredNode, observed: &'a ObservedCluster) -> Option<&'a HostView> {
+    observed.hosts.get(&node.host)
+}
+
+/// Returns a node with its report, if its host exists, is connected and matches the spec.
+pub fn present<'a>(
+    node: &'a DesiredNode,
+    observed: &'a ObservedCluster,
+) -> Result<Member<'a>, Obstacle> {
+    let host = &node.host;
+    let Some(view) = view(node, observed) else {
+        return Obstacle::stop(
+            Blocker::HostMissing,
+            format!("there is no PveHost {host}, which the spec names for node {}", node.name),
+        );
+    };
+    if let Claim::Other(owner) = &view.claim {
+        return Obstacle::stop(
+            Blocker::HostClaimed,
+            format!("{host} belongs to the PveCluster {owner}"),
+        );
+    }
+    if view.witness {
+        let message = format!("{host} is a witness and cannot be a node of the cluster");
+        return Obstacle::stop(Blocker::HostIsWitness, message);
+    }
+    membership::check_readable(host, view.unreadable.as_deref())?;
+    if !view.connected {
+        return Obstacle::stop(
+            Blocker::HostNotConnected,
+            format!("the agent on {host} is not connected"),
+        );
+    }
+    if view.hostname != node.name.as_str() {
+        let message = format!(
+            "{host} has the host name `{}`, but the spec names this node `{}`; restore the name \
+             of a renamed member, or correct the spec",
+            view.hostname, node.name
+        );
+        return Obstacle::stop(Blocker::NameMismatch, message);
+    }
+    Ok(Member { node, view })
+}
+
+/// Refuses members that the spec never named, such as one that joined manually or was missed during
+/// adoption. They look like nodes to remove, but no removal was requested (see
+/// [`crate::removed_nodes`]).
+fn refuse_unlisted<'a>(
+    known: impl Iterator<Item = &'a DesiredNode>,
+    config: &Config,
+) -> Result<(), Obstacle> {
+    let known: BTreeSet<&NodeName> = known.map(|node| &node.name).collect();
+    let unlisted = config.nodes.iter().filter(|node| !known.contains(&node.name));
+    let names: Vec<_> = unlisted.map(|node| node.name.to_string()).collect();
+    if names.is_empty() {
+        return Ok(());
+    }
+    let names = names.join(", ");
+    let message = format!(
+        "the cluster has unmanaged members: {names}; add them to the spec with a PveHost each, or \
+         remove them by hand (the operator only removes nodes that it has managed)"
+    );
+    Obstacle::stop(Blocker::MemberNotManaged, message)
+}
+
+/// Returns the desired nodes that are in the nodelist, and the IDs of those that are away.
+fn members<'a>(
+    desired: &'a DesiredCluster,
+    observed: &'a ObservedCluster,
+    config: &Config,
+) -> Result<(BTreeMap<NodeId, Member<'a>>, BTreeSet<NodeId>), Obstacle> {
+    let (mut members, mut away) = (BTreeMap::new(), BTreeSet::new());
+    let listed: BTreeMap<_, _> = config.nodes.iter().map(|listed| (&listed.name, listed)).collect();
+    for node in &desired.nodes {
+        let Some(listed) = listed.get(&node.name) else { continue };
+        let (member, is_away) = away_nodes::member(node, observed)?;
+        away.extend(is_away.then_some(listed.id));
+        members.insert(listed.id, member);
+        if let Some(wanted) = node.node_id.filter(|wanted| *wanted != listed.id) {
+            let message = format!(
+                "{} has node ID {}, but the spec has {wanted}; changing it is not supported yet",
+                node.name, listed.id
+            );
+            return Obstacle::stop(Blocker::NodeIdChangeNotSupported, message);
+        }
+    }
+    Ok((members, away))
+}
+
+/// Removes and returns the only member without cluster state. An interrupted join never leaves more
+/// than one.
+fn unstarted<'a>(members: &mut BTreeMap<NodeId, Member<'a>>) -> Option<(NodeId, Member<'a>)> {
+    let mut empty = members.iter().filter(|(_, member)| member.view.is_empty()).map(|(id, _)| *id);
+    match (empty.next(), empty.next()) {
+        (Some(id), None) => members.remove_entry(&id),
+        (None, _) | (Some(_), Some(_)) => None,
+    }
+}
+
+/// Returns the leaving nodes that are still in the nodelist. Even a stopped node must be connected,
+/// because only its own agent can confirm that it has stopped.
+fn leavers<'a>(
+    leaving: &'a [DesiredNode],
+    observed: &'a ObservedCluster,
+    config: &Config,
+) -> Result<BTreeMap<NodeId, Member<'a>>, Obstacle> {
+    let listed = leaving.iter().filter_map(|node| {
+        let listed = config.nodes.iter().find(|listed| listed.name == node.name)?;
+        Some((listed.id, node))
+    });
+    let member = |(id, node): (NodeId, &'a DesiredNode)| {
+        let connected = present(node, observed);
+        let is_disconnected =
+            matches!(&connected, Err(why) if why.blocker == Blocker::HostNotConnected);
+        match view(node, observed).filter(|_| is_disconnected) {
+            Some(view) if view.declared_dead().is_some() => Ok((id, Member { node, view })),
+            Some(_) => {
+                let message = format!(
+                    "{} is to leave, but its agent is not connected, so it may still be running; \
+                     start the agent, add the node to the spec again, or declare it dead \
+                     (`kubectl pvecm host dead`)",
+                    node.host
+                );
+                Obstacle::stop(Blocker::HostNotConnected, message)
+            }
+            None => Ok((id, connected?)),
+        }
+    };
+    listed.map(member).collect()
+}
+
+/// Refuses to continue if a machine that was declared dead is reachable, since the declaration can
+/// be wrong. This checks its agent, its corosync links and its connection to the witness.
+fn refuse_living(baseline: &Baseline<'_>, witness: Option<&WitnessView>) -> Result<(), Obstacle> {
+    let dead = baseline.stopped.iter().filter_map(|id| Some((*id, baseline.members.get(id)?)));
+    for (id, Member { node, view }) in dead {
+        let Some(because) = view.declared_dead() else { continue };
+        let host = &node.host;
+        let refuse = |evidence: String| {
+            let message = format!(
+                "{host} is declared dead ({because}), but {evidence}; power it off, or withdraw \
+                 the declaration"
+            );
+            Obstacle::stop(Blocker::DeadIsSeen, message)
+        };
+        if view.connected {
+            return refuse("its agent is connected".to_owned());
+        }
+        if let Some(evidence) = corosync_evidence(baseline, id) {
+            return refuse(evidence);
+        }
+        if witness.is_some_and(|witness| witness.hears(view)) {
+            return refuse("it is connected to the witness".to_owned());
+        }
+    }
+    Ok(())
+}
+
+/// Describes the evidence that corosync runs on a node, as the running members report it.
+pub fn corosync_evidence(baseline: &Baseline<'_>, id: NodeId) -> Option<String> {
+    let links = baseline.config.links();
+    // A host without a running corosync reports no link faults, which does not mean "connected".
+    let mut running = baseline.up().filter(|(_, member)| member.view.running_version.is_some());
+    running.find_map(|(_, Member { node, view })| {
+        if view.members.contains(&id) {
+            return Some(format!("{} has it in the membership", node.host));
+        }
+        let link = links.iter().find(|link| !view.link_faults.contains(&(**link, id)))?;
+        Some(format!("link {link} from {} to it is connected", node.host))
+    })
+}
+
+/// Returns the hosts that are not in the nodelist but still have cluster state. They are leaving,
+/// or were added to the spec again before their removal finished. A host that cannot act now is
+/// skipped, because its vote no longer counts.
+fn gone<'a>(
+    desired: &'a DesiredCluster,
+    leaving: &'a [DesiredNode],
+    observed: &'a ObservedCluster,
+    config: &Config,
+) -> Vec<Member<'a>> {
+    let listed: BTreeSet<_> = config.nodes.iter().map(|listed| &listed.name).collect();
+    let off = |node: &&DesiredNode| !listed.contains(&node.name);
+    let back = desired.nodes.iter().filter(off).filter(|node| has_left(node, observed));
+    let off = leaving.iter().filter(off).chain(back);
+    let here = off.filter_map(|node| present(node, observed).ok());
+    here.filter(|member| !member.view.is_empty()).collect()
+}
+
+/// Checks that a member has the current configuration in /etc/pve, on its disk and in its daemon. A
+/// lasting difference (drift) on the disk or in the daemon is accepted, to be repaired, if some
+/// member runs the configuration of /etc/pve. Otherwise that configuration is not known to work.
+fn agrees(baseline: &Baseline<'_>, member: &Member<'_>) -> Result<(), Obstacle> {
+    let Member { node, view } = member;
+    let (host, version) = (&node.host, baseline.conf.version);
+    // corosync is not running on this host. Its files may be outdated too, but the administrator
+    // has to fix the reason why it exited.
+    if let Some(why) = &view.idle {
+        return Obstacle::stop(Blocker::NotQuorate, format!("{host}: {why}"));
+    }
+    let places = [("/etc/pve", &view.pmxcfs_file), (DISK, &view.disk_file)];
+    let has_drifted =
+        !view.drift.is_empty() && some_member_runs_config(baseline) && baseline.unstarted.is_none();
+    for (place, file) in places {
+        if has_drifted && place == DISK {
+            continue;
+        }
+        let difference = match file {
+            None if place != DISK && !view.pmxcfs_writable => {
+                format!(
+                    "{host} has an empty /etc/pve; start pve-cluster there if it is not running"
+                )
+            }
+            None => format!("{host} has no corosync.conf in {place}"),
+            Some(file) if file.digest != baseline.conf.digest => {
+                format!("the corosync.conf of {host} in {place} differs from version {version}")
+            }
+            Some(_) => continue,
+        };
+        return Obstacle::stop(Blocker::HostsDisagree, difference);
+    }
+    match view.running_version {
+        None => Obstacle::stop(Blocker::NotQuorate, format!("corosync is not running on {host}")),
+        Some(running) if running != version && !has_drifted => Obstacle::stop(
+            Blocker::HostsDisagree,
+            format!(
+                "{host} runs version {running} of corosync.conf, but the file has version \
+                 {version}"
+            ),
+        ),
+        Some(_) => Ok(()),
+    }
+}
+
+const DISK: &str = "/etc/corosync";
+
+fn some_member_runs_config(baseline: &Baseline<'_>) -> bool {
+    let version = Some(baseline.conf.version);
+    baseline.up().any(|(_, member)| member.view.running_version == version)
+}
+
+/// Returns the members whose disk or daemon differs from /etc/pve. An administrator may raise one
+/// daemon's log level through cmap. That is reported but not reverted, unless the spec sets the
+/// key.
+fn drifted_members(
+    desired: &DesiredCluster,
+    baseline: &Baseline<'_>,
+) -> BTreeMap<HostName, MemberDrift> {
+    let counts = |drift: &HostDrift| {
+        drift.is_running()
+            && (!drift.key.starts_with("logging.") || is_managed(desired, &drift.key))
+    };
+    let drift_of = |Member { node, view }: &Member<'_>| {
+        let disk = view.disk_file.as_ref().map(|file| file.digest) != Some(baseline.conf.digest);
+        let behind = view.running_version != Some(baseline.conf.version);
+        let daemon = behind || view.drift.iter().any(counts);
+        (disk || daemon).then(|| (node.host.clone(), MemberDrift { disk, daemon }))
+    };
+    baseline.up().map(|(_, member)| member).filter_map(drift_of).collect()
+}
+
+/// Checks that a member is quorate, sees all running members and can write /etc/pve. If quorum is
+/// lost, only the membership is checked.
+fn is_healthy(
+    baseline: &Baseline<'_>,
+    (id, member): (NodeId, &Member<'_>),
+    listed: &BTreeSet<NodeId>,
+) -> Result<(), Obstacle> {
+    let Member { node, view } = member;
+    let host = &node.host;
+    if !view.quorate && !baseline.is_lost {
+        return Obstacle::stop(Blocker::NotQuorate, format!("{host} is not quorate"));
+    }
+    if view.members != *listed {
+        let message = format!(
+            "{host} (node {id}) sees the nodes {}, but corosync.conf lists {}",
+            ids(&view.members),
+            ids(listed)
+        );
+        return Obstacle::stop(Blocker::NotQuorate, message);
+    }
+    let first = baseline.up().next().map(|(_, first)| (&first.node.host, &first.view.ring));
+    if let Some((other, _)) = first.filter(|(_, ring)| **ring != view.ring || view.ring.is_none()) {
+        let message = format!("{host} and {other} are in different memberships");
+        return Obstacle::stop(Blocker::HostsDisagree, message);
+    }
+    if !view.pmxcfs_writable && !baseline.is_lost {
+        return Obstacle::stop(Blocker::ReadOnly, format!("/etc/pve is not writable on {host}"));
+    }
+    Ok(())
+}
+
+fn ids(ids: &BTreeSet<NodeId>) -> String {
+    ids.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ")
+}

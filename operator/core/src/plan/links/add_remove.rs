@@ -1,0 +1,373 @@
+//! Adds, reconfigures, moves and removes the links of a running cluster.
+//!
+//! A link is only removed after every host has verified the remaining links (corosync.md 6.2, 6.3).
+//! The address of an existing link is never edited, because corosync rejects such a reload
+//! (corosync.md 5.2). Removals wait for moves, which may need those links to carry the traffic.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use super::addresses::{self, Owners};
+use super::migrate::{self, Fallback, Move};
+use crate::change::{Plan, Proposed};
+use crate::conf::{Config, IpVersion, LinkOptions, Node, edit};
+use crate::desired::{DesiredCluster, DesiredLink};
+use crate::ids::{LinkNumber, NodeId};
+use crate::link_quality::Limits;
+use crate::observed::ObservedCluster;
+use crate::plan::baseline::Baseline;
+use crate::plan::builder::PlanBuilder;
+use crate::plan::managed_keys::{ManagedKeys, node_key};
+use crate::plan::report::{Blocker, Obstacle};
+
+/// The difference between the desired links and the current ones.
+#[derive(Debug, Default)]
+pub struct Goal {
+    add: BTreeMap<LinkNumber, NewLink>,
+    options: BTreeMap<LinkNumber, LinkOptions>,
+    moves: BTreeMap<LinkNumber, Move>,
+    remove: BTreeSet<LinkNumber>,
+}
+
+#[derive(Debug)]
+struct NewLink {
+    addresses: BTreeMap<NodeId, String>,
+    options: LinkOptions,
+}
+
+/// Returns the quality limits that the spec sets for each link. A temporary link gets the limits of
+/// the link whose network it is in.
+pub fn limits(desired: &DesiredCluster, config: &Config) -> BTreeMap<LinkNumber, Limits> {
+    let stated = || desired.links.iter().filter_map(|link| Some((link, link.limits?)));
+    let is_in = |link: LinkNumber, wanted: &DesiredLink| {
+        let mut addresses = config.nodes.iter().filter_map(|node| node.addresses.get(&link));
+        let ip = addresses.find_map(|address| address.parse().ok());
+        wanted.network.zip(ip).is_some_and(|(network, ip): (_, IpAddr)| network.contains(&ip))
+    };
+    let of = |link: LinkNumber| {
+        let mut by_number = stated().filter(|(wanted, _)| wanted.number == link);
+        let by_network = || stated().find(|(wanted, _)| is_in(link, wanted));
+        Some((link, by_number.next().or_else(by_network)?.1))
+    };
+    if stated().next().is_none() {
+        return BTreeMap::new();
+    }
+    config.links().into_iter().filter_map(of).collect()
+}
+
+/// A plan and the summaries of the remaining link changes.
+pub struct Planned {
+    pub plan: Plan<Proposed>,
+    pub later: Vec<String>,
+}
+
+impl Goal {
+    pub fn is_empty(&self) -> bool {
+        let Self { add, options, moves, remove } = self;
+        add.is_empty() && options.is_empty() && moves.is_empty() && remove.is_empty()
+    }
+
+    /// Whether a new address is of a family that this `ip_version` excludes.
+    pub fn needs_other_ip_version(&self, version: IpVersion) -> bool {
+        let added = self.add.values().map(|new| &new.addresses);
+        let new = added.chain(self.moves.values().map(Move::addresses)).flat_map(BTreeMap::values);
+        new.filter_map(|address| address.parse::<IpAddr>().ok()).any(|address| match version {
+            IpVersion::Ipv4 => address.is_ipv6(),
+            IpVersion::Ipv6 => address.is_ipv4(),
+            IpVersion::Ipv4Then6 | IpVersion::Ipv6Then4 => false,
+        })
+    }
+
+    /// Returns the corosync.conf keys that it changes.
+    pub fn differing_keys(&self, baseline: &Baseline<'_>) -> ManagedKeys {
+        let Self { add, options, moves, remove } = self;
+        let mut keys = ManagedKeys::new();
+        let added = add.iter().map(|(link, new)| (*link, &new.addresses));
+        let moved = moves.iter().map(|(link, to)| (*link, to.addresses()));
+        for (link, addresses) in added.chain(moved) {
+            let nodes = baseline.config.nodes.iter();
+            let changed = nodes.filter_map(|node| Some((node, addresses.get(&node.id)?)));
+            let changed =
+                changed.filter(|(node, wanted)| node.addresses.get(&link) != Some(wanted));
+            keys.extend(changed.map(|(node, wanted)| (address(node, link), Some(wanted.clone()))));
+        }
+        for link in remove {
+            keys.extend(baseline.config.nodes.iter().map(|node| (address(node, *link), None)));
+        }
+        let ports = moves.iter().filter_map(|(link, to)| {
+            Some((*link, LinkOptions { port: Some(to.port()?), ..LinkOptions::default() }))
+        });
+        let added = add.iter().map(|(link, new)| (*link, new.options));
+        for (link, options) in options.iter().map(|(l, o)| (*l, *o)).chain(added).chain(ports) {
+            let pairs = options.pairs().into_iter();
+            keys.extend(pairs.map(|(k, v)| (format!("totem.interface[{link}].{k}"), Some(v))));
+        }
+        keys
+    }
+
+    /// Describes the change for the report.
+    pub fn summary(&self) -> String {
+        capitalized(&self.phrases().join(", "))
+    }
+
+    /// Describes each part of the change in a lowercase phrase.
+    fn phrases(&self) -> Vec<String> {
+        let only_priority =
+            |o: &LinkOptions| *o == LinkOptions { priority: o.priority, ..LinkOptions::default() };
+        let options = if self.options.values().all(only_priority) { "priority" } else { "options" };
+        let add = named("add", self.add.keys());
+        let options = named(&format!("change the {options} of"), self.options.keys());
+        let remove = named("remove", self.remove.iter());
+        let moves = self.moves.iter().map(|(link, to)| format!("move link {link} to {to}"));
+        add.into_iter().chain(options).chain(moves).chain(remove).collect()
+    }
+}
+
+fn capitalized(phrase: &str) -> String {
+    let mut chars = phrase.chars();
+    chars.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(chars).collect()
+}
+
+fn address(node: &Node, link: LinkNumber) -> String {
+    node_key(node.name.as_str(), &format!("ring{link}_addr"))
+}
+
+/// Compares the links in the spec with those in the file.
+pub fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<Goal, Obstacle> {
+    let current = baseline.config.links();
+    let wanted = wanted_links(desired, &current);
+    let mut goal =
+        Goal { remove: current.difference(&wanted).copied().collect(), ..Goal::default() };
+    let mut owners = Owners::of(&baseline.config);
+    for link in current.intersection(&wanted) {
+        let to = migrate::wanted(desired, baseline, *link, &mut owners)?;
+        goal.moves.extend(to.map(|to| (*link, to)));
+        let changed = options(desired, *link).beyond(baseline.config.link_options(*link));
+        let live = LinkOptions { port: None, ..changed };
+        if live != LinkOptions::default() {
+            goal.options.insert(*link, live);
+        }
+    }
+    for link in wanted.difference(&current) {
+        let addresses = new_addresses(desired, baseline, *link, &mut owners)?;
+        goal.add.insert(*link, NewLink { addresses, options: options(desired, *link) });
+    }
+    Ok(goal)
+}
+
+/// Plans the next step towards the goal.
+pub fn plan(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    baseline: &Baseline<'_>,
+    goal: Goal,
+) -> Result<Planned, Obstacle> {
+    let (now, fallback, later) = first(goal, baseline)?;
+    may_remove(&now, baseline)?;
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    stages(desired, &now, fallback, &mut builder)?;
+    let members = crate::plan::hosts(baseline.up().map(|(_, member)| member.node));
+    let plan = builder.finish(format!("{} (on {members})", now.summary()));
+    Ok(Planned { plan, later: later.phrases().iter().map(|phrase| capitalized(phrase)).collect() })
+}
+
+/// Splits the link changes into the part for this plan, the link that carries the traffic during
+/// its move, and the rest. Links move one at a time, after additions and before removals, so that
+/// the most links are available.
+fn first(goal: Goal, baseline: &Baseline<'_>) -> Result<(Goal, Option<Fallback>, Goal), Obstacle> {
+    let Goal { add, options, mut moves, remove } = goal;
+    if moves.is_empty() {
+        return Ok((Goal { add, options, moves, remove }, None, Goal::default()));
+    }
+    if !add.is_empty() || !options.is_empty() {
+        let now = Goal { add, options, ..Goal::default() };
+        return Ok((now, None, Goal { moves, remove, ..Goal::default() }));
+    }
+    let fallback = moves.keys().find_map(|link| Some((*link, migrate::fallback(baseline, *link)?)));
+    let taken = fallback.and_then(|(link, fallback)| Some((fallback, link, moves.remove(&link)?)));
+    if let Some((fallback, link, to)) = taken {
+        let now = Goal { moves: BTreeMap::from([(link, to)]), ..Goal::default() };
+        return Ok((now, Some(fallback), Goal { moves, remove, ..Goal::default() }));
+    }
+    if !remove.is_empty() {
+        let now = Goal { remove, ..Goal::default() };
+        return Ok((now, None, Goal { moves, ..Goal::default() }));
+    }
+    let moves = Goal { moves, ..Goal::default() }.phrases().join(", ");
+    let message = format!(
+        "cannot {moves}: links 1 to 7 are in use, and no other link connects every pair of nodes \
+         during the move; repair or remove another link first"
+    );
+    Obstacle::stop(Blocker::NoSpareLink, message)
+}
+
+/// Adds the stages of one plan.
+fn stages(
+    desired: &DesiredCluster,
+    goal: &Goal,
+    fallback: Option<Fallback>,
+    builder: &mut PlanBuilder<'_>,
+) -> Result<(), Obstacle> {
+    let mut connected = builder.links().clone();
+    let Goal { add, options, moves, remove } = goal;
+    if !add.is_empty() {
+        connected.extend(add.keys());
+        let summary = format!("Add {} on every node", list(add.keys()));
+        let token = builder.config().token_in_force_millis();
+        // With link 0, the token timeout grows with the number of nodes (corosync.md 6.2). Only
+        // compensate for that if the file sets `token`. A pinned default would become too short
+        // when nodes leave.
+        let is_set = builder.config().totem.token_millis.is_some();
+        builder.write(summary, &connected, |document| {
+            let document = add.iter().try_fold(document.clone(), |document, (link, new)| {
+                edit::add_link(&document, *link, &new.addresses, &new.options)
+            })?;
+            if is_set { edit::hold_token(&document, token) } else { Ok(document) }
+        })?;
+        builder.follow_token(token, &connected)?;
+    }
+    if !options.is_empty() {
+        let each =
+            options.iter().map(|(link, options)| format!("link {link} {}", descriptions(*options)));
+        let summary = format!("Set {}", each.collect::<Vec<_>>().join(", "));
+        builder.write(summary, &connected, |document| {
+            options.iter().try_fold(document.clone(), |document, (link, options)| {
+                edit::set_link_options(&document, *link, options)
+            })
+        })?;
+    }
+    for ((link, to), fallback) in moves.iter().zip(fallback) {
+        migrate::stages((*link, to, fallback), builder)?;
+    }
+    if !remove.is_empty() {
+        connected.retain(|link| !remove.contains(link));
+        let summary = format!("Remove {} from every node", list(remove.iter()));
+        // Without link 0 the timeout does not grow with the nodes, so the file must contain the
+        // total.
+        let token = builder.config().token_in_force_millis();
+        let quick = migrate::left_quick(desired, builder.config(), remove);
+        builder.write(summary, &connected, |document| {
+            let mut links = remove.iter();
+            let document = links
+                .try_fold(document.clone(), |document, link| edit::remove_link(&document, *link))?;
+            let document = quick
+                .into_iter()
+                .try_fold(document, |document, link| edit::unset_ping_interval(&document, link))?;
+            edit::hold_token(&document, token)
+        })?;
+    }
+    Ok(())
+}
+
+/// Returns the current links that connect every pair of nodes.
+pub fn connected(baseline: &Baseline<'_>) -> BTreeSet<LinkNumber> {
+    let mut links = baseline.config.links();
+    links.retain(|link| faults(baseline, *link).next().is_none());
+    links
+}
+
+/// Refuses if one of these links is not connected between some pair of nodes.
+pub fn refuse_faults(
+    baseline: &Baseline<'_>,
+    links: &BTreeSet<LinkNumber>,
+) -> Result<(), Obstacle> {
+    match links.iter().find_map(|link| faults(baseline, *link).next()) {
+        Some(fault) => Obstacle::stop(Blocker::LinkNotConnected, fault),
+        None => Ok(()),
+    }
+}
+
+fn faults<'g>(baseline: &'g Baseline<'_>, link: LinkNumber) -> impl Iterator<Item = String> + 'g {
+    baseline.up().flat_map(move |(_, member)| {
+        let is_up = |to: &NodeId| {
+            !baseline.stopped.contains(to)
+                && !baseline.away.contains(to)
+                && baseline.unstarted.is_none_or(|(id, _)| id != *to)
+        };
+        let faults = member.view.link_faults.iter();
+        let faults = faults.filter(move |(faulty, to)| *faulty == link && is_up(to));
+        faults.map(move |(_, to)| {
+            let name = baseline
+                .members
+                .get(to)
+                .map_or_else(|| to.to_string(), |m| m.node.host.to_string());
+            format!("link {link} from {} to {name} is not connected", member.node.host)
+        })
+    })
+}
+
+/// Returns the desired links. A list of links in the spec is complete. Without one, node addresses
+/// can add a link but never remove one.
+fn wanted_links(desired: &DesiredCluster, current: &BTreeSet<LinkNumber>) -> BTreeSet<LinkNumber> {
+    if !desired.links.is_empty() {
+        return desired.links.iter().map(|link| link.number).collect();
+    }
+    let stated = desired.nodes.iter().flat_map(|node| node.addresses.keys().copied());
+    current.iter().copied().chain(stated).collect()
+}
+
+pub fn options(desired: &DesiredCluster, link: LinkNumber) -> LinkOptions {
+    let wanted = desired.links.iter().find(|wanted| wanted.number == link);
+    wanted.map(|wanted| wanted.options).unwrap_or_default()
+}
+
+/// Describes the options that can change on a running link.
+fn descriptions(options: LinkOptions) -> String {
+    let LinkOptions { priority, ping_interval_millis, ping_timeout_millis, .. } = options;
+    let LinkOptions { ping_precision, pong_count, port: _, .. } = options;
+    let descriptions = [
+        priority.map(|v| format!("priority {v}")),
+        ping_interval_millis.map(|v| format!("ping interval {v} ms")),
+        ping_timeout_millis.map(|v| format!("ping timeout {v} ms")),
+        ping_precision.map(|v| format!("ping precision {v}")),
+        pong_count.map(|v| format!("pong count {v}")),
+    ];
+    descriptions.into_iter().flatten().collect::<Vec<_>>().join(", ")
+}
+
+fn new_addresses(
+    desired: &DesiredCluster,
+    baseline: &Baseline<'_>,
+    link: LinkNumber,
+    owners: &mut Owners,
+) -> Result<BTreeMap<NodeId, String>, Obstacle> {
+    let mut found = BTreeMap::new();
+    for (id, member) in &baseline.members {
+        let address = addresses::wanted(desired, *member, link)?;
+        owners.take(*member, &address)?;
+        found.insert(*id, address);
+    }
+    Ok(found)
+}
+
+/// Checks that the remaining links work before any is removed. An added link is verified in the
+/// stage that adds it.
+fn may_remove(goal: &Goal, baseline: &Baseline<'_>) -> Result<(), Obstacle> {
+    if goal.remove.is_empty() {
+        return Ok(());
+    }
+    let current = baseline.config.links();
+    let rest: BTreeSet<_> = current.difference(&goal.remove).copied().collect();
+    if goal.add.is_empty() && rest.is_disjoint(&connected(baseline)) {
+        let fault = rest.iter().find_map(|link| faults(baseline, *link).next()).unwrap_or_default();
+        let message = format!(
+            "cannot remove {}, because no other link works: {fault}",
+            list(goal.remove.iter())
+        );
+        return Obstacle::stop(Blocker::LastLink, message);
+    }
+    refuse_faults(baseline, &rest)
+}
+
+fn list<'l>(links: impl Iterator<Item = &'l LinkNumber>) -> String {
+    let numbers: Vec<_> = links.map(LinkNumber::to_string).collect();
+    let noun = if numbers.len() == 1 { "link" } else { "links" };
+    format!("{noun} {}", numbers.join(", "))
+}
+
+/// Formats an action on these links, or returns `None` if there are none.
+fn named<'l>(verb: &str, links: impl Iterator<Item = &'l LinkNumber>) -> Option<String> {
+    let mut links = links.peekable();
+    links.peek()?;
+    Some(format!("{verb} {}", list(links)))
+}

@@ -1,0 +1,8 @@
+//! Plans that change the links of a running cluster.
+
+mod add_remove;
+pub mod addresses;
+pub mod migrate;
+pub mod shared_nic;
+
+pub use add_remove::{Goal, Planned, connected, goal, limits, options, plan, refuse_faults};

@@ -1,0 +1,209 @@
+//! Plans how one node joins a running cluster.
+//!
+//! The authkey is sent first, then the nodelist is changed, and corosync starts last (pmxcfs.md 1).
+//! Once the nodelist names the joiner, its votes are expected but missing, so all preparation
+//! happens before that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::preflight;
+use super::votes;
+use crate::change::{Action, Plan, Proposed, Tombstone};
+use crate::conf::{NodeEntry, edit};
+use crate::desired::{DesiredCluster, DesiredNode};
+use crate::ids::{HostName, NodeId};
+use crate::observed::{HostView, ObservedCluster};
+use crate::plan::baseline::{Baseline, Member, present};
+use crate::plan::builder::PlanBuilder;
+use crate::plan::links;
+use crate::plan::links::addresses::{self, Owners};
+use crate::plan::qdevice;
+use crate::plan::report::{Blocker, Obstacle};
+use crate::plan::settings::authkey;
+use crate::quorum;
+
+/// Plans the join of a node that is not in the current nodelist.
+pub fn plan(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    baseline: &Baseline<'_>,
+    node: &DesiredNode,
+) -> Result<Plan<Proposed>, Obstacle> {
+    let joiner = present(node, observed)?;
+    let entry = entry(desired, (baseline, observed), joiner)?;
+    let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
+    links::refuse_faults(baseline, &baseline.config.links())?;
+    votes::refuse_options(desired, baseline)?;
+
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let (name, host, id) = (entry.name.clone(), node.host.clone(), entry.id);
+    qdevice::suspend(&mut builder, observed)?;
+    sweep(&mut builder, baseline, node);
+    send_authkey(&mut builder, baseline, (joiner, recipient));
+    let lent = lend(&mut builder, &entry)?;
+    let connected = baseline.config.links();
+    let summary = format!("Add {name} to the nodelist as node {id}");
+    builder.write(summary, &connected, |document| edit::add_node(document, &entry))?;
+    builder.start(format!("Start corosync and pmxcfs on {host}"), (id, host.clone()));
+    take_back(&mut builder, baseline, lent)?;
+    qdevice::restore(&mut builder, desired, observed)?;
+    Ok(builder.finish(format!("Join {host} to the cluster {}", desired.name)))
+}
+
+/// Describes a pending join for the report. The plan's summary starts with the same words.
+pub fn summary(node: &DesiredNode) -> String {
+    format!("Join {} to the cluster", node.host)
+}
+
+/// Plans the start of a node that is in the nodelist but has no cluster state yet.
+pub fn resume(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    (baseline, id, joiner): (&Baseline<'_>, NodeId, Member<'_>),
+) -> Result<Plan<Proposed>, Obstacle> {
+    preflight::refuse(&preflight::of_joiner(&joiner, baseline.members.values()))?;
+    let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
+    links::refuse_faults(baseline, &baseline.config.links())?;
+    votes::refuse_options(desired, baseline)?;
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    qdevice::suspend(&mut builder, observed)?;
+    // A rollback removes the node from the nodelist, and only one vote may change at a time.
+    votes::lower_to_one(&mut builder, id)?;
+    let host = joiner.node.host.clone();
+    send_authkey(&mut builder, baseline, (joiner, recipient));
+    let summary = format!("Start corosync and pmxcfs on {host}, already listed as node {id}");
+    builder.start_listed(summary, (id, host.clone()))?;
+    take_back(&mut builder, baseline, 0)?;
+    qdevice::restore(&mut builder, desired, observed)?;
+    Ok(builder
+        .finish(format!("Join {host} to the cluster {} (already in the nodelist)", desired.name)))
+}
+
+/// Returns the node's ID: the one in the spec, or else the lowest that is neither used nor
+/// specified.
+pub fn node_id(
+    desired: &DesiredCluster,
+    node: &DesiredNode,
+    taken: &[NodeId],
+) -> Result<NodeId, Obstacle> {
+    let others = desired.nodes.iter().filter(|other| other.name != node.name);
+    let reserved: BTreeSet<_> = others.filter_map(|other| other.node_id).collect();
+    if let Some(specified) = node.node_id {
+        if taken.contains(&specified) || reserved.contains(&specified) {
+            let message = format!(
+                "node ID {specified} for {} is in use or belonged to a removed node; omit \
+                 `nodeId` from the spec to get a free ID",
+                node.name
+            );
+            return Obstacle::stop(Blocker::NodeIdTaken, message);
+        }
+        return Ok(specified);
+    }
+    let free = |id: &NodeId| !taken.contains(id) && !reserved.contains(id);
+    let lowest = (1..=u32::from(u16::MAX)).filter_map(|id| NodeId::try_from(id).ok()).find(free);
+    lowest.ok_or_else(|| Obstacle::new(Blocker::NodeIdTaken, "there is no free node ID"))
+}
+
+/// Returns the public key with which secrets for a host are encrypted.
+pub fn sealing_key(host: &HostName, view: Option<&HostView>) -> Result<String, Obstacle> {
+    view.and_then(|view| view.sealing_key.clone()).ok_or_else(|| {
+        let message = format!(
+            "{host} has not yet published the public key that is needed to send it secrets"
+        );
+        Obstacle::new(Blocker::SealingKeyMissing, message)
+    })
+}
+
+/// Checks the join requirements and returns the joiner's nodelist entry. A node joins with at most
+/// one vote, and later changes add the rest.
+fn entry(
+    desired: &DesiredCluster,
+    (baseline, observed): (&Baseline<'_>, &ObservedCluster),
+    joiner: Member<'_>,
+) -> Result<NodeEntry, Obstacle> {
+    let mut faults = preflight::of_joiner(&joiner, baseline.members.values());
+    // The ID of a removed node is never reused, because its old machine may come back with it.
+    let retired = observed.tombstones().map(|tombstone| tombstone.node_id);
+    let taken: Vec<_> = baseline.members.keys().copied().chain(retired).collect();
+    let mut owners = Owners::of(&baseline.config);
+    let mut addresses = BTreeMap::new();
+    for link in baseline.config.links() {
+        let taken = addresses::wanted(desired, joiner, link).and_then(|address| {
+            owners.take(joiner, &address)?;
+            Ok(addresses.insert(link, address))
+        });
+        faults.extend(taken.err());
+    }
+    preflight::refuse(&faults)?;
+    Ok(NodeEntry {
+        name: joiner.node.name.clone(),
+        id: node_id(desired, joiner.node, &taken)?,
+        votes: joiner.node.votes.unwrap_or(1).min(1),
+        addresses,
+    })
+}
+
+/// Cleans up after an earlier node of the same name, in case that node failed during its removal.
+/// Its SSH keys would belong to another machine, and its guest IDs would be duplicated. A dead node
+/// normally keeps a restricted SSH key, to ask at boot whether it is still a member. That key is
+/// removed too, or the new machine would inherit it.
+fn sweep(builder: &mut PlanBuilder<'_>, baseline: &Baseline<'_>, node: &DesiredNode) {
+    let known = baseline.up().flat_map(|(_, member)| &member.view.tombstones);
+    let earlier = known.filter(|gone| gone.name == node.name);
+    if let Some(last) = earlier.max_by_key(|gone| gone.node_id) {
+        builder.sweep(&Tombstone { keeps_key: None, ..last.clone() });
+    }
+}
+
+fn send_authkey(
+    builder: &mut PlanBuilder<'_>,
+    baseline: &Baseline<'_>,
+    (joiner, recipient): (Member<'_>, String),
+) {
+    let to = joiner.node.host.clone();
+    let Some(sender) = baseline.members.values().next().map(|member| member.node.host.clone())
+    else {
+        return;
+    };
+    let summary = format!("Send the encrypted authkey from {sender} to {to}");
+    let actions = BTreeMap::from([
+        (sender, vec![Action::SealAuthkey { to: to.clone(), recipient }]),
+        (to, vec![Action::ReceiveAuthkey { generation: authkey::generation(baseline) }]),
+    ]);
+    builder.local(summary, actions);
+}
+
+/// Gives the member with the lowest ID temporary votes until the members have a majority without
+/// the joining node, which is in the nodelist before it runs. Returns the number of votes.
+fn lend(builder: &mut PlanBuilder<'_>, entry: &NodeEntry) -> Result<u32, Obstacle> {
+    let mut lent = 0;
+    loop {
+        let now = votes::of(builder.config());
+        let mut then = now.clone();
+        then.insert(entry.id, entry.votes);
+        if quorum::staying_are_quorate(&now, &then) {
+            return Ok(lent);
+        }
+        votes::step(builder, votes::lowest(&now), votes::Step::Lend)?;
+        lent += 1;
+    }
+}
+
+/// Removes the temporary votes of this join, and the extra vote that a first node is created with.
+fn take_back(
+    builder: &mut PlanBuilder<'_>,
+    baseline: &Baseline<'_>,
+    lent: u32,
+) -> Result<(), Obstacle> {
+    let before = votes::of(&baseline.config);
+    let Some((id, member)) = baseline.members.iter().next() else {
+        return Ok(());
+    };
+    let had = before.get(id).copied().unwrap_or(0);
+    let at_formation =
+        u32::from(baseline.members.len() == 1 && had == 2 && member.node.votes.unwrap_or(1) < 2);
+    for _ in 0..lent + at_formation {
+        votes::step(builder, Some(*id), votes::Step::TakeBack)?;
+    }
+    Ok(())
+}

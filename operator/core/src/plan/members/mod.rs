@@ -1,0 +1,9 @@
+//! Plans that change the members of a cluster or their votes.
+
+pub mod create;
+pub mod join;
+pub mod name_resolution;
+pub mod preflight;
+pub mod recover;
+pub mod remove;
+pub mod votes;

@@ -1,0 +1,342 @@
+//! Plans the removal of a member. It stops, the others remove it from the nodelist, and it archives
+//! its cluster files.
+//!
+//! The order matters. Removing a running node from the nodelist stalls all nodes for seconds
+//! (corosync.md 5.1). A node that archived its files first could not resume after a rollback. Once
+//! the node has stopped, its votes are expected but missing. So the others first get temporary
+//! votes if they would be left with only half.
+//!
+//! A host that becomes standalone ([`crate::separation`]) keeps its guests. It removes the cluster
+//! from its own database instead of archiving that database.
+
+use std::collections::BTreeSet;
+
+use super::preflight::guests_unknown;
+use super::votes;
+use crate::change::{Action, Plan, Proposed, Risk, Tombstone};
+use crate::desired::{DesiredCluster, Removal};
+use crate::ids::{HostName, NodeId};
+use crate::observed::{HostView, ObservedCluster};
+use crate::plan::baseline::{Baseline, Member};
+use crate::plan::builder::PlanBuilder;
+use crate::plan::ha;
+use crate::plan::qdevice;
+use crate::plan::report::{Blocker, Obstacle};
+use crate::plan::settings::authkey;
+use crate::references::{Reference, ReferenceKind};
+use crate::removed_nodes::{lacks_inventory, was_dead, was_removed_by_operator};
+use crate::separation::{goes_along, own_ids, separates};
+
+/// Whether a removal comes next. An interrupted join is finished first, because its vote is already
+/// missing. If a second vote is missing too, [`refuse`] reports that.
+pub fn is_due(baseline: &Baseline<'_>) -> bool {
+    !baseline.leaving.is_empty() && (baseline.unstarted.is_none() || !baseline.stopped.is_empty())
+}
+
+/// Describes the pending removals for the report. A plan's summary starts with the same words.
+pub fn later(baseline: &Baseline<'_>, now: Option<NodeId>) -> Vec<String> {
+    let others = baseline.leaving.iter().rev().filter(|id| Some(**id) != now);
+    let members = others.filter_map(|id| baseline.members.get(id));
+    members.map(|member| format!("Remove {} from the cluster", member.node.host)).collect()
+}
+
+/// Returns the node to remove next. A stopped node goes first, because its vote is already missing.
+/// Otherwise the highest ID goes, because the lowest IDs write corosync.conf and lead rollbacks.
+pub fn next(baseline: &Baseline<'_>) -> Option<NodeId> {
+    baseline.stopped.first().or(baseline.leaving.last()).copied()
+}
+
+/// Plans the removal of one member. Returns `None` if no member is leaving.
+pub fn plan(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    baseline: &Baseline<'_>,
+) -> Result<Option<Plan<Proposed>>, Obstacle> {
+    let leaver = next(baseline).and_then(|id| Some((id, *baseline.members.get(&id)?)));
+    let Some((id, Member { node, view })) = leaver else { return Ok(None) };
+    refuse(desired, baseline)?;
+    if lacks_inventory(view, observed) {
+        return Err(guests_unknown(&node.host, view));
+    }
+    if baseline.members.len() == 1 {
+        return dissolve(desired, observed, baseline, Member { node, view }).map(Some);
+    }
+    let alone = separates(desired, node, observed);
+    let cleaned = cleaned(desired, view);
+    refuse_references(&node.host, view, &cleaned, alone.is_some())?;
+    refuse_settings(&node.host, view, alone.is_some())?;
+    refuse_shared(&node.host, view, alone.as_ref())?;
+
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let is_dead = view.declared_dead().is_some();
+    let with_device = is_dead && qdevice::is_removed_with_dead_nodes(&builder, &node.host)?;
+    if with_device {
+        // The QDevice only returns after the last dead node is removed, so check all of them first.
+        let dead = baseline.stopped.iter().filter_map(|id| baseline.members.get(id));
+        for Member { node, view } in dead {
+            refuse_references(&node.host, view, &self::cleaned(desired, view), false)?;
+            refuse_settings(&node.host, view, false)?;
+        }
+    } else {
+        qdevice::suspend(&mut builder, observed)?;
+    }
+    let host = &node.host;
+    votes::lower_to_one(&mut builder, id)?;
+    // No vote is ever missing if the node is removed together with the QDevice or `two_node`.
+    let lacks_vote = !with_device && !votes::is_two_node_with_one_dead(baseline);
+    let lent = if lacks_vote {
+        votes::lend_without(&mut builder, id)?
+    } else {
+        votes::TemporaryVotes::default()
+    };
+    if !cleaned.is_empty() {
+        builder.clean((id, &node.name), cleaned);
+    }
+    let acts = !view.is_empty() && view.declared_dead().is_none();
+    if acts {
+        builder.stop(id, host, alone.clone());
+    }
+    let machine_id = view.machine_id.clone();
+    let keeps_key = view.declared_dead().map(|_because| authkey::generation(baseline));
+    let (name, lives_alone) = (node.name.clone(), alone.is_some());
+    let tombstone = Tombstone { name, node_id: id, machine_id, keeps_key, lives_alone };
+    if with_device {
+        builder.remove_with_device(&tombstone)?;
+        qdevice::stop_after_removal(&mut builder, observed);
+    } else {
+        builder.remove(&tombstone)?;
+    }
+    // Revoke the node's SSH key before its own cleanup. It may never answer again, and would then
+    // keep access to all other nodes.
+    builder.sweep(&tombstone);
+    if acts {
+        leave(&mut builder, host, alone.as_ref());
+    }
+    // A single remaining node keeps its temporary vote. Removing it would briefly cost quorum (see
+    // `votes`), it does no harm, and the next join needs it again.
+    if builder.config().nodes.len() > 1 {
+        votes::take_back(&mut builder, lent)?;
+    }
+    qdevice::restore(&mut builder, desired, observed)?;
+    // The controller counts failures by summary. A different summary keeps failures from before the
+    // host was declared dead from delaying its removal.
+    let dead = if is_dead { " (declared dead)" } else { "" };
+    let separation_suffix = alone.as_ref().map(separation_suffix).unwrap_or_default();
+    let plan = builder.finish(format!(
+        "Remove {host} from the cluster {}{dead}{separation_suffix}",
+        desired.name
+    ));
+    ha::with_ha_stages(plan, desired, baseline).map(Some)
+}
+
+/// Describes, for the plan's summary, a node that leaves to run standalone, including the storages
+/// that stay shared.
+fn separation_suffix(shared_storages: &BTreeSet<String>) -> String {
+    let names: Vec<_> = shared_storages.iter().cloned().collect();
+    match names.as_slice() {
+        [] => " and make it standalone".to_owned(),
+        some => format!(" and make it standalone (shared storages: {})", truncated_list(some)),
+    }
+}
+
+/// Plans the dissolution of a cluster with one member left. No other node can be affected.
+fn dissolve(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    baseline: &Baseline<'_>,
+    Member { node, view }: Member<'_>,
+) -> Result<Plan<Proposed>, Obstacle> {
+    if view.running_version.is_none() {
+        let message = format!("corosync is not running on {}, the last member", node.host);
+        return Obstacle::stop(Blocker::NotQuorate, message);
+    }
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let shared = view.inventory().map(|known| known.shared_storages.clone()).unwrap_or_default();
+    leave(&mut builder, &node.host, Some(&shared));
+    let message =
+        format!("Dissolve the cluster {} and make {} standalone", desired.name, node.host);
+    Ok(builder.finish(message))
+}
+
+/// Plans the rest of a removal that ended after the nodelist changed, because it was a manual edit
+/// or the host failed.
+pub fn finish_removal(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    baseline: &Baseline<'_>,
+    Member { node, view }: Member<'_>,
+) -> Result<Plan<Proposed>, Obstacle> {
+    if lacks_inventory(view, observed) {
+        return Err(guests_unknown(&node.host, view));
+    }
+    let alone = separates(desired, node, observed);
+    if !was_dead(view, observed) {
+        refuse_references(&node.host, view, &BTreeSet::new(), alone.is_some())?;
+    }
+    refuse_shared(&node.host, view, alone.as_ref())?;
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    leave(&mut builder, &node.host, alone.as_ref());
+    // The removal may have ended before it revoked the node's keys. This comes last, because a
+    // failure to clean up must not keep the host from leaving.
+    if let Some(tombstone) = own_tombstone(view, observed) {
+        builder.sweep(tombstone);
+    }
+    let mut plan = builder.finish(finish_summary(Member { node, view }));
+    if !was_removed_by_operator(view, observed) {
+        // With this risk the stage always waits for approval: see `approval::need_of_stages`.
+        for stage in &mut plan.stages {
+            stage.risk = Risk::NodeRestart;
+        }
+    }
+    Ok(plan)
+}
+
+/// Returns the members' record of this host's removal (tombstone), if the host took part in it.
+/// Returns `None` for a host that was removed as dead.
+fn own_tombstone<'a>(view: &HostView, observed: &'a ObservedCluster) -> Option<&'a Tombstone> {
+    let own = own_ids(view);
+    let mut living = observed.tombstones().filter(|gone| gone.keeps_key.is_none());
+    living.find(|gone| gone.name.as_str() == view.hostname && own.contains(&gone.node_id))
+}
+
+/// Describes the rest of an unfinished removal.
+pub fn finish_summary(gone: Member<'_>) -> String {
+    format!("Finish the removal of {} (no longer in the nodelist)", gone.node.host)
+}
+
+fn leave(builder: &mut PlanBuilder<'_>, host: &HostName, alone: Option<&BTreeSet<String>>) {
+    let (summary, action) = match alone {
+        None => (format!("Archive the cluster files on {host}"), Action::LeaveCluster {}),
+        Some(shared_storages) => (
+            format!("Remove the cluster and the other nodes from the database of {host}"),
+            Action::Separate { shared_storages: shared_storages.clone() },
+        ),
+    };
+    builder.leave(summary, host, action);
+}
+
+/// Refuses shared storage that the administrator has not accepted. Two clusters on one storage can
+/// destroy guest disks, because they share no locks and assign the same IDs (duties.md G31).
+fn refuse_shared(
+    host: &HostName,
+    view: &HostView,
+    accepted: Option<&BTreeSet<String>>,
+) -> Result<(), Obstacle> {
+    let Some((accepted, inventory)) = accepted.zip(view.inventory()) else { return Ok(()) };
+    let undeclared: Vec<_> = inventory.shared_storages.difference(accepted).cloned().collect();
+    if undeclared.is_empty() {
+        return Ok(());
+    }
+    let message = format!(
+        "{host} cannot become standalone while it shares these storages with the cluster: {}; \
+         give it its own storages (`nodes` in storage.cfg), or list them in `spec.sharedStorages` \
+         of the PveHost if both may use them",
+        truncated_list(&undeclared)
+    );
+    Obstacle::stop(Blocker::StorageShared, message)
+}
+
+/// Refuses to remove a node that guests or jobs refer to. Guest configurations would stay in the
+/// cluster under a node that no longer exists, and such jobs cannot be deleted (pve.md 4.1).
+fn refuse_references(
+    host: &HostName,
+    view: &HostView,
+    cleaned: &BTreeSet<Reference>,
+    is_standalone: bool,
+) -> Result<(), Obstacle> {
+    // The host has not reported its guests and references. `lacks_inventory` decides whether it may
+    // leave without that list.
+    let Some(inventory) = view.inventory() else { return Ok(()) };
+    let guests = inventory.guests.iter().filter(|_| !is_standalone).map(u32::to_string).collect();
+    let of = |kind: ReferenceKind| {
+        let left = inventory
+            .references
+            .difference(cleaned)
+            .filter(|one| !(is_standalone && goes_along(one)));
+        let those = left.filter(|reference| reference.kind == kind);
+        (kind.plural(), those.map(|reference| reference.name.clone()).collect())
+    };
+    let all: Vec<(&str, Vec<String>)> =
+        [("guests", guests)].into_iter().chain(ReferenceKind::ALL.map(of)).collect();
+    let named = all.iter().filter(|(_, names)| !names.is_empty());
+    let named: Vec<_> =
+        named.map(|(what, names)| format!("{what} {}", truncated_list(names))).collect();
+    if named.is_empty() {
+        return Ok(());
+    }
+    let guests = match view.declared_dead() {
+        None => "migrate or remove its guests".to_owned(),
+        // Guests cannot be migrated from a dead node. HA recovery also just moves their files.
+        Some(_because) => format!(
+            "move the files of its guests from /etc/pve/nodes/{} to the directory of another \
+             node, or remove them",
+            view.hostname
+        ),
+    };
+    let message = format!(
+        "{host} cannot leave while these refer to it: {}; {guests}, and remove the other \
+         references",
+        named.join("; ")
+    );
+    Obstacle::stop(Blocker::StillReferenced, message)
+}
+
+/// Without its exit node an EVPN zone has no external traffic, and a backup job of a removed node
+/// never runs.
+fn refuse_settings(host: &HostName, view: &HostView, separates: bool) -> Result<(), Obstacle> {
+    let settings = view.inventory().into_iter().flat_map(|all| all.blocking_settings(separates));
+    let settings: Vec<String> = settings.map(ToString::to_string).collect();
+    if settings.is_empty() {
+        return Ok(());
+    }
+    let message = format!(
+        "{host} cannot leave while these settings name it: {}; remove it from them and apply any \
+         SDN changes",
+        truncated_list(&settings)
+    );
+    Obstacle::stop(Blocker::StillReferenced, message)
+}
+
+/// Returns the references that the operator removes before the node stops: those that also name
+/// other nodes. An empty node list would mean all nodes, and an entry for this node alone may still
+/// be needed.
+fn cleaned(desired: &DesiredCluster, view: &HostView) -> BTreeSet<Reference> {
+    let references = view.inventory().into_iter().flat_map(|inventory| inventory.references);
+    let references = references.filter(|reference| reference.names_others);
+    match desired.rollout.removal {
+        Removal::CleanReferences => references.cloned().collect(),
+        Removal::RefuseIfReferenced => BTreeSet::new(),
+    }
+}
+
+/// Joins names for a message, and truncates a long list.
+fn truncated_list(names: &[String]) -> String {
+    const MOST: usize = 20;
+    let mut some: Vec<_> = names.iter().take(MOST).cloned().collect();
+    some.extend(names.len().checked_sub(MOST + 1).map(|more| format!("{} more", more + 1)));
+    some.join(", ")
+}
+
+fn refuse(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<(), Obstacle> {
+    votes::refuse_options(desired, baseline)?;
+    if baseline.leaving.len() == baseline.members.len() && !desired.dissolves {
+        let message =
+            "the spec keeps none of the current members; keep one until a new node has joined";
+        return Obstacle::stop(Blocker::NobodyStays, message);
+    }
+    let stopped = baseline.stopped.iter().filter_map(|id| baseline.members.get(id));
+    let missing = stopped.chain(baseline.unstarted.as_ref().map(|(_, member)| member));
+    let missing: Vec<_> = missing.collect();
+    // Removing a dead node costs no vote, however many of them are listed. A reinstalled node
+    // starts after they are removed.
+    let are_dead = baseline.stopped.iter().all(|id| baseline.is_dead(*id));
+    if missing.len() > 1 && !are_dead {
+        let hosts = crate::plan::hosts(missing.into_iter().map(|member| member.node));
+        let message = format!(
+            "a member cannot be removed while {hosts} are in the nodelist but not running; start \
+             all except one leaving node, or declare lost hosts dead (`kubectl pvecm host dead`)"
+        );
+        return Obstacle::stop(Blocker::NotQuorate, message);
+    }
+    ha::refuse_removal(desired, baseline)
+}

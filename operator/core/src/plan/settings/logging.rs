@@ -1,0 +1,35 @@
+//! Changes logging options in one stage. A reload applies them (corosync.md 5.6).
+
+use crate::change::{Plan, Proposed};
+use crate::conf::{LoggingOptions, edit};
+use crate::desired::DesiredCluster;
+use crate::observed::ObservedCluster;
+use crate::plan::baseline::Baseline;
+use crate::plan::builder::PlanBuilder;
+use crate::plan::report::Obstacle;
+
+/// Returns the desired options that differ from the file.
+pub fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> LoggingOptions {
+    desired.logging.beyond(baseline.config.logging)
+}
+
+/// Describes the change for the report.
+pub fn summary(goal: LoggingOptions) -> String {
+    format!("Set logging: {goal}")
+}
+
+/// Plans the change.
+pub fn plan(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+    baseline: &Baseline<'_>,
+    goal: LoggingOptions,
+) -> Result<Plan<Proposed>, Obstacle> {
+    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let links = builder.links().clone();
+    builder.write(format!("Set logging: {goal}"), &links, |document| {
+        edit::set_logging(document, &goal)
+    })?;
+    let members = crate::plan::hosts(baseline.up().map(|(_, member)| member.node));
+    Ok(builder.finish(format!("Set logging: {goal} (on {members})")))
+}

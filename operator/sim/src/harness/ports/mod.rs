@@ -1,0 +1,405 @@
+//! The agent's interfaces to its host (ports), implemented for one simulated process.
+//!
+//! The simulation may kill the process before and after each side effect. Its code then unwinds,
+//! but work that it handed to the kernel or to systemd continues.
+
+mod files;
+mod ha;
+mod qdevice;
+mod services;
+mod view;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use pvecm_agent::boot_check::BlockRecord;
+use pvecm_agent::ledger::Ledger;
+use pvecm_agent::ports::Host;
+use pvecm_agent::ports::{
+    Arrival, BootTime, Clock, Corosync, CorosyncError, CorosyncView, DeviceState, Disk, DiskFile,
+    InterfaceAddress, LedgerStore, Network, NetworkPath, PathSurvey, SshTrust, SystemInfo, Workers,
+};
+use pvecm_core::boot_check::Held;
+use pvecm_core::ids::{Digest, LinkNumber, NodeId};
+use pvecm_core::link_quality::{Measured, Pings};
+use pvecm_core::protocol::Attempt;
+use pvecm_core::root_keys::RootKey;
+use tokio::sync::oneshot;
+
+pub use files::rename;
+
+use crate::model::{Crash, Daemon, Shared, World};
+use crate::workload::features::Feature;
+
+/// The host interfaces (ports) of one simulated agent or boot check process.
+#[derive(Debug, Clone)]
+pub struct Port {
+    shared: Shared,
+    at: usize,
+    pid: u64,
+    is_boot_check: bool,
+}
+
+impl Port {
+    /// Creates the host interfaces of a simulated agent process.
+    #[must_use]
+    pub const fn new(shared: Shared, at: usize, pid: u64) -> Self {
+        Self { shared, at, pid, is_boot_check: false }
+    }
+
+    /// Marks the simulated process as a boot check, which only copies configurations from other
+    /// hosts.
+    #[must_use]
+    pub fn for_boot_check(self) -> Self {
+        Self { is_boot_check: true, ..self }
+    }
+
+    /// Bundles the host interfaces in the form that the agent takes.
+    #[must_use]
+    pub fn host(&self) -> Host {
+        Host::of(&Arc::new(self.clone()))
+    }
+
+    fn inspect<T>(&self, inspect: impl FnOnce(&World) -> T) -> T {
+        self.shared.with(|world| inspect(world))
+    }
+
+    /// Gives the simulation a chance to kill the simulated process.
+    fn may_die(&self) {
+        let (at, pid) = (self.at, self.pid);
+        let dead = self.shared.with(|world| {
+            let chance = world.rates.agent_crash;
+            if world.is_running(at, pid) && chance > 0 && world.rng.chance(chance) {
+                world.disturb("agent killed inside an effect", at);
+                world.kill_process(at, pid);
+            }
+            if world.is_livelocked() && world.is_running(at, pid) {
+                world.broken(format!("the agent on n{} is in a busy loop", at + 1));
+                world.kill_process(at, pid);
+            }
+            !world.is_running(at, pid)
+        });
+        if dead {
+            std::panic::resume_unwind(Box::new(Crash));
+        }
+    }
+
+    fn effect<T>(&self, act: impl FnOnce(&mut World) -> T) -> T {
+        self.may_die();
+        let done = self.shared.with(act);
+        self.may_die();
+        done
+    }
+
+    /// Runs work that continues after the simulated process is killed, as long as the host has
+    /// power.
+    fn detached<T: Send + 'static>(
+        &self,
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> BoxFuture<'_, T> {
+        self.may_die();
+        let (answer, answered) = oneshot::channel();
+        tokio::spawn(async move {
+            // The receiver is gone if the simulated process was killed.
+            let _ = answer.send(work.await);
+        });
+        async move {
+            match answered.await {
+                Ok(done) => {
+                    self.may_die();
+                    done
+                }
+                Err(_) => std::future::pending().await,
+            }
+        }
+        .boxed()
+    }
+}
+
+async fn wait_ms(millis: u64) {
+    tokio::time::sleep(Duration::from_millis(millis)).await;
+}
+
+impl Corosync for Port {
+    fn view(&self) -> Option<CorosyncView> {
+        self.inspect(|world| world.view(self.at))
+    }
+    fn links(&self) -> Option<BTreeMap<(NodeId, LinkNumber), bool>> {
+        self.inspect(|world| world.connected(self.at))
+    }
+    fn pings(&self) -> BTreeMap<(NodeId, LinkNumber), Pings> {
+        BTreeMap::new()
+    }
+    fn device(&self) -> Option<DeviceState> {
+        self.inspect(|world| world.hosts[self.at].daemon.as_ref().map(Daemon::device))
+    }
+    fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError> {
+        self.effect(|world| {
+            if world.hosts[self.at].daemon.is_none() {
+                return Err(CorosyncError::NotRunning);
+            }
+            world.send(self.at, bytes);
+            Ok(())
+        })
+    }
+    fn reload(&self) -> Result<(), CorosyncError> {
+        self.effect(|world| world.reload(self.at)).map_err(CorosyncError::Refused)
+    }
+    fn set_expected_votes(&self, votes: u32) -> Result<(), CorosyncError> {
+        self.effect(|world| world.expect(self.at, votes)).map_err(CorosyncError::Refused)
+    }
+    fn check(&self, text: &str) -> Result<(), String> {
+        let parsed = self.shared.with(|world| world.parse(text.as_bytes()));
+        parsed.config.as_ref().map(|_| ()).map_err(Clone::clone)
+    }
+}
+
+impl Disk for Port {
+    fn read(&self, file: DiskFile) -> io::Result<Option<Vec<u8>>> {
+        self.inspect(|world| Ok(world.hosts[self.at].disk.get(&file).cloned()))
+    }
+    fn replace(&self, file: DiskFile, bytes: &[u8]) -> io::Result<()> {
+        self.effect(|world| {
+            if file == DiskFile::Conf && self.is_boot_check {
+                world.watch_refresh(self.at, bytes);
+            } else if file == DiskFile::Conf {
+                world.check_agent_write(self.at, bytes, "/etc/corosync");
+            }
+            world.hosts[self.at].disk.insert(file, bytes.to_vec());
+        });
+        Ok(())
+    }
+    fn remove(&self, file: DiskFile) -> io::Result<()> {
+        self.effect(|world| world.hosts[self.at].disk.remove(&file));
+        Ok(())
+    }
+    fn keep_older_apart(&self, attempt: Attempt) -> io::Result<()> {
+        self.effect(|world| world.hosts[self.at].aside.take_if(|(known, _)| *known == attempt));
+        Ok(())
+    }
+    fn set_database_aside(&self, attempt: Attempt) -> io::Result<()> {
+        self.effect(|world| {
+            world.check_database_replacement(self.at);
+            let host = &mut world.hosts[self.at];
+            if host.aside.as_ref().is_none_or(|(known, _)| *known != attempt) {
+                host.aside = Some((attempt, std::mem::take(&mut host.db)));
+            } else {
+                host.db = crate::model::Db::default();
+            }
+        });
+        Ok(())
+    }
+    fn copy_database_aside(&self, attempt: Attempt) -> io::Result<()> {
+        self.effect(|world| {
+            let host = &mut world.hosts[self.at];
+            if host.aside.as_ref().is_none_or(|(known, _)| *known != attempt) {
+                host.aside = Some((attempt, host.db.clone()));
+            }
+        });
+        Ok(())
+    }
+    fn set_corosync_aside(&self, _: Attempt) -> io::Result<()> {
+        self.effect(|world| world.hosts[self.at].disk.clear());
+        Ok(())
+    }
+    fn bring_database_back(&self, attempt: Attempt) -> io::Result<()> {
+        self.effect(|world| {
+            let host = &mut world.hosts[self.at];
+            if let Some((_, db)) = host.aside.take_if(|(known, _)| *known == attempt) {
+                host.db = db;
+            }
+        });
+        Ok(())
+    }
+}
+
+impl SshTrust for Port {
+    fn is_shared(&self) -> bool {
+        self.inspect(|world| {
+            let host = &world.hosts[self.at];
+            !host.db.removed_nodes.contains_key(&host.name)
+        })
+    }
+    fn share(&self, _: Arrival) -> BoxFuture<'_, Result<(), String>> {
+        let (shared, at) = (self.shared.clone(), self.at);
+        self.detached(async move {
+            wait_ms(1_500).await;
+            shared.with(|world| {
+                let name = world.hosts[at].name.clone();
+                let shared = world.edit_db(at, |db| _ = db.removed_nodes.remove(&name));
+                shared.map_err(|error| error.to_string())
+            })
+        })
+    }
+    fn reload_daemons(&self) -> Result<(), String> {
+        Ok(())
+    }
+    fn root_key(&self) -> Option<Digest> {
+        None
+    }
+    fn keep_keys(&self, _: &[RootKey]) -> io::Result<()> {
+        Ok(())
+    }
+    fn take_kept_keys(&self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl SystemInfo for Port {
+    fn addresses(&self) -> Vec<InterfaceAddress> {
+        self.inspect(|world| {
+            let entry = |(network, address): (&u8, &String)| InterfaceAddress {
+                interface: format!("eth{network}"),
+                cidr: [address, "/24"].concat(),
+            };
+            world.hosts[self.at].addresses.iter().map(entry).collect()
+        })
+    }
+    fn hostname(&self) -> String {
+        self.inspect(|world| world.hosts[self.at].name.clone())
+    }
+    fn resolved(&self, _: &BTreeSet<String>) -> BTreeMap<String, BTreeSet<IpAddr>> {
+        BTreeMap::new()
+    }
+    fn ceph_services(&self) -> BTreeSet<String> {
+        BTreeSet::new()
+    }
+    fn is_qnetd_unreachable(&self, _: SocketAddr) -> bool {
+        false
+    }
+    fn lacks_ssh(&self) -> bool {
+        false
+    }
+    fn root_login_refusal(&self) -> Option<String> {
+        None
+    }
+    /// The interface always has a carrier, because simulated network faults happen beyond the
+    /// switch port.
+    fn has_carrier(&self, _: IpAddr) -> bool {
+        true
+    }
+    fn machine_id(&self) -> Option<String> {
+        None
+    }
+    fn packages_changed(&self) -> Option<SystemTime> {
+        Some(SystemTime::UNIX_EPOCH)
+    }
+    fn package_version(&self, package: &str) -> Option<String> {
+        let (feature, version) = match package {
+            "pve-ha-manager" => (Feature::Ha, "5.2.0"),
+            "corosync-qdevice" => (Feature::Qdevice, "3.0.3"),
+            _ => return None,
+        };
+        self.inspect(|world| world.features.has(feature)).then(|| version.to_owned())
+    }
+}
+
+impl Network for Port {
+    fn survey(&self, ways: &[NetworkPath<'_>], own: &[NetworkPath<'_>]) -> PathSurvey {
+        self.inspect(|world| {
+            let reached = |path: &NetworkPath<'_>| {
+                let number = path.nic.strip_prefix("eth");
+                let network = number.and_then(|number| number.parse::<u8>().ok());
+                let address = path.address.to_string();
+                let other =
+                    world.hosts.iter().position(|host| host.network_of(&address) == network);
+                network.zip(other).is_some_and(|(network, other)| {
+                    world.hosts[other].up && world.network.connects(network, self.at, other)
+                })
+            };
+            let measure = |path| {
+                let round_trips_us = vec![100; usize::from(reached(path))];
+                Ok(Measured { sent: 1, round_trips_us, large: None })
+            };
+            PathSurvey {
+                ways: ways.iter().map(measure).collect(),
+                claimed: vec![Ok(None); own.len()],
+            }
+        })
+    }
+    fn answers(&self, _: SocketAddr) -> BoxFuture<'_, Result<(), String>> {
+        let answer = self.inspect(|world| world.qnetd_from(self.at).map(|_| ()));
+        async move { answer.ok_or_else(|| "no answer from QNetd".to_owned()) }.boxed()
+    }
+}
+
+impl Clock for Port {
+    fn now(&self) -> BootTime {
+        self.inspect(|world| BootTime {
+            boot_id: world.hosts[self.at].boot.to_string(),
+            millis: world.now(),
+        })
+    }
+    fn time(&self) -> jiff::Timestamp {
+        self.inspect(World::time)
+    }
+    fn sleep_ms(&self, millis: u64) -> BoxFuture<'_, ()> {
+        wait_ms(millis).boxed()
+    }
+}
+
+impl Workers for Port {
+    fn spawn(&self, job: BoxFuture<'static, ()>) {
+        let task = tokio::spawn(job);
+        let (at, pid) = (self.at, self.pid);
+        self.shared.with(|world| match &mut world.hosts[at].agent {
+            Some(agent) if agent.pid == pid => agent.owns(task.abort_handle()),
+            Some(_) | None => task.abort(),
+        });
+    }
+}
+
+/// Like an agent, the boot check may be killed at each write.
+impl BlockRecord for Port {
+    fn reason(&self, disk: &[u8]) -> Option<Held> {
+        self.inspect(|world| {
+            let held = world.hosts[self.at].held.as_ref().filter(|(file, _)| file == disk);
+            held.map(|(_, held)| held.clone())
+        })
+    }
+    fn set(&self, disk: &[u8], held: &Held) -> io::Result<()> {
+        self.effect(|world| world.hosts[self.at].held = Some((disk.to_vec(), held.clone())));
+        Ok(())
+    }
+    fn lift(&self) -> io::Result<()> {
+        self.effect(|world| world.hosts[self.at].held = None);
+        Ok(())
+    }
+    fn keep(&self, _: &[u8]) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl LedgerStore for Port {
+    fn load(&self) -> io::Result<Option<Vec<u8>>> {
+        self.inspect(|world| Ok(world.hosts[self.at].ledger.clone()))
+    }
+    fn save(&self, bytes: &[u8]) -> io::Result<()> {
+        self.effect(|world| {
+            world.note("ledger", self.at, String::new);
+            let before = world.hosts[self.at].ledger.replace(bytes.to_vec());
+            world.watch_ledger(self.at, before.as_deref(), bytes);
+            if world.checks.in_steady_state && !notes_a_start(before.as_deref(), bytes) {
+                world.checks.host_wrote(self.at);
+            }
+        });
+        Ok(())
+    }
+}
+
+/// Whether a write to the agent's state file (ledger) changes only the last observed start of
+/// corosync. The agent records each start once, even directly after its installation.
+fn notes_a_start(before: Option<&[u8]>, now: &[u8]) -> bool {
+    let read = |bytes: &[u8]| serde_json::from_slice::<Ledger>(bytes).ok();
+    let before = before.map_or_else(|| Some(Ledger::default()), read);
+    let (Some(mut before), Some(now)) = (before, read(now)) else { return false };
+    let start = |ledger: &Ledger| ledger.started.as_ref().map(|s| (s.boot_id.clone(), s.ticks));
+    let another = start(&before) != start(&now);
+    before.started.clone_from(&now.started);
+    another && before == now
+}

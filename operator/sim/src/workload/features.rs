@@ -1,0 +1,143 @@
+//! The optional features of a run: HA, a QDevice, guests and more.
+//!
+//! They draw from [`World::feature_rng`], so a seed without them runs as if they did not exist.
+
+use std::fmt;
+
+use crate::model::World;
+use crate::rng::Rng;
+use crate::workload::absence::Scenario;
+
+/// One optional feature of a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Feature {
+    /// HA manages guests. Implies [`Self::Guests`].
+    Ha,
+    /// The spec names a witness.
+    Qdevice,
+    /// Members and standalone hosts have guests.
+    Guests,
+    /// pmxcfs is restarted, also on standalone hosts.
+    Restarts,
+    /// The administrator mistypes the name of a member in the spec.
+    Typos,
+    /// The administrator runs `pvecm delnode`. Implies [`Self::Guests`] and [`Self::Restarts`].
+    Delnode,
+}
+
+/// Each feature with its command-line name and its chance in a thousand.
+const ALL: [(Feature, &str, u64); 6] = [
+    (Feature::Ha, "ha", 330),
+    (Feature::Qdevice, "qdevice", 300),
+    (Feature::Guests, "guests", 250),
+    (Feature::Restarts, "restarts", 350),
+    (Feature::Typos, "typos", 200),
+    (Feature::Delnode, "delnode", 250),
+];
+
+/// A set of features.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub struct Features(u8);
+
+impl Features {
+    /// The empty set.
+    pub const NONE: Self = Self(0);
+
+    /// Whether the set contains a feature.
+    #[must_use]
+    pub const fn has(self, feature: Feature) -> bool {
+        self.0 & (1 << feature as u8) != 0
+    }
+
+    const fn with(self, feature: Feature) -> Self {
+        Self(self.0 | 1 << feature as u8)
+    }
+
+    const fn without(self, feature: Feature) -> Self {
+        Self(self.0 & !(1 << feature as u8))
+    }
+
+    /// Parses `none` or a comma-separated list of names.
+    pub fn named(names: &str) -> Result<Self, String> {
+        names.split(',').filter(|name| *name != "none").try_fold(Self::NONE, |set, name| {
+            let found = ALL.iter().find(|(_, known, _)| *known == name);
+            let known = ALL.map(|(_, known, _)| known).join(", ");
+            let unknown = || format!("unknown feature `{name}`; use none or some of {known}");
+            found.map(|(feature, ..)| set.with(*feature)).ok_or_else(unknown)
+        })
+    }
+
+    /// More than half of the seeds have no feature.
+    fn drawn(rng: &mut Rng) -> Self {
+        if rng.chance(450) {
+            return Self::NONE;
+        }
+        let drawn = ALL.iter().filter(|(_, _, chance)| rng.chance(*chance));
+        drawn.fold(Self::NONE, |set, (feature, ..)| set.with(*feature))
+    }
+
+    /// Adds the implied features and drops those that conflict with the run's scripted events (its
+    /// scenario).
+    fn fitted(mut self, scenario: Scenario) -> Self {
+        // After `pvecm delnode`, a running LRM fences its host and a QDevice has the wrong votes.
+        if scenario != Scenario::None || self.has(Feature::Ha) || self.has(Feature::Qdevice) {
+            self = self.without(Feature::Delnode);
+        }
+        if self.has(Feature::Delnode) {
+            self = self.with(Feature::Guests).with(Feature::Restarts);
+        }
+        if self.has(Feature::Ha) {
+            self = self.with(Feature::Guests);
+        }
+        // These scenarios create and check their own guests.
+        if scenario.separates() {
+            self = self.without(Feature::Ha).without(Feature::Guests);
+        }
+        if scenario == Scenario::Dissolution { self.without(Feature::Typos) } else { self }
+    }
+}
+
+impl fmt::Debug for Features {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let present = ALL.iter().filter(|(feature, ..)| self.has(*feature));
+        f.debug_list().entries(present.map(|(feature, ..)| feature)).finish()
+    }
+}
+
+impl World {
+    /// Chooses the features of the run, unless they are given. May also choose a scenario such as a
+    /// host's death, unless `keep_scenario` is set, because HA and a QDevice matter most when a
+    /// node dies.
+    pub fn choose_features(&mut self, given: Option<Features>, keep_scenario: bool) {
+        let drawn = Features::drawn(&mut self.feature_rng);
+        let features = given.unwrap_or(drawn);
+        let fails_over = features.has(Feature::Ha) || features.has(Feature::Qdevice);
+        if fails_over
+            && !keep_scenario
+            && self.scenario == Scenario::None
+            && self.feature_rng.chance(200)
+        {
+            self.scenario =
+                if self.feature_rng.chance(700) { Scenario::Dead } else { Scenario::Recovery };
+        }
+        self.features = features.fitted(self.scenario);
+    }
+
+    /// The number of nodes. Runs with HA or a QDevice take longer, so they have few nodes.
+    pub fn node_count(&mut self, drawn: usize) -> usize {
+        if self.features.has(Feature::Qdevice) {
+            2 + self.feature_rng.index(3)
+        } else if self.features.has(Feature::Ha) {
+            3 + drawn % 3
+        } else {
+            drawn
+        }
+    }
+
+    /// Adds an event to the trace and counts it, so that a test can see which parts of the model
+    /// were used.
+    pub fn record(&mut self, what: &'static str, at: usize) {
+        self.note(what, at, String::new);
+        *self.counts.entry(what).or_default() += 1;
+    }
+}

@@ -1,0 +1,122 @@
+//! Guests: where each one runs, what the administrator does with them, and the invariant that no
+//! guest configuration is lost.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::model::{Mode, World};
+use crate::workload::features::Feature;
+use crate::workload::spec_edits::DesiredSpec;
+
+/// The guests that really exist, whatever the hosts' pmxcfs databases say.
+#[derive(Debug, Default)]
+pub struct Guests {
+    /// The index of the host that runs each guest.
+    hosts: BTreeMap<u32, usize>,
+    /// The number of guests created so far.
+    created: u32,
+}
+
+impl World {
+    /// Creates a guest on a host, if its /etc/pve is writable. HA may manage it.
+    pub fn create_guest(&mut self, at: usize) {
+        if !self.can_commit(at) || self.hosts[at].qnetd.is_some() {
+            return;
+        }
+        let is_member = self.hosts[at].mode == Mode::Cluster;
+        // A renamed host keeps its guests in the directory of its old name. The first host is
+        // exempt, because it forms the cluster with its own database.
+        let is_renamed = !is_member && at > 0 && self.feature_rng.chance(300);
+        let directory = if is_renamed { 0 } else { at };
+        let id = 200 + self.guests.created;
+        if self.edit_db(at, |db| _ = db.guests.insert(id, directory)).is_err() {
+            return;
+        }
+        self.guests.created += 1;
+        self.guests.hosts.insert(id, at);
+        self.record(if is_member { "guest created on a member" } else { "standalone guest" }, at);
+        if is_member && self.features.has(Feature::Ha) && self.feature_rng.chance(700) {
+            self.add_ha_resource(at, id);
+        }
+    }
+
+    /// Moves a guest's configuration to the directory of a member, where it runs from then on.
+    pub(crate) fn move_guest(&mut self, id: u32, to: usize) -> bool {
+        let moved =
+            self.can_commit(to) && self.edit_db(to, |db| _ = db.guests.insert(id, to)).is_ok();
+        if moved {
+            self.guests.hosts.insert(id, to);
+        }
+        moved
+    }
+
+    /// The administrator clears the guests from the hosts that must join or leave.
+    pub fn evacuate_guests(&mut self, desired: &DesiredSpec) {
+        let stays =
+            |at: &usize| desired.nodes.contains_key(at) && !self.hosts[*at].is_declared_dead();
+        let staying: BTreeSet<usize> = (0..self.hosts.len()).filter(stays).collect();
+        let is_target = |at: &usize| self.hosts[*at].quorate() && self.can_commit(*at);
+        let target = staying.iter().copied().find(is_target);
+        for (id, at) in self.guests.hosts.clone() {
+            let host = &self.hosts[at];
+            // After a quorum recovery, a dead node can join again only when its directory in
+            // /etc/pve has no guests.
+            let is_orphan = self.checks.removed_as_dead.contains(&at) && !host.quorate();
+            if host.db.conf.is_none() && host.db.guests.contains_key(&id) {
+                if staying.contains(&at) && target.is_some() {
+                    self.destroy_guest(id, at);
+                }
+            } else if let Some(to) = target.filter(|_| is_orphan || !staying.contains(&at)) {
+                self.migrate_guest(id, at, to);
+            }
+        }
+    }
+
+    fn destroy_guest(&mut self, id: u32, at: usize) {
+        if self.edit_db(at, |db| _ = db.guests.remove(&id)).is_ok() {
+            self.guests.hosts.remove(&id);
+            self.record("guest cleared from a joiner", at);
+        }
+    }
+
+    fn migrate_guest(&mut self, id: u32, from: usize, to: usize) {
+        if !self.move_guest(id, to) {
+            return;
+        }
+        self.move_ha_service(id, to);
+        // That node no longer receives the cluster's writes, so its copy is deleted separately.
+        if self.deleted_node == Some(from) {
+            let db = &mut self.hosts[from].db;
+            db.guests.remove(&id);
+            db.version += 1;
+        }
+        self.record("guest migrated", from);
+    }
+
+    /// Invariant: the agent does not replace a pmxcfs database that holds a guest of this host. A
+    /// host that was removed as dead is exempt, because the cluster kept its guests.
+    pub(crate) fn check_database_replacement(&mut self, at: usize) {
+        let is_kept = |id: &u32| {
+            let mut others = self.hosts.iter().enumerate().filter(|(other, _)| *other != at);
+            self.checks.removed_as_dead.contains(&at)
+                && others.any(|(_, host)| host.db.guests.contains_key(id))
+        };
+        let mut stored = self.hosts[at].db.guests.keys();
+        let lost = stored.find(|id| self.guests.hosts.get(id) == Some(&at) && !is_kept(id));
+        if let Some(id) = lost.copied() {
+            self.broken(format!("guest {id} is lost: the database of n{} is replaced", at + 1));
+        }
+    }
+
+    /// Invariant: each guest is in the pmxcfs database of its host, or of a member if its host
+    /// died.
+    pub fn check_guests(&mut self) {
+        let is_stored = |(id, at): &(&u32, &usize)| {
+            self.hosts[**at].db.guests.contains_key(id)
+                || self.checks.removed_as_dead.contains(at)
+                    && self.hosts.iter().any(|host| host.db.guests.contains_key(id))
+        };
+        if let Some((&id, &at)) = self.guests.hosts.iter().find(|guest| !is_stored(guest)) {
+            self.broken(format!("guest {id} is lost: it is not in the database of n{}", at + 1));
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! The random inputs of a run: spec edits, faults and the actions of the administrator.
+
+pub mod absence;
+pub mod administrator;
+pub mod faults;
+pub mod features;
+pub mod guests;
+pub mod manual_edits;
+pub mod separation;
+pub mod spec_edits;
+pub mod spec_options;
