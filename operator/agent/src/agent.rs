@@ -2,34 +2,8 @@
 //! and runs the stage of a change that the operator has released to the hosts. It is driven by
 //! events, and a timer polls the sources that send none (FUSE, links).
 
-mod authkey_cleanup;
-mod backoff;
-mod cluster_log;
-mod exit_reason;
-mod finish_stage;
-mod late_peers;
-mod links;
-mod measure;
-mod metrics;
-mod missed_reload;
-mod node_addresses;
-mod outdated_config;
-mod packages;
-mod pause;
-mod rearm_ha;
-mod rejoin;
-mod relayed_outcome;
-mod release_lock;
-mod restart_qdevice;
-mod restore_expected_votes;
-pub(crate) mod spans;
-mod ssh_keys;
-mod start_stage;
-mod status;
-mod status_throttle;
 #[cfg(test)]
-mod tests;
-mod witness;
+pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -45,30 +19,31 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use crate::api::ApiUpdate;
-use crate::drift_debounce::DriftDebouncer;
 use crate::encryption::SealingKey;
+use crate::execute::ActionError;
+use crate::execute::actions::authkey;
+use crate::execute::group::{GroupRun, JobEvent};
+use crate::execute::local::EncryptedSecrets;
+pub use crate::execute::relayed_outcome::LET_GO;
+use crate::execute::select::{Choice, select};
 use crate::ledger::{LedgerFile, Started};
+use crate::monitor::drift::DriftDebouncer;
+use crate::monitor::exit_reason::ExitReasonWatch;
+use crate::monitor::link_quality::LinkWork;
+use crate::monitor::path_probe::MeasureWork;
 use crate::observe::{Conditions, Identity, Observation, drift, started_with};
 use crate::ports::{CorosyncEvent, DiskFile, Host, Unit};
+use crate::qnetd::WitnessWork;
 use crate::rearm_ha::GRACE;
-use crate::stage::action::EncryptedSecrets;
-use crate::stage::run::{GroupRun, JobEvent};
-use crate::stage::select::{Choice, select};
-use crate::stage::{ActionError, authkey};
+use crate::repair::backoff::RetryBackoff;
+pub(crate) use crate::repair::pause::Work;
+use crate::repair::rejoin::Rejoin;
+use crate::repair::restart_qdevice::DeviceWatch;
+use crate::repair::ssh_keys::SshKeySetup;
+pub(crate) use crate::repair::ssh_keys::sharing_failure;
+use crate::status::throttle::StatusThrottle;
+use crate::telemetry::metrics::MetricsExporter;
 use crate::watchdog::LoopHeartbeat;
-use backoff::RetryBackoff;
-use exit_reason::ExitReasonWatch;
-use links::LinkWork;
-use measure::MeasureWork;
-use metrics::MetricsExporter;
-use pause::Work;
-use rejoin::Rejoin;
-pub use relayed_outcome::LET_GO;
-use restart_qdevice::DeviceWatch;
-use ssh_keys::SshKeySetup;
-pub(crate) use ssh_keys::sharing_failure;
-use status_throttle::StatusThrottle;
-use witness::WitnessWork;
 
 /// The polling interval while a stage runs, and while idle.
 const BUSY: Duration = Duration::from_millis(200);
@@ -81,7 +56,7 @@ const SETTLE: Duration = Duration::from_millis(15);
 const ROUND: Duration = Duration::from_millis(4);
 /// The delay, after the last update from either side, before the agent checks that the API server
 /// still has the status that it published.
-const VERIFY_AFTER: Duration = Duration::from_secs(15);
+pub(crate) const VERIFY_AFTER: Duration = Duration::from_secs(15);
 /// How many messages from other agents are buffered for stages that this host has not started yet.
 const KEPT_MESSAGES: usize = 256;
 
@@ -110,57 +85,57 @@ impl Inputs {
     }
 }
 
-type LocalAnswer = (Attempt, Result<EncryptedSecrets, ActionError>);
+pub(crate) type LocalAnswer = (Attempt, Result<EncryptedSecrets, ActionError>);
 
 /// The agent of one host.
 pub struct Agent {
-    host: Host,
-    name: HostName,
-    identity: Identity,
-    key: Arc<SealingKey>,
-    ledger_file: LedgerFile,
-    started: Instant,
-    pve_host: Option<Box<PveHost>>,
-    changes: BTreeMap<String, Arc<PveChange>>,
-    changes_known: bool,
-    conditions: Conditions,
-    observed: Observation,
-    agents: BTreeSet<NodeId>,
-    group_run: Option<GroupRun>,
-    local_runs: bool,
-    early: Vec<(NodeId, Message)>,
-    refusal: Option<String>,
-    stamp: Option<String>,
-    stale_since: Option<Instant>,
-    reloads: RetryBackoff,
-    idle: ExitReasonWatch,
+    pub(crate) host: Host,
+    pub(crate) name: HostName,
+    pub(crate) identity: Identity,
+    pub(crate) key: Arc<SealingKey>,
+    pub(crate) ledger_file: LedgerFile,
+    pub(crate) started: Instant,
+    pub(crate) pve_host: Option<Box<PveHost>>,
+    pub(crate) changes: BTreeMap<String, Arc<PveChange>>,
+    pub(crate) changes_known: bool,
+    pub(crate) conditions: Conditions,
+    pub(crate) observed: Observation,
+    pub(crate) agents: BTreeSet<NodeId>,
+    pub(crate) group_run: Option<GroupRun>,
+    pub(crate) local_runs: bool,
+    pub(crate) early: Vec<(NodeId, Message)>,
+    pub(crate) refusal: Option<String>,
+    pub(crate) stamp: Option<String>,
+    pub(crate) stale_since: Option<Instant>,
+    pub(crate) reloads: RetryBackoff,
+    pub(crate) idle: ExitReasonWatch,
     /// An API update arrived in which the operator may have released a stage for this host to run.
-    news: bool,
+    pub(crate) news: bool,
     /// Since when the API server's copy of the status has not been verified.
-    unverified_since: Option<Instant>,
-    pace: StatusThrottle,
-    drift: DriftDebouncer,
-    arm_after: Duration,
-    asked_to_arm: Option<Instant>,
-    sharing: SshKeySetup,
+    pub(crate) unverified_since: Option<Instant>,
+    pub(crate) pace: StatusThrottle,
+    pub(crate) drift: DriftDebouncer,
+    pub(crate) arm_after: Duration,
+    pub(crate) asked_to_arm: Option<Instant>,
+    pub(crate) sharing: SshKeySetup,
     /// When corosync was last asked to restore the expected votes that a recovery had lowered.
-    asked_to_expect: Option<Instant>,
+    pub(crate) asked_to_expect: Option<Instant>,
     /// Restarts of corosync to restore the expected votes. With `two_node` a reload is not enough.
-    recount: RetryBackoff,
-    behind: RetryBackoff,
-    rejoin: Rejoin,
-    unlocking: RetryBackoff,
-    device: DeviceWatch,
-    witness: WitnessWork,
+    pub(crate) recount: RetryBackoff,
+    pub(crate) behind: RetryBackoff,
+    pub(crate) rejoin: Rejoin,
+    pub(crate) unlocking: RetryBackoff,
+    pub(crate) device: DeviceWatch,
+    pub(crate) witness: WitnessWork,
     /// `None` while corosync does not run.
-    links: Option<LinkWork>,
-    measuring: MeasureWork,
+    pub(crate) links: Option<LinkWork>,
+    pub(crate) measuring: MeasureWork,
     /// `None` if metrics are disabled.
-    figures: Option<MetricsExporter>,
-    jobs: mpsc::UnboundedSender<JobEvent>,
-    job_answers: mpsc::UnboundedReceiver<JobEvent>,
-    locals: mpsc::UnboundedSender<LocalAnswer>,
-    local_answers: mpsc::UnboundedReceiver<LocalAnswer>,
+    pub(crate) figures: Option<MetricsExporter>,
+    pub(crate) jobs: mpsc::UnboundedSender<JobEvent>,
+    pub(crate) job_answers: mpsc::UnboundedReceiver<JobEvent>,
+    pub(crate) locals: mpsc::UnboundedSender<LocalAnswer>,
+    pub(crate) local_answers: mpsc::UnboundedReceiver<LocalAnswer>,
 }
 
 impl std::fmt::Debug for Agent {
@@ -271,7 +246,7 @@ impl Agent {
                     self.wanted(wanted);
                     false
                 }
-                () = links::changed(&self.host, &self.observed), if in_stage => true,
+                () = crate::monitor::link_quality::changed(&self.host, &self.observed), if in_stage => true,
             };
             if look {
                 self.look()?;
@@ -279,15 +254,15 @@ impl Agent {
         }
     }
 
-    fn busy(&self) -> bool {
+    pub(crate) fn busy(&self) -> bool {
         self.local_runs || self.group_runs()
     }
 
-    fn group_runs(&self) -> bool {
+    pub(crate) fn group_runs(&self) -> bool {
         self.group_run.as_ref().is_some_and(|run| run.outcome.is_none())
     }
 
-    fn look(&mut self) -> anyhow::Result<()> {
+    pub(crate) fn look(&mut self) -> anyhow::Result<()> {
         let seen = Observation::take(&self.host).after(&self.observed);
         // A running stage causes temporary differences, which are not drift.
         if self.busy() || self.ledger_file.ledger().pending.is_some() {
@@ -301,7 +276,7 @@ impl Agent {
     }
 
     /// Records the values that corosync started with, because they cannot be read later.
-    fn note_start(&mut self) -> anyhow::Result<()> {
+    pub(crate) fn note_start(&mut self) -> anyhow::Result<()> {
         let Some(ticks) = self.observed.corosync.as_ref().and_then(|corosync| corosync.started)
         else {
             return Ok(());
@@ -323,7 +298,7 @@ impl Agent {
     }
 
     /// Handles a timer tick. Returns whether a full observation is needed.
-    fn timer(&mut self) -> anyhow::Result<bool> {
+    pub(crate) fn timer(&mut self) -> anyhow::Result<bool> {
         if let Some(run) = &mut self.group_run {
             run.on(Event::Tick, &mut self.ledger_file)?;
         }
@@ -332,7 +307,7 @@ impl Agent {
 
     /// Whether a source without events has changed: FUSE, the disk, the network interfaces or the
     /// links.
-    fn moved(&mut self) -> bool {
+    pub(crate) fn moved(&mut self) -> bool {
         let (host, seen) = (&self.host, &self.observed);
         let stamp = host.cluster_files.stamp();
         let stamped = stamp != self.stamp;
@@ -356,7 +331,7 @@ impl Agent {
     }
 
     /// Handles an event and those that follow closely. Returns whether an observation is needed.
-    async fn handle_events(
+    pub(crate) async fn handle_events(
         &mut self,
         event: CorosyncEvent,
         more: &mut mpsc::UnboundedReceiver<CorosyncEvent>,
@@ -371,7 +346,7 @@ impl Agent {
 
     /// Handles an event. Returns whether corosync's state may have changed, which is never so for
     /// an agent's message.
-    fn corosync(&mut self, event: CorosyncEvent) -> anyhow::Result<bool> {
+    pub(crate) fn corosync(&mut self, event: CorosyncEvent) -> anyhow::Result<bool> {
         match event {
             CorosyncEvent::Changed => {}
             CorosyncEvent::Down => self.agents = BTreeSet::new(),
@@ -392,7 +367,7 @@ impl Agent {
         Ok(true)
     }
 
-    fn message(&mut self, message: Message) -> anyhow::Result<()> {
+    pub(crate) fn message(&mut self, message: Message) -> anyhow::Result<()> {
         let attempt = message.attempt;
         if self.group_run.as_ref().is_some_and(|run| run.attempt() == attempt) {
             return self.event(attempt, Event::Delivered(message));
@@ -406,7 +381,7 @@ impl Agent {
         Ok(())
     }
 
-    fn wanted(&mut self, wanted: ApiUpdate) {
+    pub(crate) fn wanted(&mut self, wanted: ApiUpdate) {
         match wanted {
             ApiUpdate::Host(host) => {
                 // Most updates only echo this agent's own status.
@@ -427,21 +402,21 @@ impl Agent {
         }
     }
 
-    fn event(&mut self, attempt: Attempt, event: Event) -> anyhow::Result<()> {
+    pub(crate) fn event(&mut self, attempt: Attempt, event: Event) -> anyhow::Result<()> {
         match &mut self.group_run {
             Some(run) if run.attempt() == attempt => Ok(run.on(event, &mut self.ledger_file)?),
             Some(_) | None => Ok(()),
         }
     }
 
-    fn feed(&mut self) -> anyhow::Result<()> {
+    pub(crate) fn feed(&mut self) -> anyhow::Result<()> {
         if let Some(run) = &mut self.group_run {
             run.look(&self.observed, &self.agents, &mut self.ledger_file)?;
         }
         Ok(())
     }
 
-    fn step(&mut self) -> anyhow::Result<()> {
+    pub(crate) fn step(&mut self) -> anyhow::Result<()> {
         self.remember_pause()?;
         self.refresh_packages();
         self.feed()?;
@@ -469,7 +444,7 @@ impl Agent {
     }
 
     /// Begins the stage that the operator has released to the hosts, if it involves this host.
-    fn begin_released(&mut self) -> anyhow::Result<()> {
+    pub(crate) fn begin_released(&mut self) -> anyhow::Result<()> {
         if self.is_paused_for(Work::Other) {
             let unreadable = self.pve_host.as_deref().map(pvecm_crds::decode::check);
             self.refusal = unreadable.and_then(Result::err).map(|error| error.to_string());

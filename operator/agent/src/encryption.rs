@@ -67,7 +67,7 @@ pub fn seal(recipient: &str, secret: &[u8]) -> Result<String, SealError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::MemoryStore;
+    use crate::testing::MemoryStore;
 
     #[test]
     fn only_the_receiver_can_decrypt_a_secret() {

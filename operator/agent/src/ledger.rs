@@ -427,7 +427,7 @@ impl LedgerFile {
 mod tests {
     use super::*;
     use crate::adapters::FileStore;
-    use crate::fake::MemoryStore;
+    use crate::testing::MemoryStore;
 
     fn ledger_at(number: u64) -> LedgerFile {
         let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();

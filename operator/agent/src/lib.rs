@@ -2,7 +2,7 @@
 //! the other hosts' agents, it runs each stage of a change once the operator releases it. It leaves
 //! the host unchanged when the API server is unreachable.
 //!
-//! Start with [`agent`] (the loop), [`stage`] (one stage), [`ports`] (traits for host access),
+//! Start with [`agent`] (the loop), [`execute`] (one stage), [`ports`] (traits for host access),
 //! [`ledger`] (persistent state) and [`boot_check`] (runs before corosync at boot).
 //! `pvecm_core::protocol` makes the decisions about a stage.
 
@@ -15,20 +15,24 @@ pub mod claim;
 pub mod cli;
 mod conf_file;
 pub mod doctor;
-mod drift_debounce;
 pub mod encryption;
 mod enrol;
-#[cfg(test)]
-mod fake;
+pub mod execute;
 pub mod inventory;
 pub mod ledger;
+mod monitor;
 pub mod observe;
 mod offline_nodes;
 mod paths;
 pub mod ports;
+mod qnetd;
 pub mod rearm_ha;
-pub mod stage;
+mod repair;
+mod status;
 mod systemd;
+mod telemetry;
+#[cfg(test)]
+mod testing;
 mod watchdog;
 
 /// The directory of the agent's persistent state.

@@ -22,13 +22,13 @@ use pvecm_crds::host::{
 };
 
 use crate::conf_file::ConfFile;
+use crate::execute::actions::authkey::fingerprint;
 use crate::inventory::Inventory;
 use crate::offline_nodes::{missing, to_api};
 use crate::ports::{
     CorosyncView, DiskFile, Host, InstalledCertificates, InterfaceAddress, SystemInfo, Unit,
     runs_on,
 };
-use crate::stage::authkey::fingerprint;
 
 /// A snapshot of the host.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

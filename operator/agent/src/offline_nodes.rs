@@ -48,8 +48,8 @@ mod tests {
     use pvecm_core::references::ReferenceKind;
 
     use super::*;
-    use crate::fake::FakeHost;
     use crate::observe::{Identity, Observation, status};
+    use crate::testing::FakeHost;
 
     const TEXT: &str = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: \
                         1\n}\nnodelist {\n  node {\n    name: n1\n    nodeid: 1\n    ring0_addr: \

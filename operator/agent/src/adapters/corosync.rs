@@ -21,10 +21,10 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::recycled_connection::RecycledConnection;
 use super::services::run;
+use crate::execute::actions::qdevice::MODEL;
 use crate::ports::{
     Corosync, CorosyncError, CorosyncEvent, CorosyncView, DeviceState, Votes, runs_on,
 };
-use crate::stage::qdevice::MODEL;
 
 /// knet's counters by node and link.
 type Counted = BTreeMap<(NodeId, LinkNumber), Pings>;

@@ -3,9 +3,9 @@
 mod isolation;
 
 use super::*;
-use crate::fake::{FakeHost, MemoryStore};
 use crate::ledger::{Ledger, Pending};
 use crate::ports::{DiskFile, InterfaceAddress};
+use crate::testing::{FakeHost, MemoryStore};
 use pvecm_core::change::{Stage, StageResult};
 use pvecm_core::ids::{ChangeNumber, Digest};
 use pvecm_core::protocol::{Phase, Record};
@@ -27,7 +27,7 @@ fn ignores_a_message_with_a_forged_sender() {
 }
 
 /// An unfinished stage with this saved progress.
-pub(super) fn pending(
+pub(crate) fn pending(
     fake: &FakeHost,
     (attempt, stage): (Attempt, Stage),
     record: Record,

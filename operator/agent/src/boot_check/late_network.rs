@@ -7,7 +7,7 @@ use pvecm_core::boot_check::Weight;
 use tokio::time::{Instant, sleep};
 
 use super::*;
-use crate::fake::FakeHost;
+use crate::testing::FakeHost;
 
 /// A corosync.conf of the nodes with these numbers.
 fn conf(version: u32, nodes: &[u32]) -> String {

@@ -206,8 +206,8 @@ mod tests {
     use pvecm_core::ids::ConfigVersion;
 
     use super::*;
-    use crate::fake::FakeHost;
     use crate::ports::Votes;
+    use crate::testing::FakeHost;
 
     const OLD: &[u8] = b"totem {\n  config_version: 5\n}\n";
 

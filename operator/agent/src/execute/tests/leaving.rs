@@ -1,0 +1,450 @@
+//! Removing a node, on the host that leaves and on the hosts that stay.
+
+use std::collections::BTreeSet;
+
+use pvecm_core::ids::HostName;
+use pvecm_core::references::ReferenceKind;
+
+use super::*;
+use crate::execute::actions::config::{write, write_back};
+use crate::execute::actions::leave::{check_removed_nodes_not_needed, check_removed_nodes_stopped};
+use crate::ports::Arrival;
+
+pub(super) fn listing(version: u64, nodes: &[u32]) -> ConfText {
+    let node = |id: &u32| {
+        format!("  node {{\n    name: n{id}\n    nodeid: {id}\n    ring0_addr: 10.0.0.{id}\n  }}\n")
+    };
+    let text = format!(
+        "totem {{\n  version: 2\n  cluster_name: prod\n  config_version: {version}\n}}\nquorum \
+         {{\n  provider: corosync_votequorum\n}}\nnodelist {{\n{}}}\n",
+        nodes.iter().map(node).collect::<String>()
+    );
+    ConfText::new(ConfigVersion(version), text)
+}
+
+pub(super) fn node(id: u32) -> NodeId {
+    NodeId::try_from(id).unwrap()
+}
+
+/// n1 in a cluster with n2, at version 1 and with an authkey.
+pub(super) fn member() -> FakeHost {
+    let fake = FakeHost::member(&listing(1, &[1, 2]).text);
+    fake.world().others = BTreeSet::from([node(2)]);
+    fake.world().disk.insert(DiskFile::Authkey, b"key".to_vec());
+    fake
+}
+
+fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), ActionError> {
+    let ConfText { version, digest, text: _ } = listing(1, &[1, 2]);
+    let stage = Stage { config, ..stage(Course::Local) };
+    with_task(fake, &pending(fake, stage, Some(Parent { version, digest })), |task| {
+        block_on(run_actions(&fake.host(), task, &[action])).map(|_| ())
+    })
+}
+
+pub(super) fn stop(fake: &FakeHost) -> Result<(), ActionError> {
+    act(fake, listing(1, &[1, 2]), Action::StopCorosync {})
+}
+
+pub(super) fn archive(fake: &FakeHost) -> Result<(), ActionError> {
+    act(fake, listing(2, &[2]), Action::LeaveCluster {})
+}
+
+/// Root's authorized keys and the web certificate are in /etc/pve, which the host loses.
+#[test]
+fn leaving_host_keeps_roots_keys_and_creates_certificates() {
+    let fake = member();
+    assert_eq!((stop(&fake), archive(&fake)), (Ok(()), Ok(())));
+    assert_eq!(fake.world().root_keys, ["kept", "taken"]);
+    assert!(fake.comes(|world| world.shared == [Arrival::Formed]));
+    let fake = member();
+    let alone = Action::StopToSeparate { shared_storages: BTreeSet::new() };
+    assert_eq!(act(&fake, listing(1, &[1, 2]), alone), Ok(()));
+    assert!(fake.world().root_keys.is_empty(), "a separating host keeps its database");
+}
+
+#[test]
+fn stop_is_idempotent() {
+    let fake = member();
+    assert_eq!(stop(&fake), Ok(()));
+    assert!(!fake.world().corosync_runs && !fake.world().pmxcfs_runs);
+    assert_eq!(stop(&fake), Ok(()));
+}
+
+#[test]
+fn refuses_to_stop_when_a_member_is_missing_or_the_file_changed() {
+    let fake = member();
+    fake.world().others.clear();
+    let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
+    assert!(why.starts_with("node 2 is not in the membership"), "{why}");
+    assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
+    let fake = member();
+    fake.world().pmxcfs_conf = Some(listing(5, &[1, 2]).text.into());
+    assert!(matches!(stop(&fake), Err(ActionError::NotStarted(_))));
+    assert!(fake.world().corosync_runs);
+}
+
+#[test]
+fn refuses_to_stop_with_a_guest() {
+    let fake = member();
+    fake.world().guests.insert(100);
+    assert!(matches!(stop(&fake), Err(ActionError::NotStarted(_))));
+    assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
+}
+
+#[test]
+fn refuses_to_stop_while_a_job_refers_to_the_host() {
+    let job = "local: 100-0\n\ttarget n1\n".to_owned();
+    for (text, expected) in [(Some(job), "100-0"), (None, "replication.cfg is not readable")] {
+        let fake = member();
+        fake.world().naming.insert(ReferenceKind::ReplicationJob, text);
+        let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
+        assert!(why.contains("replication jobs") && why.contains(expected), "{why}");
+        assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
+    }
+    let fake = member();
+    let other = "local: 100-0\n\ttarget n2\n".to_owned();
+    fake.world().naming.insert(ReferenceKind::ReplicationJob, Some(other));
+    assert_eq!(stop(&fake), Ok(()));
+}
+
+#[test]
+fn refuses_to_stop_with_ceph_data() {
+    let fake = member();
+    fake.world().ceph_services.insert("osd.3".to_owned());
+    fake.world().naming.insert(ReferenceKind::CephService, Some("[global]\n".to_owned()));
+    let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
+    assert!(why.contains("Ceph services") && why.contains("osd.3"), "{why}");
+    fake.world().naming.clear();
+    assert_eq!(stop(&fake), Ok(()), "leftovers of a removed Ceph cluster do not count");
+}
+
+#[test]
+fn host_that_cannot_stop_stays_a_member() {
+    let fake = member();
+    fake.world().corosync_hangs = true;
+    assert_eq!(stop(&fake), Err(ActionError::RolledBack("corosync does not end".to_owned())));
+    assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
+}
+
+#[test]
+fn leaving_archives_the_cluster_files_and_starts_standalone() {
+    let fake = member();
+    stop(&fake).unwrap();
+    assert_eq!(archive(&fake), Ok(()));
+    let world = fake.world();
+    assert!(world.disk.is_empty(), "corosync's files must be gone");
+    assert_eq!(world.set_aside[&DiskFile::Authkey], b"key");
+    assert_eq!(world.set_aside[&DiskFile::Conf], listing(1, &[1, 2]).text.as_bytes());
+    assert!(world.database_aside.is_some() && world.pmxcfs_runs && !world.corosync_runs);
+}
+
+#[test]
+fn restarted_host_is_stopped_before_its_files_are_archived() {
+    let fake = member();
+    assert_eq!(archive(&fake), Ok(()));
+    assert!(!fake.world().corosync_runs && fake.world().disk.is_empty());
+}
+
+#[test]
+fn listed_host_keeps_its_files() {
+    let fake = member();
+    let kept = act(&fake, listing(2, &[1, 2]), Action::LeaveCluster {});
+    assert!(matches!(kept, Err(ActionError::NotStarted(_))), "{kept:?}");
+    assert!(fake.world().corosync_runs && !fake.world().disk.is_empty());
+}
+
+fn bury() -> Stage {
+    let tombstone = Tombstone {
+        name: "n2".parse().unwrap(),
+        node_id: node(2),
+        machine_id: None,
+        keeps_key: None,
+        lives_alone: false,
+    };
+    let mut stage = Stage { config: listing(2, &[1]), ..stage(Course::Write) };
+    stage.actions.insert("n1".parse().unwrap(), vec![Action::Bury(tombstone)]);
+    stage
+}
+
+#[test]
+fn running_node_is_not_removed() {
+    let fake = member();
+    let refused = check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref());
+    assert_eq!(
+        refused,
+        Err("cannot remove n2 from the nodelist because it is still running".to_owned())
+    );
+    fake.world().others.clear();
+    assert_eq!(check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
+}
+
+/// The node was powered on after the agents agreed to remove it, while the writing agent waited for
+/// the lock.
+#[test]
+fn writer_checks_again_that_the_node_has_stopped() {
+    let (fake, parent) = (member(), listing(1, &[1, 2]).text);
+    let written = || block_on(write(&fake.host(), &bury(), Some(&parent), None));
+    assert_eq!(
+        written(),
+        Err("cannot remove n2 from the nodelist because it is still running".to_owned())
+    );
+    assert_eq!(fake.world().pmxcfs_conf, Some(parent.clone().into()));
+    fake.world().others.clear();
+    assert_eq!(written(), Ok(()));
+}
+
+/// A connected link is the first sign of a booting host. It is harmless for a node that left in an
+/// orderly way.
+#[test]
+fn dead_node_with_a_connected_link_is_not_removed() {
+    let fake = member();
+    fake.world().others.clear();
+    fake.world().links = [((node(2), 0.try_into().unwrap()), true)].into();
+    assert_eq!(check_removed_nodes_stopped(&bury(), fake.host().corosync.view().as_ref()), Ok(()));
+    let mut dead = bury();
+    for action in dead.actions.values_mut().flatten() {
+        if let Action::Bury(gone) = action {
+            gone.keeps_key = Some(0);
+        }
+    }
+    let refused = check_removed_nodes_stopped(&dead, fake.host().corosync.view().as_ref());
+    assert_eq!(
+        refused,
+        Err("cannot remove n2 from the nodelist because it is still running".to_owned())
+    );
+}
+
+/// Without quorum, the administrator could not have moved anything off these nodes.
+#[test]
+fn only_a_recovery_removes_referenced_nodes() {
+    let fake = member();
+    fake.world().other_guests.insert(100, "n2".to_owned());
+    let needed = |risk| check_removed_nodes_not_needed(&fake.host(), &Stage { risk, ..bury() });
+    assert_eq!(needed(Risk::Recovery), Ok(()));
+    assert!(needed(Risk::NodeRestart).is_err());
+}
+
+#[test]
+fn ledger_records_lowered_votes_before_the_stage() {
+    let fake = member();
+    let me: HostName = "n1".parse().unwrap();
+    let noted = |action: Action| {
+        let actions = [(me.clone(), vec![action])].into();
+        let pending = pending(&fake, Stage { actions, ..stage(Course::Local) }, None);
+        let mut ledger = crate::ledger::Ledger::default();
+        ledger.note_lowering(&me, ChangeNumber(7), &pending);
+        ledger.lowered.map(|note| (note.change, note.overdue))
+    };
+    let lower = Action::SetExpectedVotes { votes: 1, dead: [node(2)].into() };
+    assert_eq!(noted(lower), Some((ChangeNumber(7), false)));
+    assert_eq!(noted(Action::Reload {}), None);
+}
+
+/// A dead node cannot report its own references.
+#[test]
+fn members_refuse_to_remove_a_referenced_node() {
+    let fake = member();
+    let needed = || check_removed_nodes_not_needed(&fake.host(), &bury());
+    assert_eq!(needed(), Ok(()));
+    fake.world().other_guests.insert(100, "n2".to_owned());
+    let refused = needed().unwrap_err();
+    assert!(refused.contains("guest 100 is configured on n2"), "{refused}");
+    fake.world().other_guests.clear();
+    let storages = "dir: local\n\tpath /a\n\nnfs: shared\n\tnodes n1,n2\n";
+    fake.world().naming.insert(ReferenceKind::Storage, Some(storages.to_owned()));
+    let refused = needed().unwrap_err();
+    assert_eq!(refused, "storages name n2, among them shared; remove n2 from them");
+    fake.world().naming.insert(ReferenceKind::Storage, Some(storages.replace(",n2", "")));
+    assert_eq!(needed(), Ok(()));
+    fake.world().naming.insert(ReferenceKind::BackupJob, None);
+    assert!(needed().unwrap_err().contains("jobs.cfg is not readable"));
+}
+
+#[test]
+fn tombstones_are_recorded_when_applied_and_cleared_on_leaving() {
+    let fake = member();
+    let me: HostName = "n1".parse().unwrap();
+    let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
+    ledger_file.change(|ledger| ledger.ended = Some(pending(&fake, bury(), None))).unwrap();
+    let mut noted = |stage: Stage, result, stays| {
+        let pending = pending(&fake, stage, None);
+        ledger_file
+            .change(|ledger| {
+                ledger.pending = Some(pending);
+                ledger.note_departures(&me, result, stays);
+            })
+            .unwrap();
+        ledger_file
+            .ledger()
+            .tombstones
+            .iter()
+            .map(|tombstone| tombstone.node_id)
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(noted(bury(), StageResult::RolledBack, false), []);
+    assert_eq!(noted(bury(), StageResult::Failed, false), []);
+    assert_eq!(noted(bury(), StageResult::Failed, true), [node(2)], "the new nodelist is active");
+    assert_eq!(noted(bury(), StageResult::Confirmed, false), [node(2)]);
+    // Proxmox VE reuses the lowest free node ID, and the API server accepts one entry per ID.
+    let mut again = bury();
+    for action in again.actions.values_mut().flatten() {
+        let Action::Bury(gone) = action else { continue };
+        gone.name = "n5".parse().unwrap();
+    }
+    assert_eq!(noted(again, StageResult::Confirmed, false), [node(2)]);
+    let mut leaves = stage(Course::Local);
+    leaves.actions.insert("n1".parse().unwrap(), vec![Action::LeaveCluster {}]);
+    assert_eq!(noted(leaves.clone(), StageResult::Failed, true), [node(2)]);
+    assert_eq!(noted(leaves, StageResult::Confirmed, false), []);
+    assert!(ledger_file.ledger().ended.is_none(), "a removed host must not answer late peers");
+}
+
+#[test]
+fn joiner_replaces_its_tombstones_with_the_clusters() {
+    let fake = member();
+    let me: HostName = "n1".parse().unwrap();
+    let tombstone = |id: u32| Tombstone {
+        name: format!("n{id}").parse().unwrap(),
+        node_id: node(id),
+        machine_id: None,
+        keeps_key: None,
+        lives_alone: false,
+    };
+    let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
+    ledger_file.change(|ledger| _ = ledger.tombstones.insert(tombstone(9))).unwrap();
+    let mut starts = stage(Course::Start);
+    starts.actions.insert(me.clone(), vec![Action::Join { tombstones: [tombstone(7)].into() }]);
+    for (result, expected) in [(StageResult::RolledBack, 9), (StageResult::Confirmed, 7)] {
+        let pending = pending(&fake, starts.clone(), None);
+        ledger_file
+            .change(|ledger| {
+                ledger.pending = Some(pending);
+                ledger.note_departures(&me, result, false);
+            })
+            .unwrap();
+        let known: Vec<_> =
+            ledger_file.ledger().tombstones.iter().map(|gone| gone.node_id).collect();
+        assert_eq!(known, [node(expected)], "{result:?}");
+    }
+}
+
+#[test]
+fn ledger_records_pending_ssh_key_setup_until_the_host_leaves() {
+    let fake = member();
+    let me: HostName = "n1".parse().unwrap();
+    let mut ledger = crate::ledger::Ledger::default();
+    let mut noted = |action: Action, result| {
+        let mut stage = stage(Course::Local);
+        stage.actions.insert(me.clone(), vec![action]);
+        ledger.pending = Some(pending(&fake, stage, None));
+        ledger.note_arrival(&me, result);
+        ledger.unshared
+    };
+    let join = || Action::Join { tombstones: [].into() };
+    assert_eq!(noted(join(), StageResult::RolledBack), None);
+    assert_eq!(noted(join(), StageResult::Confirmed), Some(Arrival::Joined));
+    assert_eq!(noted(Action::Reload {}, StageResult::Confirmed), Some(Arrival::Joined));
+    assert_eq!(noted(Action::LeaveCluster {}, StageResult::Confirmed), None);
+    assert_eq!(noted(Action::FormCluster {}, StageResult::Confirmed), Some(Arrival::Formed));
+}
+
+#[test]
+fn ledger_records_a_staged_or_received_key_before_the_stage() {
+    let me: HostName = "n1".parse().unwrap();
+    let change = ChangeNumber(7);
+    let noted = |action: Action| {
+        let actions = [(me.clone(), vec![action])].into();
+        let mut ledger = crate::ledger::Ledger::default();
+        ledger.record_staged_key(&me, change, &Stage { actions, ..stage(Course::Local) });
+        (ledger.laid, ledger.received)
+    };
+    assert_eq!(noted(Action::LayAuthkey {}), (Some(change), None));
+    assert_eq!(noted(Action::ReceiveAuthkey { generation: 0 }), (None, Some(change)));
+    assert_eq!(noted(Action::Reload {}), (None, None));
+}
+
+/// n4 has stopped in order to leave, and then n3 fails. Two of three votes are quorate, but after a
+/// rollback they would be two of four.
+#[test]
+fn removal_is_not_rolled_back_at_the_cost_of_quorum() {
+    let roll_back = |others: &[u32], risk: Risk| {
+        let (config, back) = (listing(2, &[1, 2, 3]), Some(listing(3, &[1, 2, 3, 4])));
+        let fake = FakeHost::member(&config.text);
+        fake.world().others = others.iter().copied().map(node).collect();
+        let stage = Stage { config, back, risk, ..stage(Course::Write) };
+        block_on(write_back(&fake.host(), &stage, None, (true, None)))
+    };
+    assert_eq!(roll_back(&[2], Risk::Live), Ok(WhichConfig::New));
+    assert_eq!(roll_back(&[2, 3], Risk::Live), Ok(WhichConfig::Back));
+    assert_eq!(roll_back(&[2], Risk::Recovery), Ok(WhichConfig::Back));
+}
+
+/// The old network fails while a link is added. A rollback would remove the only working link.
+#[test]
+fn new_link_is_kept_when_it_is_the_last_one_to_a_member() {
+    for (old_is_up, left) in [(true, WhichConfig::Back), (false, WhichConfig::New)] {
+        let (config, back) = (listing(2, &[1, 2]), Some(listing(3, &[1, 2])));
+        let fake = FakeHost::member(&config.text);
+        fake.world().others = [node(2)].into();
+        let links = [(0, old_is_up), (1, true)];
+        fake.world().links =
+            links.map(|(link, up)| ((node(2), link.try_into().unwrap()), up)).into();
+        let stage = Stage { config, back, ..stage(Course::Write) };
+        assert_eq!(block_on(write_back(&fake.host(), &stage, None, (true, None))), Ok(left));
+    }
+}
+
+/// n3 has stopped in order to leave, and then n2 fails. With the QDevice, n1 has two of three
+/// votes, but after a rollback two of four.
+#[test]
+fn qdevice_votes_count_in_the_rollback_decision() {
+    for (casts, left) in [(true, WhichConfig::New), (false, WhichConfig::Back)] {
+        let (config, back) = (listing(2, &[1, 2]), Some(listing(3, &[1, 2, 3])));
+        let fake = FakeHost::member(&config.text);
+        fake.world().others.clear();
+        (fake.world().device.registered, fake.world().device.runs) = (true, casts);
+        let stage = Stage { config, back, ..stage(Course::Write) };
+        assert_eq!(block_on(write_back(&fake.host(), &stage, None, (true, None))), Ok(left));
+    }
+}
+
+/// A member that is the CRM master of a disarmed cluster, and whose LRM is in this mode.
+fn disarmed_master(lrm_mode: &str) -> FakeHost {
+    let fake = member();
+    fake.world().ha = pvecm_core::ha::HaFiles {
+        node: "n1".to_owned(),
+        manager_status: Some(r#"{"master_node":"n1","disarm":{"state":"disarmed"}}"#.to_owned()),
+        lrm_status: Some(format!(r#"{{"state":"wait_for_agent_lock","mode":"{lrm_mode}"}}"#)),
+        manager_lock: true,
+        ..Default::default()
+    };
+    fake
+}
+
+#[test]
+fn a_leaving_crm_master_releases_its_lock_before_corosync_stops() {
+    let fake = disarmed_master("disarm");
+    assert_eq!(stop(&fake), Ok(()));
+    assert!(!fake.world().ha.manager_lock, "the other nodes have to wait for the lock to expire");
+    assert!(!fake.world().ha.lrm_runs());
+    assert_eq!(archive(&fake), Ok(()));
+    assert!(
+        fake.world().ha.lrm_runs(),
+        "the host could not take part in disarming after a new join"
+    );
+}
+
+#[test]
+fn a_host_that_cannot_stop_stays_a_member_with_its_ha_daemons_as_they_were() {
+    for (lrm_mode, runs) in [("disarm", true), ("restart", false)] {
+        let fake = disarmed_master(lrm_mode);
+        fake.world().corosync_hangs = true;
+        assert!(matches!(stop(&fake), Err(ActionError::RolledBack(_))));
+        assert_eq!(fake.world().ha.lrm_runs(), runs);
+    }
+    let fake = disarmed_master("disarm");
+    fake.world().ha_daemons_hang = true;
+    assert!(matches!(stop(&fake), Err(ActionError::RolledBack(_))));
+    assert!(fake.world().corosync_runs);
+}

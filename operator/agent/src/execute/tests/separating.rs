@@ -1,0 +1,223 @@
+//! A host that becomes standalone and keeps its guests.
+
+use std::collections::BTreeSet;
+
+use pvecm_core::change::Tombstone;
+use pvecm_core::ids::HostName;
+use pvecm_core::references::ReferenceKind;
+
+use super::leaving::{listing, member, node};
+use super::*;
+use crate::execute::actions::leave::check_removed_nodes_not_needed;
+
+fn act(fake: &FakeHost, config: ConfText, action: Action) -> Result<(), ActionError> {
+    let ConfText { version, digest, text: _ } = listing(1, &[1, 2]);
+    let stage = Stage { config, ..stage(Course::Local) };
+    with_task(fake, &pending(fake, stage, Some(Parent { version, digest })), |task| {
+        block_on(run_actions(&fake.host(), task, &[action])).map(|_| ())
+    })
+}
+
+fn may_share(names: &[&str]) -> BTreeSet<String> {
+    names.iter().map(ToString::to_string).collect()
+}
+
+fn stop(fake: &FakeHost, shared: &[&str]) -> Result<(), ActionError> {
+    let shared_storages = may_share(shared);
+    act(fake, listing(1, &[1, 2]), Action::StopToSeparate { shared_storages })
+}
+
+pub(super) fn separate(fake: &FakeHost) -> Result<(), ActionError> {
+    let shared_storages = may_share(&["san"]);
+    act(fake, listing(2, &[2]), Action::Separate { shared_storages })
+}
+
+/// n1 with a guest, and a storage that it shares with n2.
+pub(super) fn with_guest() -> FakeHost {
+    let fake = member();
+    fake.world().guests.insert(100);
+    let storages = "rbd: san\n\tpool a\n\nzfspool: own\n\tpool b\n\tnodes n1\n".to_owned();
+    fake.world().naming.insert(ReferenceKind::Storage, Some(storages));
+    fake
+}
+
+#[test]
+fn host_with_guests_becomes_standalone_with_its_database() {
+    let fake = with_guest();
+    assert_eq!(stop(&fake, &["san"]), Ok(()));
+    assert!(!fake.world().corosync_runs && !fake.world().pmxcfs_runs);
+    assert_eq!(separate(&fake), Ok(()));
+    let observed = Observation::take(&fake.host());
+    assert!(observed.writable && observed.pmxcfs_conf.is_none() && observed.corosync.is_none());
+    assert_eq!(observed.inventory.unwrap().guests, [100].into());
+    let world = fake.world();
+    assert!(world.disk.is_empty(), "corosync's files must be gone");
+    assert_eq!(world.set_aside[&DiskFile::Authkey], b"key");
+    let peers: Vec<_> = world.archive.iter().flatten().map(ToString::to_string).collect();
+    assert_eq!(peers, ["n1", "n2"]);
+    assert_eq!(world.database_aside, None, "the database must stay in use");
+    let (_, copy) = world.database_copy.clone().unwrap();
+    assert_eq!(copy, Some(listing(1, &[1, 2]).text.into_bytes()));
+}
+
+#[test]
+fn second_run_keeps_the_first_backup() {
+    let fake = with_guest();
+    stop(&fake, &["san"]).unwrap();
+    separate(&fake).unwrap();
+    assert_eq!(separate(&fake), Ok(()));
+    let world = fake.world();
+    assert_eq!(world.database_copy.clone().unwrap().1, Some(listing(1, &[1, 2]).text.into_bytes()));
+    assert!(world.pmxcfs_runs && world.pmxcfs_conf.is_none());
+}
+
+/// The agent was killed while pmxcfs ran in local mode.
+#[test]
+fn leftover_local_pmxcfs_is_stopped_first() {
+    let fake = with_guest();
+    stop(&fake, &["san"]).unwrap();
+    block_on(fake.host().services.start_local_pmxcfs()).unwrap();
+    assert_eq!(separate(&fake), Ok(()));
+    assert!(Observation::take(&fake.host()).writable);
+}
+
+#[test]
+fn refuses_to_stop_with_an_unaccepted_shared_storage() {
+    let fake = with_guest();
+    let Err(ActionError::NotStarted(why)) = stop(&fake, &[]) else { panic!("it stopped") };
+    assert!(why.contains("storage san is shared"), "{why}");
+    assert!(fake.world().corosync_runs && fake.world().pmxcfs_runs);
+    fake.world().naming.insert(ReferenceKind::Storage, None);
+    let Err(ActionError::NotStarted(why)) = stop(&fake, &["san"]) else { panic!("it stopped") };
+    assert!(why.contains("storage.cfg is not readable"), "{why}");
+}
+
+#[test]
+fn refuses_to_stop_while_a_guest_is_an_ha_resource() {
+    let fake = with_guest();
+    let resources = "vm: 100\n\tstate started\n".to_owned();
+    fake.world().naming.insert(ReferenceKind::HaResource, Some(resources));
+    let Err(ActionError::NotStarted(why)) = stop(&fake, &["san"]) else { panic!("it stopped") };
+    assert!(why.contains("HA resources") && why.contains("vm:100"), "{why}");
+    let other = "vm: 200\n\tstate started\n".to_owned();
+    fake.world().naming.insert(ReferenceKind::HaResource, Some(other));
+    assert_eq!(stop(&fake, &["san"]), Ok(()));
+}
+
+/// The guests need their configurations, so the database is restored even though it is read-only.
+#[test]
+fn restores_the_database_when_standalone_pmxcfs_fails() {
+    type Fault = fn(&FakeHost);
+    let faults: [(Fault, &str); 4] = [
+        (|fake| fake.world().backups_are_full = true, "no space left"),
+        (|fake| fake.world().local_fails = true, "pmxcfs: failed"),
+        (|fake| fake.world().conf_comes_back = true, "reappeared"),
+        (
+            |fake| _ = fake.world().naming.insert(ReferenceKind::Storage, None),
+            "storage.cfg is not readable",
+        ),
+    ];
+    for (fault, expected) in faults {
+        let fake = with_guest();
+        stop(&fake, &["san"]).unwrap();
+        fault(&fake);
+        let Err(ActionError::RolledBack(why)) = separate(&fake) else {
+            panic!("the host separated")
+        };
+        assert!(why.contains(expected), "{why}");
+        let world = fake.world();
+        assert_eq!(world.pmxcfs_conf, Some(listing(1, &[1, 2]).text.into_bytes()));
+        assert!(world.pmxcfs_runs && !world.corosync_runs);
+        assert!(
+            !world.disk.contains_key(&DiskFile::Authkey),
+            "the host must not start as a member"
+        );
+    }
+}
+
+#[test]
+fn listed_host_separates_only_if_it_is_the_last_node() {
+    let fake = with_guest();
+    let separate = |nodes: &[u32]| {
+        let action = Action::Separate { shared_storages: may_share(&["san"]) };
+        act(&fake, listing(2, nodes), action)
+    };
+    assert!(matches!(separate(&[1, 2]), Err(ActionError::NotStarted(_))));
+    assert!(fake.world().corosync_runs && !fake.world().disk.is_empty());
+    assert_eq!(separate(&[1]), Ok(()));
+    assert!(!fake.world().corosync_runs);
+}
+
+fn gone() -> Tombstone {
+    let (name, machine_id, keeps_key) = ("n2".parse().unwrap(), None, None);
+    Tombstone { name, node_id: node(2), machine_id, keeps_key, lives_alone: true }
+}
+
+fn bury() -> Stage {
+    let mut stage = Stage { config: listing(2, &[1]), ..stage(Course::Write) };
+    stage.group = [(node(1), "n1".parse().unwrap())].into();
+    stage.actions.insert("n1".parse().unwrap(), vec![Action::Bury(gone())]);
+    stage
+}
+
+/// The remaining members check again before they agree to the removal, because the leaving host's
+/// view may be outdated.
+#[test]
+fn references_block_a_separation_but_guests_do_not() {
+    let fake = member();
+    fake.world().other_guests.insert(100, "n2".to_owned());
+    let needed = || check_removed_nodes_not_needed(&fake.host(), &bury());
+    assert_eq!(needed(), Ok(()));
+    let resources = "vm: 100\n\tstate started\n".to_owned();
+    fake.world().naming.insert(ReferenceKind::HaResource, Some(resources));
+    assert!(needed().unwrap_err().contains("HA resources name n2"));
+    fake.world().naming.remove(&ReferenceKind::HaResource);
+    let own = "dir: own\n\tpath /a\n\tnodes n2\n".to_owned();
+    fake.world().naming.insert(ReferenceKind::Storage, Some(own.clone()));
+    assert_eq!(needed(), Ok(()));
+    fake.world().naming.insert(ReferenceKind::Storage, Some(own.replace("n2", "n1,n2")));
+    assert!(needed().unwrap_err().contains("storages name n2"));
+}
+
+#[test]
+fn guests_of_a_separated_node_are_archived_with_its_files() {
+    let fake = FakeHost::member(&listing(2, &[1]).text);
+    fake.world().other_guests.insert(100, "n2".to_owned());
+    let sweep = |gone: Tombstone| {
+        let ConfText { version, digest, text: _ } = listing(2, &[1]);
+        let stage = Stage { config: listing(2, &[1]), ..stage(Course::Local) };
+        with_task(&fake, &pending(&fake, stage, Some(Parent { version, digest })), |task| {
+            block_on(run_actions(&fake.host(), task, &[Action::Sweep(gone)])).map(|_| ())
+        })
+    };
+    let stayed = sweep(Tombstone { lives_alone: false, ..gone() });
+    assert!(matches!(stayed, Err(ActionError::NotStarted(_))), "{stayed:?}");
+    assert_eq!(sweep(gone()), Ok(()));
+    assert_eq!(fake.world().swept, [gone()]);
+}
+
+#[test]
+fn separation_clears_the_pinned_key_and_the_hosts_tombstones() {
+    let me: HostName = "n1".parse().unwrap();
+    let fake = member();
+    let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
+    let mut noted = |stage: Stage| {
+        let pending = pending(&fake, stage, None);
+        ledger_file
+            .change(|ledger| {
+                for host in ["n1", "n2"] {
+                    ledger.pinned.insert(host.parse().unwrap(), "age1".to_owned());
+                }
+                ledger.pending = Some(pending);
+                ledger.note_departures(&me, StageResult::Confirmed, false);
+            })
+            .unwrap();
+        let pinned: Vec<_> = ledger_file.ledger().pinned.keys().map(ToString::to_string).collect();
+        (ledger_file.ledger().tombstones.len(), pinned)
+    };
+    assert_eq!(noted(bury()), (1, vec!["n1".to_owned()]));
+    let mut goes = stage(Course::Local);
+    let shared_storages = BTreeSet::new();
+    goes.actions.insert(me.clone(), vec![Action::Separate { shared_storages }]);
+    assert_eq!(noted(goes).0, 0);
+}

@@ -1,0 +1,4 @@
+//! The status of this host's PveHost.
+
+pub(crate) mod publisher;
+pub(crate) mod throttle;
