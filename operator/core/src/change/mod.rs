@@ -6,13 +6,15 @@
 //! process group (CPG).
 
 mod action;
+mod kind;
 mod plan;
 mod probe;
 mod stage;
 mod tombstone;
 
 pub use action::Action;
+pub use kind::StageKind;
 pub use plan::{MOST_RESTARTS, Parent, Plan, Proposed, Proven};
 pub use probe::Probe;
 pub use stage::{ConfText, Course, Risk, Stage, StageResult};
-pub use tombstone::Tombstone;
+pub use tombstone::{Departure, Tombstone};

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::action::Action;
 use super::probe::Probe;
+use super::tombstone::Tombstone;
 use crate::conf::Config;
 use crate::datacenter::DatacenterWrite;
 use crate::ids::{ConfigVersion, Digest, HostName, LinkNumber, NodeId};
@@ -141,11 +142,18 @@ impl Stage {
     /// a stage.
     #[must_use]
     pub fn restores_votes(&self) -> bool {
-        let records_removal = |action: &Action| matches!(action, Action::Bury(_));
         self.course == Course::Start
             || self.risk == Risk::Recovery
             || self.has_action(&Action::StartDevice {})
-            || self.actions.values().flatten().any(records_removal)
+            || self.removals().next().is_some()
+    }
+
+    /// The records of the nodes that this stage removes from the nodelist, once per member.
+    pub fn removals(&self) -> impl Iterator<Item = &Tombstone> {
+        self.actions.values().flatten().filter_map(|action| match action {
+            Action::Bury(removed) => Some(removed),
+            _other => None,
+        })
     }
 
     /// Whether the members rotate their authkey in this stage.
