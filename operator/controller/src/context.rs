@@ -12,15 +12,14 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use crate::backoff::Backoff;
+use crate::cache::{ClusterKey, HostKey, Stores};
 use crate::client::{ApiClient, PATIENCE};
+use crate::cluster_controller::{Prediction, Question, Stages};
 use crate::heartbeat::Heartbeats;
 use crate::leader::Leadership;
 use crate::metrics::Metrics;
-use crate::object_key::{ClusterKey, HostKey};
 use crate::queue::Triggers;
-use crate::reconcile::{Prediction, Question, Stages};
 use crate::recorder::EventRecorder;
-use crate::stores::Stores;
 
 /// The state that all reconciles share. No decision is carried from one reconcile to the next.
 pub struct Context {

@@ -2,13 +2,14 @@
 //! one by one, and reports the status.
 //!
 //! This crate connects the Kubernetes API to `pvecm_core`, which makes the decisions. It never
-//! connects to a host: the agents read released stages and apply them. Start with [`reconcile`] for
+//! connects to a host: the agents read released stages and apply them. Start with [`cluster_controller`] for
 //! one reconcile of a cluster, and [`run`] for the wiring. It is a library so that the simulation
 //! can assemble the same parts.
 
 pub mod backoff;
+pub mod cache;
 pub mod client;
-mod compressed_cache;
+pub mod cluster_controller;
 pub mod context;
 pub mod flags;
 pub mod heartbeat;
@@ -16,12 +17,9 @@ pub mod host_controller;
 mod http;
 pub mod leader;
 pub mod metrics;
-pub mod object_key;
 pub mod queue;
-pub mod reconcile;
 pub mod recorder;
 pub mod run;
-pub mod stores;
 
 /// An error with all its causes, for one log line.
 fn chain(error: &(dyn std::error::Error + 'static)) -> String {

@@ -15,8 +15,8 @@ use prometheus_client::registry::Registry;
 use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::host::{AbsenceKind, PveHost};
 
-use crate::object_key::ClusterKey;
-use crate::reconcile::{Ending, Unshared};
+use crate::cache::ClusterKey;
+use crate::cluster_controller::{Ending, Unshared};
 
 /// The outcome of a reconcile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]

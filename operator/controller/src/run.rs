@@ -12,14 +12,14 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
+use crate::cache::{Notifiers, Source, watch_all};
 use crate::client::MANAGER;
 use crate::context::Context;
 use crate::flags::Flags;
 use crate::heartbeat::Heartbeats;
 use crate::leader::{Claim, Leadership};
 use crate::queue::Queue;
-use crate::stores::{Notifiers, Source, watch_all};
-use crate::{host_controller, http, reconcile};
+use crate::{cluster_controller, host_controller, http};
 
 /// The number of concurrent cluster reconciles. Each mostly waits for the API server, with one
 /// connection per host.
@@ -65,7 +65,7 @@ pub async fn run(flags: Flags) -> anyhow::Result<()> {
     let of_hosts = context.clone();
     tokio::join!(
         cluster_queue.run(CLUSTERS_AT_ONCE, stopped(stop.clone()), move |key| {
-            reconcile::reconcile(key, context.clone())
+            cluster_controller::reconcile(key, context.clone())
         }),
         host_queue.run(HOSTS_AT_ONCE, stopped(stop.clone()), move |key| {
             host_controller::pass(key, of_hosts.clone())

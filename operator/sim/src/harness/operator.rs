@@ -10,15 +10,14 @@ use k8s_openapi::api::coordination::v1::Lease;
 use kube::Client;
 use kube::runtime::events::Reporter;
 use kube::runtime::watcher::Event;
+use pvecm_operator::cache::{ClusterKey, Intake, Notifiers, intakes};
 use pvecm_operator::client::MANAGER;
 use pvecm_operator::context::Context;
 use pvecm_operator::heartbeat::Heartbeats;
 use pvecm_operator::leader::{Claim, LEASE, LeaseTimes};
-use pvecm_operator::object_key::ClusterKey;
 use pvecm_operator::queue::{Queue, REST};
 use pvecm_operator::run::start_over;
-use pvecm_operator::stores::{Intake, Notifiers, intakes};
-use pvecm_operator::{host_controller, reconcile};
+use pvecm_operator::{cluster_controller, host_controller};
 use serde::Deserialize;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
@@ -141,7 +140,7 @@ fn spawn(
 }
 
 async fn reconcile_clusters(of: (Shared, usize), queue: Queue<ClusterKey>, context: Arc<Context>) {
-    serve(of, queue, move |key| reconcile::reconcile(key, context.clone())).await;
+    serve(of, queue, move |key| cluster_controller::reconcile(key, context.clone())).await;
 }
 
 /// Runs reconciles sequentially. Objects that are due run in the order of their names.

@@ -16,7 +16,7 @@ use pvecm_crds::{PveChange, PveHost};
 
 use super::advance::OpenChange;
 use super::certificates::{Issued, issued};
-use super::observe::Observation;
+use super::read::Observation;
 
 /// The data that a change relays.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

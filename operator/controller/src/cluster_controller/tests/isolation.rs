@@ -6,7 +6,7 @@ use pvecm_crds::decode::{Decode, Decoded};
 use tokio::sync::watch;
 
 use super::*;
-use crate::stores::{Notifiers, Source, intakes, watch_all};
+use crate::cache::{Notifiers, Source, intakes, watch_all};
 
 /// Fills the caches through list requests, as a starting operator does.
 async fn listed(objects: Vec<Value>) -> Arc<Stores> {

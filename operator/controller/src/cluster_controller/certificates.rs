@@ -11,7 +11,7 @@ use pvecm_core::plan::Blocker;
 use pvecm_core::qdevice::{SecretView, StagedCertificateView};
 
 use super::advance::OpenChange;
-use super::observe::Observation;
+use super::read::Observation;
 use super::witnesses::Witness;
 
 /// The state of a host's next certificate.

@@ -9,8 +9,8 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::{PveChange, limited};
 
 use super::advance::Ending;
-use super::dispatch::Applied;
-use super::observe::Observation;
+use super::apply::Applied;
+use super::read::Observation;
 use crate::context::Context;
 
 /// Makes the enum and the list of its variants from one table.

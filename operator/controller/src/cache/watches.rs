@@ -10,9 +10,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use super::list_watch::{Broken, Reflector};
 use super::prune::Watched;
-use super::reflector::{Broken, Reflector};
-use super::{Intake, Notifiers, Stores, intakes};
+use super::store::{Intake, Notifiers, Stores, intakes};
 
 /// The cap on kube's backoff. A restarted API server answers the first watches with "expired", and
 /// hosts would count as disconnected until their Leases are watched again.

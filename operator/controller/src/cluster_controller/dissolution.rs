@@ -6,7 +6,7 @@ use pvecm_crds::cluster::DeletionPolicy;
 use pvecm_crds::convert::dissolves;
 
 use super::DISSOLVES;
-use super::observe::Observation;
+use super::read::Observation;
 
 /// Whether the cluster is being dissolved.
 pub fn ends(seen: &Observation) -> bool {

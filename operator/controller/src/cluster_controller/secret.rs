@@ -16,8 +16,8 @@ use x509_cert::der::pem::LineEnding;
 use x509_cert::der::{Decode, DecodePem, Encode, EncodePem};
 use zeroize::Zeroizing;
 
+use crate::cache::ClusterKey;
 use crate::client::{ApiClient, ApiError};
-use crate::object_key::ClusterKey;
 
 /// QNetd's CA certificate as its certutil writes it: a description followed by PEM.
 const AUTHORITY: &str = "qnetd-cacert.crt";

@@ -20,10 +20,10 @@ use super::advance::{OpenChange, next_stage};
 use super::name_conflict::first_of_name;
 use super::secret;
 use super::witnesses::{self, Witness};
+use crate::cache::{ClusterKey, HostKey};
 use crate::client::ApiError;
 use crate::context::Context;
 use crate::heartbeat::Liveness;
-use crate::object_key::{ClusterKey, HostKey};
 
 /// The source of the objects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

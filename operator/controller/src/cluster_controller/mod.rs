@@ -5,16 +5,16 @@
 //! because the cache may be stale. No decision is kept for the next reconcile.
 
 mod advance;
+mod apply;
 mod certificates;
 mod claim;
 mod decide;
-mod dispatch;
 mod dissolution;
 mod events;
 mod ha_cooldown;
 mod handoff;
 mod name_conflict;
-mod observe;
+mod read;
 mod relay_outcome;
 mod secret;
 mod spans;
@@ -32,13 +32,13 @@ use tracing::field::Empty;
 use tracing::{Instrument as _, Span};
 
 use crate::backoff::spread;
+use crate::cache::ClusterKey;
 use crate::client::ApiError;
 use crate::context::Context;
 use crate::metrics::ReconcileResult;
-use crate::object_key::ClusterKey;
+use apply::{Applied, DispatchError, dispatch};
 use decide::{Status, Verdict, decide};
-use dispatch::{Applied, DispatchError, dispatch};
-use observe::{Observation, ObserveError, ReadFrom, observe};
+use read::{Observation, ObserveError, ReadFrom, observe};
 use status::{report, report_unobserved};
 
 pub use advance::Ending;

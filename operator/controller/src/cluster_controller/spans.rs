@@ -9,9 +9,9 @@ use parking_lot::Mutex;
 use pvecm_telemetry::traces::{self, Place, Span};
 
 use super::advance::{Ending, OpenChange};
-use super::dispatch::Applied;
-use super::observe::Observation;
-use crate::object_key::ClusterKey;
+use super::apply::Applied;
+use super::read::Observation;
+use crate::cache::ClusterKey;
 
 /// The time at which this process first saw each change's current stage. Used only for traces.
 #[derive(Debug, Default)]

@@ -20,7 +20,7 @@ use pvecm_crds::PveCluster;
 use pvecm_crds::host::ServedCluster;
 
 use super::dissolution;
-use super::observe::Observation;
+use super::read::Observation;
 use super::witnesses::Witness;
 
 /// The desired entry for the cluster's name at a witness.

@@ -18,11 +18,11 @@ use pvecm_crds::{PveCluster, limited};
 
 use super::decide::{Status, Verdict};
 use super::events;
-use super::observe::Observation;
+use super::read::Observation;
+use crate::cache::ClusterKey;
 use crate::client::{ApiError, MANAGER, Target};
 use crate::context::{Context, Margins};
 use crate::heartbeat::Liveness;
-use crate::object_key::ClusterKey;
 pub use quorate::recheck;
 
 /// Writes the status if it changed.

@@ -165,7 +165,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::object_key::ClusterKey;
+    use crate::cache::ClusterKey;
 
     #[test]
     fn caches_the_prediction_per_configuration_and_membership() {

@@ -10,6 +10,7 @@ use kube::client::Body;
 use tokio::sync::watch;
 
 use super::*;
+use crate::cache::{Source, watch_all};
 use crate::heartbeat::Liveness;
 
 /// An empty API server whose watches send nothing, and that forbids the namespace `closed`.

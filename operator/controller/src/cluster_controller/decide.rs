@@ -24,7 +24,7 @@ use pvecm_crds::convert;
 
 use super::advance::{AdvanceContext, Ending, Next, OpenChange, drive};
 use super::handoff::{self, Handoff};
-use super::observe::{Observation, of_cluster};
+use super::read::{Observation, of_cluster};
 use super::{
     IN_FLIGHT, certificates, dissolution, ha_cooldown, name_conflict, relay_outcome,
     witness_registration,

@@ -7,7 +7,7 @@ use pvecm_core::removed_nodes::was_dead;
 use pvecm_crds::convert::stated_limits;
 use pvecm_crds::host::{HostCluster, NodeRootKey};
 
-use super::observe::Observation;
+use super::read::Observation;
 
 /// The `status.cluster` that a host should have, or `None` if the PveCluster is gone.
 pub(super) fn desired(seen: &Observation, host: &HostName) -> Option<HostCluster> {

@@ -1,8 +1,8 @@
 //! The retry delay and the status after the API server denies a write.
 
 use super::*;
-use crate::reconcile::dispatch::DispatchError;
-use crate::reconcile::{Error, POLICY_RETRY, handle_error};
+use crate::cluster_controller::apply::DispatchError;
+use crate::cluster_controller::{Error, POLICY_RETRY, handle_error};
 
 const NOT_LOADED: &str = "ValidatingAdmissionPolicy 'pvecm-operator-rollout' denied request: \
                           failed to configure policy: failed to find resource referenced by \

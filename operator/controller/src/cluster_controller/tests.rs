@@ -15,11 +15,10 @@ use pvecm_crds::{PveChange, PveCluster, PveHost};
 use serde_json::{Value, json};
 
 use super::*;
+use crate::cache::{HostKey, Stores};
 use crate::heartbeat::Heartbeats;
 use crate::leader::Leadership;
-use crate::object_key::HostKey;
 use crate::queue::Queue;
-use crate::stores::Stores;
 
 mod api_errors;
 mod certificates;

@@ -1,14 +1,4 @@
-//! The watch caches, which every replica keeps up to date.
-//!
-//! The caches show that work is needed, but the objects are read from the server again before any
-//! irreversible write. A trigger fires only after the cache has the new object, so a reconcile
-//! never sees an older one. No write happens before all initial lists are complete.
-
-mod decoding;
-mod list_splitter;
-mod prune;
-mod reflector;
-mod watches;
+//! The cached objects with their indexes, and the handlers that apply watch events to them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,12 +8,10 @@ use kube::ResourceExt;
 use kube::runtime::watcher::Event;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, decode};
 
-use crate::compressed_cache::{Cacheable, CompressedCache, Mark};
+use super::compressed::{Cacheable, CompressedCache, Mark};
+use super::object_key::{ClusterKey, HostKey};
 use crate::heartbeat::Heartbeats;
-use crate::object_key::{ClusterKey, HostKey};
 use crate::queue::Triggers;
-
-pub use watches::{Source, watch_all};
 
 /// The cached objects: one cache per kind and watched namespace, or per kind for all namespaces.
 #[derive(Debug, Default)]

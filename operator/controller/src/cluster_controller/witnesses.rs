@@ -15,11 +15,11 @@ use pvecm_crds::convert::Holder;
 use pvecm_crds::host::ServedCluster;
 use pvecm_crds::{PveCluster, PveHost, convert};
 
-use super::observe::{ObserveError, ReadFrom, read_cluster, read_hosts};
+use super::read::{ObserveError, ReadFrom, read_cluster, read_hosts};
+use crate::cache::{ClusterKey, HostKey};
 use crate::client::ApiError;
 use crate::context::Context;
 use crate::heartbeat::Liveness;
-use crate::object_key::{ClusterKey, HostKey};
 
 /// A host that runs corosync-qnetd.
 #[derive(Debug)]

@@ -21,7 +21,7 @@ use serde_json::json;
 use super::advance::{Ending, given_up};
 use super::decide::Effect;
 use super::handoff::Handoff;
-use super::observe::Observation;
+use super::read::Observation;
 use super::witness_registration::Registration;
 use super::{DISSOLVES, IN_FLIGHT};
 use crate::client::{ApiClient, ApiError, MANAGER, Target};
