@@ -1,5 +1,4 @@
-//! Condition types and reasons. `pvecm-core` defines the reasons why no plan can be made (blockers)
-//! and why a safety check refuses a plan (guards).
+//! Condition types and reasons, as they appear in API objects.
 
 /// Types of conditions.
 pub mod kind {
@@ -29,232 +28,58 @@ pub mod kind {
     pub const CONNECTED: &str = "Connected";
 }
 
-/// Defines each reason's constant and help text from one table, so that every reason has a text.
-macro_rules! reasons {
-    ($($name:ident = $reason:literal { means: $means:literal, act: $act:literal })+) => {
-        $(#[doc = $means] pub const $name: &str = $reason;)+
-        /// The help texts of all these reasons. Their `prevents` is empty, because only the safety
-        /// checks on a plan (guards) use that field.
-        pub const PAGES: &[Page] =
-            &[$(Page { reason: $reason, means: $means, prevents: "", act: $act }),+];
-    };
+/// Defines a string constant for each of these variants of `Reason`.
+macro_rules! names {
+    ($($constant:ident = $variant:ident,)+) => {$(
+        #[doc = concat!("The name of [`Reason::", stringify!($variant), "`].")]
+        pub const $constant: &str = Reason::$variant.as_str();
+    )+};
 }
 
-/// The condition reasons, except those for a blocked or refused plan, which `pvecm-core` defines.
+/// The names of the reasons, to compare with stored conditions. Code that writes a condition uses
+/// [`pvecm_core::reason::Reason`], which also covers blocked and refused plans.
 pub mod reason {
-    use pvecm_core::explain::Page;
+    use pvecm_core::reason::{Page, Reason};
 
-    reasons! {
-        AS_WANTED = "AsWanted" {
-            means: "The actual state matches the spec.",
-            act: "Nothing."
-        }
-        CHANGE_IN_PROGRESS = "ChangeInProgress" {
-            means: "A change is in progress.",
-            act: "Nothing. `kubectl pvecm history CLUSTER` shows its progress."
-        }
-        KEYS_NOT_SHARED = "KeysNotShared" {
-            means: "The host has joined, but the cluster does not have its SSH keys and \
-                    certificates yet.",
-            act: "Wait two minutes. Then check that the host is not paused, and read its agent's \
-                  log."
-        }
-        KEY_SHARING_FAILED = "KeySharingFailed" {
-            means: "The host has become a member, but its certificate and SSH keys could not be \
-                    set up. Its web interface, consoles and migrations may not work. Other changes \
-                    continue.",
-            act: "The message contains the error of `pvecm updatecerts`. Fix its cause, then run \
-                  `pvecm updatecerts --force` on the host, or wait for the agent's next attempt. \
-                  The agent then reloads pvedaemon and pveproxy."
-        }
-        WAITING_FOR_APPROVAL = "WaitingForApproval" {
-            means: "A change waits for approval. No host has started it.",
-            act: "Review it with `kubectl pvecm plan CLUSTER --diff`, which also shows its name. \
-                  Approve it with `kubectl pvecm approve CHANGE`. If it waits only because of \
-                  `rollout.maxRisk`, you can raise that instead. To drop the change, revert the \
-                  spec."
-        }
-        WAITING_FOR_HOST = "WaitingForHost" {
-            means: "A stage has started, and a host has not confirmed it yet.",
-            act: "Wait until `rollout.confirmTimeoutSeconds` have passed. If the stage fails, the \
-                  hosts roll it back automatically. After that time, read the agent's log on the \
-                  host that the message names."
-        }
-        INVALID_SPEC = "InvalidSpec" {
-            means: "The spec breaks a rule that the API server cannot check.",
-            act: "Correct the field that the message names."
-        }
-        NAME_TAKEN = "NameTaken" {
-            means: "An older PveCluster in this namespace has the same cluster name. The operator \
-                    ignores this one.",
-            act: "Recreate this PveCluster with another `spec.clusterName`, or in another \
-                  namespace. To use this one instead, delete the older one."
-        }
-        API_ERROR = "ApiError" {
-            means: "A request from the operator to the API server failed or was denied.",
-            act: "The operator retries with backoff. If the error persists, compare the operator's \
-                  ClusterRole with the one in the chart."
-        }
-        OBJECT_UNREADABLE = "ObjectUnreadable" {
-            means: "The PveCluster or one of its changes has a value that the operator cannot \
-                read. The operator does nothing for this cluster. Hosts finish or roll back a \
-                running stage, and other clusters are not affected.",
-            act: "If a newer version wrote the object, upgrade the operator. Otherwise correct the \
-                field that the message names with `kubectl edit`, and add `--subresource=status` \
-                for a status field. You can also delete a PveChange that has ended or has not \
-                started."
-        }
-        INTERNAL_ERROR = "InternalError" {
-            means: "The operator hit a bug.",
-            act: "Report it with the operator's log. The cluster keeps running unchanged."
-        }
-        ROLLED_BACK = "RolledBack" {
-            means: "The hosts rolled back the last change. The previous configuration is active \
-                    again.",
-            act: "Fix the failure that the condition's message reports for the host. The operator \
-                  retries the change twice. After that, it retries when the spec changes or you \
-                  delete the PveChange."
-        }
-        FAILED = "Failed" {
-            means: "The last change is neither applied nor rolled back. Either the hosts found a \
-                    different configuration than they wrote, or hosts or links that the rollback \
-                    needs were lost.",
-            act: "Compare corosync.conf on the hosts with `kubectl pvecm plan CLUSTER --diff`, \
-                  correct what differs, and then delete that PveChange."
-        }
-        PAUSED = "Paused" {
-            means: "No new change starts, because the cluster's `rollout.paused` or the host's \
-                    `spec.paused` is true.",
-            act: "Run `kubectl pvecm resume CLUSTER`, or set the field to false where the spec is \
-                  kept, for example in Git."
-        }
-        NOT_PAUSED = "NotPaused" {
-            means: "Changes are not paused.",
-            act: "Nothing."
-        }
-        HEARTBEAT_FRESH = "HeartbeatFresh" {
-            means: "The heartbeat is fresh.",
-            act: "Nothing."
-        }
-        HEARTBEAT_STALE = "HeartbeatStale" {
-            means: "An agent's heartbeat has expired.",
-            act: "Check that the host is up, that `systemctl status pvecm-agent` shows the agent \
-                  running, and that the host can reach the API server."
-        }
-        NEVER_SEEN = "NeverSeen" {
-            means: "The agent has never sent a heartbeat.",
-            act: "Enrol the hosts with `kubectl pvecm host enrol NAME` and start their agents."
-        }
-        UNKNOWN = "Unknown" {
-            means: "The state is not known yet.",
-            act: "Wait for a minute after the operator starts. Then check the agents."
-        }
-        NODE_UNHEALTHY = "NodeUnhealthy" {
-            means: "The spec is applied, but a node has a problem: its agent is disconnected, \
-                    corosync is not running, it has no quorum, or /etc/pve is not writable. A node \
-                    that is declared dead but still in the spec also has this reason.",
-            act: "Check `systemctl status pvecm-agent corosync pve-cluster` on the node that the \
-                  message names. Remove a dead node from `spec.nodes`."
-        }
-        LINKS_DEGRADED = "LinksDegraded" {
-            means: "A link is connected, but has high latency or packet loss. corosync retransmits \
-                    lost packets, which delays the whole cluster.",
-            act: "Run `kubectl pvecm status CLUSTER --links --measure` to measure latency and loss \
-                  between all hosts. Check the cables, ports and switches between the affected \
-                  hosts, and other traffic on the same network interface. The limits are set in \
-                  `links[].limits` of the spec."
-        }
-        DEVICE_NOT_VOTING = "DeviceNotVoting" {
-            means: "The spec is applied, but a member does not count the QDevice's votes. The \
-                    cluster survives fewer failures than it should.",
-            act: "Check `systemctl status corosync-qdevice` on the affected members, and \
-                  `systemctl status corosync-qnetd` on the witness. On each member, \
-                  `corosync-qdevice-tool -s` must show Connected. The witness must accept \
-                  connections on TCP port 5403. The agent restarts a daemon that has exited. A \
-                  disabled daemon stays off until you or a change enable it."
-        }
-        HELD = "Held" {
-            means: "The boot check blocks corosync on this host. While the host was off, the \
-                    cluster switched to a corosync.conf that no longer lists it.",
-            act: "Nothing if the node was removed: the host archives its cluster files once it is \
-                  in contact with the operator. If the cluster lists the node again, run \
-                  `pvecm-agent gate` on the host to repeat the boot check, and then `systemctl \
-                  start corosync`."
-        }
-        OUTRUN = "Outrun" {
-            means: "corosync exited because its `config_version` is lower than that of the other \
-                    members. It exits with code 0 and logs only one line about it.",
-            act: "Nothing: the agent fetches corosync.conf from the other members and starts \
-                  corosync with it, retrying every minute. If the problem persists, no member is \
-                  reachable. Check the network, and run `pvecm-agent gate` on the host to see the \
-                  details."
-        }
-        NOT_READY = "NotReady" {
-            means: "On a member, /etc/pve is not mounted or not writable, or corosync has no \
-                    quorum. On a witness, corosync-qnetd is not running or a certificate could \
-                    not be issued. The message says which.",
-            act: "On a member, check `systemctl status pve-cluster corosync` and `pvecm status`. \
-                  On a witness, check `systemctl status corosync-qnetd` and the agent's log."
-        }
-        DOES_NOT_ANSWER = "DoesNotAnswer" {
-            means: "The agent has waited more than 10 seconds for /etc/pve or corosync to \
-                    respond. The rest of the host's status is from before that.",
-            act: "Check `journalctl -u pve-cluster -u corosync` on that host. If /etc/pve stays \
-                  blocked while corosync has quorum, run `systemctl restart pve-cluster`. The \
-                  agent continues without a restart."
-        }
-        LINK_FAULTS = "LinkFaults" {
-            means: "A corosync link from this host to another member is not connected.",
-            act: "`kubectl pvecm status CLUSTER --links` names the link and the peer. Check that \
-                  the peer is running, then the cables, the switches and the firewall rules for \
-                  the link's UDP port."
-        }
-        CHANGE_REFUSED = "ChangeRefused" {
-            means: "The agent does not accept a PveChange, for example because it cannot read or \
-                    verify the plan. The stage has not started on this host.",
-            act: "The condition's message gives the cause. Run `pvecm-agent doctor` on that host, \
-                  and upgrade the agent if it is older than the operator."
-        }
-        REFUSED = "Refused" {
-            means: "A check before the last stage failed, so the stage did not start and changed \
-                    nothing on this host.",
-            act: "Fix the cause that the condition's message names. `kubectl pvecm explain \
-                  CLUSTER` shows whether the operator retries the change."
-        }
-        NOT_FORMED = "NotFormed" {
-            means: "There is no cluster yet.",
-            act: "Nothing, unless the cluster is also stalled. Then the reason of `Stalled` says \
-                  what is missing."
-        }
-        QUORATE = "Quorate" {
-            means: "The cluster has quorum.",
-            act: "Nothing."
-        }
-        SPLIT_BRAIN = "SplitBrain" {
-            means: "Two partitions of the cluster have quorum at the same time. Each can write \
-                    /etc/pve and start the guests of the other.",
-            act: "Power off the nodes of all partitions but one. Repair the network before you \
-                  start them again. `kubectl pvecm whatif CLUSTER` then shows whether \
-                  corosync.conf allows a split brain; `pvecm expected` can also cause one."
-        }
-        EDITED_ELSEWHERE = "EditedElsewhere" {
-            means: "A managed setting, or one host's corosync.conf or running daemon, was changed \
-                    outside the operator. `kubectl pvecm status CLUSTER` shows each affected \
-                    setting with its value in the spec, in /etc/pve, on the disk and in the \
-                    daemon.",
-            act: "Nothing, unless `rollout.drift` is Report. The operator reverts managed settings \
-                  with a normal change, and syncs a host's disk and daemon with /etc/pve. Settings \
-                  that the spec does not manage keep their values in /etc/pve. To keep an edit, \
-                  add it to the spec."
-        }
-        DRIFT_REPORTED = "DriftReported" {
-            means: "A managed setting, or one host's corosync.conf or running daemon, was changed \
-                    outside the operator. `rollout.drift` is Report, so the operator shows the \
-                    difference and does not revert it.",
-            act: "Review the difference with `kubectl pvecm status CLUSTER`. Then revert the edit \
-                  manually, add it to the spec, or set `rollout.drift` to Correct."
-        }
+    names! {
+        AS_WANTED = AsWanted,
+        CHANGE_IN_PROGRESS = ChangeInProgress,
+        KEYS_NOT_SHARED = KeysNotShared,
+        KEY_SHARING_FAILED = KeySharingFailed,
+        WAITING_FOR_APPROVAL = WaitingForApproval,
+        WAITING_FOR_HOST = WaitingForHost,
+        INVALID_SPEC = InvalidSpec,
+        NAME_TAKEN = NameTaken,
+        API_ERROR = ApiError,
+        OBJECT_UNREADABLE = ObjectUnreadable,
+        INTERNAL_ERROR = InternalError,
+        ROLLED_BACK = RolledBack,
+        FAILED = Failed,
+        PAUSED = Paused,
+        NOT_PAUSED = NotPaused,
+        HEARTBEAT_FRESH = HeartbeatFresh,
+        HEARTBEAT_STALE = HeartbeatStale,
+        NEVER_SEEN = NeverSeen,
+        UNKNOWN = Unknown,
+        NODE_UNHEALTHY = NodeUnhealthy,
+        LINKS_DEGRADED = LinksDegraded,
+        DEVICE_NOT_VOTING = DeviceNotVoting,
+        HELD = Held,
+        OUTRUN = Outrun,
+        NOT_READY = NotReady,
+        DOES_NOT_ANSWER = DoesNotAnswer,
+        LINK_FAULTS = LinkFaults,
+        CHANGE_REFUSED = ChangeRefused,
+        REFUSED = Refused,
+        NOT_FORMED = NotFormed,
+        QUORATE = Quorate,
+        SPLIT_BRAIN = SplitBrain,
+        EDITED_ELSEWHERE = EditedElsewhere,
+        DRIFT_REPORTED = DriftReported,
     }
+
+    /// The help texts of these reasons.
+    pub const PAGES: &[Page] = Reason::PAGES;
 
     /// Finds the help text for one of these reasons.
     #[must_use]

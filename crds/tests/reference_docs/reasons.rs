@@ -1,8 +1,8 @@
 //! Generates one page per list of reasons, with the help texts of `kubectl pvecm explain`.
 
-use pvecm_core::explain::Page;
 use pvecm_core::guard::Refusal;
 use pvecm_core::plan::Blocker;
+use pvecm_core::reason::Page;
 use pvecm_crds::condition::reason;
 
 use crate::check_page;

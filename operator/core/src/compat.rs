@@ -13,6 +13,12 @@ pub mod device {
     pub type LaidView = StagedCertificateView;
 }
 
+/// The former name of [`crate::reason`].
+#[deprecated(note = "renamed to `reason`")]
+pub mod explain {
+    pub use crate::reason::Page;
+}
+
 /// The deprecated module that was split into [`crate::join_requirements`] and
 /// [`crate::link_quality`].
 #[deprecated(note = "split into `join_requirements` and `link_quality`")]
@@ -62,6 +68,7 @@ mod tests {
             (type_name::<crate::device::DeviceView>(), "::DeviceView"),
             (type_name::<crate::device::WantedDevice>(), "::DesiredDevice"),
             (type_name::<crate::device::LaidView>(), "::StagedCertificateView"),
+            (type_name::<crate::explain::Page>(), "::Page"),
             (type_name::<crate::fitness::Fitness>(), "::Fitness"),
             (type_name::<crate::fitness::Limits>(), "::Limits"),
             (type_name::<crate::fitness::advice::LinkFigures>(), "::LinkFigures"),

@@ -14,7 +14,7 @@
 //! - members that join and leave: [`join_requirements`], [`link_quality`], [`inventory`],
 //!   [`removed_nodes`], [`references`], [`node_settings`], [`root_keys`], [`guest_access`],
 //!   [`separation`], [`boot_check`](mod@boot_check) (a host that was powered off);
-//! - reports for administrators: [`adopt`](mod@adopt), [`drift`], [`whatif`], [`explain`].
+//! - reports for administrators: [`adopt`](mod@adopt), [`drift`], [`whatif`], [`reason`].
 
 pub mod adopt;
 pub mod approval;
@@ -27,7 +27,6 @@ pub mod datacenter;
 pub mod desired;
 pub mod drift;
 pub mod encoding;
-pub mod explain;
 pub mod freshness;
 pub mod guard;
 pub mod guest_access;
@@ -42,6 +41,7 @@ pub mod plan;
 pub mod protocol;
 pub mod qdevice;
 pub mod quorum;
+pub mod reason;
 pub mod references;
 pub mod removed_nodes;
 pub mod root_keys;
@@ -51,4 +51,4 @@ mod text;
 pub mod whatif;
 
 #[allow(deprecated, reason = "keeps the paths of the first release")]
-pub use compat::{device, fitness, gate, leaving};
+pub use compat::{device, explain, fitness, gate, leaving};

@@ -1,7 +1,7 @@
 //! `kubectl pvecm explain`: explains what blocks a cluster, and what to do about it.
 
 use kube::ResourceExt as _;
-use pvecm_core::explain::Page;
+use pvecm_core::reason::Page;
 use pvecm_crds::PveCluster;
 use pvecm_crds::condition::{kind, reason};
 use serde::Serialize;

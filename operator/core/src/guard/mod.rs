@@ -13,7 +13,6 @@ mod away_nodes;
 mod config;
 mod datacenter;
 mod ha;
-mod help;
 mod hosts;
 mod input;
 mod links;

@@ -29,7 +29,6 @@ mod baseline;
 mod builder;
 mod forecast;
 mod ha;
-mod help;
 mod links;
 mod managed_keys;
 mod members;

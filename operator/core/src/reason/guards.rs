@@ -1,8 +1,8 @@
 //! The help text for each reason why a safety check (guard) refuses a plan. Most refusals indicate
 //! a bug in the planner.
 
-use super::refusal::Refusal;
-use crate::explain::pages;
+use super::page::pages;
+use crate::guard::Refusal;
 
 pages! { Refusal:
     EmptyPlan {

@@ -1,0 +1,16 @@
+//! Every condition reason of the API as one enum, with its help text: the meaning, the outage that
+//! the operator prevents by stopping, and the next step.
+//!
+//! A reason without a help text does not compile. A help text is general. The condition's message
+//! names the specific host or link.
+
+mod blockers;
+mod conditions;
+mod guards;
+mod page;
+
+pub use conditions::{GuardReason, Reason};
+pub use page::Page;
+
+#[cfg(test)]
+mod tests;

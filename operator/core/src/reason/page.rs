@@ -1,0 +1,77 @@
+//! The help text for one reason.
+
+use serde::Serialize;
+
+use crate::guard::Refusal;
+use crate::plan::Blocker;
+
+/// The help text for one reason.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Page {
+    /// The reason as it appears in the condition.
+    pub reason: &'static str,
+    /// What the reason means.
+    pub means: &'static str,
+    /// The outage that could follow if the operator continued. Empty if the operator does not stop.
+    pub prevents: &'static str,
+    /// What the administrator should do.
+    pub act: &'static str,
+}
+
+impl Page {
+    /// Finds the help text for a reason why the planner cannot plan (blocker) or a safety check
+    /// refuses a plan (guard). If a reason exists for both, the guard's text is used when the
+    /// message says that the plan is refused.
+    #[must_use]
+    pub fn of(reason: &str, sentence: &str) -> Option<&'static Self> {
+        let (blockers, guards) = (Blocker::PAGES, Refusal::PAGES);
+        let (first, then) =
+            if is_refusal(sentence) { (guards, blockers) } else { (blockers, guards) };
+        first.iter().chain(then).find(|page| page.reason == reason)
+    }
+}
+
+/// Whether the stored message of a condition comes from a guard. Some blockers and guards share a
+/// reason, so only the prefix of the message distinguishes them.
+fn is_refusal(message: &str) -> bool {
+    message.starts_with(Refusal::BEGINS)
+}
+
+/// Defines a help text for each variant of an enum. The list and an exhaustive match come from the
+/// same table, so no variant can be missed.
+macro_rules! pages {
+    ($of:ty: $($variant:ident {
+        means: $means:literal, prevents: $prevents:literal, act: $act:literal
+    })+) => {
+        impl $of {
+            /// The help texts of all variants.
+            pub const PAGES: &'static [$crate::reason::Page] = &[$($crate::reason::Page {
+                reason: stringify!($variant),
+                means: $means,
+                prevents: $prevents,
+                act: $act,
+            }),+];
+
+            /// The variant's help text.
+            #[must_use]
+            pub const fn page(&self) -> &'static $crate::reason::Page {
+                match self {
+                    $(Self::$variant { .. } => &$crate::reason::Page {
+                        reason: stringify!($variant),
+                        means: $means,
+                        prevents: $prevents,
+                        act: $act,
+                    },)+
+                }
+            }
+
+            /// The variant's name: the reason in the condition and the label of the metric.
+            #[must_use]
+            pub const fn reason(&self) -> &'static str {
+                self.page().reason
+            }
+        }
+    };
+}
+pub(super) use pages;
