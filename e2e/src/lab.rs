@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use std::thread;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use pvecm_lab_tools::debian;
 use serde::{Deserialize, Serialize};
 
 use crate::agents;
-use crate::controlplane::{ControlPlane, tools};
+use crate::controlplane::ControlPlane;
 use crate::etcd::Etcd;
 use crate::hosts::overlay::Overlay;
 use crate::hosts::root::{self, Programs};
@@ -116,14 +117,10 @@ impl Lab {
         // nothing behind.
         let programs = (options.level >= Level::Hosts).then(Programs::find).transpose()?;
         let overlay = Overlay::from_environment()?;
-        let base = thread::scope(|scope| {
-            let base = scope.spawn(root::base);
-            if options.level >= Level::Bare {
-                tools::build_missing()?;
-            }
-            base.join().map_err(|_| anyhow!("the thread that builds the hosts' root panicked"))?
-        })?;
-        let disk = Disk { base, programs, overlay };
+        if options.level >= Level::Bare {
+            pvecm_lab_tools::prepare()?;
+        }
+        let disk = Disk { base: debian::root()?, programs, overlay };
         let supervisor = start_supervisor(&state, &options)?;
         let machines = machines(options.hosts, options.witnesses);
         let lab = Self { options, state, supervisor, machines };
@@ -289,7 +286,7 @@ impl Lab {
     /// Reinstalls a powered-off host and enrols it again, as a new machine with the same name.
     pub fn reinstall(&self, name: &str) -> Result<()> {
         let host = self.host(name)?;
-        host.wipe(&root::base()?, &self.state.join("layer"))?;
+        host.wipe(&debian::root()?, &self.state.join("layer"))?;
         host.boot()?;
         agents::install(&self.supervisor, &self.control_plane()?, &host)
     }

@@ -11,9 +11,7 @@
 
 pub mod agents;
 pub mod binaries;
-pub mod cache;
 pub mod chart;
-pub mod command;
 pub mod controlplane;
 pub mod etcd;
 pub mod ha;
@@ -32,4 +30,5 @@ pub mod wait;
 
 pub use hosts::Host;
 pub use lab::{Lab, Level, Lifetime, Options};
+pub use pvecm_lab_tools::{cache, command};
 pub use wait::wait_until;

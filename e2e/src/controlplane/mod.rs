@@ -2,9 +2,7 @@
 //! management network. It has RBAC, bound ServiceAccount tokens and an admin token for the lab
 //! itself. A relay to an external API server can replace it.
 
-mod conda;
 mod external;
-pub mod tools;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
+pub use pvecm_lab_tools::tools;
 use serde_json::{Value, json};
 
 use crate::command::{self, Output};

@@ -1,29 +1,13 @@
-//! The Debian root that all hosts share read-only, and what the lab adds to it.
-//!
-//! The root is built once per package list and cached outside the source tree. The additions
-//! (units, pmxcfs and the recorder) go into a separate layer for each lab, so that they always
-//! match the current source.
+//! The files that the lab adds to the hosts' cached Debian root: units, pmxcfs and the recorder.
+//! They go into a separate layer for each lab, so that they always match the current source.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 
 use crate::binaries;
-use crate::cache::{Cache, tag};
-use crate::command;
-
-/// The corosync-related packages of a Proxmox VE host. The last line has the libraries that a real
-/// pmxcfs binary needs.
-const PACKAGES: &str = "systemd,systemd-sysv,dbus,corosync,corosync-qdevice,corosync-qnetd,\
-    libnss3-tools,iproute2,iptables,iputils-arping,iputils-ping,openssh-server,\
-    openssh-client,procps,ca-certificates,chrony,fuse,\
-    libglib2.0-0,libsqlite3-0,librrd8";
-
-/// The Debian release of Proxmox VE 8. `PVECM_DEBIAN` overrides it; Proxmox VE 9 uses `trixie`.
-const SUITE: &str = "bookworm";
 
 /// Debian's timers and services that would write to an idle host's disk or set the machine's clock.
 const MASKED: [&str; 9] = [
@@ -48,35 +32,6 @@ const RECORDER_UNIT: &str = include_str!("units/pvecm-recorder.service");
 const PVECM: &str = include_str!("pvecm");
 const PVEDAEMON_UNIT: &str = include_str!("units/pvedaemon.service");
 const PVEPROXY_UNIT: &str = include_str!("units/pveproxy.service");
-
-/// Returns the cached root. Building a missing one takes about a minute.
-pub fn base() -> Result<PathBuf> {
-    let suite = std::env::var("PVECM_DEBIAN").unwrap_or_else(|_| SUITE.to_owned());
-    let name = format!("root-{}", tag(&format!("{suite} {PACKAGES}")));
-    Cache::open()?.once(&name, |directory| {
-        let mut mmdebstrap = Command::new("mmdebstrap");
-        mmdebstrap
-            .args(["--quiet", "--variant=apt", "--format=directory"])
-            .arg(format!("--include={PACKAGES}"))
-            .arg(&suite)
-            .arg(directory)
-            // Debian's package tools need the directories of root in their search path.
-            .env("PATH", command::PATH);
-        command::run(&mut mmdebstrap).context("could not build the hosts' Debian root")?;
-        as_after_installation(directory)
-    })
-}
-
-/// Removes the example corosync.conf and the host identity, to match a fresh Proxmox VE
-/// installation.
-fn as_after_installation(root: &Path) -> Result<()> {
-    remove_if_there(&root.join("etc/corosync/corosync.conf"))?;
-    remove_if_there(&root.join("etc/hostname"))?;
-    // systemd generates a new ID for each host if the file exists and is empty.
-    fs::write(root.join("etc/machine-id"), "")?;
-    remove_if_there(&root.join("var/lib/dbus/machine-id"))?;
-    Ok(())
-}
 
 /// Writes the files that every host of a lab has on top of the root.
 pub fn write_layer(layer: &Path, hosts_file: &str) -> Result<()> {
@@ -150,13 +105,4 @@ fn write(path: &Path, text: &str, mode: u32) -> Result<()> {
     fs::create_dir_all(path.parent().unwrap_or(path))?;
     fs::write(path, text).with_context(|| format!("could not write {}", path.display()))?;
     Ok(fs::set_permissions(path, fs::Permissions::from_mode(mode))?)
-}
-
-fn remove_if_there(path: &Path) -> Result<()> {
-    match fs::remove_file(path) {
-        Err(e) if e.kind() != std::io::ErrorKind::NotFound => {
-            Err(e).with_context(|| format!("could not remove {}", path.display()))
-        }
-        _ => Ok(()),
-    }
 }

@@ -70,7 +70,7 @@ pub fn plan() -> Result<()> {
 
 /// Builds the release operator and agent, and measures them in the lab.
 pub fn fleet(arguments: &[String]) -> Result<ExitCode> {
-    cargo::build_what_hosts_run()?;
+    cargo::build_lab()?;
     image::program(true)?;
     package::build_shipped()?;
     let program = cargo::target().join("debug/pvecm-fleet");

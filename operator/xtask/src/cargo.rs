@@ -1,10 +1,12 @@
 //! Runs cargo, and the binaries that it builds.
 
 use std::ffi::OsStr;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
+use std::{fs, thread};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 
 use crate::step::step;
 use crate::{chart, package};
@@ -46,6 +48,20 @@ pub fn ensure_installed(program: &str, arguments: &[&str]) -> Result<()> {
     }
     step(&format!("installing {program}"), || {
         run(&[&["install", "--quiet", "--locked"], arguments].concat())
+    })
+}
+
+/// Builds everything that a lab needs to start. The control plane and the hosts' Debian root are
+/// prepared while cargo runs, because each leaves cores idle while it downloads and links.
+pub fn build_lab() -> Result<()> {
+    let is_root = fs::metadata("/proc/self").is_ok_and(|process| process.uid() == 0);
+    thread::scope(|scope| {
+        // For other users, the lab itself reports that it needs root.
+        let others = is_root.then(|| scope.spawn(pvecm_lab_tools::prepare));
+        build_what_hosts_run()?;
+        others.map_or(Ok(()), |others| {
+            others.join().map_err(|_| anyhow!("the preparation of the lab panicked"))?
+        })
     })
 }
 

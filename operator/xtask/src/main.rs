@@ -119,7 +119,7 @@ fn main() -> Result<ExitCode> {
     match Args::parse().command {
         Command::Demo => {
             packages::ensure()?;
-            cargo::build_what_hosts_run()?;
+            cargo::build_lab()?;
             cargo::lab(&["demo".to_owned()])
         }
         Command::Check => check::run(),
@@ -127,7 +127,7 @@ fn main() -> Result<ExitCode> {
         Command::Lab { arguments } => {
             packages::ensure()?;
             if arguments.first().is_some_and(|verb| verb == "up") {
-                cargo::build_what_hosts_run()?;
+                cargo::build_lab()?;
             }
             cargo::lab(&arguments)
         }

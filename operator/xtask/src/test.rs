@@ -35,7 +35,7 @@ pub fn run(all: bool, use_cluster: bool, only: &[String]) -> Result<ExitCode> {
     let mut count = Count::default();
     let more: &[&str] = if all { &["--include-ignored"] } else { &[] };
     let before = if only.is_empty() { before_scenarios(more, &mut count)? } else { Ok(()) };
-    cargo::build_what_hosts_run()?;
+    cargo::build_lab()?;
     if only.is_empty() {
         package::lint()?;
     }

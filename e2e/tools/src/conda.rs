@@ -16,29 +16,36 @@ const PACKAGES: [&str; 4] = [
     "etcd=3.4.16",
     "kubernetes-helm=3.19.0",
 ];
+const NODE_PACKAGE: &str = "kubernetes-node=1.33.4";
 
 /// Set to compile the binaries from the Go modules although `micromamba` is installed.
 const FROM_SOURCE: &str = "PVECM_TOOLS_FROM_SOURCE";
 
 /// Whether the lab uses the prebuilt binaries on this machine.
-pub(super) fn is_selected() -> bool {
+pub(crate) fn is_selected() -> bool {
     std::env::var_os(FROM_SOURCE).is_none()
         && command::run(Command::new("micromamba").arg("--version")).is_ok()
 }
 
 /// Returns the directory with the binaries, and installs them first if they are not cached.
-pub(super) fn binaries(cache: &Cache) -> Result<PathBuf> {
-    let name = format!("conda-forge-{}", tag(&PACKAGES.join(" ")));
-    let prefix = cache.once(&name, |prefix| {
+pub(crate) fn binaries(cache: &Cache) -> Result<PathBuf> {
+    let prefix = install(cache, &PACKAGES)
+        .with_context(|| format!("set {FROM_SOURCE}=1 to compile the control plane with Go"))?;
+    Ok(prefix.join("bin"))
+}
+
+/// Returns the prefix of an environment with everything that a Kubernetes node runs, including
+/// the scheduler, the kubelet and kube-proxy.
+pub fn kubernetes_node() -> Result<PathBuf> {
+    install(&Cache::open()?, &[&PACKAGES[..], &[NODE_PACKAGE]].concat())
+}
+
+fn install(cache: &Cache, packages: &[&str]) -> Result<PathBuf> {
+    cache.once(&format!("conda-forge-{}", tag(&packages.join(" "))), |prefix| {
         let mut create = Command::new("micromamba");
         create.args(["create", "--quiet", "--yes", "--override-channels", "--channel=conda-forge"]);
-        command::run(create.arg("--prefix").arg(prefix).args(PACKAGES)).map(drop).with_context(
-            || {
-                format!(
-                    "could not install {PACKAGES:?}; set {FROM_SOURCE}=1 to compile them with Go"
-                )
-            },
-        )
-    })?;
-    Ok(prefix.join("bin"))
+        command::run(create.arg("--prefix").arg(prefix).args(packages))
+            .map(drop)
+            .with_context(|| format!("could not install {packages:?} with micromamba"))
+    })
 }

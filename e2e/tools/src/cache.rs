@@ -6,8 +6,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use anyhow::{Context, Result, anyhow};
-use nix::fcntl::{Flock, FlockArg};
+use anyhow::{Context, Result};
 use sha2::{Digest, Sha256};
 
 /// A cache directory.
@@ -41,8 +40,7 @@ impl Cache {
             return Ok(path);
         }
         let lock = File::create(self.directory.join(format!("{name}.lock")))?;
-        let _lock = Flock::lock(lock, FlockArg::LockExclusive)
-            .map_err(|(_, errno)| anyhow!("could not lock the cache: {errno}"))?;
+        lock.lock().context("could not lock the cache")?;
         if path.is_dir() {
             return Ok(path);
         }

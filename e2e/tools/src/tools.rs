@@ -9,9 +9,8 @@ use std::thread;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 
-use super::conda;
 use crate::cache::{Cache, tag};
-use crate::command;
+use crate::{command, conda};
 
 /// A Go module and the binaries that it builds.
 struct Module {
@@ -126,7 +125,8 @@ fn built(cache: &Cache, tool: Tool) -> Result<PathBuf> {
 }
 
 fn cached(cache: &Cache, module: &Module, (tool, package): (Tool, &str)) -> Result<PathBuf> {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("controlplane").join(module.directory);
+    let modules = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("controlplane");
+    let source = modules.join(module.directory);
     let read = |file: &str| {
         let path = source.join(file);
         fs::read_to_string(&path).with_context(|| format!("could not read {}", path.display()))
