@@ -3,6 +3,7 @@
 use anyhow::Context as _;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, Resource as _, ResourceExt as _};
+use pvecm_crds::change::Outcome;
 use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveChange, PveCluster};
 use serde_json::{Value, json};
@@ -57,18 +58,42 @@ pub(super) async fn approve(
         ApprovalTarget::Change(change) => change,
         ApprovalTarget::Nothing(why) => return Ok(Verdict::refused(&why)),
     };
-    let name = change.name_any();
-    if let Some(outcome) = change.outcome() {
-        return Ok(Verdict::refused(&format!("{name} has already ended: {outcome:?}")));
+    let (name, summary) = (change.name_any(), &change.spec.plan.summary);
+    match approve_change(client, namespace, &change).await? {
+        Approval::Granted => say(format!("{name} approved: {summary}"))?,
+        Approval::AlreadyGranted => say(format!("{name} is already approved: {summary}"))?,
+        Approval::Ended(outcome) => {
+            return Ok(Verdict::refused(&format!("{name} has already ended: {outcome:?}")));
+        }
     }
-    let summary = &change.spec.plan.summary;
-    if change.spec.approved {
-        say(format!("{name} is already approved: {summary}"))?;
-        return Ok(Verdict::Fine);
-    }
-    grant(client, namespace, &change).await?;
-    say(format!("{name} approved: {summary}"))?;
     Ok(Verdict::Fine)
+}
+
+/// The result of an attempt to approve a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Approval {
+    /// The change is now approved.
+    Granted,
+    /// The change was approved before. Nothing was written.
+    AlreadyGranted,
+    /// The change has ended. Nothing was written.
+    Ended(Outcome),
+}
+
+/// Approves exactly this change, unless it has ended.
+pub async fn approve_change(
+    client: &Client,
+    namespace: &str,
+    change: &PveChange,
+) -> anyhow::Result<Approval> {
+    if let Some(outcome) = change.outcome() {
+        return Ok(Approval::Ended(outcome));
+    }
+    if change.spec.approved {
+        return Ok(Approval::AlreadyGranted);
+    }
+    grant(client, namespace, change).await?;
+    Ok(Approval::Granted)
 }
 
 /// Sets `spec.approved` on exactly this object.

@@ -29,31 +29,31 @@ pub struct Args {
 /// The reasons for a cluster's state.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Explanation {
-    cluster: String,
+pub struct Explanation {
+    pub cluster: String,
     /// The problems, the most important first.
-    matters: Vec<Problem>,
+    pub matters: Vec<Problem>,
     /// The hosts that an administrator declared away or dead.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    absences: Vec<String>,
+    pub absences: Vec<String>,
     /// The preconditions of the next change, and the changes after it.
-    waiting_for: Vec<String>,
+    pub waiting_for: Vec<String>,
     /// The reason why the conditions may be outdated.
     #[serde(skip_serializing_if = "Option::is_none")]
-    stale: Option<String>,
+    pub stale: Option<String>,
 }
 
 /// A condition that needs an explanation.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Problem {
+pub struct Problem {
     /// The type of the condition.
-    condition: &'static str,
-    reason: String,
+    pub condition: &'static str,
+    pub reason: String,
     /// The message of the condition.
-    sentence: String,
+    pub sentence: String,
     #[serde(skip_serializing_if = "Option::is_none")]
-    page: Option<&'static Page>,
+    pub page: Option<&'static Page>,
 }
 
 /// Each condition with the statuses that need an explanation, the most important first.
@@ -97,8 +97,9 @@ fn page(reason: &str, sentence: &str) -> Option<&'static Page> {
     Page::of(reason, sentence).or_else(|| reason::page(reason))
 }
 
-/// The warning that no operator is running replaces any other doubt about the status.
-fn explain_during(cluster: &PveCluster, outage: Option<String>) -> Explanation {
+/// Explains a cluster. The warning that no operator is running replaces any other doubt about the
+/// status.
+pub fn explain_during(cluster: &PveCluster, outage: Option<String>) -> Explanation {
     let explanation = explain(cluster);
     Explanation { stale: outage.or(explanation.stale), ..explanation }
 }

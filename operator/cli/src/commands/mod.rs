@@ -4,9 +4,9 @@
 //! `pvecm-core`, as they do in the operator.
 
 mod apply;
-mod approve;
+pub mod approve;
 pub mod conf;
-mod explain;
+pub mod explain;
 mod history;
 pub mod host;
 mod import;
@@ -16,7 +16,7 @@ mod recover;
 mod report;
 pub mod status;
 pub mod version;
-mod whatif;
+pub mod whatif;
 
 use clap::Subcommand;
 use pvecm_crds::PveCluster;

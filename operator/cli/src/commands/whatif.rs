@@ -56,41 +56,42 @@ pub struct Args {
 /// The predicted result of each failure.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct WhatIfOutput {
-    cluster: String,
+pub struct WhatIfOutput {
+    pub cluster: String,
     /// A one-line summary.
-    verdict: String,
-    failures: Vec<FailureResult>,
+    pub verdict: String,
+    pub failures: Vec<FailureResult>,
     /// The faults that the cluster already has. Each failure comes on top of them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    current_faults: Vec<String>,
+    pub current_faults: Vec<String>,
     /// A split that leaves two partitions quorate, even if the user did not ask about it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    split_brain_when: Option<String>,
+    pub split_brain_when: Option<String>,
     /// There are too many splits to check them all for a split brain.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    split_brain_unchecked: bool,
+    pub split_brain_unchecked: bool,
     /// Settings that corosync does not apply as written.
-    notes: Vec<String>,
+    pub notes: Vec<String>,
     /// The assumptions of the prediction.
-    assumed: Vec<String>,
+    pub assumed: Vec<String>,
 }
 
 /// One failure.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct FailureResult {
-    failure: String,
+pub struct FailureResult {
+    pub failure: String,
     /// Whether exactly one partition keeps quorum.
-    survived: bool,
-    split_brain: bool,
-    verdict: String,
+    pub survived: bool,
+    pub split_brain: bool,
+    pub verdict: String,
     #[serde(flatten)]
-    outcome: Outcome,
+    pub outcome: Outcome,
 }
 
 /// The input of a prediction.
-struct Cluster {
+#[derive(Debug)]
+pub struct Cluster {
     name: String,
     text: String,
     /// The HA state of each node, where known.
@@ -121,13 +122,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
                 cluster => cluster?,
             }
         }
-        Some(file) => Cluster {
-            name: file.to_string(),
-            text: file.cluster_config()?,
-            ha: BTreeMap::new(),
-            faults: Faults::default(),
-            assumed: vec!["all nodes run this file, are up and quorate".to_owned()],
-        },
+        Some(file) => Cluster::of_file(file.to_string(), file.cluster_config()?),
     };
     let answer = answer(&cluster, args)?;
     print(args.output, &answer, || shown(&answer))?;
@@ -136,8 +131,14 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
 }
 
 impl Cluster {
+    /// Builds the input from a corosync.conf alone.
+    pub fn of_file(name: String, text: String) -> Self {
+        let assumed = vec!["all nodes run this file, are up and quorate".to_owned()];
+        Self { name, text, ha: BTreeMap::new(), faults: Faults::default(), assumed }
+    }
+
     /// Builds the input from the hosts' reports. Fails if they disagree on corosync.conf.
-    fn of(name: &str, observed: &ObservedCluster) -> anyhow::Result<Self> {
+    pub fn of(name: &str, observed: &ObservedCluster) -> anyhow::Result<Self> {
         let current = observed.current().map(|(_, host)| host);
         let current: Vec<&HostView> = current.filter(|host| host.claim == Claim::Ours).collect();
         let no_file = || {
@@ -165,6 +166,13 @@ impl Cluster {
 }
 
 fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<WhatIfOutput> {
+    let Args { lose, cut, partition, all_pairs, .. } = args;
+    let asked = Asked { lose: lose.clone(), cut: cut.clone(), partition: partition.clone() };
+    predict(cluster, &asked, *all_pairs)
+}
+
+/// Predicts the failure in `asked`. If that is empty, predicts each single failure or each pair.
+pub fn predict(cluster: &Cluster, asked: &Asked, all_pairs: bool) -> anyhow::Result<WhatIfOutput> {
     let Cluster { name, text, ha, faults, assumed } = cluster;
     let model = VoteModel::of(&Document::parse(text.as_bytes()))?;
     let named = |(at, state): (&String, &HaState)| {
@@ -182,7 +190,7 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<WhatIfOutput> {
             outcome,
         })
     };
-    let events = events(&model, faults, args)?;
+    let events = events(&model, faults, asked, all_pairs)?;
     let failures = events.iter().map(failure).collect::<Result<Vec<_>, _>>()?;
     let split_brain = SplitBrain::of(&model);
     let split_brain_when = match &split_brain {
@@ -193,7 +201,7 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<WhatIfOutput> {
     };
     Ok(WhatIfOutput {
         cluster: name.clone(),
-        verdict: verdict(&failures, args.all_pairs),
+        verdict: verdict(&failures, all_pairs),
         failures,
         current_faults: faults.describe(&model),
         split_brain_unchecked: split_brain == SplitBrain::Unknown && split_brain_when.is_none(),
@@ -203,19 +211,22 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<WhatIfOutput> {
     })
 }
 
-fn events(model: &VoteModel, faults: &Faults, args: &Args) -> anyhow::Result<Vec<Event>> {
-    let Args { lose, cut, partition, all_pairs, .. } = args;
+fn events(
+    model: &VoteModel,
+    faults: &Faults,
+    asked: &Asked,
+    all_pairs: bool,
+) -> anyhow::Result<Vec<Event>> {
     let is_new = |event: &Event| !faults.overlaps(model, event);
-    if *all_pairs {
+    if all_pairs {
         let pairs: Vec<_> = pairs(model).into_iter().filter(is_new).collect();
         ensure!(!pairs.is_empty(), "`--all-pairs` needs at least three nodes that are online");
         return Ok(pairs);
     }
-    if lose.is_empty() && cut.is_empty() && partition.is_none() {
+    if *asked == Asked::default() {
         return Ok(singles(model).into_iter().filter(is_new).collect());
     }
-    let asked = Asked { lose: lose.clone(), cut: cut.clone(), partition: partition.clone() };
-    Ok(vec![Event::read(model, &asked)?])
+    Ok(vec![Event::read(model, asked)?])
 }
 
 fn verdict(failures: &[FailureResult], pairs: bool) -> String {

@@ -252,14 +252,6 @@ impl PlanView {
             .or_else(|| need_of_away(stages, observed))
             .or_else(|| need_of_stages(stages, rollout));
         let waits = waits.filter(|_| !found.approved && !begun);
-        let first = match found.parent {
-            None => (None, Some("")),
-            Some(parent) => (
-                Some(parent.version.0),
-                found.parent_text.or_else(|| text(parent.digest, observed)),
-            ),
-        };
-        let befores = [first].into_iter().chain(stages.iter().map(end));
         Self {
             change: found.change.as_ref().map(|(name, _)| name.clone()),
             released: found.change.as_ref().map_or(0, |(_, released)| *released),
@@ -269,15 +261,29 @@ impl PlanView {
             summary: found.summary.to_owned(),
             planned: stages.to_vec(),
             interruption: Interruption::of(stages),
-            stages: befores
-                .zip(stages)
-                .map(|(before, stage)| StageView::of(before, stage, observed))
-                .collect(),
+            stages: StageView::list(found.parent, found.parent_text, stages, observed),
         }
     }
 }
 
 impl StageView {
+    /// Describes the stages of a change. `parent` and `parent_text` are as in [`PlanSource`].
+    pub fn list(
+        parent: Option<Parent>,
+        parent_text: Option<&str>,
+        stages: &[Stage],
+        observed: &ObservedCluster,
+    ) -> Vec<Self> {
+        let first = match parent {
+            None => (None, Some("")),
+            Some(parent) => {
+                (Some(parent.version.0), parent_text.or_else(|| text(parent.digest, observed)))
+            }
+        };
+        let befores = [first].into_iter().chain(stages.iter().map(end));
+        befores.zip(stages).map(|(before, stage)| Self::of(before, stage, observed)).collect()
+    }
+
     fn of(before: Revision<'_>, stage: &Stage, observed: &ObservedCluster) -> Self {
         Self {
             summary: stage.summary.clone(),

@@ -93,7 +93,7 @@ fn text(file: &Input, findings: &[Finding], readers: &[Reader]) -> Text {
 }
 
 /// Summarises how one parser, such as corosync 3 or pmxcfs, treats the file.
-fn verdict(findings: &[Finding], reader: Reader) -> &'static str {
+pub fn verdict(findings: &[Finding], reader: Reader) -> &'static str {
     let worst = findings.iter().filter(|finding| finding.reader == reader).map(|one| one.effect);
     match worst.min() {
         Some(Effect::Refuses) => "refuses the file",

@@ -7,7 +7,7 @@
 mod convert;
 mod diff;
 mod edit;
-mod lint;
+pub mod lint;
 mod show;
 
 use anyhow::Result;

@@ -284,7 +284,7 @@ fn names(snapshot: &ClusterSnapshot) -> BTreeMap<i64, String> {
 }
 
 /// The hosts with a current report, and their node IDs.
-fn hosts(snapshot: &ClusterSnapshot) -> impl Iterator<Item = (i64, &PveHost)> {
+pub fn hosts(snapshot: &ClusterSnapshot) -> impl Iterator<Item = (i64, &PveHost)> {
     let current = current(snapshot);
     names(snapshot).into_iter().filter_map(move |(id, name)| {
         let is_it = |host: &&PveHost| {

@@ -1,8 +1,8 @@
 //! `kubectl pvecm status`: shows a cluster once, or whenever it changes.
 
 pub mod check;
-mod health;
-mod links;
+pub mod health;
+pub mod links;
 pub mod screen;
 
 use std::pin::pin;

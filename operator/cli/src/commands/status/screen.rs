@@ -112,7 +112,8 @@ pub(super) fn quorum(quorum: &QuorumStatus) -> String {
     if present < needed { votes } else { format!("{votes}; {}", margin(*failures_survived)) }
 }
 
-fn margin(failures: i32) -> String {
+/// How many more nodes may fail, in words.
+pub fn margin(failures: i32) -> String {
     match failures {
         0 => "no node may fail".to_owned(),
         1 => "1 node may fail".to_owned(),
@@ -120,7 +121,8 @@ fn margin(failures: i32) -> String {
     }
 }
 
-fn qdevice(quorum: &QuorumStatus) -> Option<String> {
+/// The votes of the QDevice, and the margin without them.
+pub fn qdevice(quorum: &QuorumStatus) -> Option<String> {
     let mut line = format!("{} of these votes", quorum.device?);
     if !quorum.device_missing_on.is_empty() {
         line.push_str(&format!(", not counted on {}", quorum.device_missing_on.join(", ")));
