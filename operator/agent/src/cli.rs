@@ -17,7 +17,7 @@ use crate::agent::{Agent, Inputs};
 use crate::api::AgentChannels;
 use crate::encryption::SealingKey;
 use crate::enrol::Enrol;
-use crate::ledger::LedgerFile;
+use crate::ledger_file::LedgerFile;
 use crate::observe::{Identity, Installed, Observation, status};
 use crate::ports::Host;
 use crate::watchdog::{LoopHeartbeat, supervise};

@@ -3,7 +3,7 @@
 //! the host unchanged when the API server is unreachable.
 //!
 //! Start with [`agent`] (the loop), [`execute`] (one stage), [`ports`] (traits for host access),
-//! [`ledger`] (persistent state) and [`boot_check`] (runs before corosync at boot).
+//! [`ledger_file`] (persistent state) and [`boot_check`] (runs before corosync at boot).
 //! `pvecm_core::protocol` makes the decisions about a stage.
 
 pub mod adapters;
@@ -11,7 +11,6 @@ pub mod agent;
 pub mod api;
 pub mod boot_check;
 mod certificate;
-pub mod claim;
 pub mod cli;
 mod conf_file;
 pub mod doctor;
@@ -19,7 +18,7 @@ pub mod encryption;
 mod enrol;
 pub mod execute;
 pub mod inventory;
-pub mod ledger;
+pub mod ledger_file;
 mod monitor;
 pub mod observe;
 mod offline_nodes;

@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use pvecm_core::ha::{Arming, Asked, Ha};
+use pvecm_core::node::ledger::Disarmed;
 
-use crate::ledger::Disarmed;
 use crate::ports::BootTime;
 
 /// The default delay after the last stage.

@@ -35,6 +35,7 @@ pub mod ids;
 pub mod inventory;
 pub mod join_requirements;
 pub mod link_quality;
+pub mod node;
 pub mod node_settings;
 pub mod observed;
 pub mod plan;

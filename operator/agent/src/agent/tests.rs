@@ -3,11 +3,11 @@
 mod isolation;
 
 use super::*;
-use crate::ledger::{Ledger, Pending};
 use crate::ports::{DiskFile, InterfaceAddress};
 use crate::testing::{FakeHost, MemoryStore};
-use pvecm_core::change::{Stage, StageResult};
+use pvecm_core::change::Stage;
 use pvecm_core::ids::{ChangeNumber, Digest};
+use pvecm_core::node::ledger::{AskedBy, Ledger, Pending, StageStart};
 use pvecm_core::protocol::{Phase, Record};
 
 #[test]
@@ -40,7 +40,7 @@ pub(crate) fn pending(
         datacenter: None,
         daemon: None,
         had_authkey: true,
-        claim: crate::claim::ClaimFacts::default(),
+        claim: pvecm_core::node::ledger::ClaimFacts::default(),
         keys: None,
         record: Some(record),
         recorded_at: fake.host().clock.now(),
@@ -52,12 +52,14 @@ pub(crate) fn pending(
 fn a_restarted_agent_answers_a_late_peer() {
     assert_answers_late_peer(|_ledger| ());
     assert_answers_late_peer(|ledger| {
-        let before = ledger.ended.clone();
-        ledger.archive_ended(&"n1".parse().unwrap(), false);
+        let pending = ledger.ended.clone().unwrap();
+        let (digest, cluster_uid) = (Digest::of(b""), String::new());
+        let asked_by = AskedBy { cluster_uid, generation: 1 };
+        let next =
+            StageStart { pending, digest, asked_by, disarmed: false, all_know_last_outcome: false };
+        ledger.begin_stage(&"n1".parse().unwrap(), next);
         assert!(ledger.ended.is_none());
-        let mut all_know = Ledger { ended: before, ..Ledger::default() };
-        all_know.archive_ended(&"n1".parse().unwrap(), true);
-        assert!(all_know.answers.is_empty(), "all members know the outcome");
+        ledger.pending = None;
     });
 }
 
@@ -76,8 +78,7 @@ fn assert_answers_late_peer(meanwhile: impl FnOnce(&mut Ledger)) {
     let mut before = LedgerFile::open(store.clone()).unwrap();
     before
         .change(|ledger| {
-            ledger.pending = Some(pending);
-            ledger.note_end(StageResult::RolledBack, fake.host().clock.now());
+            ledger.ended = Some(pending);
             meanwhile(ledger);
         })
         .unwrap();

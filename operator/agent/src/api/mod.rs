@@ -3,6 +3,7 @@
 
 mod bootstrap_token;
 mod change_history;
+pub mod claim;
 mod connect;
 mod connectivity_check;
 mod older_crd;

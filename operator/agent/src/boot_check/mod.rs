@@ -26,7 +26,7 @@ pub use retry::{NoAnswer, Sources, answers};
 pub use start_block::{BlockRecord, StartBlock};
 
 use crate::adapters::FileStore;
-use crate::ledger::LedgerFile;
+use crate::ledger_file::LedgerFile;
 use crate::ports::DiskFile;
 use crate::ports::Host;
 use crate::{STATE_FOLDER, api};

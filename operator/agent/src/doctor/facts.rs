@@ -11,13 +11,14 @@ use std::time::Duration;
 use jiff::Timestamp;
 use pvecm_core::boot_check::Idle;
 use pvecm_core::ids::Fingerprint;
+use pvecm_core::node::ledger::Ledger;
 use pvecm_crds::bootstrap::Bootstrap;
 use tokio::sync::mpsc;
 
 use crate::adapters::{resolve, run_within, watch};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
 use crate::encryption::SealingKey;
-use crate::ledger::{Ledger, LedgerFile};
+use crate::ledger_file::LedgerFile;
 use crate::observe::Observation;
 use crate::ports::Host;
 use crate::{STATE_FOLDER, adapters::FileStore};

@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use pvecm_core::boot_check::{Held as HeldFile, Idle};
 use pvecm_core::change::{StageResult, Tombstone};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, Digest};
+use pvecm_core::node::ledger::{Last, Ledger};
 use pvecm_crds::PveHost;
 use serde_json::json;
 
@@ -12,7 +13,6 @@ use super::facts::{BootstrapFile, StoredState};
 use super::{Facts, Grade, Line, checks};
 use crate::api::{ConnectivityError, ConnectivityInfo};
 use crate::conf_file::ConfFile;
-use crate::ledger::{Last, Ledger};
 use crate::observe::Observation;
 use crate::ports::{Arrival, CorosyncView, InterfaceAddress};
 

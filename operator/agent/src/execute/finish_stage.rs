@@ -1,13 +1,13 @@
 //! Records a stage's result in the agent's state file (ledger).
 
 use pvecm_core::change::StageResult;
+use pvecm_core::node::ledger::{Last, StageEnd};
 use pvecm_core::protocol::{Attempt, WhichConfig};
 
 use crate::agent::Agent;
 use crate::execute::ActionError;
 use crate::execute::local::EncryptedSecrets;
 use crate::execute::probe::which;
-use crate::ledger::Last;
 
 impl Agent {
     pub(crate) fn local_done(
@@ -57,15 +57,9 @@ impl Agent {
         let pending = self.ledger_file.ledger().pending.as_ref();
         let installed =
             pending.map(|p| which(&p.stage, None, self.observed.pmxcfs_conf.as_deref()));
-        let stays = result == StageResult::Failed && installed == Some(WhichConfig::New);
-        self.ledger_file.change(|ledger| {
-            ledger.note_keys(&name, result);
-            ledger.note_arrival(&name, result);
-            ledger.note_departures(&name, result, stays);
-            ledger.sealed.extend(sealed);
-            ledger.note_end(result, now);
-            ledger.last = Some(last);
-        })?;
+        let new_config_is_installed = installed == Some(WhichConfig::New);
+        let end = StageEnd { last, at: now, new_config_is_installed, sealed };
+        self.ledger_file.change(|ledger| ledger.end_stage(&name, end))?;
         self.device.forget();
         Ok(())
     }

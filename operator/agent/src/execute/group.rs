@@ -10,6 +10,7 @@ use std::sync::Arc;
 use futures::FutureExt;
 use pvecm_core::change::{Course, Stage, StageResult};
 use pvecm_core::ids::{Digest, HostName, NodeId};
+use pvecm_core::node::ledger::Pending;
 use pvecm_core::protocol::{
     Attempt, Effect, Event, Key, Machine, Message, Outcome, Phase, Record, Setup, View, WhichConfig,
 };
@@ -32,7 +33,7 @@ use crate::execute::local::{
 use crate::execute::path_check::check_new_paths;
 use crate::execute::probe::{holds, links_are_connected, parent_is_active, running_config, which};
 use crate::execute::verify::verify;
-use crate::ledger::{LedgerError, LedgerFile, Pending};
+use crate::ledger_file::{LedgerError, LedgerFile};
 use crate::observe::Observation;
 use crate::ports::DiskFile;
 use crate::ports::Host;

@@ -46,11 +46,11 @@ impl Agent {
 #[cfg(test)]
 mod tests {
     use pvecm_core::ids::ChangeNumber;
+    use pvecm_core::node::ledger::KEPT_ANSWERS;
     use pvecm_core::protocol::Attempt;
     use serde_json::from_slice;
 
     use super::*;
-    use crate::ledger::KEPT_ANSWERS;
     use crate::monitor::link_quality::tests::{TEXT, member, node};
 
     fn message_about(change: u64, phase: Phase) -> Message {

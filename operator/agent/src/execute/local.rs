@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use pvecm_core::change::{Action, Course, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::{HostName, NodeId};
+use pvecm_core::node::ledger::Pending;
 use pvecm_core::protocol::{Attempt, WhichConfig};
 use zeroize::Zeroizing;
 
@@ -21,7 +22,6 @@ use crate::execute::actions::{
 use crate::execute::daemon_lock::{DaemonTicket, stop_corosync};
 use crate::execute::probe::{check_applied, parent_is_active};
 use crate::inventory::Inventory;
-use crate::ledger::Pending;
 use crate::observe::Observation;
 use crate::ports::{DiskFile, Host, Unit};
 

@@ -4,6 +4,7 @@
 
 use pvecm_core::change::StageResult;
 use pvecm_core::ids::HostName;
+use pvecm_core::node::ledger::Pending;
 use pvecm_core::protocol::Event;
 use pvecm_crds::PveChange;
 use pvecm_crds::change::StageResult::Failed;
@@ -11,7 +12,6 @@ use pvecm_crds::change::{Action, HostProgress};
 
 use crate::agent::Agent;
 use crate::execute::select::newest;
-use crate::ledger::Pending;
 use crate::observe::number;
 
 /// The result message of a stage on a host that was removed from the nodelist while the others
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
     use crate::agent::{ApiUpdate, tests};
     use crate::encryption::SealingKey;
-    use crate::ledger::LedgerFile;
+    use crate::ledger_file::LedgerFile;
     use crate::observe::Identity;
     use crate::ports::Votes;
     use crate::testing::{FakeHost, MemoryStore};

@@ -7,10 +7,9 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use pvecm_core::change::{Parent, Stage, StageResult};
 use pvecm_core::ids::{ChangeNumber, Digest, HostName};
+use pvecm_core::node::ledger::{Admission, AskedBy, Ledger};
 use pvecm_crds::convert::plan_stages;
 use pvecm_crds::{PveChange, PveHost};
-
-use crate::ledger::{Admission, AskedBy, Ledger};
 
 /// A stage that the operator has released to the hosts, and that this host has to work on.
 #[derive(Debug, Clone)]

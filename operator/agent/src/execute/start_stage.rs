@@ -4,18 +4,18 @@
 use futures::FutureExt;
 use pvecm_core::change::{Course, Stage};
 use pvecm_core::ids::HostName;
+use pvecm_core::node::ledger::{Pending, StageStart};
 use pvecm_core::protocol::Attempt;
 use tracing::Instrument as _;
 
 use crate::agent::Agent;
-use crate::claim::ClaimFacts;
+use crate::api::claim::facts_of;
 use crate::execute::ActionError;
 use crate::execute::actions::authkey;
 use crate::execute::group::{GroupRun, Jobs};
 use crate::execute::local::{Task, run as run_actions};
 use crate::execute::select::Released;
 use crate::execute::verify::verify;
-use crate::ledger::{Admission, Pending};
 
 impl Agent {
     /// Resumes the stage that was in progress when the agent or the machine stopped.
@@ -63,30 +63,19 @@ impl Agent {
             had_authkey: self.observed.authkey.is_some(),
             keys: if stage.exchanges_authkey() { authkey::laid(&self.host) } else { None },
             stage,
-            claim: self.pve_host.as_deref().map(ClaimFacts::of).unwrap_or_default(),
+            claim: self.pve_host.as_deref().map(facts_of).unwrap_or_default(),
             record: None,
             recorded_at: self.host.clock.now(),
         };
-        let new = self.ledger_file.ledger().admit(change, digest) == Admission::New;
-        let (entry, name) = (pending.clone(), self.name.clone());
-        let all_know = self.group_run.as_ref().is_some_and(GroupRun::all_know);
-        self.ledger_file.change(|ledger| {
-            if new {
-                ledger.sealed.clear();
-            }
-            ledger.highest = change;
-            ledger.digest = Some(digest);
-            ledger.asked_by = Some(asked_by);
-            if disarmed {
-                ledger.disarm_for(change, entry.recorded_at.clone());
-            }
-            ledger.record_staged_key(&name, change, &entry.stage);
-            ledger.note_lowering(&name, change, &entry);
-            if !local {
-                ledger.archive_ended(&name, all_know);
-            }
-            ledger.pending = Some(entry);
-        })?;
+        let all_know_last_outcome = self.group_run.as_ref().is_some_and(GroupRun::all_know);
+        let start = StageStart {
+            pending: pending.clone(),
+            digest,
+            asked_by,
+            disarmed,
+            all_know_last_outcome,
+        };
+        self.ledger_file.change(|ledger| ledger.begin_stage(&self.name, start))?;
         if local {
             self.begin_local(pending, (sealed, certificate));
             return Ok(());

@@ -8,6 +8,7 @@ use futures::executor::block_on;
 use pvecm_core::boot_check::Idle;
 use pvecm_core::change::{Action, ConfText, Course, Parent, Risk, Stage, StageResult, Tombstone};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, NodeId};
+use pvecm_core::node::ledger::{ClaimFacts, Pending};
 use pvecm_core::protocol::{Attempt, Event, Message, Phase, WhichConfig};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 
@@ -18,9 +19,8 @@ use super::daemon_lock::DaemonLock;
 use super::group::{GroupRun, JobEvent, Jobs};
 use super::local::{Task, has_restarted, join, may_join, restart, run as run_actions};
 use super::local::{roll_back_join, start_with};
-use crate::claim::ClaimFacts;
 use crate::encryption::{SealingKey, seal};
-use crate::ledger::{LedgerFile, Pending};
+use crate::ledger_file::LedgerFile;
 use crate::observe::Observation;
 use crate::ports::{Clock, ClusterFiles, DiskFile, Votes};
 use crate::testing::{FakeHost, MemoryStore, World};

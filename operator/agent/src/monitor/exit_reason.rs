@@ -62,7 +62,7 @@ mod tests {
 
     use super::*;
     use crate::encryption::SealingKey;
-    use crate::ledger::LedgerFile;
+    use crate::ledger_file::LedgerFile;
     use crate::observe::{Identity, facts};
     use crate::testing::{FakeHost, MemoryStore};
 

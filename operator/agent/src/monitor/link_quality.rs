@@ -233,7 +233,7 @@ pub(crate) mod tests {
     use super::*;
     use crate::api::ApiUpdate;
     use crate::encryption::SealingKey;
-    use crate::ledger::LedgerFile;
+    use crate::ledger_file::LedgerFile;
     use crate::observe::Identity;
     use crate::ports::InterfaceAddress;
     use crate::testing::{FakeHost, MemoryStore};

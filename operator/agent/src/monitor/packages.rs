@@ -20,7 +20,7 @@ mod tests {
 
     use super::*;
     use crate::encryption::SealingKey;
-    use crate::ledger::LedgerFile;
+    use crate::ledger_file::LedgerFile;
     use crate::observe::{Identity, status};
     use crate::testing::{FakeHost, MemoryStore};
 

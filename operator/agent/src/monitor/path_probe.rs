@@ -263,7 +263,7 @@ mod tests {
     fn a_standalone_host_has_no_paths() {
         let fake = FakeHost::fresh();
         let ledger_file =
-            crate::ledger::LedgerFile::open(Arc::new(crate::testing::MemoryStore::default()))
+            crate::ledger_file::LedgerFile::open(Arc::new(crate::testing::MemoryStore::default()))
                 .unwrap();
         let key =
             crate::encryption::SealingKey::open(&crate::testing::MemoryStore::default()).unwrap();

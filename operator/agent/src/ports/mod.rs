@@ -24,9 +24,9 @@ use pvecm_core::node_settings::SettingKind;
 use pvecm_core::protocol::Attempt;
 use pvecm_core::references::ReferenceKind;
 use pvecm_core::root_keys::RootKey;
-use serde::{Deserialize, Serialize};
 
 pub use host::Host;
+pub use pvecm_core::node::ledger::{Arrival, BootTime};
 pub use qdevice::{
     Certificates, DeviceState, InstalledCertificates, QnetdClients, QnetdServer, RequestFor,
     StoredCertificate,
@@ -384,16 +384,6 @@ pub trait Network: Send + Sync {
     fn answers(&self, at: SocketAddr) -> BoxFuture<'_, Result<(), String>>;
 }
 
-/// How a host became a member.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum Arrival {
-    /// It created the cluster.
-    Formed,
-    /// It joined a cluster, and still has its standalone certificates.
-    Joined,
-}
-
 /// The trust between root on the nodes of a cluster, and the certificates that go with it.
 pub trait SshTrust: Send + Sync {
     /// Whether /etc/pve has this node's keys and certificate, and root here accepts the cluster's
@@ -410,16 +400,6 @@ pub trait SshTrust: Send + Sync {
     fn keep_keys(&self, keys: &[RootKey]) -> io::Result<()>;
     /// Installs the saved keys for root after the cluster's files are gone.
     fn take_kept_keys(&self) -> io::Result<()>;
-}
-
-/// A point in time that stays valid across agent restarts, but not across reboots.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct BootTime {
-    /// The kernel's boot id.
-    pub boot_id: String,
-    /// `CLOCK_BOOTTIME` in milliseconds.
-    pub millis: u64,
 }
 
 /// The clock.

@@ -52,13 +52,14 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
+    use pvecm_core::node::ledger::Ledger;
     use pvecm_crds::PveChange;
     use serde_json::json;
 
     use super::*;
     use crate::agent::ApiUpdate;
     use crate::encryption::SealingKey;
-    use crate::ledger::{Ledger, LedgerFile};
+    use crate::ledger_file::LedgerFile;
     use crate::observe::Identity;
     use crate::testing::{FakeHost, MemoryStore};
 

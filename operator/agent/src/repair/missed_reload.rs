@@ -49,7 +49,7 @@ mod tests {
     use super::*;
     use crate::api::ApiUpdate;
     use crate::encryption::SealingKey;
-    use crate::ledger::LedgerFile;
+    use crate::ledger_file::LedgerFile;
     use crate::observe::Identity;
     use crate::ports::DiskFile;
     use crate::testing::{FakeHost, MemoryStore};

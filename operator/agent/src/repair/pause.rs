@@ -55,13 +55,14 @@ mod tests {
 
     use pvecm_core::boot_check::Idle;
     use pvecm_core::ids::ChangeNumber;
+    use pvecm_core::node::ledger::AskedBy;
     use pvecm_crds::{PveHost, PveHostSpec};
     use serde_json::json;
 
     use super::*;
     use crate::api::ApiUpdate;
     use crate::encryption::SealingKey;
-    use crate::ledger::{AskedBy, LedgerFile};
+    use crate::ledger_file::LedgerFile;
     use crate::monitor::link_quality::tests::TEXT;
     use crate::observe::Identity;
     use crate::ports::DiskFile;

@@ -98,11 +98,12 @@ impl Agent {
 mod tests {
     use super::*;
     use crate::encryption::SealingKey;
-    use crate::ledger::LedgerFile;
+    use crate::ledger_file::LedgerFile;
     use crate::observe::{Identity, Observation};
     use crate::ports::{BootTime, Clock};
     use crate::testing::{FakeHost, MemoryStore};
     use pvecm_core::change::StageResult;
+    use pvecm_core::node::ledger::Disarmed;
 
     const DISARMED: &str = r#"{"disarm":{"mode":"freeze","state":"disarmed"}}"#;
 
@@ -117,8 +118,9 @@ mod tests {
         let change = ChangeNumber(3);
         ledger_file
             .change(|ledger| {
-                ledger.disarm_for(change, fake.now());
-                ledger.note_end(result, fake.now());
+                let overdue = result != StageResult::Confirmed;
+                ledger.disarmed =
+                    Some(Disarmed { change, since: fake.now(), seen: false, overdue });
             })
             .unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
@@ -239,7 +241,8 @@ mod tests {
         let store = Arc::new(MemoryStore::default());
         let mut ledger_file = LedgerFile::open(store.clone()).unwrap();
         let now = BootTime { boot_id: "boot".to_owned(), millis: 5 };
-        ledger_file.change(|ledger| ledger.disarm_for(ChangeNumber(3), now)).unwrap();
+        let note = Disarmed { change: ChangeNumber(3), since: now, seen: false, overdue: false };
+        ledger_file.change(|ledger| ledger.disarmed = Some(note)).unwrap();
         let again = LedgerFile::open(store).unwrap();
         assert_eq!(again.ledger().disarmed, ledger_file.ledger().disarmed);
         assert!(again.ledger().disarmed.is_some());

@@ -12,12 +12,12 @@ use futures::FutureExt;
 use pvecm_core::boot_check::Said;
 use pvecm_core::change::Course;
 use pvecm_core::ids::ConfigVersion;
+use pvecm_core::node::ledger::Pending;
 use tokio::time::Instant;
 
 use crate::agent::{Agent, Work};
 use crate::api::left_for;
 use crate::execute::daemon_lock::stop_corosync;
-use crate::ledger::Pending;
 use crate::observe::Observation;
 use crate::ports::{DiskFile, Host, Unit};
 use crate::repair::backoff::RetryBackoff;

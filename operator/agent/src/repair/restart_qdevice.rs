@@ -114,6 +114,7 @@ mod tests {
 
     use pvecm_core::change::{Parent, Plan};
     use pvecm_core::ids::{ChangeNumber, ConfigVersion, Digest};
+    use pvecm_core::node::ledger::Lowered;
     use pvecm_crds::change::{CertificateFor, PveChangeSpec, PveChangeStatus};
     use pvecm_crds::convert::plan_from_core;
     use pvecm_crds::host::{HostCluster, PveHostStatus};
@@ -123,7 +124,7 @@ mod tests {
     use super::*;
     use crate::api::ApiUpdate;
     use crate::encryption::SealingKey;
-    use crate::ledger::{LedgerFile, Lowered};
+    use crate::ledger_file::LedgerFile;
     use crate::observe::{Identity, Observation};
     use crate::testing::{Device, FakeHost, MemoryStore, certificate};
 

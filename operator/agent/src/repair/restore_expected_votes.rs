@@ -107,10 +107,11 @@ mod tests {
     use std::sync::Arc;
 
     use pvecm_core::change::StageResult;
+    use pvecm_core::node::ledger::Lowered;
 
     use super::*;
     use crate::encryption::SealingKey;
-    use crate::ledger::{LedgerFile, Lowered};
+    use crate::ledger_file::LedgerFile;
     use crate::monitor::link_quality::tests::TEXT;
     use crate::observe::Identity;
     use crate::ports::{BootTime, Clock as _, Votes};
@@ -130,8 +131,11 @@ mod tests {
         ledger_file
             .change(|ledger| {
                 let since = fake.now();
-                ledger.lowered = Some(Lowered { change: ChangeNumber(3), since, overdue: false });
-                ledger.note_end(result, fake.now());
+                ledger.lowered = Some(Lowered {
+                    change: ChangeNumber(3),
+                    since,
+                    overdue: result != StageResult::Confirmed,
+                });
             })
             .unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();

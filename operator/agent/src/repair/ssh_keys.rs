@@ -137,7 +137,7 @@ mod tests {
 
     use super::*;
     use crate::encryption::SealingKey;
-    use crate::ledger::LedgerFile;
+    use crate::ledger_file::LedgerFile;
     use crate::observe::{Identity, Observation};
     use crate::testing::{FakeHost, MemoryStore};
 

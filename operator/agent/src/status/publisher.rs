@@ -5,6 +5,7 @@ use std::sync::Arc;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::change::{Course, StageResult};
 use pvecm_core::ids::{ChangeNumber, Digest, HostName};
+use pvecm_core::node::ledger::AskedBy;
 use pvecm_core::protocol::Attempt;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::host::{
@@ -18,7 +19,6 @@ use tracing::Span;
 
 use crate::agent::{Agent, VERIFY_AFTER};
 use crate::execute::group::progress;
-use crate::ledger::AskedBy;
 use crate::observe::{ConditionUpdate, drift_status, facts, number, status};
 use crate::status::throttle::Urgent;
 
@@ -221,7 +221,7 @@ fn applied_fact(applied: Option<&AppliedStage>, refusal: Option<&str>) -> Condit
 mod tests {
     use super::*;
     use crate::encryption::SealingKey;
-    use crate::ledger::LedgerFile;
+    use crate::ledger_file::LedgerFile;
     use crate::observe::Identity;
     use crate::testing::{FakeHost, MemoryStore};
     use pvecm_crds::PveHost;

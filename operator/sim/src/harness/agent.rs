@@ -7,7 +7,7 @@ use std::time::Duration;
 use pvecm_agent::agent::{Agent, Inputs};
 use pvecm_agent::api::ApiUpdate;
 use pvecm_agent::encryption::SealingKey;
-use pvecm_agent::ledger::LedgerFile;
+use pvecm_agent::ledger_file::LedgerFile;
 use pvecm_agent::observe::Identity;
 use pvecm_agent::ports::LedgerStore;
 use pvecm_crds::PveChange;

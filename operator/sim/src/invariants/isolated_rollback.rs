@@ -1,7 +1,7 @@
 //! Invariant: a host without quorum writes the rollback configuration to its own disk in time.
 
-use pvecm_agent::ledger::Ledger;
 use pvecm_agent::ports::DiskFile;
+use pvecm_core::node::ledger::Ledger;
 use pvecm_core::protocol::Phase;
 
 use crate::model::World;

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use pvecm_agent::ledger::Ledger;
 use pvecm_core::conf::{Document, edit};
+use pvecm_core::node::ledger::Ledger;
 
 use crate::model::api::Kind;
 use crate::model::{HaCommand, Host, Mode, World};

@@ -10,10 +10,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use pvecm_core::change::Probe;
 use pvecm_core::ids::Fingerprint;
+use pvecm_core::node::ledger::Pending;
 use pvecm_core::protocol::{Key, Keys};
 use zeroize::Zeroizing;
 
-use crate::ledger::Pending;
 use crate::observe::Observation;
 use crate::ports::{ConfLock, DiskFile, Host};
 

@@ -10,9 +10,9 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 use pvecm_core::change::Course;
+use pvecm_core::node::ledger::Pending;
 use pvecm_core::protocol::WhichConfig;
 
-use crate::ledger::Pending;
 use crate::observe::Observation;
 use crate::ports::Host;
 use crate::ports::InterfaceAddress;

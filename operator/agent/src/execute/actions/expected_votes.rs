@@ -114,11 +114,11 @@ fn has_quorum(task: &Task<'_>, observed: &Observation, sets: NodeSets<'_>) -> Re
 mod tests {
     use super::*;
     use crate::encryption::SealingKey;
-    use crate::ledger::Pending;
     use crate::ports::{Clock as _, Votes};
     use crate::testing::{Device, FakeHost, MemoryStore};
     use pvecm_core::change::{Action, ConfText, Course, Parent, Risk, Stage};
     use pvecm_core::ids::{ChangeNumber, ConfigVersion};
+    use pvecm_core::node::ledger::Pending;
     use pvecm_core::protocol::Attempt;
     use std::collections::BTreeMap;
 
@@ -174,7 +174,7 @@ mod tests {
             datacenter: None,
             daemon: None,
             had_authkey: true,
-            claim: crate::claim::ClaimFacts::default(),
+            claim: pvecm_core::node::ledger::ClaimFacts::default(),
             keys: None,
             record: None,
             recorded_at: fake.now(),

@@ -84,7 +84,8 @@ fn only_a_node_that_was_removed_as_dead_discards_outdated_guests() {
         let claim = json!({"name": "prod", "uid": "u", "removedAsDead": removed_as_dead});
         let object = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
             "metadata": {"name": "n1"}, "spec": spec, "status": {"cluster": claim}});
-        let claim = ClaimFacts::of(&serde_json::from_value::<PveHost>(object).unwrap());
+        let claim =
+            crate::api::claim::facts_of(&serde_json::from_value::<PveHost>(object).unwrap());
         let fake = member();
         fake.world().guests.insert(100);
         let stage = Stage { config: listing(2, &[2]), ..stage(Course::Local) };

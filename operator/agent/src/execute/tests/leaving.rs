@@ -8,7 +8,6 @@ use pvecm_core::references::ReferenceKind;
 use super::*;
 use crate::execute::actions::config::{write, write_back};
 use crate::execute::actions::leave::{check_removed_nodes_not_needed, check_removed_nodes_stopped};
-use crate::ports::Arrival;
 
 pub(super) fn listing(version: u64, nodes: &[u32]) -> ConfText {
     let node = |id: &u32| {
@@ -225,22 +224,6 @@ fn only_a_recovery_removes_referenced_nodes() {
     assert!(needed(Risk::NodeRestart).is_err());
 }
 
-#[test]
-fn ledger_records_lowered_votes_before_the_stage() {
-    let fake = member();
-    let me: HostName = "n1".parse().unwrap();
-    let noted = |action: Action| {
-        let actions = [(me.clone(), vec![action])].into();
-        let pending = pending(&fake, Stage { actions, ..stage(Course::Local) }, None);
-        let mut ledger = crate::ledger::Ledger::default();
-        ledger.note_lowering(&me, ChangeNumber(7), &pending);
-        ledger.lowered.map(|note| (note.change, note.overdue))
-    };
-    let lower = Action::SetExpectedVotes { votes: 1, dead: [node(2)].into() };
-    assert_eq!(noted(lower), Some((ChangeNumber(7), false)));
-    assert_eq!(noted(Action::Reload {}), None);
-}
-
 /// A dead node cannot report its own references.
 #[test]
 fn members_refuse_to_remove_a_referenced_node() {
@@ -259,109 +242,6 @@ fn members_refuse_to_remove_a_referenced_node() {
     assert_eq!(needed(), Ok(()));
     fake.world().naming.insert(ReferenceKind::BackupJob, None);
     assert!(needed().unwrap_err().contains("jobs.cfg is not readable"));
-}
-
-#[test]
-fn tombstones_are_recorded_when_applied_and_cleared_on_leaving() {
-    let fake = member();
-    let me: HostName = "n1".parse().unwrap();
-    let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
-    ledger_file.change(|ledger| ledger.ended = Some(pending(&fake, bury(), None))).unwrap();
-    let mut noted = |stage: Stage, result, stays| {
-        let pending = pending(&fake, stage, None);
-        ledger_file
-            .change(|ledger| {
-                ledger.pending = Some(pending);
-                ledger.note_departures(&me, result, stays);
-            })
-            .unwrap();
-        ledger_file
-            .ledger()
-            .tombstones
-            .iter()
-            .map(|tombstone| tombstone.node_id)
-            .collect::<Vec<_>>()
-    };
-    assert_eq!(noted(bury(), StageResult::RolledBack, false), []);
-    assert_eq!(noted(bury(), StageResult::Failed, false), []);
-    assert_eq!(noted(bury(), StageResult::Failed, true), [node(2)], "the new nodelist is active");
-    assert_eq!(noted(bury(), StageResult::Confirmed, false), [node(2)]);
-    // Proxmox VE reuses the lowest free node ID, and the API server accepts one entry per ID.
-    let mut again = bury();
-    for action in again.actions.values_mut().flatten() {
-        let Action::Bury(gone) = action else { continue };
-        gone.name = "n5".parse().unwrap();
-    }
-    assert_eq!(noted(again, StageResult::Confirmed, false), [node(2)]);
-    let mut leaves = stage(Course::Local);
-    leaves.actions.insert("n1".parse().unwrap(), vec![Action::LeaveCluster {}]);
-    assert_eq!(noted(leaves.clone(), StageResult::Failed, true), [node(2)]);
-    assert_eq!(noted(leaves, StageResult::Confirmed, false), []);
-    assert!(ledger_file.ledger().ended.is_none(), "a removed host must not answer late peers");
-}
-
-#[test]
-fn joiner_replaces_its_tombstones_with_the_clusters() {
-    let fake = member();
-    let me: HostName = "n1".parse().unwrap();
-    let tombstone = |id: u32| Tombstone {
-        name: format!("n{id}").parse().unwrap(),
-        node_id: node(id),
-        machine_id: None,
-        keeps_key: None,
-        lives_alone: false,
-    };
-    let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
-    ledger_file.change(|ledger| _ = ledger.tombstones.insert(tombstone(9))).unwrap();
-    let mut starts = stage(Course::Start);
-    starts.actions.insert(me.clone(), vec![Action::Join { tombstones: [tombstone(7)].into() }]);
-    for (result, expected) in [(StageResult::RolledBack, 9), (StageResult::Confirmed, 7)] {
-        let pending = pending(&fake, starts.clone(), None);
-        ledger_file
-            .change(|ledger| {
-                ledger.pending = Some(pending);
-                ledger.note_departures(&me, result, false);
-            })
-            .unwrap();
-        let known: Vec<_> =
-            ledger_file.ledger().tombstones.iter().map(|gone| gone.node_id).collect();
-        assert_eq!(known, [node(expected)], "{result:?}");
-    }
-}
-
-#[test]
-fn ledger_records_pending_ssh_key_setup_until_the_host_leaves() {
-    let fake = member();
-    let me: HostName = "n1".parse().unwrap();
-    let mut ledger = crate::ledger::Ledger::default();
-    let mut noted = |action: Action, result| {
-        let mut stage = stage(Course::Local);
-        stage.actions.insert(me.clone(), vec![action]);
-        ledger.pending = Some(pending(&fake, stage, None));
-        ledger.note_arrival(&me, result);
-        ledger.unshared
-    };
-    let join = || Action::Join { tombstones: [].into() };
-    assert_eq!(noted(join(), StageResult::RolledBack), None);
-    assert_eq!(noted(join(), StageResult::Confirmed), Some(Arrival::Joined));
-    assert_eq!(noted(Action::Reload {}, StageResult::Confirmed), Some(Arrival::Joined));
-    assert_eq!(noted(Action::LeaveCluster {}, StageResult::Confirmed), None);
-    assert_eq!(noted(Action::FormCluster {}, StageResult::Confirmed), Some(Arrival::Formed));
-}
-
-#[test]
-fn ledger_records_a_staged_or_received_key_before_the_stage() {
-    let me: HostName = "n1".parse().unwrap();
-    let change = ChangeNumber(7);
-    let noted = |action: Action| {
-        let actions = [(me.clone(), vec![action])].into();
-        let mut ledger = crate::ledger::Ledger::default();
-        ledger.record_staged_key(&me, change, &Stage { actions, ..stage(Course::Local) });
-        (ledger.laid, ledger.received)
-    };
-    assert_eq!(noted(Action::LayAuthkey {}), (Some(change), None));
-    assert_eq!(noted(Action::ReceiveAuthkey { generation: 0 }), (None, Some(change)));
-    assert_eq!(noted(Action::Reload {}), (None, None));
 }
 
 /// n4 has stopped in order to leave, and then n3 fails. Two of three votes are quorate, but after a

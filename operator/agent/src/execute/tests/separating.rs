@@ -195,29 +195,3 @@ fn guests_of_a_separated_node_are_archived_with_its_files() {
     assert_eq!(sweep(gone()), Ok(()));
     assert_eq!(fake.world().swept, [gone()]);
 }
-
-#[test]
-fn separation_clears_the_pinned_key_and_the_hosts_tombstones() {
-    let me: HostName = "n1".parse().unwrap();
-    let fake = member();
-    let mut ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
-    let mut noted = |stage: Stage| {
-        let pending = pending(&fake, stage, None);
-        ledger_file
-            .change(|ledger| {
-                for host in ["n1", "n2"] {
-                    ledger.pinned.insert(host.parse().unwrap(), "age1".to_owned());
-                }
-                ledger.pending = Some(pending);
-                ledger.note_departures(&me, StageResult::Confirmed, false);
-            })
-            .unwrap();
-        let pinned: Vec<_> = ledger_file.ledger().pinned.keys().map(ToString::to_string).collect();
-        (ledger_file.ledger().tombstones.len(), pinned)
-    };
-    assert_eq!(noted(bury()), (1, vec!["n1".to_owned()]));
-    let mut goes = stage(Course::Local);
-    let shared_storages = BTreeSet::new();
-    goes.actions.insert(me.clone(), vec![Action::Separate { shared_storages }]);
-    assert_eq!(noted(goes).0, 0);
-}

@@ -18,7 +18,6 @@ use std::time::{Duration, SystemTime};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use pvecm_agent::boot_check::BlockRecord;
-use pvecm_agent::ledger::Ledger;
 use pvecm_agent::ports::Host;
 use pvecm_agent::ports::{
     Arrival, BootTime, Clock, Corosync, CorosyncError, CorosyncView, DeviceState, Disk, DiskFile,
@@ -27,6 +26,7 @@ use pvecm_agent::ports::{
 use pvecm_core::boot_check::Held;
 use pvecm_core::ids::{Digest, LinkNumber, NodeId};
 use pvecm_core::link_quality::{Measured, Pings};
+use pvecm_core::node::ledger::Ledger;
 use pvecm_core::protocol::Attempt;
 use pvecm_core::root_keys::RootKey;
 use tokio::sync::oneshot;

@@ -1,0 +1,3 @@
+//! The decisions of one host's agent.
+
+pub mod ledger;
