@@ -13,6 +13,7 @@ use anyhow::Context;
 use pvecm_core::ha::Ha;
 use pvecm_core::ids::{HostName, NodeId};
 use pvecm_core::node::ledger::Started;
+use pvecm_core::node::state::HostState;
 use pvecm_core::protocol::{Attempt, Event, Message};
 use pvecm_crds::host::{HostCluster, PveHostStatus};
 use pvecm_crds::{PveChange, PveHost, PveHostSpec};
@@ -22,7 +23,6 @@ use tokio::time::Instant;
 use crate::api::ApiUpdate;
 use crate::encryption::SealingKey;
 use crate::execute::ActionError;
-use crate::execute::actions::authkey;
 use crate::execute::group::{GroupRun, JobEvent};
 use crate::execute::local::EncryptedSecrets;
 pub use crate::execute::relayed_outcome::LET_GO;
@@ -32,7 +32,8 @@ use crate::monitor::drift::DriftDebouncer;
 use crate::monitor::exit_reason::ExitReasonWatch;
 use crate::monitor::link_quality::LinkWork;
 use crate::monitor::path_probe::MeasureWork;
-use crate::observe::{Conditions, Identity, Observation, drift, started_with};
+use crate::observe::{Conditions, Identity};
+use crate::observe::{fingerprint, observe};
 use crate::ports::{CorosyncEvent, DiskFile, Host, Unit};
 use crate::qnetd::WitnessWork;
 use crate::rearm_ha::GRACE;
@@ -100,7 +101,7 @@ pub struct Agent {
     pub(crate) changes: BTreeMap<String, Arc<PveChange>>,
     pub(crate) changes_known: bool,
     pub(crate) conditions: Conditions,
-    pub(crate) observed: Observation,
+    pub(crate) observed: HostState,
     pub(crate) agents: BTreeSet<NodeId>,
     pub(crate) group_run: Option<GroupRun>,
     pub(crate) local_runs: bool,
@@ -167,7 +168,7 @@ impl Agent {
             changes: BTreeMap::new(),
             changes_known: false,
             conditions: Conditions::default(),
-            observed: Observation::default(),
+            observed: HostState::default(),
             agents: BTreeSet::new(),
             group_run: None,
             local_runs: false,
@@ -264,12 +265,12 @@ impl Agent {
     }
 
     pub(crate) fn look(&mut self) -> anyhow::Result<()> {
-        let seen = Observation::take(&self.host).after(&self.observed);
+        let seen = observe(&self.host).after(&self.observed);
         // A running stage causes temporary differences, which are not drift.
         if self.busy() || self.ledger_file.ledger().pending.is_some() {
             self.drift.pause();
         } else if self.drift.is_due(!seen.has_places_of(&self.observed)) {
-            self.drift.look(drift(&seen));
+            self.drift.look(seen.drift());
         }
         let before = std::mem::replace(&mut self.observed, seen);
         self.observed.idle = self.exit_reason(before);
@@ -288,7 +289,7 @@ impl Agent {
             self.observed.started.clone_from(&known.values);
             return Ok(());
         }
-        let values = started_with(&self.observed);
+        let values = self.observed.started_with();
         self.observed.started.clone_from(&values);
         // No values yet: corosync is still starting, or its file cannot be parsed.
         if !values.is_empty() {
@@ -310,15 +311,15 @@ impl Agent {
     /// links.
     pub(crate) fn moved(&mut self) -> bool {
         let (host, seen) = (&self.host, &self.observed);
-        let stamp = host.cluster_files.stamp();
+        let stamp = host.pmxcfs.stamp();
         let stamped = stamp != self.stamp;
         self.stamp = stamp;
         let links = host.corosync.links();
         stamped
             || (seen.mounted && seen.inventory.is_none())
-            || host.cluster_files.writable() != seen.writable
+            || host.pmxcfs.writable() != seen.writable
             || host.disk.read(DiskFile::Conf).ok().flatten().as_deref() != seen.disk_conf.as_deref()
-            || authkey::fingerprint(host, DiskFile::Authkey) != seen.authkey
+            || fingerprint(host, DiskFile::Authkey) != seen.authkey
             || host.trust.root_key() != seen.root_key
             || host.machine.addresses() != seen.addresses
             || host.machine.resolved(&seen.others.keys().cloned().collect()) != seen.resolved

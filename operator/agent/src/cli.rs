@@ -18,7 +18,7 @@ use crate::api::AgentChannels;
 use crate::encryption::SealingKey;
 use crate::enrol::Enrol;
 use crate::ledger_file::LedgerFile;
-use crate::observe::{Identity, Installed, Observation, status};
+use crate::observe::{Identity, Installed, observe, status};
 use crate::ports::Host;
 use crate::watchdog::{LoopHeartbeat, supervise};
 use crate::{STATE_FOLDER, api, boot_check, doctor, systemd};
@@ -118,7 +118,7 @@ fn observe_once() -> anyhow::Result<()> {
         let _ = received.blocking_recv();
     }
     let identity = Identity { boot_id: host.clock.now().boot_id, ..identity(&host, String::new()) };
-    print!("{}", serde_yaml::to_string(&status(&Observation::take(&host), &identity, None))?);
+    print!("{}", serde_yaml::to_string(&status(&observe(&host), &identity, None))?);
     Ok(())
 }
 

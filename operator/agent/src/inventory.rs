@@ -5,30 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::net::IpAddr;
 
+use pvecm_core::node::inventory::Inventory;
 use pvecm_core::node_settings::{NodeSetting, SettingKind, settings_of};
 use pvecm_core::references::{Reference, ReferenceKind, references};
 use pvecm_core::separation::{goes_along, ha_resources, shared_storages, storage_servers};
 
 use crate::ports::Host;
-
-/// The parts of /etc/pve that belong to one node.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Inventory {
-    /// IDs of its guests.
-    pub guests: BTreeSet<u32>,
-    /// Jobs, HA entries and other configuration entries that name the node. An unreadable file
-    /// counts as an entry, because it may name the node.
-    pub references: BTreeSet<Reference>,
-    /// SDN settings, resource mappings and cron jobs that name it. An unreadable file counts as
-    /// one.
-    pub node_settings: BTreeSet<NodeSetting>,
-    /// Storages that both this node and another node use. An unreadable storage.cfg counts as one.
-    pub shared_storages: BTreeSet<String>,
-    /// Storages that it reaches over the network, by the server's address. Only used for advice.
-    pub storage_servers: BTreeMap<IpAddr, String>,
-}
 
 /// Why a node's inventory is unknown.
 #[derive(Debug, thiserror::Error)]
@@ -43,56 +26,54 @@ pub enum InventoryError {
     Unreadable(io::Error),
 }
 
-impl Inventory {
-    /// Reads the inventory of a node from this host's /etc/pve.
-    pub fn read(host: &Host, node: &str) -> Result<Self, InventoryError> {
-        let read = guests(host, node).map(|guests| Self::with_guests(host, node, guests));
-        // Checked last: if pmxcfs exits during the reads, its files look as if they did not exist.
-        if !host.cluster_files.mounted() {
-            return Err(InventoryError::NotMounted);
-        }
-        read.map_err(InventoryError::Unreadable)
+/// Reads the inventory of a node from this host's /etc/pve.
+pub fn read_inventory(host: &Host, node: &str) -> Result<Inventory, InventoryError> {
+    let read = guests(host, node).map(|guests| with_guests(host, node, guests));
+    // Checked last: if pmxcfs exits during the reads, its files look as if they did not exist.
+    if !host.pmxcfs.mounted() {
+        return Err(InventoryError::NotMounted);
     }
+    read.map_err(InventoryError::Unreadable)
+}
 
-    fn with_guests(host: &Host, node: &str, guests: BTreeSet<u32>) -> Self {
-        let of_kind = |kind| references_of_kind(host, node, kind, &guests);
-        let references = ReferenceKind::ALL.into_iter().flat_map(of_kind).collect();
-        let (shared_storages, storage_servers) =
-            match host.cluster_files.read_naming(ReferenceKind::Storage) {
-                Ok(bytes) => {
-                    let text = String::from_utf8_lossy(bytes.as_deref().unwrap_or_default());
-                    (shared_storages(&text, node), storage_servers(&text, node))
-                }
-                Err(_) => (["(storage.cfg is not readable)".to_owned()].into(), BTreeMap::new()),
-            };
-        let settings = SettingKind::ALL.iter().flat_map(|kind| settings_of_kind(host, node, *kind));
-        let node_settings = settings.collect();
-        Self { guests, references, node_settings, shared_storages, storage_servers }
+fn with_guests(host: &Host, node: &str, guests: BTreeSet<u32>) -> Inventory {
+    let of_kind = |kind| references_of_kind(host, node, kind, &guests);
+    let references = ReferenceKind::ALL.into_iter().flat_map(of_kind).collect();
+    let (shared_storages, storage_servers) =
+        match host.node_files.read_references(ReferenceKind::Storage) {
+            Ok(bytes) => {
+                let text = String::from_utf8_lossy(bytes.as_deref().unwrap_or_default());
+                (shared_storages(&text, node), storage_servers(&text, node))
+            }
+            Err(_) => (["(storage.cfg is not readable)".to_owned()].into(), BTreeMap::new()),
+        };
+    let settings = SettingKind::ALL.iter().flat_map(|kind| settings_of_kind(host, node, *kind));
+    let node_settings = settings.collect();
+    Inventory { guests, references, node_settings, shared_storages, storage_servers }
+}
+
+/// Checks that nothing prevents the node's removal. A node that becomes standalone
+/// (`separates`) keeps its guests and its own storages.
+pub fn allows_removal(inventory: &Inventory, node: &str, separates: bool) -> Result<(), String> {
+    if let Some(guest) = inventory.guests.first().filter(|_| !separates) {
+        return Err(format!("guest {guest} is configured on {node}; migrate or remove it"));
     }
-
-    /// Checks that nothing prevents the node's removal. A node that becomes standalone
-    /// (`separates`) keeps its guests and its own storages.
-    pub fn allows_removal(&self, node: &str, separates: bool) -> Result<(), String> {
-        if let Some(guest) = self.guests.first().filter(|_| !separates) {
-            return Err(format!("guest {guest} is configured on {node}; migrate or remove it"));
-        }
-        match self.references.iter().find(|one| !(separates && goes_along(one))) {
-            Some(Reference { kind, name, names_others: _ }) => Err(format!(
-                "{} name {node}, among them {name}; remove {node} from them",
-                kind.plural()
-            )),
-            None => Ok(()),
-        }
+    match inventory.references.iter().find(|one| !(separates && goes_along(one))) {
+        Some(Reference { kind, name, names_others: _ }) => Err(format!(
+            "{} name {node}, among them {name}; remove {node} from them",
+            kind.plural()
+        )),
+        None => Ok(()),
     }
+}
 
-    /// Checks that no setting prevents the node's removal. Only the leaving node checks this,
-    /// before it stops corosync. The remaining members do not: if that node's agent is too old to
-    /// check, it has already stopped corosync by then.
-    pub fn check_settings(&self, node: &str, separates: bool) -> Result<(), String> {
-        match self.node_settings.iter().find(|setting| setting.blocks_removal(separates)) {
-            Some(setting) => Err(format!("{node} is still named in {setting}; remove it there")),
-            None => Ok(()),
-        }
+/// Checks that no setting prevents the node's removal. Only the leaving node checks this,
+/// before it stops corosync. The remaining members do not: if that node's agent is too old to
+/// check, it has already stopped corosync by then.
+pub fn check_settings(inventory: &Inventory, node: &str, separates: bool) -> Result<(), String> {
+    match inventory.node_settings.iter().find(|setting| setting.blocks_removal(separates)) {
+        Some(setting) => Err(format!("{node} is still named in {setting}; remove it there")),
+        None => Ok(()),
     }
 }
 
@@ -100,10 +81,9 @@ impl Inventory {
 /// host name.
 /// `pvecm add` refuses to join for any of them.
 fn guests(host: &Host, node: &str) -> io::Result<BTreeSet<u32>> {
-    let files = &host.cluster_files;
-    let mut all = files.guests()?;
+    let mut all = host.node_files.guests()?;
     let has_others = all.values().any(|owner| owner != node);
-    if has_others && (node != host.machine.hostname() || files.read_conf()?.is_some()) {
+    if has_others && (node != host.machine.hostname() || host.pmxcfs.read_conf()?.is_some()) {
         all.retain(|_, owner| owner == node);
     }
     Ok(all.into_keys().collect())
@@ -115,7 +95,7 @@ fn references_of_kind(
     kind: ReferenceKind,
     guests: &BTreeSet<u32>,
 ) -> BTreeSet<Reference> {
-    match host.cluster_files.read_naming(kind) {
+    match host.node_files.read_references(kind) {
         Ok(None) => BTreeSet::new(),
         Ok(Some(_)) if kind == ReferenceKind::CephService => ceph_services(host, node),
         Ok(Some(bytes)) if kind == ReferenceKind::HaResource => {
@@ -130,7 +110,7 @@ fn references_of_kind(
 }
 
 fn settings_of_kind(host: &Host, node: &str, kind: SettingKind) -> BTreeSet<NodeSetting> {
-    match host.cluster_files.read_settings(kind) {
+    match host.node_files.read_settings(kind) {
         Ok(bytes) => settings_of(kind, &String::from_utf8_lossy(&bytes), node),
         Err(_) => [NodeSetting { kind, name: format!("({} is not readable)", kind.file()) }].into(),
     }

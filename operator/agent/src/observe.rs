@@ -2,165 +2,90 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::SystemTime;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use pvecm_core::boot_check::Idle;
-use pvecm_core::conf::{TRANSPORT, values_at_start};
 use pvecm_core::datacenter::DatacenterView;
-use pvecm_core::drift::{HostDrift, Places, of_host};
+use pvecm_core::drift::HostDrift;
 use pvecm_core::ha::{Ha, knows_disarm};
-use pvecm_core::ids::{ConfigVersion, Digest, Fingerprint};
+use pvecm_core::ids::Fingerprint;
 use pvecm_core::join_requirements::{StrayName, stray_names};
+use pvecm_core::node::conf_file::ConfFile;
+use pvecm_core::node::inventory::Inventory;
+use pvecm_core::node::state::HostState;
 use pvecm_core::plan::Blocker;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::host::{
     FileView, Files, HostAddress, HostDrift as HostDriftStatus, HostHa, HostLinkFault, HostQuorum,
-    Ledger as LedgerStatus, LinkClass, Membership, Pmxcfs, PveHostStatus, Running, StartedWith,
-    StorageServer, StrayName as StrayNameStatus,
+    Ledger as LedgerStatus, LinkClass, Membership, MissingNode, Pmxcfs, PveHostStatus, Running,
+    StartedWith, StorageServer, StrayName as StrayNameStatus,
 };
+use zeroize::Zeroizing;
 
-use crate::conf_file::ConfFile;
-use crate::execute::actions::authkey::fingerprint;
-use crate::inventory::Inventory;
-use crate::offline_nodes::{missing, to_api};
-use crate::ports::{
-    CorosyncView, DiskFile, Host, InstalledCertificates, InterfaceAddress, SystemInfo, Unit,
-    runs_on,
-};
+use crate::inventory::read_inventory;
+use crate::ports::{CorosyncView, DiskFile, Host, InterfaceAddress, SystemInfo, Unit, Votes};
 
-/// A snapshot of the host.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts, not states of one thing")]
-pub struct Observation {
-    /// `None`: corosync does not run.
-    pub corosync: Option<CorosyncView>,
-    /// pmxcfs is at /etc/pve.
-    pub mounted: bool,
-    /// /etc/pve is writable.
-    pub writable: bool,
-    /// /etc/pve/corosync.conf.
-    pub pmxcfs_conf: Option<ConfFile>,
-    /// /etc/corosync/corosync.conf.
-    pub disk_conf: Option<ConfFile>,
-    /// /etc/pve/datacenter.cfg; empty where it is missing, `None` where it cannot be read.
-    pub datacenter: Option<Vec<u8>>,
-    /// The fingerprint of /etc/corosync/authkey.
-    pub authkey: Option<Fingerprint>,
-    /// Identifies root's public SSH key.
-    pub root_key: Option<Digest>,
-    /// High availability.
-    pub ha: Ha,
-    /// This node's guests, references and storages; `None`: they are unknown.
-    pub inventory: Option<Inventory>,
-    /// The same for each member that is offline, as far as it is known.
-    pub missing: BTreeMap<String, Inventory>,
-    /// Addresses of the network interfaces.
-    pub addresses: Vec<InterfaceAddress>,
-    /// The host name up to the first dot.
-    pub hostname: String,
-    /// The other nodes, and the address that each has for its own name.
-    pub others: BTreeMap<String, IpAddr>,
-    /// What the own name and those of the others resolve to here, as far as it is known.
-    pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
-    /// Nothing is known to listen on port 22.
-    pub lacks_ssh: bool,
-    /// Why sshd refuses root's key, if it is known to.
-    pub root_login_refusal: Option<String>,
-    /// Why corosync is not running, if known.
-    pub idle: Option<Idle>,
-    /// The certificates of its QDevice.
-    pub certificates: InstalledCertificates,
-    /// corosync-qdevice is started with the machine.
-    pub device_enabled: bool,
-    /// The values that the running corosync was started with, from the agent's state file; see
-    /// [`started_with`].
-    pub started: BTreeMap<String, String>,
+/// Observes the host.
+#[must_use]
+pub fn observe(host: &Host) -> HostState {
+    let mounted = host.pmxcfs.mounted();
+    let hostname = host.machine.hostname();
+    let inventory = if mounted { read_inventory(host, &hostname).ok() } else { None };
+    let others = if mounted { others(host, &hostname) } else { BTreeMap::new() };
+    let corosync = host.corosync.view();
+    let pmxcfs_conf = if mounted { found(host.pmxcfs.read_conf()) } else { None };
+    HostState {
+        missing: offline_inventories(host, corosync.as_ref(), pmxcfs_conf.as_ref()),
+        corosync,
+        mounted,
+        writable: mounted && host.pmxcfs.writable(),
+        pmxcfs_conf,
+        disk_conf: found(host.disk.read(DiskFile::Conf)),
+        datacenter: if mounted { host.datacenter.read_datacenter().ok() } else { None },
+        authkey: fingerprint(host, DiskFile::Authkey),
+        ha: if mounted { Ha::read(&host.ha.files()) } else { Ha::default() },
+        inventory,
+        root_key: host.trust.root_key(),
+        addresses: host.machine.addresses(),
+        hostname,
+        resolved: host.machine.resolved(&others.keys().cloned().collect()),
+        others,
+        lacks_ssh: host.machine.lacks_ssh(),
+        root_login_refusal: host.machine.root_login_refusal(),
+        idle: None,
+        certificates: host.certificates.installed(),
+        device_enabled: host.services.is_enabled(Unit::Qdevice),
+        started: BTreeMap::new(),
+    }
 }
 
-impl Observation {
-    /// Observes the host.
-    #[must_use]
-    pub fn take(host: &Host) -> Self {
-        let mounted = host.cluster_files.mounted();
-        let hostname = host.machine.hostname();
-        let inventory = if mounted { Inventory::read(host, &hostname).ok() } else { None };
-        let others = if mounted { others(host, &hostname) } else { BTreeMap::new() };
-        let corosync = host.corosync.view();
-        let pmxcfs_conf = if mounted { found(host.cluster_files.read_conf()) } else { None };
-        Self {
-            missing: missing(host, corosync.as_ref(), pmxcfs_conf.as_ref()),
-            corosync,
-            mounted,
-            writable: mounted && host.cluster_files.writable(),
-            pmxcfs_conf,
-            disk_conf: found(host.disk.read(DiskFile::Conf)),
-            datacenter: if mounted { host.cluster_files.read_datacenter().ok() } else { None },
-            authkey: fingerprint(host, DiskFile::Authkey),
-            ha: if mounted { Ha::read(&host.ha.files()) } else { Ha::default() },
-            inventory,
-            root_key: host.trust.root_key(),
-            addresses: host.machine.addresses(),
-            hostname,
-            resolved: host.machine.resolved(&others.keys().cloned().collect()),
-            others,
-            lacks_ssh: host.machine.lacks_ssh(),
-            root_login_refusal: host.machine.root_login_refusal(),
-            idle: None,
-            certificates: host.certificates.installed(),
-            device_enabled: host.services.is_enabled(Unit::Qdevice),
-            started: BTreeMap::new(),
-        }
-    }
+/// Returns the fingerprint of a key file, or `None` if it is missing or unreadable.
+#[must_use]
+pub fn fingerprint(host: &Host, file: DiskFile) -> Option<Fingerprint> {
+    host.disk.read(file).ok().flatten().map(|key| Fingerprint::of(&Zeroizing::new(key)))
+}
 
-    /// Reuses the parsed files of an earlier observation where their bytes are unchanged.
-    #[must_use]
-    pub fn after(mut self, before: &Self) -> Self {
-        let known = |file: ConfFile| file.or_known([&before.pmxcfs_conf, &before.disk_conf]);
-        self.pmxcfs_conf = self.pmxcfs_conf.map(known);
-        self.disk_conf =
-            self.disk_conf.map(|file| file.or_known([&self.pmxcfs_conf, &before.disk_conf]));
-        self
-    }
-
-    /// Whether both copies of corosync.conf and cmap are the same as in `other`.
-    #[must_use]
-    pub fn has_places_of(&self, other: &Self) -> bool {
-        fn cmap(seen: &Observation) -> Option<&Arc<BTreeMap<String, String>>> {
-            seen.corosync.as_ref().map(|corosync| &corosync.values)
-        }
-        self.pmxcfs_conf == other.pmxcfs_conf
-            && self.disk_conf == other.disk_conf
-            && cmap(self) == cmap(other)
-    }
-
-    /// Whether corosync reports quorum.
-    #[must_use]
-    pub fn quorate(&self) -> bool {
-        self.corosync.as_ref().is_some_and(|corosync| corosync.quorate)
-    }
-
-    /// Whether the cluster's file is on disk but corosync runs an older version. A reload affects
-    /// all members, so without quorum this is true only if all other members already run that
-    /// version. The old version may be why this host lacks quorum.
-    #[must_use]
-    pub fn missed_a_reload(&self) -> bool {
-        let same = self.pmxcfs_conf.is_some() && self.pmxcfs_conf == self.disk_conf;
-        let version = self.disk_conf.as_ref().and_then(ConfFile::version);
-        let behind = version.is_some() && self.running_version() < version;
-        let others_run = |version| self.corosync.as_ref().is_some_and(|c| c.others_run(version));
-        same && behind && (self.quorate() || version.is_some_and(others_run))
-    }
-
-    /// `totem.config_version` of the running daemon.
-    #[must_use]
-    pub fn running_version(&self) -> Option<ConfigVersion> {
-        let values = &self.corosync.as_ref()?.values;
-        // Without `config_version`, corosync runs as version 0.
-        let version = values.get("totem.config_version").map_or(Some(0), |text| text.parse().ok());
-        version.map(ConfigVersion)
-    }
+/// Returns the inventory of each listed node that is not a member. Returns none without quorum, as
+/// the files may be stale.
+/// A dead machine sends no more reports, so its last one does not change when its guests are moved.
+/// A node whose inventory cannot be read is omitted, because an entry without guests means that it
+/// has none.
+fn offline_inventories(
+    host: &Host,
+    corosync: Option<&CorosyncView>,
+    file: Option<&ConfFile>,
+) -> BTreeMap<String, Inventory> {
+    // Skip parsing the file while all votes are present, because this runs several times a second.
+    let lacks_votes = |votes: Votes| votes.total < votes.expected;
+    let lacks = |c: &&CorosyncView| c.quorate && c.votes.is_none_or(lacks_votes);
+    let Some(corosync) = corosync.filter(lacks) else {
+        return BTreeMap::new();
+    };
+    let nodes = file.and_then(ConfFile::config).into_iter().flat_map(|config| &config.nodes);
+    let missing = nodes.filter(|node| !corosync.members.contains(&node.id));
+    let read = |name: &str| Some((name.to_owned(), read_inventory(host, name).ok()?));
+    missing.filter_map(|node| read(node.name.as_str())).collect()
 }
 
 /// An unreadable file (pmxcfs just died) counts as missing until the next observation.
@@ -169,7 +94,7 @@ fn found(read: std::io::Result<Option<Vec<u8>>>) -> Option<ConfFile> {
 }
 
 fn others(host: &Host, own: &str) -> BTreeMap<String, IpAddr> {
-    let mut nodes = host.cluster_files.node_addresses();
+    let mut nodes = host.node_files.node_addresses();
     nodes.remove(own);
     nodes
 }
@@ -216,7 +141,7 @@ pub struct Identity {
 
 /// Builds the part of the status that follows from an observation alone.
 #[must_use]
-pub fn status(seen: &Observation, identity: &Identity, known: Option<&str>) -> PveHostStatus {
+pub fn status(seen: &HostState, identity: &Identity, known: Option<&str>) -> PveHostStatus {
     let corosync = seen.corosync.as_ref();
     let Inventory { guests, references, node_settings, shared_storages, storage_servers } =
         seen.inventory.clone().unwrap_or_default();
@@ -273,6 +198,18 @@ pub fn status(seen: &Observation, identity: &Identity, known: Option<&str>) -> P
     }
 }
 
+/// Converts the inventories to their API form.
+fn to_api(missing: &BTreeMap<String, Inventory>) -> Vec<MissingNode> {
+    let convert = |(name, left): (&String, &Inventory)| MissingNode {
+        name: name.clone(),
+        guests: guest_ids(&left.guests),
+        shared_storages: left.shared_storages.iter().take(64).map(|name| limited(name)).collect(),
+        node_settings: left.node_settings.iter().take(64).map(Into::into).collect(),
+        references: left.references.iter().take(64).cloned().map(Into::into).collect(),
+    };
+    missing.iter().take(64).map(convert).collect()
+}
+
 /// Limits the addresses to the number that the schema allows.
 fn few(addresses: &BTreeSet<IpAddr>) -> Vec<String> {
     addresses.iter().take(16).map(ToString::to_string).collect()
@@ -294,22 +231,6 @@ fn storage_server((address, name): (&IpAddr, &String)) -> StorageServer {
 
 fn started((key, value): (&String, &String)) -> StartedWith {
     StartedWith { key: key.clone(), value: value.clone() }
-}
-
-/// Returns the values that a newly observed corosync started with, taken from corosync.conf if it
-/// runs that version. The result can be wrong if corosync reloaded while the agent was down. Such
-/// an error triggers no restart, because the assumed value equals the desired one.
-#[must_use]
-pub fn started_with(seen: &Observation) -> BTreeMap<String, String> {
-    let config = seen.disk_conf.as_ref().and_then(ConfFile::config);
-    let holds = config.filter(|config| Some(config.version) == seen.running_version());
-    let mut started = holds.map(values_at_start).unwrap_or_default();
-    // cmap reports the transport reliably.
-    let runs = seen.corosync.as_ref().map(|corosync| runs_on(&corosync.values));
-    if let Some((transport, runs)) = started.get_mut(TRANSPORT).zip(runs) {
-        *transport = runs;
-    }
-    started
 }
 
 /// Converts to the API's signed integers, saturating at the maximum.
@@ -382,15 +303,6 @@ fn links_fact(faults: &[HostLinkFault]) -> ConditionUpdate {
     (kind::LINKS_HEALTHY, faults.is_empty(), reason, message)
 }
 
-/// Returns the differences between /etc/pve, the disk and the running corosync. Without a file in
-/// /etc/pve there is no reference, and so no drift.
-#[must_use]
-pub fn drift(seen: &Observation) -> Vec<HostDrift> {
-    let Some(pmxcfs) = &seen.pmxcfs_conf else { return Vec::new() };
-    let cmap = seen.corosync.as_ref().map(|corosync| &*corosync.values);
-    of_host(&Places { pmxcfs, disk: seen.disk_conf.as_deref(), cmap })
-}
-
 /// Converts drift to its API form.
 #[must_use]
 pub fn drift_status(drift: &[HostDrift]) -> Vec<HostDriftStatus> {
@@ -409,7 +321,7 @@ pub type ConditionUpdate = (&'static str, bool, &'static str, String);
 /// Derives the conditions from an observation, the debounced drift and the link faults.
 #[must_use]
 pub fn facts(
-    seen: &Observation,
+    seen: &HostState,
     drift: &[HostDrift],
     faults: &[HostLinkFault],
 ) -> Vec<ConditionUpdate> {
@@ -512,29 +424,33 @@ impl Conditions {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use pvecm_core::references::ReferenceKind;
 
-    /// A reload does not change the transport. Trusting the file would skip the required restart.
+    use super::*;
+    use crate::testing::FakeHost;
+
+    const TEXT: &str = "totem {\n  version: 2\n  cluster_name: prod\n  config_version: \
+                        1\n}\nnodelist {\n  node {\n    name: n1\n    nodeid: 1\n    ring0_addr: \
+                        10.0.0.1\n  }\n  node {\n    name: n2\n    nodeid: 2\n    ring0_addr: \
+                        10.0.0.2\n  }\n}\nquorum {\n  provider: corosync_votequorum\n}\n";
+
     #[test]
-    fn reads_the_transport_from_cmap_instead_of_the_file() {
-        let text =
-            b"totem {\n version: 2\n cluster_name: a\n config_version: 5\n transport: udpu\n}\n\
-            nodelist {\n node {\n name: n1\n nodeid: 1\n ring0_addr: 10.0.0.1\n }\n}\n\
-            quorum {\n provider: corosync_votequorum\n}\n";
-        let started = |keys: &[(&str, &str)]| {
-            let values = keys.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
-            let corosync =
-                CorosyncView { values: Arc::new(values.collect()), ..CorosyncView::default() };
-            let disk_conf = Some(ConfFile::from(text.to_vec()));
-            let corosync = Some(corosync);
-            started_with(&Observation { corosync, disk_conf, ..Observation::default() })
-        };
-        let version = ("totem.config_version", "5");
-        assert_eq!(started(&[version, (TRANSPORT, "udpu")])[TRANSPORT], "udpu");
-        assert_eq!(started(&[version])[TRANSPORT], "knet", "without the key it is knet");
-        assert!(
-            started(&[("totem.config_version", "4")]).is_empty(),
-            "corosync runs another version"
-        );
+    fn a_quorate_host_reports_the_inventory_of_an_offline_member() {
+        let fake = FakeHost::member(TEXT);
+        let votes = |total| Some(Votes { expected: 3, total, needed: 2 });
+        fake.world().votes = votes(2);
+        fake.world().other_guests.insert(100, "n2".to_owned());
+        let job = "vzdump: nightly\n\tnode n2\n".to_owned();
+        fake.world().naming.insert(ReferenceKind::BackupJob, Some(job));
+        let reported = || status(&observe(&fake.host()), &Identity::default(), None).missing;
+        let found = reported();
+        assert_eq!(found.len(), 1);
+        assert_eq!((found[0].name.as_str(), &found[0].guests), ("n2", &vec![100]));
+        assert_eq!(found[0].references[0].name, "nightly");
+        fake.world().guests_unreadable = true;
+        assert!(reported().is_empty(), "unknown guests are not reported as none");
+        fake.world().guests_unreadable = false;
+        fake.world().votes = votes(1);
+        assert!(reported().is_empty(), "its files may be old");
     }
 }

@@ -74,12 +74,14 @@ fn not_ready(status: &mut PveHostStatus) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use pvecm_core::node::state::HostState;
+
     use super::*;
-    use crate::observe::{Conditions, Observation, facts};
+    use crate::observe::{Conditions, facts};
 
     #[tokio::test(start_paused = true)]
     async fn a_hung_loop_makes_the_host_not_ready() {
-        let mut facts = facts(&Observation::default(), &[], &[]);
+        let mut facts = facts(&HostState::default(), &[], &[]);
         facts[0].1 = true;
         let now = Time(jiff::Timestamp::now());
         let conditions = Conditions::default().update(facts, None, &now);

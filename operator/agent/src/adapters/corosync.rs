@@ -16,15 +16,13 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use pvecm_core::conf::Transport;
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::Pings;
+use pvecm_core::node::state::{QDEVICE_MODEL, runs_on};
 use rust_corosync::{self as cs, DispatchFlags, TrackFlags, cfg, cmap, cpg, quorum, votequorum};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::recycled_connection::RecycledConnection;
 use super::services::run;
-use crate::execute::actions::qdevice::MODEL;
-use crate::ports::{
-    Corosync, CorosyncError, CorosyncEvent, CorosyncView, DeviceState, Votes, runs_on,
-};
+use crate::ports::{Corosync, CorosyncError, CorosyncEvent, CorosyncView, DeviceState, Votes};
 
 /// knet's counters by node and link.
 type Counted = BTreeMap<(NodeId, LinkNumber), Pings>;
@@ -383,7 +381,7 @@ impl Reader {
 /// expected votes, so the survivor of two nodes would still need two votes.
 fn clear_qdevice_votes() -> cs::Result<()> {
     let icmap = cmap::initialize(cmap::Map::Icmap)?;
-    match cmap::get(&icmap, MODEL) {
+    match cmap::get(&icmap, QDEVICE_MODEL) {
         Ok(_device) => cmap::set_u32(&icmap, "quorum.device.votes", 0),
         Err(_none) => Ok(()),
     }

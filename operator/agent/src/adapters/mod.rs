@@ -20,6 +20,7 @@ mod resolver;
 mod services;
 mod ssh_keys;
 mod sshd;
+mod start_block;
 mod system_info;
 mod tcp_probe;
 mod vmlist;
@@ -37,6 +38,7 @@ pub use qnetd::Qnetd;
 pub use resolver::resolve;
 pub use services::{Systemd, run_within};
 pub use ssh_keys::NodeTrust;
+pub use start_block::StartBlock;
 pub use system_info::{RealClock, RealSystemInfo, Threads, hostname};
 
 impl Host {
@@ -46,7 +48,9 @@ impl Host {
         let files = RealPmxcfs::new("/etc/pve", hostname.clone());
         Ok(Self {
             corosync: Arc::new(RealCorosync::default()),
-            cluster_files: Arc::new(files.clone()),
+            pmxcfs: Arc::new(files.clone()),
+            datacenter: Arc::new(files.clone()),
+            node_files: Arc::new(files.clone()),
             ha: Arc::new(HaManager::new("/etc/pve", hostname)),
             disk: Arc::new(RealDisk),
             services: Arc::new(Systemd),

@@ -284,7 +284,7 @@ pub(super) mod tests {
     use tempfile::TempDir;
 
     use super::*;
-    use crate::ports::ClusterFiles;
+    use crate::ports::NodeFiles;
 
     /// Creates these files in a temporary directory that stands in for n1's /etc/pve.
     pub(in crate::adapters) fn files(texts: &[(&str, &str)]) -> (TempDir, RealPmxcfs) {
@@ -335,13 +335,13 @@ pub(super) mod tests {
         ];
         let (_folder, real) = files(&texts);
         for (kind, (_, text)) in ReferenceKind::ALL.into_iter().zip(texts) {
-            assert_eq!(real.read_naming(kind).unwrap().unwrap(), text.as_bytes(), "{kind:?}");
+            assert_eq!(real.read_references(kind).unwrap().unwrap(), text.as_bytes(), "{kind:?}");
         }
         let (directory, real) = files(&[]);
-        assert_eq!(real.read_naming(ReferenceKind::Storage).unwrap(), None);
+        assert_eq!(real.read_references(ReferenceKind::Storage).unwrap(), None);
         fs::create_dir(directory.path().join("storage.cfg")).unwrap();
         assert!(
-            real.read_naming(ReferenceKind::Storage).is_err(),
+            real.read_references(ReferenceKind::Storage).is_err(),
             "an unreadable file must not count as missing"
         );
     }
@@ -365,7 +365,7 @@ pub(super) mod tests {
             lock(directory.path(), ReferenceKind::HaGroup, 0).is_err(),
             "HA files share one lock"
         );
-        real.replace_naming(ReferenceKind::Storage, b"new").unwrap();
+        real.replace_references(ReferenceKind::Storage, b"new").unwrap();
         drop((held, other));
         let left = [("ha/rules.cfg", "rules"), ("storage.cfg", "new")];
         assert_eq!(all(directory.path()), left.map(|(path, text)| (path.into(), text.into())));

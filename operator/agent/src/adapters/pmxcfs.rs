@@ -25,7 +25,7 @@ use super::disk::read_optional;
 use super::lock_directory::{lock_directory, with_path};
 use super::node_references;
 use crate::STATE_FOLDER;
-use crate::ports::{ClusterFiles, ConfLock, LogEntry};
+use crate::ports::{ConfLock, DatacenterFile, LogEntry, NodeFiles, Pmxcfs};
 
 const DATACENTER: &str = "datacenter.cfg";
 /// The lock under which Proxmox VE writes datacenter.cfg (facts/pve.md 6.1).
@@ -114,7 +114,7 @@ impl RealPmxcfs {
     }
 }
 
-impl ClusterFiles for RealPmxcfs {
+impl Pmxcfs for RealPmxcfs {
     fn mounted(&self) -> bool {
         // A mount point is on a different device than its parent. A dead FUSE daemon returns
         // ENOTCONN.
@@ -156,6 +156,26 @@ impl ClusterFiles for RealPmxcfs {
         self.note.exists()
     }
 
+    fn log(&self, entry: &LogEntry) -> Result<(), String> {
+        super::cluster_log::write(entry)
+    }
+}
+
+impl DatacenterFile for RealPmxcfs {
+    fn read_datacenter(&self) -> io::Result<Vec<u8>> {
+        Ok(read_optional(&self.root.join(DATACENTER))?.unwrap_or_default())
+    }
+
+    fn replace_datacenter(&self, bytes: &[u8]) -> io::Result<()> {
+        self.put(&self.root.join(DATACENTER), bytes)
+    }
+
+    fn lock_datacenter(&self, timeout_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
+        async move { node_references::take(&self.root, DATACENTER_LOCK, timeout_ms) }.boxed()
+    }
+}
+
+impl NodeFiles for RealPmxcfs {
     fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
         super::vmlist::read(&self.root)
     }
@@ -169,19 +189,15 @@ impl ClusterFiles for RealPmxcfs {
         nodes.into_iter().flatten().filter_map(address).collect()
     }
 
-    fn log(&self, entry: &LogEntry) -> Result<(), String> {
-        super::cluster_log::write(entry)
-    }
-
-    fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
+    fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
         read_optional(&self.root.join(kind.file()))
     }
 
-    fn replace_naming(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()> {
+    fn replace_references(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()> {
         self.put(&self.root.join(kind.file()), bytes)
     }
 
-    fn lock_naming(
+    fn lock_references(
         &self,
         kind: ReferenceKind,
         timeout_ms: u64,
@@ -191,18 +207,6 @@ impl ClusterFiles for RealPmxcfs {
 
     fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>> {
         Ok(read_optional(&self.root.join(kind.file()))?.unwrap_or_default())
-    }
-
-    fn read_datacenter(&self) -> io::Result<Vec<u8>> {
-        Ok(read_optional(&self.root.join(DATACENTER))?.unwrap_or_default())
-    }
-
-    fn replace_datacenter(&self, bytes: &[u8]) -> io::Result<()> {
-        self.put(&self.root.join(DATACENTER), bytes)
-    }
-
-    fn lock_datacenter(&self, timeout_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
-        async move { node_references::take(&self.root, DATACENTER_LOCK, timeout_ms) }.boxed()
     }
 
     fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()> {

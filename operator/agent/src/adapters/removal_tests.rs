@@ -7,7 +7,7 @@ use pvecm_core::root_keys::{RootKey, key_digest};
 
 use super::node_references::tests::{files, tombstone};
 use super::pmxcfs::RealPmxcfs;
-use crate::ports::ClusterFiles;
+use crate::ports::NodeFiles;
 
 const KEYS: &str = "priv/authorized_keys";
 /// n1 and n4 were both installed as `pve` and renamed. An administrator has a key with the comment

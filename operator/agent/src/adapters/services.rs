@@ -10,8 +10,8 @@ use pvecm_core::boot_check::{Idle, outrun};
 use pvecm_core::conf::Document;
 
 use super::disk::RealDisk;
-use crate::boot_check::{BlockRecord as _, StartBlock};
-use crate::ports::{Disk as _, DiskFile, Services, Unit};
+use super::start_block::StartBlock;
+use crate::ports::{BlockRecord as _, Disk as _, DiskFile, Services, Unit};
 
 const TIMEOUT: Duration = Duration::from_secs(45);
 

@@ -2,13 +2,16 @@
 
 mod isolation;
 
-use super::*;
-use crate::ports::{DiskFile, InterfaceAddress};
-use crate::testing::{FakeHost, MemoryStore};
 use pvecm_core::change::Stage;
 use pvecm_core::ids::{ChangeNumber, Digest};
 use pvecm_core::node::ledger::{AskedBy, Ledger, Pending, StageStart};
+use pvecm_core::node::state::HostState;
 use pvecm_core::protocol::{Phase, Record};
+
+use super::*;
+use crate::observe::observe;
+use crate::ports::{DiskFile, InterfaceAddress};
+use crate::testing::{FakeHost, MemoryStore};
 
 #[test]
 fn ignores_a_message_with_a_forged_sender() {
@@ -126,8 +129,7 @@ fn the_timer_notices_a_new_interface_address() {
 fn notices_and_reports_a_stopped_sshd() {
     let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
     let mut agent = settled(&fake);
-    let reported =
-        || crate::observe::status(&Observation::take(&fake.host()), &Identity::default(), None);
+    let reported = || crate::observe::status(&observe(&fake.host()), &Identity::default(), None);
     assert!(!reported().lacks_ssh);
     fake.world().lacks_ssh = true;
     assert!(agent.timer().unwrap());
@@ -165,8 +167,7 @@ fn notices_and_reports_a_mismatched_node_name() {
     });
     fake.world().resolved = resolved.into();
     assert!(agent.timer().unwrap());
-    let reported =
-        crate::observe::status(&Observation::take(&fake.host()), &Identity::default(), None);
+    let reported = crate::observe::status(&observe(&fake.host()), &Identity::default(), None);
     let stray: Vec<_> = reported.stray_names.iter().map(|stray| stray.name.as_str()).collect();
     assert_eq!(stray, ["n2"]);
     assert_eq!(reported.name_addresses, Some(vec!["10.0.0.9".to_owned()]));
@@ -177,9 +178,9 @@ fn repeats_a_missed_reload_unless_it_affects_other_inquorate_members() {
     let old = "totem {\n  config_version: 1\n}\n";
     let fake = FakeHost::member("totem {\n  config_version: 2\n}\n");
     fake.world().running = Some(old.to_owned());
-    let mut seen = Observation::take(&fake.host());
+    let mut seen = observe(&fake.host());
     assert!(seen.missed_a_reload());
-    let lose = |seen: &mut Observation, members: &[u32]| {
+    let lose = |seen: &mut HostState, members: &[u32]| {
         let corosync = seen.corosync.as_mut().unwrap();
         corosync.quorate = false;
         corosync.members = members.iter().map(|id| NodeId::try_from(*id).unwrap()).collect();
@@ -193,7 +194,7 @@ fn repeats_a_missed_reload_unless_it_affects_other_inquorate_members() {
     assert!(seen.missed_a_reload(), "quorum may be lost by the old file alone");
     let edited = "totem {\n  config_version: 3\n}\n";
     fake.world().disk.insert(DiskFile::Conf, edited.into());
-    assert!(!Observation::take(&fake.host()).missed_a_reload(), "the disk has a different file");
+    assert!(!observe(&fake.host()).missed_a_reload(), "the disk has a different file");
 }
 
 /// After a purge and reinstallation, change numbers restart, so an old backup may have this

@@ -8,7 +8,6 @@
 mod late_network;
 mod peers;
 mod retry;
-mod start_block;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -23,12 +22,10 @@ use pvecm_core::boot_check::{Own, Peer, Said, Verdict, Weight};
 
 pub use peers::QUESTION;
 pub use retry::{NoAnswer, Sources, answers};
-pub use start_block::{BlockRecord, StartBlock};
 
-use crate::adapters::FileStore;
+use crate::adapters::{FileStore, StartBlock};
 use crate::ledger_file::LedgerFile;
-use crate::ports::DiskFile;
-use crate::ports::Host;
+use crate::ports::{BlockRecord, DiskFile, Host};
 use crate::{STATE_FOLDER, api};
 
 /// How long the others are asked once a ring interface has carrier.
@@ -100,7 +97,7 @@ pub async fn pass<S: Stream<Item = Said>>(
         block.lift()?;
         return Ok("there is no corosync.conf".to_owned());
     };
-    let copy = host.cluster_files.read_conf().ok().flatten();
+    let copy = host.pmxcfs.read_conf().ok().flatten();
     let copies = [Some(disk.as_slice()), copy.as_deref()].into_iter().flatten();
     let Some(own) = Own::read(copies, &host.machine.hostname()) else {
         block.lift()?;

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use jiff::SignedDuration;
 use pvecm_core::change::StageResult;
 use pvecm_core::join_requirements::foreign_address;
+use pvecm_core::node::conf_file::ConfFile;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
 use pvecm_crds::host::Role;
 
@@ -12,7 +13,6 @@ use super::facts::PROGRAMS;
 use super::{BootstrapFile, Facts, Line};
 use crate::STATE_FOLDER;
 use crate::agent::sharing_failure;
-use crate::conf_file::ConfFile;
 use crate::ports::InterfaceAddress;
 
 /// A token is renewed after a tenth of its lifetime, so this little time left means that renewals

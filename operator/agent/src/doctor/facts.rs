@@ -12,6 +12,7 @@ use jiff::Timestamp;
 use pvecm_core::boot_check::Idle;
 use pvecm_core::ids::Fingerprint;
 use pvecm_core::node::ledger::Ledger;
+use pvecm_core::node::state::HostState;
 use pvecm_crds::bootstrap::Bootstrap;
 use tokio::sync::mpsc;
 
@@ -19,7 +20,7 @@ use crate::adapters::{resolve, run_within, watch};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
 use crate::encryption::SealingKey;
 use crate::ledger_file::LedgerFile;
-use crate::observe::Observation;
+use crate::observe::observe;
 use crate::ports::Host;
 use crate::{STATE_FOLDER, adapters::FileStore};
 
@@ -83,7 +84,7 @@ pub struct Facts {
     /// Those of [`PROGRAMS`] that are not found.
     pub missing: BTreeSet<&'static str>,
     /// corosync, its files and /etc/pve.
-    pub seen: Observation,
+    pub seen: HostState,
     /// Whether the agent's unit is active and the boot check's unit is enabled; `None` without
     /// systemd.
     pub units: Option<(bool, bool)>,
@@ -111,7 +112,7 @@ impl Facts {
             None => None,
         };
         let host = Host::real()?;
-        let mut seen = observe(&host).await;
+        let mut seen = observe_once(&host).await;
         if seen.corosync.is_none() && seen.disk_conf.is_some() {
             seen.idle = host.services.exit_reason();
         }
@@ -159,13 +160,13 @@ fn read_bootstrap_file(path: &Path) -> BootstrapFile {
 
 /// Observes the host once. A running corosync delivers its membership by callback within
 /// milliseconds.
-async fn observe(host: &Host) -> Observation {
+async fn observe_once(host: &Host) -> HostState {
     let (events, mut received) = mpsc::unbounded_channel();
     watch(events);
     if host.corosync.view().is_some() {
         let _late = tokio::time::timeout(SOON, received.recv()).await;
     }
-    Observation::take(host)
+    observe(host)
 }
 
 /// Asks systemd, which asks the kernel.

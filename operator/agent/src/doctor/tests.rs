@@ -5,15 +5,15 @@ use jiff::Timestamp;
 use pvecm_core::boot_check::{Held as HeldFile, Idle};
 use pvecm_core::change::{StageResult, Tombstone};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, Digest};
+use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::{Last, Ledger};
+use pvecm_core::node::state::HostState;
 use pvecm_crds::PveHost;
 use serde_json::json;
 
 use super::facts::{BootstrapFile, StoredState};
 use super::{Facts, Grade, Line, checks};
 use crate::api::{ConnectivityError, ConnectivityInfo};
-use crate::conf_file::ConfFile;
-use crate::observe::Observation;
 use crate::ports::{Arrival, CorosyncView, InterfaceAddress};
 
 fn host(extra: &serde_json::Value) -> PveHost {
@@ -54,7 +54,7 @@ fn healthy() -> Facts {
         name_addresses: BTreeSet::from(["10.0.0.1".parse().unwrap()]),
         packages: packages.map(|(package, version)| (package, version.to_owned())).into(),
         missing: BTreeSet::new(),
-        seen: Observation {
+        seen: HostState {
             corosync: Some(corosync),
             mounted: true,
             writable: true,
@@ -65,7 +65,7 @@ fn healthy() -> Facts {
                 interface: "vmbr0".to_owned(),
                 cidr: "10.0.0.1/24".to_owned(),
             }],
-            ..Observation::default()
+            ..HostState::default()
         },
         units: Some((true, true)),
         serves: false,
@@ -269,7 +269,7 @@ fn a_witness_needs_qnetd_and_no_cluster_of_its_own() {
     let witness = |facts: &mut Facts| {
         let host = host(&json!({"spec": {"role": "Witness"}}));
         facts.reach = Some(Ok(ConnectivityInfo { host, lacks: Vec::new() }));
-        facts.seen = Observation { hostname: "w1".to_owned(), ..Observation::default() };
+        facts.seen = HostState { hostname: "w1".to_owned(), ..HostState::default() };
     };
     one(Wrong, "qnetd: this host is a witness without corosync-qnetd", witness);
     one(Note, "qnetd: not running", |facts| {

@@ -11,6 +11,7 @@ use futures::FutureExt;
 use pvecm_core::change::{Course, Stage, StageResult};
 use pvecm_core::ids::{Digest, HostName, NodeId};
 use pvecm_core::node::ledger::Pending;
+use pvecm_core::node::state::HostState;
 use pvecm_core::protocol::{
     Attempt, Effect, Event, Key, Machine, Message, Outcome, Phase, Record, Setup, View, WhichConfig,
 };
@@ -34,9 +35,8 @@ use crate::execute::path_check::check_new_paths;
 use crate::execute::probe::{holds, links_are_connected, parent_is_active, running_config, which};
 use crate::execute::verify::verify;
 use crate::ledger_file::{LedgerError, LedgerFile};
-use crate::observe::Observation;
-use crate::ports::DiskFile;
-use crate::ports::Host;
+use crate::observe::observe;
+use crate::ports::{DiskFile, Host};
 use crate::telemetry::spans::{Step, step};
 
 /// The lock timeout before an authkey rotation. It is short because the other hosts wait too.
@@ -162,7 +162,7 @@ impl GroupRun {
     /// Feeds the changes since the last observation to the state machine.
     pub fn look(
         &mut self,
-        observed: &Observation,
+        observed: &HostState,
         agents: &BTreeSet<NodeId>,
         ledger_file: &mut LedgerFile,
     ) -> Result<(), LedgerError> {
@@ -202,7 +202,7 @@ impl GroupRun {
 
     /// Returns an error message if a file was edited after this host passed its checks for the
     /// stage. The stage's write to /etc/pve would overwrite that edit.
-    fn edited(&self, observed: &Observation) -> Option<String> {
+    fn edited(&self, observed: &HostState) -> Option<String> {
         let Pending { stage, parent, record, .. } = &self.pending;
         let prepared = matches!(record.as_ref()?.phase, Phase::Prepared { .. });
         let on_disk = which(stage, parent.as_deref(), observed.disk_conf.as_deref());
@@ -218,7 +218,7 @@ impl GroupRun {
 
     /// Returns an error message if a node that is being removed came online after this host passed
     /// its checks for the stage.
-    fn returned(&self, observed: &Observation) -> Option<String> {
+    fn returned(&self, observed: &HostState) -> Option<String> {
         let Pending { stage, record, .. } = &self.pending;
         let prepared = matches!(record.as_ref()?.phase, Phase::Prepared { .. });
         check_removed_nodes_stopped(stage, observed.corosync.as_ref()).err().filter(|_| prepared)
@@ -315,7 +315,7 @@ impl GroupRun {
 }
 
 /// Identifies the current contents of the file that the stage writes.
-fn in_force(pending: &Pending, observed: &Observation) -> WhichConfig {
+fn in_force(pending: &Pending, observed: &HostState) -> WhichConfig {
     let Pending { stage, parent, .. } = pending;
     let on_disk = || which(stage, parent.as_deref(), observed.pmxcfs_conf.as_deref());
     datacenter::which(pending, observed.datacenter.as_deref()).unwrap_or_else(on_disk)
@@ -335,7 +335,7 @@ fn setup(pending: &Pending, name: &HostName, host: &Host) -> Option<Setup> {
     let (stage, parent) = (&pending.stage, pending.parent.as_deref());
     let nodes = || stage.group.iter().chain(&stage.joining);
     let me = nodes().find(|(_, host)| *host == name).map(|(node, _)| *node)?;
-    let observed = Observation::take(host);
+    let observed = observe(host);
     Some(Setup {
         me,
         attempt: pending.attempt,
@@ -449,7 +449,7 @@ async fn act(
 fn checks(host: &Host, pending: &Pending, me: NodeId) -> Result<(), String> {
     let stage = &pending.stage;
     let expects = pending.expects.as_ref();
-    let observed = Observation::take(host);
+    let observed = observe(host);
     parent_is_active(expects, &observed)?;
     links_are_connected(stage, observed.corosync.as_ref())?;
     check_excluded_nodes_offline(stage, pending.parent.as_deref(), observed.corosync.as_ref())?;

@@ -6,11 +6,12 @@ use std::collections::BTreeMap;
 use pvecm_core::change::{Action, Course, Stage};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::{HostName, NodeId};
+use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::Pending;
+use pvecm_core::node::state::HostState;
 use pvecm_core::protocol::{Attempt, WhichConfig};
 use zeroize::Zeroizing;
 
-use crate::conf_file::ConfFile;
 use crate::encryption::{SealingKey, seal};
 use crate::execute::ActionError;
 use crate::execute::actions::config::{check_local_file, exit_reason};
@@ -21,8 +22,8 @@ use crate::execute::actions::{
 };
 use crate::execute::daemon_lock::{DaemonTicket, stop_corosync};
 use crate::execute::probe::{check_applied, parent_is_active};
-use crate::inventory::Inventory;
-use crate::observe::Observation;
+use crate::inventory::read_inventory;
+use crate::observe::observe;
 use crate::ports::{DiskFile, Host, Unit};
 
 /// How long a started corosync may be unresponsive before it counts as exited.
@@ -132,7 +133,7 @@ fn seal_authkey(
     to: &HostName,
     recipient: &str,
 ) -> Result<String, ActionError> {
-    let observed = Observation::take(host);
+    let observed = observe(host);
     parent_is_active(task.pending.expects.as_ref(), &observed).map_err(ActionError::NotStarted)?;
     // A host outside the nodelist is new or was removed, so its public encryption key may
     // legitimately differ from the pinned one.
@@ -146,7 +147,7 @@ fn seal_authkey(
 
 /// Whether the host may be in the nodelist. A node's name can differ from its PveHost's, so any
 /// offline node could be this host.
-fn may_be_listed(text: &str, host: &HostName, observed: &Observation) -> bool {
+fn may_be_listed(text: &str, host: &HostName, observed: &HostState) -> bool {
     let Ok(config) = Config::read(&Document::parse(text.as_bytes())) else { return true };
     let members = observed.corosync.as_ref().map(|corosync| &corosync.members);
     let is_online = |id| members.is_some_and(|members| members.contains(&id));
@@ -192,7 +193,7 @@ fn make_authkey(
     task: &Task<'_>,
     receivers: &BTreeMap<HostName, String>,
 ) -> Result<EncryptedSecrets, ActionError> {
-    parent_is_active(task.pending.expects.as_ref(), &Observation::take(host))
+    parent_is_active(task.pending.expects.as_ref(), &observe(host))
         .map_err(ActionError::NotStarted)?;
     receivers.iter().try_for_each(|(to, recipient)| check_pinned_key(task, to, recipient))?;
     let key = authkey::random_authkey().map_err(not_started)?;
@@ -217,11 +218,11 @@ pub(crate) fn not_started(why: impl ToString) -> ActionError {
 /// Creates a cluster with this host as its only member.
 async fn form(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let config = &task.pending.stage.config;
-    if !host.cluster_files.mounted() {
+    if !host.pmxcfs.mounted() {
         // The agent may have crashed while it had pmxcfs stopped.
         start_pmxcfs(host).await.map_err(not_started)?;
     }
-    let observed = Observation::take(host);
+    let observed = observe(host);
     if check_applied(config, &observed).is_ok() {
         return Ok(());
     }
@@ -246,7 +247,7 @@ async fn form(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
 
 /// Checks that this host belongs to no other cluster. The stage's own configuration is accepted,
 /// because a crash can leave it behind.
-fn may_form(observed: &Observation, text: &[u8]) -> Result<(), String> {
+fn may_form(observed: &HostState, text: &[u8]) -> Result<(), String> {
     if !observed.mounted {
         return Err("pmxcfs is not mounted at /etc/pve".to_owned());
     }
@@ -295,7 +296,7 @@ async fn start_cluster(host: &Host, task: &Task<'_>) -> Result<(), String> {
 /// once, the slower one finds the other's file.
 async fn write_first_config(host: &Host, task: &Task<'_>) -> Result<(), String> {
     let bytes = task.pending.stage.config.text.as_bytes();
-    let files = &host.cluster_files;
+    let files = &host.pmxcfs;
     let left_ms = task.deadline_ms.saturating_sub(host.clock.now().millis);
     let lock =
         files.lock(left_ms).await.map_err(|error| format!("cannot lock corosync.conf: {error}"))?;
@@ -307,7 +308,7 @@ async fn write_first_config(host: &Host, task: &Task<'_>) -> Result<(), String> 
     }
 }
 
-fn quorate(observed: &Observation) -> Result<(), String> {
+fn quorate(observed: &HostState) -> Result<(), String> {
     if observed.quorate() { Ok(()) } else { Err("this host has no quorum".to_owned()) }
 }
 
@@ -317,11 +318,11 @@ fn quorate(observed: &Observation) -> Result<(), String> {
 pub(crate) async fn wait(
     host: &Host,
     task: &Task<'_>,
-    condition: impl Fn(&Observation) -> Result<(), String> + Sync,
+    condition: impl Fn(&HostState) -> Result<(), String> + Sync,
 ) -> Result<(), String> {
     let mut last_ran_ms = host.clock.now().millis;
     loop {
-        let observed = Observation::take(host);
+        let observed = observe(host);
         let now = host.clock.now().millis;
         if observed.corosync.is_some() {
             last_ran_ms = now;
@@ -355,7 +356,7 @@ async fn remove_cluster(host: &Host, pending: &Pending) -> Result<(), String> {
         }
         Some(_) | None => Ok(()),
     };
-    let files = &host.cluster_files;
+    let files = &host.pmxcfs;
     let in_cluster = files.read_conf().map_err(error_message)?;
     refuse_foreign(in_cluster.as_ref())?;
     refuse_foreign(host.disk.read(DiskFile::Conf).map_err(error_message)?.as_ref())?;
@@ -386,7 +387,7 @@ async fn remove_cluster(host: &Host, pending: &Pending) -> Result<(), String> {
 
 async fn start_pmxcfs(host: &Host) -> Result<(), String> {
     let started = host.services.start(Unit::PveCluster).await;
-    if started.is_ok() || !host.cluster_files.mounted() {
+    if started.is_ok() || !host.pmxcfs.mounted() {
         return started;
     }
     host.services.stop_local_pmxcfs().await?;
@@ -396,18 +397,18 @@ async fn start_pmxcfs(host: &Host) -> Result<(), String> {
 /// Stops a local-mode pmxcfs that was left running when the agent crashed. It locks the database,
 /// so pve-cluster could not start.
 pub(crate) async fn end_local_pmxcfs(host: &Host) -> Result<(), String> {
-    if host.cluster_files.mounted() { host.services.stop_local_pmxcfs().await } else { Ok(()) }
+    if host.pmxcfs.mounted() { host.services.stop_local_pmxcfs().await } else { Ok(()) }
 }
 
 /// Checks that this host can join, while it can still refuse the stage.
 pub fn may_join(host: &Host, stage: &Stage) -> Result<(), String> {
-    let observed = Observation::take(host);
+    let observed = observe(host);
     if check_applied(&stage.config, &observed).is_ok() {
         return Ok(());
     }
     may_form(&observed, stage.config.text.as_bytes())?;
     // The operator may have seen no guests only because pmxcfs was down.
-    let inventory = Inventory::read(host, &observed.hostname).map_err(|error| error.to_string())?;
+    let inventory = read_inventory(host, &observed.hostname).map_err(|error| error.to_string())?;
     if let Some(guest) = inventory.guests.first() {
         return Err(format!(
             "guest {guest} is configured on this host and would be lost by joining"
@@ -425,7 +426,7 @@ pub fn may_join(host: &Host, stage: &Stage) -> Result<(), String> {
 /// 1).
 pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), String> {
     let config = &task.pending.stage.config;
-    let observed = Observation::take(host);
+    let observed = observe(host);
     if check_applied(config, &observed).is_ok() {
         return Ok(());
     }
@@ -471,7 +472,7 @@ async fn restore_standalone(host: &Host, attempt: Attempt) -> Result<(), String>
 /// already happened in this stage, before a crash of the agent.
 pub async fn restart(host: &Host, task: &Task<'_>) -> Result<(), String> {
     let (config, before) = (&task.pending.stage.config, task.pending.daemon);
-    if !is_new(before, &Observation::take(host)) {
+    if !is_new(before, &observe(host)) {
         host.services.stop(Unit::Corosync).await?;
         host.services.start(Unit::Corosync).await?;
     }
@@ -487,7 +488,7 @@ pub async fn restart(host: &Host, task: &Task<'_>) -> Result<(), String> {
 /// Checks that corosync was restarted, if the stage restarts it on this host. The stage's success
 /// checks (probes) alone do not prove it: they pass early if the host rebooted while the change
 /// waited for approval.
-pub fn has_restarted(pending: &Pending, me: NodeId, observed: &Observation) -> Result<(), String> {
+pub fn has_restarted(pending: &Pending, me: NodeId, observed: &HostState) -> Result<(), String> {
     let restarts =
         pending.stage.course == Course::Restart && pending.stage.joining.contains_key(&me);
     if restarts && !is_new(pending.daemon, observed) {
@@ -496,7 +497,7 @@ pub fn has_restarted(pending: &Pending, me: NodeId, observed: &Observation) -> R
     Ok(())
 }
 
-fn is_new(before: Option<u64>, observed: &Observation) -> bool {
+fn is_new(before: Option<u64>, observed: &HostState) -> bool {
     let started = observed.corosync.as_ref().and_then(|corosync| corosync.started);
     started.is_some() && started != before
 }

@@ -3,16 +3,16 @@
 use pvecm_core::change::{ConfText, Course, Parent, Probe, Stage};
 use pvecm_core::conf::{Config, Document, values_at_start};
 use pvecm_core::ids::{ConfigVersion, LinkNumber, NodeId};
+use pvecm_core::node::conf_file::ConfFile;
+use pvecm_core::node::state::HostState;
 use pvecm_core::protocol::WhichConfig;
 
-use crate::conf_file::ConfFile;
-use crate::observe::Observation;
 use crate::paths::asks;
 use crate::ports::CorosyncView;
 
 /// Checks that the stage has taken effect on this host, and returns the first failure. Only
 /// observed state counts, never a command's exit status (facts/corosync.md 4).
-pub fn holds(stage: &Stage, me: Option<NodeId>, observed: &Observation) -> Result<(), String> {
+pub fn holds(stage: &Stage, me: Option<NodeId>, observed: &HostState) -> Result<(), String> {
     // A stage that restarts corosync on all nodes at once writes /etc/pve only after these checks
     // have passed.
     let outage = stage.course == Course::Outage;
@@ -56,7 +56,7 @@ fn down(corosync: &CorosyncView, link: LinkNumber, others: &[NodeId]) -> Option<
 
 /// Returns a hint about the firewall rule that a disconnected link needs. A firewall is the likely
 /// cause, because ping worked before the stage began.
-fn passage(me: Option<NodeId>, at: (LinkNumber, NodeId), observed: &Observation) -> Option<String> {
+fn passage(me: Option<NodeId>, at: (LinkNumber, NodeId), observed: &HostState) -> Option<String> {
     let config = observed.disk_conf.as_ref()?.config()?;
     let request =
         asks(config, None, me?).into_iter().find(|request| (request.link, request.node) == at)?;
@@ -66,7 +66,7 @@ fn passage(me: Option<NodeId>, at: (LinkNumber, NodeId), observed: &Observation)
 
 /// Checks that /etc/pve, the local disk and corosync all have the configuration, and that this host
 /// is quorate and /etc/pve is writable.
-pub fn check_applied(config: &ConfText, observed: &Observation) -> Result<(), String> {
+pub fn check_applied(config: &ConfText, observed: &HostState) -> Result<(), String> {
     if !observed.mounted {
         return Err("pmxcfs is not mounted at /etc/pve".to_owned());
     }
@@ -75,7 +75,7 @@ pub fn check_applied(config: &ConfText, observed: &Observation) -> Result<(), St
 }
 
 /// Like [`check_applied`], but ignores the file in /etc/pve.
-fn runs_everywhere(config: &ConfText, observed: &Observation) -> Result<(), String> {
+fn runs_everywhere(config: &ConfText, observed: &HostState) -> Result<(), String> {
     let Some(corosync) = &observed.corosync else {
         return Err("corosync is not running".to_owned());
     };
@@ -96,7 +96,7 @@ pub fn check_contents(place: &str, bytes: Option<&[u8]>, config: &ConfText) -> R
     Err(format!("{place} differs from the expected file with config_version {}", config.version))
 }
 
-fn runs(observed: &Observation, version: ConfigVersion) -> Result<(), String> {
+fn runs(observed: &HostState, version: ConfigVersion) -> Result<(), String> {
     match observed.running_version() {
         Some(running) if running == version => Ok(()),
         Some(running) => {
@@ -148,7 +148,7 @@ fn check_probe(probe: &Probe, corosync: &CorosyncView) -> Result<(), String> {
 
 /// Checks that the configuration from before the stage (its parent) is fully applied and that this
 /// host is quorate.
-pub fn parent_is_active(parent: Option<&Parent>, observed: &Observation) -> Result<(), String> {
+pub fn parent_is_active(parent: Option<&Parent>, observed: &HostState) -> Result<(), String> {
     parent_is_on_disk(parent, observed)?;
     if observed.quorate() {
         Ok(())
@@ -159,7 +159,7 @@ pub fn parent_is_active(parent: Option<&Parent>, observed: &Observation) -> Resu
 
 /// Checks that both copies of corosync.conf contain the configuration from before the stage, and
 /// that corosync runs it. Quorum is not required.
-pub fn parent_is_on_disk(parent: Option<&Parent>, observed: &Observation) -> Result<(), String> {
+pub fn parent_is_on_disk(parent: Option<&Parent>, observed: &HostState) -> Result<(), String> {
     let Some(parent) = parent else {
         return Err("the stage has no parent configuration".to_owned());
     };
@@ -223,7 +223,7 @@ pub fn which(stage: &Stage, parent: Option<&str>, bytes: Option<&[u8]>) -> Which
 /// While corosync restarts on all nodes at once, identifies the configuration that is both on the
 /// local disk and running.
 #[must_use]
-pub fn running_config(stage: &Stage, parent: Option<&str>, observed: &Observation) -> WhichConfig {
+pub fn running_config(stage: &Stage, parent: Option<&str>, observed: &HostState) -> WhichConfig {
     if stage.course != Course::Outage {
         return WhichConfig::Other;
     }
@@ -236,7 +236,7 @@ pub fn running_config(stage: &Stage, parent: Option<&str>, observed: &Observatio
 /// Whether the values that corosync reads only at startup match this configuration. A reload
 /// triggered by pmxcfs does not change them (facts/corosync.md 5.6). Values are assumed to match if
 /// the agent did not see the start.
-fn was_started_with(stage: &Stage, text: WhichConfig, observed: &Observation) -> bool {
+fn was_started_with(stage: &Stage, text: WhichConfig, observed: &HostState) -> bool {
     let values = |conf: &ConfText| {
         let config = Config::read(&Document::parse(conf.text.as_bytes()));
         config.as_ref().map(values_at_start).unwrap_or_default()
@@ -251,10 +251,9 @@ fn was_started_with(stage: &Stage, text: WhichConfig, observed: &Observation) ->
 #[cfg(test)]
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
+    use std::sync::Arc;
 
     use pvecm_core::change::Risk;
-
-    use std::sync::Arc;
 
     use super::*;
 
@@ -273,7 +272,7 @@ mod tests {
     }
 
     /// A host with the configuration applied, in a two-node cluster with one link.
-    fn good() -> Observation {
+    fn good() -> HostState {
         let key = |key: &str, value: &str| (key.to_owned(), value.to_owned());
         let values = BTreeMap::from([
             key("totem.config_version", "5"),
@@ -282,7 +281,7 @@ mod tests {
             key("runtime.members.2.status", "joined"),
             key("runtime.members.2.config_version", "5"),
         ]);
-        Observation {
+        HostState {
             corosync: Some(CorosyncView {
                 values: values.into(),
                 links: BTreeMap::from([((node(2), LinkNumber::try_from(0).unwrap()), true)]),
@@ -295,22 +294,22 @@ mod tests {
             writable: true,
             pmxcfs_conf: Some(file(TEXT)),
             disk_conf: Some(file(TEXT)),
-            ..Observation::default()
+            ..HostState::default()
         }
     }
 
-    fn running(observed: &mut Observation) -> &mut CorosyncView {
+    fn running(observed: &mut HostState) -> &mut CorosyncView {
         observed.corosync.as_mut().unwrap()
     }
 
-    fn set(observed: &mut Observation, key: &str, value: &str) {
+    fn set(observed: &mut HostState, key: &str, value: &str) {
         Arc::make_mut(&mut running(observed).values).insert(key.to_owned(), value.to_owned());
     }
 
     #[test]
     fn applied_requires_both_files_and_every_member() {
         assert_eq!(check_applied(&config(), &good()), Ok(()));
-        let breaks: [fn(&mut Observation); 10] = [
+        let breaks: [fn(&mut HostState); 10] = [
             |observed| observed.corosync = None,
             |observed| observed.mounted = false,
             |observed| observed.writable = false,
@@ -334,7 +333,7 @@ mod tests {
         let parent = Parent { version: ConfigVersion(5), digest: config().digest };
         assert_eq!(parent_is_active(Some(&parent), &good()), Ok(()));
         assert!(parent_is_active(None, &good()).is_err());
-        let breaks: [fn(&mut Observation); 4] = [
+        let breaks: [fn(&mut HostState); 4] = [
             |observed| observed.pmxcfs_conf = Some(file("other")),
             |observed| observed.disk_conf = None,
             |observed| set(observed, "totem.config_version", "4"),

@@ -17,12 +17,13 @@ use super::actions::authkey;
 use super::actions::config::restore_own_disk;
 use super::daemon_lock::DaemonLock;
 use super::group::{GroupRun, JobEvent, Jobs};
-use super::local::{Task, has_restarted, join, may_join, restart, run as run_actions};
-use super::local::{roll_back_join, start_with};
+use super::local::{
+    Task, has_restarted, join, may_join, restart, roll_back_join, run as run_actions, start_with,
+};
 use crate::encryption::{SealingKey, seal};
 use crate::ledger_file::LedgerFile;
-use crate::observe::Observation;
-use crate::ports::{Clock, ClusterFiles, DiskFile, Votes};
+use crate::observe::observe;
+use crate::ports::{Clock, DiskFile, Pmxcfs, Votes};
 use crate::testing::{FakeHost, MemoryStore, World};
 
 mod authkey_handoff;
@@ -212,7 +213,7 @@ impl SingleMemberGroup {
 
     fn turn(&mut self) {
         let agents = std::iter::once(NodeId::try_from(1).unwrap()).collect();
-        let observed = Observation::take(&self.fake.host());
+        let observed = observe(&self.fake.host());
         self.run.look(&observed, &agents, &mut self.ledger_file).unwrap();
         let sent = std::mem::take(&mut self.fake.world().sent);
         for bytes in sent {
@@ -440,7 +441,7 @@ fn restart_is_verified_only_by_a_new_daemon() {
     let mut pending = restarting(&fake);
     let me = NodeId::try_from(1).unwrap();
     pending.stage.joining = std::mem::take(&mut pending.stage.group);
-    let held = || has_restarted(&pending, me, &Observation::take(&fake.host()));
+    let held = || has_restarted(&pending, me, &observe(&fake.host()));
     assert!(held().is_err());
     with_task(&fake, &pending, |task| block_on(restart(&fake.host(), task)).unwrap());
     assert_eq!(held(), Ok(()));

@@ -38,7 +38,7 @@ impl Agent {
     }
 
     fn write_log(&self, entry: LogEntry) {
-        let files = self.host.cluster_files.clone();
+        let files = self.host.pmxcfs.clone();
         let write = async move {
             if let Err(error) = files.log(&entry) {
                 tracing::warn!(error, "failed to write to the cluster log");

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use pvecm_core::boot_check::Idle;
 use pvecm_core::change::Course;
+use pvecm_core::node::state::HostState;
 use tokio::time::Instant;
 
 use crate::agent::Agent;
-use crate::observe::Observation;
 
 /// How often the journal is searched for a reason. The journal may lag, and a corosync that starts
 /// and exits between two observations goes unnoticed.
@@ -33,7 +33,7 @@ impl ExitReasonWatch {
 impl Agent {
     /// Returns why corosync is not running, unless a stage stopped it. Searches the journal only
     /// until a reason is found.
-    pub(crate) fn exit_reason(&mut self, before: Observation) -> Option<Idle> {
+    pub(crate) fn exit_reason(&mut self, before: HostState) -> Option<Idle> {
         let is_due = self.observed.corosync.is_none() && self.observed.disk_conf.is_some();
         let pending = self.ledger_file.ledger().pending.as_ref();
         let may_be_stopped = pending.is_some_and(|pending| pending.stage.course != Course::Write);

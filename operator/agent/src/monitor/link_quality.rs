@@ -11,6 +11,7 @@ use futures::FutureExt;
 use pvecm_core::conf::Config;
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::link_quality::{Limits, LinkClass, LinkWatch};
+use pvecm_core::node::state::HostState;
 use pvecm_crds::convert::limits_to_core;
 use pvecm_crds::host::HostLinkFault;
 use pvecm_crds::limited;
@@ -19,7 +20,7 @@ use tokio::sync::oneshot::{Receiver, channel};
 use tokio::time::Instant;
 
 use crate::agent::Agent;
-use crate::observe::{Observation, link_faults};
+use crate::observe::link_faults;
 use crate::paths::{asks, measured};
 use crate::ports::{CorosyncView, Host};
 
@@ -49,7 +50,7 @@ pub(crate) struct LinkWork {
 
 /// Completes when the link states differ from `seen`. Never completes unless a link to a member was
 /// down.
-pub(crate) async fn changed(host: &Host, seen: &Observation) {
+pub(crate) async fn changed(host: &Host, seen: &HostState) {
     let lacks_one = |corosync: &&CorosyncView| {
         corosync.links.iter().any(|((node, _), up)| !up && corosync.members.contains(node))
     };
@@ -234,7 +235,7 @@ pub(crate) mod tests {
     use crate::api::ApiUpdate;
     use crate::encryption::SealingKey;
     use crate::ledger_file::LedgerFile;
-    use crate::observe::Identity;
+    use crate::observe::{Identity, observe};
     use crate::ports::InterfaceAddress;
     use crate::testing::{FakeHost, MemoryStore};
 
@@ -291,7 +292,7 @@ pub(crate) mod tests {
         let (fake, _) = member(TEXT);
         let (host, at) = (fake.host(), (node(3), link(1)));
         fake.world().links.insert(at, false);
-        let mut seen = Observation::take(&host);
+        let mut seen = observe(&host);
         seen.corosync.as_mut().unwrap().members.insert(node(3));
         let is_noticed =
             async || tokio::time::timeout(AWAITED * 2, changed(&host, &seen)).await.is_ok();

@@ -2,8 +2,9 @@
 //! corosync.conf has changed. pmxcfs learns the addresses through corosync, so /etc/pve does not
 //! have them at boot.
 
+use pvecm_core::node::conf_file::ConfFile;
+
 use crate::agent::Agent;
-use crate::conf_file::ConfFile;
 
 impl Agent {
     /// A node that is off has no address in /etc/pve, and keeps its stored one while it is in the

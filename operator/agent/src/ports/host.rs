@@ -2,18 +2,32 @@
 
 use std::sync::Arc;
 
-use super::{
-    Certificates, Clock, ClusterFiles, Corosync, Disk, HighAvailability, Network, QnetdServer,
-    Services, SshTrust, SystemInfo, Workers,
-};
+use super::certificates::Certificates;
+use super::clock::Clock;
+use super::corosync::Corosync;
+use super::datacenter_file::DatacenterFile;
+use super::disk::Disk;
+use super::ha::HighAvailability;
+use super::network::Network;
+use super::node_files::NodeFiles;
+use super::pmxcfs::Pmxcfs;
+use super::qnetd::QnetdServer;
+use super::services::Services;
+use super::ssh_trust::SshTrust;
+use super::system_info::SystemInfo;
+use super::workers::Workers;
 
 /// One host, real or not.
 #[derive(Clone)]
 pub struct Host {
     /// The running corosync.
     pub corosync: Arc<dyn Corosync>,
-    /// /etc/pve.
-    pub cluster_files: Arc<dyn ClusterFiles>,
+    /// /etc/pve and its corosync.conf.
+    pub pmxcfs: Arc<dyn Pmxcfs>,
+    /// /etc/pve/datacenter.cfg.
+    pub datacenter: Arc<dyn DatacenterFile>,
+    /// The files in /etc/pve that belong to a node or name one.
+    pub node_files: Arc<dyn NodeFiles>,
     /// High availability.
     pub ha: Arc<dyn HighAvailability>,
     /// The local disk.
@@ -48,12 +62,14 @@ impl Host {
     #[must_use]
     pub fn of<P>(own: &Arc<P>) -> Self
     where
-        P: Corosync + ClusterFiles + HighAvailability + Disk + Services,
+        P: Corosync + Pmxcfs + DatacenterFile + NodeFiles + HighAvailability + Disk + Services,
         P: Certificates + QnetdServer + SshTrust + SystemInfo + Network + Clock + Workers + 'static,
     {
         Self {
             corosync: own.clone(),
-            cluster_files: own.clone(),
+            pmxcfs: own.clone(),
+            datacenter: own.clone(),
+            node_files: own.clone(),
             ha: own.clone(),
             disk: own.clone(),
             services: own.clone(),

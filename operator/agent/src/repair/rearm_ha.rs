@@ -96,14 +96,15 @@ impl Agent {
 
 #[cfg(test)]
 mod tests {
+    use pvecm_core::change::StageResult;
+    use pvecm_core::node::ledger::Disarmed;
+
     use super::*;
     use crate::encryption::SealingKey;
     use crate::ledger_file::LedgerFile;
-    use crate::observe::{Identity, Observation};
+    use crate::observe::{Identity, observe};
     use crate::ports::{BootTime, Clock};
     use crate::testing::{FakeHost, MemoryStore};
-    use pvecm_core::change::StageResult;
-    use pvecm_core::node::ledger::Disarmed;
 
     const DISARMED: &str = r#"{"disarm":{"mode":"freeze","state":"disarmed"}}"#;
 
@@ -130,7 +131,7 @@ mod tests {
     }
 
     fn step_once(agent: &mut Agent) {
-        agent.observed = Observation::take(&agent.host);
+        agent.observed = observe(&agent.host);
         agent.step().unwrap();
     }
 

@@ -13,12 +13,13 @@ use pvecm_core::boot_check::Said;
 use pvecm_core::change::Course;
 use pvecm_core::ids::ConfigVersion;
 use pvecm_core::node::ledger::Pending;
+use pvecm_core::node::state::HostState;
 use tokio::time::Instant;
 
 use crate::agent::{Agent, Work};
 use crate::api::left_for;
 use crate::execute::daemon_lock::stop_corosync;
-use crate::observe::Observation;
+use crate::observe::observe;
 use crate::ports::{DiskFile, Host, Unit};
 use crate::repair::backoff::RetryBackoff;
 use crate::repair::outdated_config::run_boot_check;
@@ -73,7 +74,7 @@ impl Agent {
     }
 }
 
-fn lacks_quorum(seen: &Observation) -> bool {
+fn lacks_quorum(seen: &HostState) -> bool {
     seen.corosync.is_some() && !seen.quorate()
 }
 
@@ -88,7 +89,7 @@ async fn rejoin(
 ) -> Result<(), String> {
     let before = host.disk.read(DiskFile::Conf).ok().flatten();
     let checked = run_boot_check(host).await;
-    let seen = Observation::take(host);
+    let seen = observe(host);
     let known_version = seen.running_version().max(stage_version);
     let newer = seen.disk_conf.as_ref().filter(|file| file.version() > known_version);
     let text = newer.and_then(|file| std::str::from_utf8(file).ok()).filter(|text| {

@@ -11,11 +11,11 @@ use crate::agent::{Agent, Work};
 impl Agent {
     /// Call only between stages. During a stage the lock may still protect a write.
     pub(crate) fn release_leaked_lock(&mut self) {
-        if !(self.observed.writable && self.host.cluster_files.owes_lock()) {
+        if !(self.observed.writable && self.host.pmxcfs.owes_lock()) {
             return self.unlocking.forget();
         }
         if !self.is_paused_for(Work::Other) && self.unlocking.is_due() {
-            let files = self.host.cluster_files.clone();
+            let files = self.host.pmxcfs.clone();
             self.host.workers.spawn(async move { drop(files.lock(0).await) }.boxed());
         }
     }

@@ -8,11 +8,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures::FutureExt;
+use pvecm_core::node::state::QDEVICE_MODEL;
 use pvecm_crds::host::{HostCertificate, HostDevice};
 use tokio::time::Instant;
 
 use crate::agent::{Agent, Work};
-use crate::execute::actions::qdevice::MODEL;
 use crate::ports::{DeviceState, Host, StoredCertificate, Unit};
 use crate::repair::backoff::RetryBackoff;
 
@@ -60,7 +60,7 @@ impl Agent {
     /// Returns the QDevice's state, if one is configured and enabled.
     fn enabled_qdevice(&self) -> Option<DeviceState> {
         let corosync = self.observed.corosync.as_ref().filter(|_| self.observed.device_enabled)?;
-        corosync.values.contains_key(MODEL).then_some(corosync.device)
+        corosync.values.contains_key(QDEVICE_MODEL).then_some(corosync.device)
     }
 
     /// The address of QNetd in the running configuration, unless it is given as a host name.
@@ -125,7 +125,7 @@ mod tests {
     use crate::api::ApiUpdate;
     use crate::encryption::SealingKey;
     use crate::ledger_file::LedgerFile;
-    use crate::observe::{Identity, Observation};
+    use crate::observe::{Identity, observe};
     use crate::testing::{Device, FakeHost, MemoryStore, certificate};
 
     const TEXT: &str = "totem {\n  config_version: 1\n}\n";
@@ -134,7 +134,7 @@ mod tests {
     fn member() -> (FakeHost, Agent) {
         let fake = FakeHost::member(TEXT);
         fake.world().device = Device::voting();
-        fake.world().cmap.extend([(MODEL.to_owned(), "net".to_owned())]);
+        fake.world().cmap.extend([(QDEVICE_MODEL.to_owned(), "net".to_owned())]);
         let ledger_file = LedgerFile::open(Arc::new(MemoryStore::default())).unwrap();
         let key = SealingKey::open(&MemoryStore::default()).unwrap();
         let own = (Identity::default(), key);
@@ -145,7 +145,7 @@ mod tests {
 
     async fn look(agent: &mut Agent, later: Duration) {
         tokio::time::advance(later).await;
-        agent.observed = Observation::take(&agent.host);
+        agent.observed = observe(&agent.host);
         agent.supervise_qdevice();
     }
 
@@ -246,7 +246,7 @@ mod tests {
             ..certificate(2)
         };
         fake.world().device.installed.laid = Some(laid);
-        agent.observed = Observation::take(&agent.host);
+        agent.observed = observe(&agent.host);
         let authority = certificate(1).authority.to_string();
         let expected = HostDevice {
             enabled: true,
@@ -260,7 +260,7 @@ mod tests {
         };
         assert_eq!(agent.device_status(), Some(expected));
         fake.world().device = Device::default();
-        agent.observed = Observation::take(&agent.host);
+        agent.observed = observe(&agent.host);
         assert_eq!(agent.device_status(), None);
     }
 
@@ -268,7 +268,7 @@ mod tests {
     fn an_unreachable_witness_is_reported_while_its_vote_still_counts() {
         let (fake, mut agent) = member();
         fake.world().cmap.extend([("quorum.device.net.host".to_owned(), "192.0.2.9".to_owned())]);
-        agent.observed = Observation::take(&agent.host);
+        agent.observed = observe(&agent.host);
         assert!(!agent.device_status().unwrap().unreachable);
         fake.world().device.is_alone = true;
         let status = agent.device_status().unwrap();

@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use pvecm_core::ids::ChangeNumber;
+use pvecm_core::node::conf_file::ConfFile;
+use pvecm_core::node::state::HostState;
 use tokio::time::Instant;
 
 use crate::agent::{Agent, Work};
-use crate::conf_file::ConfFile;
-use crate::execute::actions::expected_votes::{expect_nodelist_votes, has_two_node};
-use crate::observe::Observation;
-use crate::ports::{DiskFile, Host};
+use crate::execute::actions::expected_votes::expect_nodelist_votes;
+use crate::ports::{CorosyncView, DiskFile, Host};
 
 /// How long the expected votes stay lowered while the agent waits for the next stage. The operator
 /// normally needs a second or two.
@@ -54,7 +54,7 @@ impl Agent {
         if has_failed || self.observed.disk_conf.as_ref().and_then(ConfFile::config).is_none() {
             self.replace_refused_file();
         }
-        if self.observed.corosync.as_ref().is_some_and(has_two_node) {
+        if self.observed.corosync.as_ref().is_some_and(CorosyncView::has_two_node) {
             let count = |host: Host| async move { expect_nodelist_votes(&host).await }.boxed();
             return self.recount.again(&self.host, "corosync", count);
         }
@@ -88,7 +88,7 @@ impl Agent {
 
 /// Whether corosync expects fewer votes than its nodelist has, or a `two_node` member was given
 /// quorum on its own. `None` if unknown.
-fn is_lowered(seen: &Observation) -> Option<bool> {
+fn is_lowered(seen: &HostState) -> Option<bool> {
     let corosync = seen.corosync.as_ref()?;
     let ids = corosync.values.keys().filter_map(|key| key.strip_suffix(".nodeid"));
     let nodes = ids.filter(|node| node.starts_with("nodelist.node."));
@@ -98,7 +98,7 @@ fn is_lowered(seen: &Observation) -> Option<bool> {
     });
     let listed: u32 = votes.sum();
     let votes = corosync.votes?;
-    let is_given = has_two_node(corosync) && corosync.quorate && votes.total < listed;
+    let is_given = corosync.has_two_node() && corosync.quorate && votes.total < listed;
     Some(votes.expected < listed || is_given)
 }
 
@@ -113,7 +113,7 @@ mod tests {
     use crate::encryption::SealingKey;
     use crate::ledger_file::LedgerFile;
     use crate::monitor::link_quality::tests::TEXT;
-    use crate::observe::Identity;
+    use crate::observe::{Identity, observe};
     use crate::ports::{BootTime, Clock as _, Votes};
     use crate::testing::{FakeHost, MemoryStore};
 
@@ -144,7 +144,7 @@ mod tests {
     }
 
     fn step_once(agent: &mut Agent) {
-        agent.observed = Observation::take(&agent.host);
+        agent.observed = observe(&agent.host);
         agent.step().unwrap();
     }
 

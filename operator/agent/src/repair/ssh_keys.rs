@@ -138,7 +138,7 @@ mod tests {
     use super::*;
     use crate::encryption::SealingKey;
     use crate::ledger_file::LedgerFile;
-    use crate::observe::{Identity, Observation};
+    use crate::observe::{Identity, observe};
     use crate::testing::{FakeHost, MemoryStore};
 
     const TEXT: &str = "totem {\n  config_version: 1\n}\n";
@@ -153,7 +153,7 @@ mod tests {
     /// Runs the loop's step until no attempt is running. Returns `Some` if the keys still have to
     /// be shared.
     fn settle(agent: &mut Agent) -> Option<Arrival> {
-        agent.observed = Observation::take(&agent.host);
+        agent.observed = observe(&agent.host);
         let deadline = std::time::Instant::now() + Duration::from_secs(10);
         agent.share_keys().unwrap();
         while agent.sharing.is_running() {

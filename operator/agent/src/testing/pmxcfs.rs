@@ -14,7 +14,10 @@ use pvecm_core::references::ReferenceKind;
 use pvecm_core::root_keys::RootKey;
 
 use super::FakeHost;
-use crate::ports::{ClusterFiles, ConfLock, Corosync as _, DiskFile, HighAvailability, LogEntry};
+use crate::ports::{
+    ConfLock, Corosync as _, DatacenterFile, DiskFile, HighAvailability, LogEntry, NodeFiles,
+    Pmxcfs,
+};
 
 struct FakeLock;
 
@@ -24,7 +27,7 @@ impl ConfLock for FakeLock {
     }
 }
 
-impl ClusterFiles for FakeHost {
+impl Pmxcfs for FakeHost {
     fn mounted(&self) -> bool {
         let world = self.world();
         world.pmxcfs_runs || world.local_runs
@@ -66,48 +69,13 @@ impl ClusterFiles for FakeHost {
         let lock: Box<dyn ConfLock> = Box::new(FakeLock);
         ready(Ok(lock)).boxed()
     }
-    fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
-        if !self.mounted() || self.world().guests_unreadable {
-            return Err(io::ErrorKind::NotConnected.into());
-        }
-        let world = self.world();
-        let own = world.guests.iter().map(|id| (*id, "n1".to_owned()));
-        Ok(own.chain(world.other_guests.clone()).collect())
-    }
-    fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
-        self.world().node_addresses.clone()
-    }
     fn log(&self, entry: &LogEntry) -> Result<(), String> {
         self.world().cluster_log.push(entry.clone());
         Ok(())
     }
-    fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
-        match self.world().naming.get(&kind) {
-            None => Ok(None),
-            Some(Some(text)) => Ok(Some(text.clone().into_bytes())),
-            Some(None) => Err(io::Error::other("torn")),
-        }
-    }
-    fn replace_naming(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()> {
-        let mut world = self.world();
-        if world.refuses_naming == Some(kind) {
-            return Err(io::Error::other("no quorum"));
-        }
-        let text = String::from_utf8(bytes.to_vec()).unwrap();
-        world.naming.insert(kind, Some(text));
-        Ok(())
-    }
-    fn lock_naming(
-        &self,
-        kind: ReferenceKind,
-        at_most_ms: u64,
-    ) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
-        self.world().locked.push(kind);
-        self.lock(at_most_ms)
-    }
-    fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>> {
-        Ok(self.world().settings.get(&kind).cloned().unwrap_or_default().into_bytes())
-    }
+}
+
+impl DatacenterFile for FakeHost {
     fn read_datacenter(&self) -> io::Result<Vec<u8>> {
         Ok(self.world().datacenter.clone())
     }
@@ -126,6 +94,47 @@ impl ClusterFiles for FakeHost {
         }
         drop(world);
         self.lock(at_most_ms)
+    }
+}
+
+impl NodeFiles for FakeHost {
+    fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
+        if !self.mounted() || self.world().guests_unreadable {
+            return Err(io::ErrorKind::NotConnected.into());
+        }
+        let world = self.world();
+        let own = world.guests.iter().map(|id| (*id, "n1".to_owned()));
+        Ok(own.chain(world.other_guests.clone()).collect())
+    }
+    fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
+        self.world().node_addresses.clone()
+    }
+    fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
+        match self.world().naming.get(&kind) {
+            None => Ok(None),
+            Some(Some(text)) => Ok(Some(text.clone().into_bytes())),
+            Some(None) => Err(io::Error::other("torn")),
+        }
+    }
+    fn replace_references(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()> {
+        let mut world = self.world();
+        if world.refuses_naming == Some(kind) {
+            return Err(io::Error::other("no quorum"));
+        }
+        let text = String::from_utf8(bytes.to_vec()).unwrap();
+        world.naming.insert(kind, Some(text));
+        Ok(())
+    }
+    fn lock_references(
+        &self,
+        kind: ReferenceKind,
+        at_most_ms: u64,
+    ) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
+        self.world().locked.push(kind);
+        self.lock(at_most_ms)
+    }
+    fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>> {
+        Ok(self.world().settings.get(&kind).cloned().unwrap_or_default().into_bytes())
     }
     fn sweep(&self, gone: &Tombstone, _: &[RootKey]) -> io::Result<()> {
         self.world().swept.push(gone.clone());

@@ -4,11 +4,11 @@
 use std::fs;
 use std::sync::Arc;
 
-use pvecm_agent::adapters::FileStore;
+use pvecm_agent::adapters::{FileStore, StartBlock};
 use pvecm_agent::api::read_bootstrap;
-use pvecm_agent::boot_check::{BlockRecord as _, StartBlock};
 use pvecm_agent::encryption::SealingKey;
 use pvecm_agent::ledger_file::LedgerFile;
+use pvecm_agent::ports::BlockRecord as _;
 use pvecm_compat::{PREVIOUS, stored, stored_path};
 use pvecm_core::protocol::Message;
 use pvecm_crds::yaml;

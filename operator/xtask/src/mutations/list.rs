@@ -376,7 +376,7 @@ pub const BUGS: &[Bug] = &[
         name: "a host that becomes standalone keeps the other nodes' guests",
         edits: &[(
             SEPARATE,
-            "files.archive_other_nodes(&peers, &task.pending.claim.root_keys)",
+            "host.node_files.archive_other_nodes(&peers, &task.pending.claim.root_keys)",
             "{ let _ = (&peers, task); Ok::<(), std::io::Error>(()) }",
         )],
     },

@@ -11,10 +11,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use pvecm_core::change::Probe;
 use pvecm_core::ids::Fingerprint;
 use pvecm_core::node::ledger::Pending;
+use pvecm_core::node::state::HostState;
 use pvecm_core::protocol::{Key, Keys};
 use zeroize::Zeroizing;
 
-use crate::observe::Observation;
+use crate::observe::fingerprint;
 use crate::ports::{ConfLock, DiskFile, Host};
 
 /// Key bytes that are zeroed on drop.
@@ -34,12 +35,6 @@ pub fn random_authkey() -> std::io::Result<Secret> {
 pub fn read(host: &Host, file: DiskFile) -> Result<Option<Secret>, String> {
     let key = host.disk.read(file).map_err(|error| format!("cannot read the authkey: {error}"))?;
     Ok(key.map(Zeroizing::new))
-}
-
-/// Returns the fingerprint of a key file, or `None` if it is missing or unreadable.
-#[must_use]
-pub fn fingerprint(host: &Host, file: DiskFile) -> Option<Fingerprint> {
-    read(host, file).ok().flatten().map(|key| Fingerprint::of(&key))
 }
 
 /// Returns the fingerprints of the active and the staged key before a rotation, or `None` if one is
@@ -75,7 +70,7 @@ impl Proof {
     pub fn judge(
         &mut self,
         pending: &Pending,
-        observed: &Observation,
+        observed: &HostState,
         (probes, now_ms): (Result<(), String>, u64),
     ) -> Result<(), String> {
         if !pending.stage.probes.contains(&Probe::AuthkeyTaken {}) {
@@ -105,7 +100,7 @@ impl Proof {
 }
 
 /// The longest time for which a dead link can still count as connected.
-fn lifetime_ms(observed: &Observation) -> u64 {
+fn lifetime_ms(observed: &HostState) -> u64 {
     let values = observed.corosync.iter().flat_map(|corosync| &*corosync.values);
     let is_time = |key: &str| {
         key.starts_with("runtime.config.totem.interface.") && key.ends_with(".knet_ping_timeout")
@@ -149,7 +144,7 @@ impl Exchange {
 
     /// Takes Proxmox VE's lock and keeps it, unless it is no longer needed.
     pub async fn lock(&self, host: &Host, at_most_ms: u64) -> Result<(), String> {
-        let lock = host.cluster_files.lock(at_most_ms).await.map_err(|error| error.to_string())?;
+        let lock = host.pmxcfs.lock(at_most_ms).await.map_err(|error| error.to_string())?;
         let mut state = guard(&self.0.lock);
         // Release an unneeded lock only after the mutex, because releasing it may block.
         let surplus = if state.wanted { state.lock.replace(lock) } else { Some(lock) };

@@ -115,7 +115,7 @@ async fn locked(
     if let Some(lock) = kept {
         return Ok(lock);
     }
-    let lock = host.cluster_files.lock(timeout_ms).await;
+    let lock = host.pmxcfs.lock(timeout_ms).await;
     lock.map_err(|error| format!("cannot lock corosync.conf: {error}"))
 }
 
@@ -129,7 +129,7 @@ async fn put(
     request: WriteRequest<'_>,
 ) -> Result<WhichConfig, String> {
     let (text, target, lock, over) = request;
-    let files = &host.cluster_files;
+    let files = &host.pmxcfs;
     let found = || {
         let bytes = files
             .read_conf()
@@ -207,7 +207,7 @@ pub fn check_local_file(host: &Host, stage: &Stage, parent: Option<&str>) -> Res
 /// Copies /etc/pve/corosync.conf to the local disk. corosync then reloads it and the authkey.
 pub fn take_cluster_file(host: &Host, stage: &Stage) -> Result<(), String> {
     exit_reason(host)?;
-    let bytes = host.cluster_files.read_conf().map_err(|error| error.to_string())?;
+    let bytes = host.pmxcfs.read_conf().map_err(|error| error.to_string())?;
     let bytes = bytes.ok_or("/etc/pve/corosync.conf does not exist")?;
     // Until this host has synced with the others, its /etc/pve dates from before it went down.
     if later_on_disk(host, stage) > Document::parse(&bytes).version() {

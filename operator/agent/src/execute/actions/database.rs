@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::inventory::Inventory;
+use crate::inventory::read_inventory;
 use crate::ports::{Host, Unit};
 
 /// The contents of a pmxcfs database that decide whether it may be replaced.
@@ -33,7 +33,7 @@ async fn refuse_guests(host: &Host, guests: &BTreeSet<u32>) -> Result<(), String
     let Some(guest) = guests.first() else { return Ok(()) };
     // The guests need /etc/pve. Reading the database may also have made a concurrent start of
     // pmxcfs fail.
-    if !host.cluster_files.mounted()
+    if !host.pmxcfs.mounted()
         && let Err(error) = host.services.start(Unit::PveCluster).await
     {
         tracing::warn!(error, "failed to start pve-cluster after checking its database");
@@ -47,7 +47,7 @@ async fn refuse_guests(host: &Host, guests: &BTreeSet<u32>) -> Result<(), String
 /// If pmxcfs is down, it is started in local mode for the read. In that mode it does not contact
 /// corosync.
 async fn contents(host: &Host) -> Result<Contents, String> {
-    if host.cluster_files.mounted() {
+    if host.pmxcfs.mounted() {
         return read(host);
     }
     host.services.start_local_pmxcfs().await.map_err(|error| {
@@ -62,9 +62,9 @@ async fn contents(host: &Host) -> Result<Contents, String> {
 }
 
 fn read(host: &Host) -> Result<Contents, String> {
-    let conf = host.cluster_files.read_conf();
+    let conf = host.pmxcfs.read_conf();
     let conf = conf.map_err(|error| format!("failed to read /etc/pve/corosync.conf: {error}"))?;
-    let inventory = Inventory::read(host, &host.machine.hostname());
+    let inventory = read_inventory(host, &host.machine.hostname());
     let guests = inventory.map_err(|error| error.to_string())?.guests;
     Ok(Contents { guests, is_clustered: conf.is_some() })
 }

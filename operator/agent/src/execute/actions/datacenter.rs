@@ -11,11 +11,10 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use pvecm_core::change::Course;
 use pvecm_core::node::ledger::Pending;
+use pvecm_core::node::state::HostState;
 use pvecm_core::protocol::WhichConfig;
 
-use crate::observe::Observation;
-use crate::ports::Host;
-use crate::ports::InterfaceAddress;
+use crate::ports::{Host, InterfaceAddress};
 
 /// The lock timeout for a rollback. After a timeout, the rollback is retried.
 const ROLLBACK_LOCK_TIMEOUT_MS: u64 = 10_000;
@@ -59,7 +58,7 @@ impl Files<'_> {
 /// Checks, before this agent votes to start the stage, that the file is unchanged since planning
 /// and that the edit applies to it. This host must also have exactly one address in each network
 /// that the edit names, because the operator's list of addresses may be outdated.
-pub fn checks(pending: &Pending, observed: &Observation) -> Result<(), String> {
+pub fn checks(pending: &Pending, observed: &HostState) -> Result<(), String> {
     let files = files(pending)?;
     if observed.datacenter.as_deref().map(|found| files.which(found)) != Some(WhichConfig::Parent) {
         return Err("/etc/pve/datacenter.cfg was changed just before the stage".to_owned());
@@ -87,7 +86,7 @@ fn inside(network: &IpNet, interfaces: &[InterfaceAddress]) -> BTreeSet<IpAddr> 
 }
 
 /// Checks after the write that this host reads the new file.
-pub fn holds(pending: &Pending, observed: &Observation) -> Result<(), String> {
+pub fn holds(pending: &Pending, observed: &HostState) -> Result<(), String> {
     match which(pending, observed.datacenter.as_deref()) {
         None | Some(WhichConfig::New) => Ok(()),
         Some(WhichConfig::Parent | WhichConfig::Back) => {
@@ -131,7 +130,7 @@ async fn put(
     files: &Files<'_>,
     (target, timeout_ms): (WhichConfig, u64),
 ) -> Result<WhichConfig, String> {
-    let etc = &host.cluster_files;
+    let etc = &host.datacenter;
     let lock = etc.lock_datacenter(timeout_ms).await;
     let lock = lock.map_err(|error| format!("cannot lock datacenter.cfg: {error}"))?;
     let found = || {

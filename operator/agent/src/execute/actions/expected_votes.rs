@@ -14,12 +14,13 @@
 use std::collections::BTreeSet;
 
 use pvecm_core::ids::NodeId;
+use pvecm_core::node::state::HostState;
 
 use crate::execute::ActionError;
 use crate::execute::actions::leave::{is_seen, nodes};
 use crate::execute::local::{Task, wait};
 use crate::execute::probe::{parent_is_active, parent_is_on_disk};
-use crate::observe::Observation;
+use crate::observe::observe;
 use crate::ports::{CorosyncView, Host, Unit};
 
 /// Lowers the expected votes to those of the survivors. Waits until this host is quorate and
@@ -32,7 +33,7 @@ pub async fn lower(
     let survivors = nodes(&task.pending.stage.config.text).map_err(ActionError::NotStarted)?;
     let survivors = survivors.difference(dead).copied().collect();
     let sets = (&survivors, dead);
-    let observed = Observation::take(host);
+    let observed = observe(host);
     parent_is_on_disk(task.pending.expects.as_ref(), &observed).map_err(ActionError::NotStarted)?;
     may_lower(&observed, votes, sets).map_err(ActionError::NotStarted)?;
     if observed.device_enabled {
@@ -55,24 +56,18 @@ pub async fn lower(
 /// Resets the expected votes to the configured value. With `two_node` this needs a restart, because
 /// corosync keeps quorum once it has had it. After the restart it waits for the other node.
 pub async fn expect_nodelist_votes(host: &Host) -> Result<(), String> {
-    if host.corosync.view().is_some_and(|corosync| has_two_node(&corosync)) {
+    if host.corosync.view().is_some_and(|corosync| corosync.has_two_node()) {
         host.services.stop(Unit::Corosync).await?;
         return host.services.start(Unit::Corosync).await;
     }
     host.corosync.reload().map_err(|error| error.to_string())
 }
 
-/// Whether corosync runs with `two_node`.
-#[must_use]
-pub fn has_two_node(corosync: &CorosyncView) -> bool {
-    corosync.values.get("quorum.two_node").is_some_and(|value| value == "1")
-}
-
 type NodeSets<'a> = (&'a BTreeSet<NodeId>, &'a BTreeSet<NodeId>);
 
 /// Checks that this host may lower the expected votes. A quorate partition needs no recovery,
 /// unless the votes were already lowered by a faster survivor or by this agent before a crash.
-fn may_lower(observed: &Observation, votes: u32, sets: NodeSets<'_>) -> Result<(), String> {
+fn may_lower(observed: &HostState, votes: u32, sets: NodeSets<'_>) -> Result<(), String> {
     let corosync = observed.corosync.as_ref().ok_or("corosync is not running")?;
     only_survivors_are_here(corosync, sets)?;
     let counted = corosync.votes.ok_or("corosync reports no votes")?;
@@ -103,7 +98,7 @@ fn only_survivors_are_here(
     }
 }
 
-fn has_quorum(task: &Task<'_>, observed: &Observation, sets: NodeSets<'_>) -> Result<(), String> {
+fn has_quorum(task: &Task<'_>, observed: &HostState, sets: NodeSets<'_>) -> Result<(), String> {
     let corosync = observed.corosync.as_ref().ok_or("corosync is not running")?;
     only_survivors_are_here(corosync, sets)?;
     parent_is_active(task.pending.expects.as_ref(), observed)?;
@@ -112,15 +107,17 @@ fn has_quorum(task: &Task<'_>, observed: &Observation, sets: NodeSets<'_>) -> Re
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::encryption::SealingKey;
-    use crate::ports::{Clock as _, Votes};
-    use crate::testing::{Device, FakeHost, MemoryStore};
+    use std::collections::BTreeMap;
+
     use pvecm_core::change::{Action, ConfText, Course, Parent, Risk, Stage};
     use pvecm_core::ids::{ChangeNumber, ConfigVersion};
     use pvecm_core::node::ledger::Pending;
     use pvecm_core::protocol::Attempt;
-    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::encryption::SealingKey;
+    use crate::ports::{Clock as _, Votes};
+    use crate::testing::{Device, FakeHost, MemoryStore};
 
     fn node(id: u32) -> NodeId {
         NodeId::try_from(id).unwrap()

@@ -10,16 +10,16 @@ use futures::FutureExt;
 use pvecm_core::change::{Action, Risk, Stage, Tombstone};
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::NodeId;
+use pvecm_core::node::state::HostState;
 
 use crate::execute::ActionError;
-use crate::execute::actions::database;
-use crate::execute::actions::ha;
 use crate::execute::actions::qdevice::decommission;
 use crate::execute::actions::separate::refuse_shared;
+use crate::execute::actions::{database, ha};
 use crate::execute::local::{Task, end_local_pmxcfs, not_started};
 use crate::execute::probe::parent_is_active;
-use crate::inventory::Inventory;
-use crate::observe::Observation;
+use crate::inventory::{allows_removal, check_settings, read_inventory};
+use crate::observe::observe;
 use crate::ports::{Arrival, CorosyncView, Host, Unit};
 
 /// Stops corosync and pmxcfs. If they cannot be stopped, the host stays a member.
@@ -35,7 +35,7 @@ pub async fn stop(
     task: &Task<'_>,
     alone: Option<&BTreeSet<String>>,
 ) -> Result<(), ActionError> {
-    let observed = Observation::take(host);
+    let observed = observe(host);
     if observed.corosync.is_some() {
         parent_is_active(task.pending.expects.as_ref(), &observed)
             .map_err(ActionError::NotStarted)?;
@@ -45,12 +45,10 @@ pub async fn stop(
     // If pmxcfs is down already, the remaining members check this node's guests and references
     // before they remove it.
     if observed.mounted {
-        let inventory = Inventory::read(host, &observed.hostname).map_err(not_started)?;
-        inventory
-            .allows_removal(&observed.hostname, alone.is_some())
+        let inventory = read_inventory(host, &observed.hostname).map_err(not_started)?;
+        allows_removal(&inventory, &observed.hostname, alone.is_some())
             .map_err(ActionError::NotStarted)?;
-        inventory
-            .check_settings(&observed.hostname, alone.is_some())
+        check_settings(&inventory, &observed.hostname, alone.is_some())
             .map_err(ActionError::NotStarted)?;
         if let Some(accepted) = alone {
             refuse_shared(&inventory, accepted).map_err(ActionError::NotStarted)?;
@@ -91,7 +89,7 @@ async fn stop_or_stay(host: &Host) -> Result<(), ActionError> {
 
 /// Saves root's authorized keys. A failure is only logged, because password login still works.
 fn keep_keys(host: &Host, task: &Task<'_>) {
-    if host.cluster_files.mounted()
+    if host.pmxcfs.mounted()
         && let Err(error) = host.trust.keep_keys(&task.pending.claim.root_keys)
     {
         tracing::warn!(%error, "failed to save root's authorized SSH keys");
@@ -103,7 +101,7 @@ pub(crate) async fn stop_units(host: &Host) -> Result<(), String> {
     host.services.stop(Unit::Corosync).await?;
     host.services.stop(Unit::PveCluster).await?;
     end_local_pmxcfs(host).await?;
-    let observed = Observation::take(host);
+    let observed = observe(host);
     match (observed.corosync.is_some(), observed.mounted) {
         (true, _) => Err("corosync is still running after it was stopped".to_owned()),
         (_, true) => Err("/etc/pve is still mounted after pmxcfs was stopped".to_owned()),
@@ -111,7 +109,7 @@ pub(crate) async fn stop_units(host: &Host) -> Result<(), String> {
     }
 }
 
-fn all_nodes_are_online(task: &Task<'_>, observed: &Observation) -> Result<(), String> {
+fn all_nodes_are_online(task: &Task<'_>, observed: &HostState) -> Result<(), String> {
     let members = observed.corosync.iter().flat_map(|corosync| &corosync.members);
     let online: BTreeSet<NodeId> = members.copied().collect();
     match nodes(&task.pending.stage.config.text)?.difference(&online).next() {
@@ -220,8 +218,8 @@ pub fn check_removed_nodes_not_needed(host: &Host, stage: &Stage) -> Result<(), 
         return Ok(());
     }
     for Tombstone { name, lives_alone, .. } in removed_nodes(stage).collect::<BTreeSet<_>>() {
-        let inventory = Inventory::read(host, name.as_str()).map_err(|error| error.to_string())?;
-        inventory.allows_removal(name.as_str(), *lives_alone)?;
+        let inventory = read_inventory(host, name.as_str()).map_err(|error| error.to_string())?;
+        allows_removal(&inventory, name.as_str(), *lives_alone)?;
     }
     Ok(())
 }

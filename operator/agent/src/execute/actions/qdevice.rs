@@ -7,21 +7,19 @@
 use std::net::{IpAddr, SocketAddr};
 
 use pvecm_core::ids::ClusterName;
+use pvecm_core::node::state::{HostState, QDEVICE_MODEL};
 use pvecm_core::protocol::Attempt;
 
 use crate::execute::ActionError;
 use crate::execute::local::{Task, not_started, open_sealed, wait};
 use crate::execute::probe::parent_is_active;
-use crate::observe::Observation;
+use crate::observe::observe;
 use crate::ports::{DeviceState, Host, RequestFor, Unit};
 
 /// The TCP port of QNetd.
 const PORT: u16 = 5403;
 /// The package with the daemon and its certificate tools.
 const PACKAGE: &str = "corosync-qdevice";
-/// The cmap key that corosync-qdevice needs in order to start.
-pub const MODEL: &str = "quorum.device.model";
-
 /// The certificate that a host needs, and the witness (QNetd host) that it is for.
 #[derive(Debug, Clone, Copy)]
 pub struct CertificateSubject<'a> {
@@ -49,7 +47,7 @@ pub async fn request(
     task: &Task<'_>,
     subject: CertificateSubject<'_>,
 ) -> Result<(), ActionError> {
-    check_parent(task, &Observation::take(host))?;
+    check_parent(task, &observe(host))?;
     check_witness(host, subject.witness).await?;
     let attempt = task.pending.attempt;
     host.certificates.request(subject.certificate, attempt).await.map_err(ActionError::NotStarted)
@@ -62,7 +60,7 @@ pub async fn import(
     task: &Task<'_>,
     subject: CertificateSubject<'_>,
 ) -> Result<(), ActionError> {
-    check_parent(task, &Observation::take(host))?;
+    check_parent(task, &observe(host))?;
     check_witness(host, subject.witness).await?;
     let (bundle, attempt) = (open_sealed(task)?, task.pending.attempt);
     let imported = host.certificates.import(subject.certificate, &bundle, attempt).await;
@@ -88,7 +86,7 @@ async fn check_witness(host: &Host, witness: IpAddr) -> Result<(), ActionError> 
 
 /// Adds the issued certificate to the staged key.
 pub async fn take(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
-    let observed = Observation::take(host);
+    let observed = observe(host);
     check_parent(task, &observed)?;
     match task.certificate {
         Some(certificate) => {
@@ -101,7 +99,7 @@ pub async fn take(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
 
 /// Starts the daemon with the newest certificate and waits until corosync counts its votes.
 pub async fn start(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
-    let observed = Observation::take(host);
+    let observed = observe(host);
     check_parent(task, &observed)?;
     if !has_qdevice_section(&observed) {
         return Err(not_started(
@@ -141,7 +139,7 @@ async fn enable_and_start(host: &Host) -> Result<(), String> {
     host.services.start(Unit::Qdevice).await
 }
 
-fn votes(observed: &Observation) -> Result<(), String> {
+fn votes(observed: &HostState) -> Result<(), String> {
     match device(observed) {
         DeviceState { alive: true, casts: true, .. } => Ok(()),
         DeviceState { alive: true, .. } => {
@@ -156,7 +154,7 @@ fn votes(observed: &Observation) -> Result<(), String> {
 /// Stops the daemon and waits until corosync no longer counts its votes. On a timeout, restores the
 /// previous state.
 pub async fn stop(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
-    let observed = Observation::take(host);
+    let observed = observe(host);
     check_parent(task, &observed)?;
     let Err(why) = end(host, task).await else { return Ok(()) };
     if !observed.device_enabled {
@@ -189,7 +187,7 @@ async fn disable_and_stop(host: &Host) -> Result<(), String> {
 
 /// Archives all certificates. The QDevice must already be gone from the running configuration.
 pub async fn archive(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
-    let observed = Observation::take(host);
+    let observed = observe(host);
     check_parent(task, &observed)?;
     if has_qdevice_section(&observed) {
         return Err(not_started("corosync on this host still runs with the QDevice"));
@@ -205,14 +203,14 @@ pub(crate) async fn decommission(host: &Host, attempt: Attempt) -> Result<(), St
     host.certificates.archive(attempt)
 }
 
-fn check_parent(task: &Task<'_>, observed: &Observation) -> Result<(), ActionError> {
+fn check_parent(task: &Task<'_>, observed: &HostState) -> Result<(), ActionError> {
     parent_is_active(task.pending.expects.as_ref(), observed).map_err(ActionError::NotStarted)
 }
 
-fn has_qdevice_section(observed: &Observation) -> bool {
-    observed.corosync.as_ref().is_some_and(|corosync| corosync.values.contains_key(MODEL))
+fn has_qdevice_section(observed: &HostState) -> bool {
+    observed.corosync.as_ref().is_some_and(|corosync| corosync.values.contains_key(QDEVICE_MODEL))
 }
 
-fn device(observed: &Observation) -> DeviceState {
+fn device(observed: &HostState) -> DeviceState {
     observed.corosync.as_ref().map(|corosync| corosync.device).unwrap_or_default()
 }

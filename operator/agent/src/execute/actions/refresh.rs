@@ -5,20 +5,20 @@
 //! it only under Proxmox VE's lock. Otherwise it could overwrite a newer version with an older one.
 
 use pvecm_core::conf::{Config, Document, derived_pings};
+use pvecm_core::node::state::HostState;
 
 use crate::execute::ActionError;
 use crate::execute::local::{Task, not_started, wait};
 use crate::execute::probe::check_contents;
-use crate::observe::{Observation, drift};
-use crate::ports::DiskFile;
-use crate::ports::Host;
+use crate::observe::observe;
+use crate::ports::{DiskFile, Host};
 
 const CLUSTER_FILE: &str = "/etc/pve/corosync.conf";
 
 /// Writes the stage's configuration to the local disk. /etc/pve must already contain it.
 pub async fn refresh_stale_config(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let config = &task.pending.stage.config;
-    let files = &host.cluster_files;
+    let files = &host.pmxcfs;
     let left_ms = task.deadline_ms.saturating_sub(host.clock.now().millis);
     let lock = files.lock(left_ms).await;
     let lock = lock.map_err(|error| not_started(format!("cannot lock corosync.conf: {error}")))?;
@@ -45,12 +45,11 @@ pub async fn refresh_stale_config(host: &Host, task: &Task<'_>) -> Result<(), Ac
 pub async fn reload(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     const MAX_RELOADS: usize = 2;
     let config = &task.pending.stage.config;
-    let check_files = |observed: &Observation| {
+    let check_files = |observed: &HostState| {
         check_contents(CLUSTER_FILE, observed.pmxcfs_conf.as_deref(), config)?;
         check_contents("/etc/corosync/corosync.conf", observed.disk_conf.as_deref(), config)
     };
-    let runs = |observed: &Observation| match (observed.running_version(), drift(observed).first())
-    {
+    let runs = |observed: &HostState| match (observed.running_version(), observed.drift().first()) {
         (Some(running), None) if running == config.version => Ok(()),
         (_, Some(drift)) => {
             Err(format!("the running value of {} still differs from corosync.conf", drift.key))
@@ -58,7 +57,7 @@ pub async fn reload(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
         (_, None) => Err("the running config_version differs from corosync.conf".to_owned()),
     };
     for _ in 0..MAX_RELOADS {
-        let observed = Observation::take(host);
+        let observed = observe(host);
         check_files(&observed).map_err(ActionError::NotStarted)?;
         if runs(&observed).is_ok() && has_pings(&observed, &config.text) {
             return Ok(());
@@ -70,7 +69,7 @@ pub async fn reload(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
 }
 
 /// Whether the running ping timers match the configuration's token timeout.
-fn has_pings(observed: &Observation, text: &str) -> bool {
+fn has_pings(observed: &HostState, text: &str) -> bool {
     let Ok(config) = Config::read(&Document::parse(text.as_bytes())) else { return true };
     let Some(corosync) = &observed.corosync else { return false };
     derived_pings(&config).iter().all(|(key, value)| corosync.values.get(key) == Some(value))

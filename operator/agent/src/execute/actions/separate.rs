@@ -10,13 +10,14 @@ use std::collections::BTreeSet;
 
 use pvecm_core::conf::{Config, Document};
 use pvecm_core::ids::NodeName;
+use pvecm_core::node::inventory::Inventory;
 
 use crate::execute::ActionError;
 use crate::execute::actions::leave::stop_units;
 use crate::execute::actions::qdevice::decommission;
 use crate::execute::local::{Task, end_local_pmxcfs, not_started};
-use crate::inventory::Inventory;
-use crate::observe::Observation;
+use crate::inventory::read_inventory;
+use crate::observe::observe;
 use crate::ports::{Host, Unit};
 
 /// Removes the cluster from this host's database and starts pmxcfs with it.
@@ -80,7 +81,7 @@ async fn remove_cluster(
     host.services.stop_local_pmxcfs().await?;
     edited?;
     host.services.start(Unit::PveCluster).await?;
-    let observed = Observation::take(host);
+    let observed = observe(host);
     match (observed.writable, observed.pmxcfs_conf.is_some()) {
         (_, true) => Err("/etc/pve/corosync.conf reappeared after it was removed".to_owned()),
         (false, _) => Err("/etc/pve is read-only after pmxcfs was started".to_owned()),
@@ -90,14 +91,14 @@ async fn remove_cluster(
 
 /// Removes corosync.conf last, so that its presence shows that the work is unfinished.
 async fn edit(host: &Host, task: &Task<'_>, accepted: &BTreeSet<String>) -> Result<(), String> {
-    let files = &host.cluster_files;
-    let inventory = Inventory::read(host, &host.machine.hostname());
+    let files = &host.pmxcfs;
+    let inventory = read_inventory(host, &host.machine.hostname());
     refuse_shared(&inventory.map_err(|error| error.to_string())?, accepted)?;
     let conf = files
         .read_conf()
         .map_err(|error| format!("cannot read /etc/pve/corosync.conf: {error}"))?;
     let peers = conf.as_deref().map(names).transpose()?.unwrap_or_default();
-    let archived = files.archive_other_nodes(&peers, &task.pending.claim.root_keys);
+    let archived = host.node_files.archive_other_nodes(&peers, &task.pending.claim.root_keys);
     archived.map_err(|error| format!("cannot archive the other nodes' files: {error}"))?;
     if conf.is_some() {
         let removed = files.replace_conf(None).await;
@@ -122,7 +123,7 @@ pub fn refuse_shared(inventory: &Inventory, accepted: &BTreeSet<String>) -> Resu
 /// archived, so that the host cannot start as a member.
 async fn restore_database(host: &Host, task: &Task<'_>) -> Result<(), String> {
     host.services.stop(Unit::PveCluster).await?;
-    if host.cluster_files.mounted() {
+    if host.pmxcfs.mounted() {
         host.services.stop_local_pmxcfs().await?;
     }
     let back = host.disk.bring_database_back(task.pending.attempt);

@@ -161,7 +161,7 @@ fn new_key_is_verified_only_after_the_ping_timeout() {
     let (fake, new) = ready();
     let probes = vec![pvecm_core::change::Probe::AuthkeyTaken {}];
     let pending = pending(&fake, Stage { probes, ..exchange_stage() }, Some(parent()));
-    let mut observed = Observation::take(&fake.host());
+    let mut observed = observe(&fake.host());
     let timeout = ("runtime.config.totem.interface.0.knet_ping_timeout", "1500");
     let values = Arc::make_mut(&mut observed.corosync.as_mut().unwrap().values);
     values.insert(timeout.0.to_owned(), timeout.1.to_owned());

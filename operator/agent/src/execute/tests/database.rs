@@ -100,7 +100,7 @@ fn only_a_node_that_was_removed_as_dead_discards_outdated_guests() {
 fn guests_under_an_earlier_host_name_are_reported_and_prevent_a_join() {
     let fake = joiner();
     fake.world().other_guests.insert(300, "oldname".to_owned());
-    let reported = status(&Observation::take(&fake.host()), &Identity::default(), None);
+    let reported = status(&observe(&fake.host()), &Identity::default(), None);
     assert_eq!(reported.guests, [300]);
     let why = may_join(&fake.host(), &stage(Course::Start)).unwrap_err();
     assert!(why.contains("guest 300"), "{why}");
@@ -132,9 +132,7 @@ fn an_unreadable_guest_list_is_reported_and_stops_joins_and_removals() {
     let (leaver, joiner) = (member(), joiner());
     for fake in [&leaver, &joiner] {
         fake.world().guests_unreadable = true;
-        assert!(
-            status(&Observation::take(&fake.host()), &Identity::default(), None).guests_unknown
-        );
+        assert!(status(&observe(&fake.host()), &Identity::default(), None).guests_unknown);
     }
     assert!(may_join(&joiner.host(), &stage(Course::Start)).is_err());
     assert!(matches!(leaving::stop(&leaver), Err(ActionError::NotStarted(_))));
@@ -146,7 +144,7 @@ fn an_exit_node_is_reported_and_does_not_stop() {
     let fake = member();
     let zones = "evpn: wan\n\texitnodes n1,n2\n".to_owned();
     fake.world().settings.insert(SettingKind::SdnExitNode, zones);
-    let reported = status(&Observation::take(&fake.host()), &Identity::default(), None);
+    let reported = status(&observe(&fake.host()), &Identity::default(), None);
     assert_eq!(json!(reported.node_settings), json!([{"kind": "SdnExitNode", "name": "wan"}]));
     let Err(ActionError::NotStarted(why)) = leaving::stop(&fake) else { panic!("it stopped") };
     assert!(why.contains("SDN zone wan") && fake.world().corosync_runs, "{why}");

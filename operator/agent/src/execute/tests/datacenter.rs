@@ -42,7 +42,7 @@ fn ready(fake: &FakeHost) -> Pending {
 }
 
 fn checked(fake: &FakeHost, pending: &Pending) -> Result<(), String> {
-    checks(pending, &Observation::take(&fake.host()))
+    checks(pending, &observe(&fake.host()))
 }
 
 #[test]

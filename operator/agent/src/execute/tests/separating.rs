@@ -47,7 +47,7 @@ fn host_with_guests_becomes_standalone_with_its_database() {
     assert_eq!(stop(&fake, &["san"]), Ok(()));
     assert!(!fake.world().corosync_runs && !fake.world().pmxcfs_runs);
     assert_eq!(separate(&fake), Ok(()));
-    let observed = Observation::take(&fake.host());
+    let observed = observe(&fake.host());
     assert!(observed.writable && observed.pmxcfs_conf.is_none() && observed.corosync.is_none());
     assert_eq!(observed.inventory.unwrap().guests, [100].into());
     let world = fake.world();
@@ -78,7 +78,7 @@ fn leftover_local_pmxcfs_is_stopped_first() {
     stop(&fake, &["san"]).unwrap();
     block_on(fake.host().services.start_local_pmxcfs()).unwrap();
     assert_eq!(separate(&fake), Ok(()));
-    assert!(Observation::take(&fake.host()).writable);
+    assert!(observe(&fake.host()).writable);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use pvecm_agent::ports::{ClusterFiles, ConfLock, LogEntry};
+use pvecm_agent::ports::{ConfLock, DatacenterFile, LogEntry, NodeFiles, Pmxcfs};
 use pvecm_core::change::Tombstone;
 use pvecm_core::ids::NodeName;
 use pvecm_core::node_settings::SettingKind;
@@ -16,7 +16,7 @@ use pvecm_core::root_keys::RootKey;
 use super::{Port, wait_ms};
 use crate::model::{Mode, RemovedNodeAccess, Shared, World, denied};
 
-impl ClusterFiles for Port {
+impl Pmxcfs for Port {
     fn mounted(&self) -> bool {
         self.inspect(|world| world.hosts[self.at].mode != Mode::Down)
     }
@@ -58,9 +58,21 @@ impl ClusterFiles for Port {
         self.shared.with(|world| world.note("cluster log", self.at, || entry.message.clone()));
         Ok(())
     }
-    fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
-        BTreeMap::new()
+}
+
+impl DatacenterFile for Port {
+    fn read_datacenter(&self) -> io::Result<Vec<u8>> {
+        self.inspect(|world| Ok(world.hosts[self.at].db.datacenter.clone()))
     }
+    fn replace_datacenter(&self, bytes: &[u8]) -> io::Result<()> {
+        self.effect(|world| world.land_datacenter(self.at, bytes))
+    }
+    fn lock_datacenter(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
+        self.take_lock(at_most_ms, World::take_lock).boxed()
+    }
+}
+
+impl NodeFiles for Port {
     fn guests(&self) -> io::Result<BTreeMap<u32, String>> {
         self.inspect(|world| {
             let host = &world.hosts[self.at];
@@ -70,7 +82,10 @@ impl ClusterFiles for Port {
             Ok(host.db.guests.iter().map(|(id, at)| (*id, world.hosts[*at].name.clone())).collect())
         })
     }
-    fn read_naming(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
+    fn node_addresses(&self) -> BTreeMap<String, IpAddr> {
+        BTreeMap::new()
+    }
+    fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
         self.inspect(|world| {
             let resources = || world.hosts[self.at].db.ha.resources_cfg();
             Ok(match kind {
@@ -80,10 +95,10 @@ impl ClusterFiles for Port {
             })
         })
     }
-    fn replace_naming(&self, _: ReferenceKind, _: &[u8]) -> io::Result<()> {
+    fn replace_references(&self, _: ReferenceKind, _: &[u8]) -> io::Result<()> {
         Err(denied())
     }
-    fn lock_naming(
+    fn lock_references(
         &self,
         _: ReferenceKind,
         at_most_ms: u64,
@@ -92,15 +107,6 @@ impl ClusterFiles for Port {
     }
     fn read_settings(&self, _: SettingKind) -> io::Result<Vec<u8>> {
         Ok(Vec::new())
-    }
-    fn read_datacenter(&self) -> io::Result<Vec<u8>> {
-        self.inspect(|world| Ok(world.hosts[self.at].db.datacenter.clone()))
-    }
-    fn replace_datacenter(&self, bytes: &[u8]) -> io::Result<()> {
-        self.effect(|world| world.land_datacenter(self.at, bytes))
-    }
-    fn lock_datacenter(&self, at_most_ms: u64) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>> {
-        self.take_lock(at_most_ms, World::take_lock).boxed()
     }
     fn sweep(&self, gone: &Tombstone, _: &[RootKey]) -> io::Result<()> {
         let name = gone.name.to_string();

@@ -17,11 +17,10 @@ use std::time::{Duration, SystemTime};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use pvecm_agent::boot_check::BlockRecord;
-use pvecm_agent::ports::Host;
 use pvecm_agent::ports::{
-    Arrival, BootTime, Clock, Corosync, CorosyncError, CorosyncView, DeviceState, Disk, DiskFile,
-    InterfaceAddress, LedgerStore, Network, NetworkPath, PathSurvey, SshTrust, SystemInfo, Workers,
+    Arrival, BlockRecord, BootTime, Clock, Corosync, CorosyncError, CorosyncView, DeviceState,
+    Disk, DiskFile, Host, InterfaceAddress, LedgerStore, Network, NetworkPath, PathSurvey,
+    SshTrust, SystemInfo, Workers,
 };
 use pvecm_core::boot_check::Held;
 use pvecm_core::ids::{Digest, LinkNumber, NodeId};

@@ -2,27 +2,15 @@
 //! and a drop-in of corosync.service compares the two files. Writing a different corosync.conf (a
 //! join, `pvecm add`, a manual edit) therefore lifts the block.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use pvecm_core::boot_check::Held;
 use pvecm_core::conf::Document;
 
+use super::disk::replace_file;
 use crate::STATE_FOLDER;
-use crate::adapters::replace_file;
-
-/// The persistent state of the boot check.
-pub trait BlockRecord: Send + Sync {
-    /// Returns why corosync must not start with this file, if it is blocked.
-    fn reason(&self, disk: &[u8]) -> Option<Held>;
-    /// Blocks corosync from starting with this file.
-    fn set(&self, disk: &[u8], held: &Held) -> io::Result<()>;
-    /// Removes the block.
-    fn lift(&self) -> io::Result<()>;
-    /// Backs up a file that is about to be replaced.
-    fn keep(&self, disk: &[u8]) -> io::Result<()>;
-}
+use crate::ports::BlockRecord;
 
 /// The directories for the marker that blocks corosync's start, and for backups of replaced files.
 #[derive(Debug, Clone)]

@@ -4,8 +4,8 @@
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
-use pvecm_core::conf::{Config, Document};
-use pvecm_core::ids::{ConfigVersion, Digest};
+use crate::conf::{Config, Document};
+use crate::ids::{ConfigVersion, Digest};
 
 /// The bytes of a file, parsed on first use.
 #[derive(Debug, Clone)]

@@ -1,0 +1,14 @@
+//! Time.
+
+use futures::future::BoxFuture;
+use pvecm_core::node::ledger::BootTime;
+
+/// The clock.
+pub trait Clock: Send + Sync {
+    /// Now.
+    fn now(&self) -> BootTime;
+    /// The wall-clock time.
+    fn time(&self) -> jiff::Timestamp;
+    /// Waits.
+    fn sleep_ms(&self, millis: u64) -> BoxFuture<'_, ()>;
+}

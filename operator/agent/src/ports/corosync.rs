@@ -1,0 +1,57 @@
+//! The running corosync.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pvecm_core::ids::{LinkNumber, NodeId};
+use pvecm_core::link_quality::Pings;
+use pvecm_core::node::state::{CorosyncView, DeviceState};
+
+/// Why a request to corosync failed.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum CorosyncError {
+    /// It does not run, or its connection broke.
+    #[error("corosync does not run")]
+    NotRunning,
+    /// It answered with an error of its own.
+    #[error("corosync refused: {0}")]
+    Refused(String),
+}
+
+/// An event from corosync. All events arrive in one order.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum CorosyncEvent {
+    /// corosync's state changed and must be read again.
+    Changed,
+    /// The process group has these members now.
+    Group(BTreeSet<NodeId>),
+    /// A message was delivered.
+    Message {
+        /// The node that sent it, as corosync says.
+        from: NodeId,
+        /// The bytes.
+        bytes: Vec<u8>,
+    },
+    /// The connection broke: corosync stopped.
+    Down,
+}
+
+/// The running corosync.
+pub trait Corosync: Send + Sync {
+    /// Returns its current state; `None` if it is not running.
+    fn view(&self) -> Option<CorosyncView>;
+    /// Whether each configured link is connected: the cheap part of [`Corosync::view`].
+    fn links(&self) -> Option<BTreeMap<(NodeId, LinkNumber), bool>>;
+    /// What knet has counted on each link that it has.
+    fn pings(&self) -> BTreeMap<(NodeId, LinkNumber), Pings>;
+    /// Returns the QDevice's state. corosync sends no event when its vote comes or goes (measured).
+    fn device(&self) -> Option<DeviceState>;
+    /// Multicasts to the process group of the agents.
+    fn send(&self, bytes: &[u8]) -> Result<(), CorosyncError>;
+    /// Makes every member reload its own corosync.conf.
+    fn reload(&self) -> Result<(), CorosyncError>;
+    /// Sets the expected votes on all members and drops this node's QDevice votes, until the next
+    /// reload or until a node joins that expects more.
+    fn set_expected_votes(&self, votes: u32) -> Result<(), CorosyncError>;
+    /// Validates a configuration with this host's corosync.
+    fn check(&self, text: &str) -> Result<(), String>;
+}

@@ -1,0 +1,44 @@
+//! The files of corosync and pmxcfs on the host's own disk.
+
+use std::io;
+
+use pvecm_core::protocol::Attempt;
+
+/// A file on the host's own disk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DiskFile {
+    /// /etc/corosync/corosync.conf, mode 0644.
+    Conf,
+    /// /etc/corosync/corosync.conf.trial, mode 0644: written and removed to test the disk.
+    TrialConf,
+    /// /etc/corosync/authkey, mode 0400.
+    Authkey,
+    /// /etc/corosync/authkey.new, mode 0400: the staged key.
+    NewAuthkey,
+    /// /etc/corosync/authkey.old, mode 0400: the previous key.
+    OldAuthkey,
+}
+
+/// The host's own disk.
+pub trait Disk: Send + Sync {
+    /// The bytes; `None`: there is no such file.
+    fn read(&self, file: DiskFile) -> io::Result<Option<Vec<u8>>>;
+    /// Replaces the file, synced, by a temporary file and a rename.
+    fn replace(&self, file: DiskFile, bytes: &[u8]) -> io::Result<()>;
+    /// Removes the file; fine when it is not there.
+    fn remove(&self, file: DiskFile) -> io::Result<()>;
+    /// Renames old backups whose names collide with those of the stage attempt that is just
+    /// starting. Change numbers restart when the agent is purged and reinstalled.
+    fn keep_older_apart(&self, attempt: Attempt) -> io::Result<()>;
+    /// Moves the database of the stopped pmxcfs to its backup directory, if it exists. An earlier
+    /// backup of this attempt is not overwritten.
+    fn set_database_aside(&self, attempt: Attempt) -> io::Result<()>;
+    /// Restores this attempt's database backup, if there is one.
+    fn bring_database_back(&self, attempt: Attempt) -> io::Result<()>;
+    /// Copies the database of the stopped pmxcfs to the backup directory. Does so once per attempt,
+    /// because a retry may find it modified.
+    fn copy_database_aside(&self, attempt: Attempt) -> io::Result<()>;
+    /// Moves corosync.conf, all authkeys and corosync's ring state to the backup directory, if they
+    /// exist.
+    fn set_corosync_aside(&self, attempt: Attempt) -> io::Result<()>;
+}

@@ -1,0 +1,45 @@
+//! The files in /etc/pve that belong to a node or name one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::net::IpAddr;
+
+use futures::future::BoxFuture;
+use pvecm_core::change::Tombstone;
+use pvecm_core::ids::NodeName;
+use pvecm_core::node_settings::SettingKind;
+use pvecm_core::references::ReferenceKind;
+use pvecm_core::root_keys::RootKey;
+
+use super::pmxcfs::ConfLock;
+
+/// The nodes' guests and directories, and the files that refer to nodes.
+pub trait NodeFiles: Send + Sync {
+    /// Every guest in the database by ID, with the node in whose directory it is. Fails while
+    /// pmxcfs is down.
+    fn guests(&self) -> io::Result<BTreeMap<u32, String>>;
+    /// Returns the address that each node has published for its own name.
+    fn node_addresses(&self) -> BTreeMap<String, IpAddr>;
+    /// Reads the file in /etc/pve with such references to nodes, such as storage.cfg; `None` if it
+    /// does not exist.
+    fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>>;
+    /// Replaces that file by a temporary file of our own name and a rename.
+    fn replace_references(&self, kind: ReferenceKind, bytes: &[u8]) -> io::Result<()>;
+    /// Acquires Proxmox VE's lock on that file, waiting at most `at_most_ms`. Dropping the guard
+    /// releases it.
+    fn lock_references(
+        &self,
+        kind: ReferenceKind,
+        at_most_ms: u64,
+    ) -> BoxFuture<'_, io::Result<Box<dyn ConfLock>>>;
+    /// Reads the file with such node settings, such as SDN settings or resource mappings. A missing
+    /// file is returned as an empty one.
+    fn read_settings(&self, kind: SettingKind) -> io::Result<Vec<u8>>;
+    /// Archives a removed node's directory and its lines in the shared key files. Archives its
+    /// guests only if they left with it.
+    fn sweep(&self, gone: &Tombstone, keys: &[RootKey]) -> io::Result<()>;
+    /// On a host that becomes standalone, archives everything of the other nodes: their directories
+    /// with their guests, the keys of `peers` and of every node with a directory, and the cluster's
+    /// HA configuration.
+    fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()>;
+}

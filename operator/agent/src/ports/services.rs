@@ -1,0 +1,40 @@
+//! systemd.
+
+use futures::future::BoxFuture;
+use pvecm_core::boot_check::Idle;
+
+/// A systemd unit that the agent may touch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Unit {
+    /// `corosync.service`
+    Corosync,
+    /// `pve-cluster.service`
+    PveCluster,
+    /// `corosync-qdevice.service`
+    Qdevice,
+    /// `corosync-qnetd.service`
+    Qnetd,
+    /// `pvecm-agent-gate.service`, which runs the boot check once per start.
+    Gate,
+}
+
+/// The service manager. Each call waits for its result.
+pub trait Services: Send + Sync {
+    /// Starts a unit; fine when it runs.
+    fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
+    /// Stops a unit; fine when it does not run.
+    fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
+    /// Enables a unit at boot.
+    fn enable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
+    /// Disables a unit at boot.
+    fn disable(&self, unit: Unit) -> BoxFuture<'_, Result<(), String>>;
+    /// Whether a unit is enabled. No process is started.
+    fn is_enabled(&self, unit: Unit) -> bool;
+    /// Runs pmxcfs outside of any cluster until [`Services::stop_local_pmxcfs`], which is the only
+    /// way to take corosync.conf out of its database. The unit must be stopped.
+    fn start_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>>;
+    /// Stops the pmxcfs that [`Services::start_local_pmxcfs`] started.
+    fn stop_local_pmxcfs(&self) -> BoxFuture<'_, Result<(), String>>;
+    /// Returns why corosync is not running although it has a configuration, if that is known.
+    fn exit_reason(&self) -> Option<Idle>;
+}
