@@ -118,7 +118,7 @@ fn held_back(answer: PlanOutput, cluster: &PveCluster) -> PlanOutput {
 
 /// The number of the last stage that the operator has allowed the hosts to start; 0 before the
 /// change starts.
-pub(super) fn released(change: &PveChange) -> i32 {
+pub fn released(change: &PveChange) -> i32 {
     change.status.as_ref().map_or(0, |status| status.released_stage)
 }
 

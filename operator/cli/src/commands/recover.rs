@@ -453,7 +453,7 @@ mod tests {
         let said =
             split_brain_risk(&one, &snapshot, &Quorum { two_node: true, ..Quorum::default() });
         assert!(said.starts_with("n3 has quorum alone"), "{said}");
-        let server = server(&lost_with_witness());
+        let server = crate::fake::server(&lost_with_witness());
         let snapshot = live::snapshot(&client(&server), "pve", "prod").await.unwrap();
         let two = args(&["--survivors", "n1", "--dead", "n2,w1"]);
         let said = split_brain_risk(&two, &snapshot, &quorum(&snapshot));
