@@ -25,13 +25,14 @@ pub(super) fn check_recovery_needed(case: &GuardInput<'_>) -> Result<(), Refusal
 
 /// Prevents a split brain through the witness (the QNetd host). If it is unreachable, its vote may
 /// be keeping the supposedly dead nodes quorate right now. If it is reachable, its vote may be all
-/// that the survivors need.
+/// that the survivors need, provided that corosync-qdevice is enabled on one of them.
 pub(super) fn check_witness_cannot_vote(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some(parent) = case.parent.as_ref().filter(|_| case.recovers()) else { return Ok(()) };
     let Some((host, witness)) = witness(case, parent) else { return Ok(()) };
     let with_qdevice = expected(&member_votes(case, parent)) + parent.device_votes();
     let may_vote = if witness.connected {
-        is_quorate(with_qdevice, all(parent))
+        let asks_for_vote = authkey::members(case).values().any(|view| view.device.enabled);
+        asks_for_vote && is_quorate(with_qdevice, all(parent))
     } else {
         witness.absence.is_none()
     };

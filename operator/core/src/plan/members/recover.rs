@@ -155,7 +155,9 @@ fn refuse_witness(
         return Obstacle::stop(Blocker::HostNotConnected, message);
     }
     let with_it = votes_of_side(baseline, false) + votes::of_device(&baseline.config);
-    if view.connected && is_quorate(with_it, all(baseline)) {
+    // A change may have ended between writing the QDevice to corosync.conf and enabling its daemon.
+    let asks_for_vote = baseline.up().any(|(_, member)| member.view.device.enabled);
+    if view.connected && asks_for_vote && is_quorate(with_it, all(baseline)) {
         let message = format!(
             "{living} only lack the vote of {witness}, which is reachable; check that \
              corosync-qnetd runs there, and that corosync-qdevice on {living} reaches it on port \

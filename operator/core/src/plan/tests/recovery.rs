@@ -265,6 +265,18 @@ fn a_reachable_witness_blocks_the_recovery_if_its_vote_would_suffice() {
     assert_eq!(proven(&world).risk(), Risk::Recovery);
 }
 
+/// The second node died after the QDevice was written to corosync.conf, but before any daemon was
+/// started. The witness's vote will never come.
+#[test]
+fn a_reachable_witness_does_not_block_the_recovery_if_no_survivor_asks_for_its_vote() {
+    let mut world = bereft(2, &[2], AlgorithmWish::Auto);
+    world.witness().connected = true;
+    (world.host(1).device.enabled, world.host(1).device.alive) = (false, false);
+    assert_eq!(proven(&world).risk(), Risk::Recovery);
+    world.witness().voters.insert("10.0.0.2".parse().unwrap());
+    assert_eq!(blocker(&world).0, Blocker::DeadIsSeen);
+}
+
 /// Only the witness can see a node on the other side of a network split.
 #[test]
 fn a_dead_node_that_is_connected_to_the_witness_blocks_the_recovery() {
