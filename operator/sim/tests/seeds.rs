@@ -103,4 +103,5 @@ fn regression_seeds_pass() {
             "cargo xtask sim --seed {seed} --features none"
         );
     }
+    assert_eq!(run(8_000_468, Options::default()).broken, None, "cargo xtask sim --seed 8000468");
 }

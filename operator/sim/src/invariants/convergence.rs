@@ -149,6 +149,12 @@ impl World {
         self.api.all(Kind::Change).find(|(_, o)| unreleased(&o.value)).map(|(name, _)| name.clone())
     }
 
+    /// Whether the `Ready` condition is true.
+    #[must_use]
+    pub fn is_ready(&self) -> bool {
+        self.condition("Ready").0 == "True"
+    }
+
     /// The reason of `Stalled`, while it is true.
     #[must_use]
     pub fn stalled(&self) -> Option<String> {

@@ -17,6 +17,10 @@ use crate::workload::features::Feature;
 use crate::workload::separation;
 use crate::workload::spec_edits::DesiredSpec;
 
+/// No real host boots within corosync's token timeout. Until that timeout the other nodes still
+/// count the host's vote, although their ring delivers no message.
+const MIN_DOWNTIME: Duration = Duration::from_secs(5);
+
 /// The scenario that a seed runs in addition to its spec edits.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum Scenario {
@@ -107,11 +111,13 @@ pub async fn play(shared: Shared, scenario: Scenario) {
         shared.with(|world| world.cut_api(&absent, false));
     }
     die(&shared, &absent).await;
+    let earliest_boot = tokio::time::Instant::now() + MIN_DOWNTIME;
     if !too_early {
         wait(&shared, (0, 30_000)).await;
         declare(&shared, &absent, Some(dead));
     }
     run_without(&shared, (scenario, &absent)).await;
+    tokio::time::sleep_until(earliest_boot).await;
     come_back(&shared, (scenario, &absent)).await;
 }
 
@@ -423,6 +429,31 @@ mod tests {
             come_back(&shared, (Scenario::Recovery, &[0, 1])).await;
             shared.with(|world| world.hosts[0].off)
         })
+    }
+
+    #[test]
+    fn a_host_stays_off_until_the_others_have_noticed() {
+        for seed in 0..200 {
+            runtime().block_on(async {
+                let shared = Shared::new(seed, Rates::default(), Trace::new(false));
+                shared.with(|world| world.set_up(4, 4));
+                let story = tokio::spawn(play(shared.clone(), Scenario::Away));
+                let mut was_off = None;
+                while !story.is_finished() {
+                    tokio::time::sleep(Duration::from_millis(50)).await;
+                    let off = shared.with(|world| world.hosts.iter().position(|host| host.off));
+                    if let (Some(at), None) = (was_off, off) {
+                        let lists_it = |host: &Host| {
+                            host.daemon.as_ref().is_some_and(|d| d.members.len() == 4)
+                        };
+                        let stale = shared.with(|world| world.hosts.iter().any(lists_it));
+                        assert!(!stale, "seed {seed}: host {at} is back within the token timeout");
+                        break;
+                    }
+                    was_off = off;
+                }
+            });
+        }
     }
 
     #[test]

@@ -204,6 +204,11 @@ impl World {
         if let Some(at) = member.filter(|_| self.waits_for_idle_ha(desired)) {
             self.checks.disarmed_manually = self.queue_ha_command(at, HaCommand::Disarm).is_ok();
         }
+        // While HA is disarmed, the CRM does not finish fencing a node that has returned.
+        let is_done = self.checks.disarmed_manually && self.is_ready();
+        if let Some(at) = member.filter(|at| is_done && self.is_ha_disarmed(*at)) {
+            let _retried_next_round = self.queue_ha_command(at, HaCommand::Arm);
+        }
         if let Some(at) = self.deleted_node {
             if self.is_idle() {
                 self.start_pmxcfs(at);

@@ -134,6 +134,12 @@ impl World {
         self.edit_ha(at, |store| store.commands.push(command))
     }
 
+    /// Whether HA is disarmed, or is being disarmed.
+    #[must_use]
+    pub fn is_ha_disarmed(&self, at: usize) -> bool {
+        self.hosts[at].db.ha.manager.disarm.is_some()
+    }
+
     /// `ha-manager add`.
     pub fn add_ha_resource(&mut self, at: usize, guest: u32) {
         let _unmanaged = self.edit_ha(at, |store| _ = store.resources.insert(guest));
