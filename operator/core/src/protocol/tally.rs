@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Setup;
 use super::message::{AuthkeyState, Key, Message, Phase};
+use super::setup::Setup;
 use crate::change::Course;
 use crate::ids::NodeId;
 

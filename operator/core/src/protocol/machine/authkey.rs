@@ -1,9 +1,11 @@
 //! Authkey rotation: when a host installs which key, and what must wait until all hosts have.
 
-use super::super::message::{AuthkeyState, Key, Keys, Phase};
-use super::super::{Effect, WhichConfig};
+use super::state::{Exchange, Lock};
 use super::{ALONE_MS, Machine, RETRY_MS};
 use crate::ids::NodeId;
+use crate::protocol::event::Effect;
+use crate::protocol::message::{AuthkeyState, Key, Keys, Phase};
+use crate::protocol::setup::WhichConfig;
 
 /// How long the host that writes corosync.conf waits for all hosts to install the new key. During
 /// this time the keys differ, and a manual reload would split the cluster.
@@ -13,52 +15,6 @@ const INSTALL_MS: u64 = 3_000;
 const BACK_MS: u64 = 10_000;
 /// How long an isolated host tries one key. 32 nodes need 28 s to reconnect (facts/corosync.md 3).
 const TRY_MS: u64 = 30_000;
-
-/// Proxmox VE's lock on corosync.conf.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Lock {
-    Free,
-    Asked,
-    Held,
-}
-
-/// This host's state in a rotation.
-#[derive(Debug, Clone)]
-pub(super) struct Exchange {
-    keys: Keys,
-    /// The installed key. `None` if it is unknown because an installation failed.
-    lies: Option<Key>,
-    lock: Lock,
-    lock_again_at: u64,
-    /// Whether a key is being installed.
-    installing: bool,
-    install_again_at: u64,
-    /// Whether corosync has yet to read the final key, and no other reload will follow.
-    late: bool,
-    /// When the hosts were asked to install the new key.
-    asked_at: Option<u64>,
-    /// When the old key was installed here again.
-    back_at: Option<u64>,
-    /// The last state that was sent.
-    sent: Option<AuthkeyState>,
-}
-
-impl Exchange {
-    pub(super) fn new(keys: Keys) -> Self {
-        Self {
-            keys,
-            lies: keys.lies,
-            lock: Lock::Free,
-            lock_again_at: 0,
-            installing: false,
-            install_again_at: 0,
-            late: false,
-            asked_at: None,
-            back_at: None,
-            sent: None,
-        }
-    }
-}
 
 impl Machine {
     /// Returns the authkey state for a message, and records it as sent.
@@ -131,14 +87,14 @@ impl Machine {
         exchange.lock == Lock::Held
     }
 
-    pub(super) fn locked(&mut self, result: Result<(), String>) {
+    pub(super) fn locked(&mut self, failure: Option<String>) {
         let again_at = self.now + RETRY_MS;
         let Some(exchange) = self.exchange.as_mut().filter(|e| e.lock == Lock::Asked) else {
             return;
         };
-        match result {
-            Ok(()) => exchange.lock = Lock::Held,
-            Err(why) => {
+        match failure {
+            None => exchange.lock = Lock::Held,
+            Some(why) => {
                 (exchange.lock, exchange.lock_again_at) = (Lock::Free, again_at);
                 self.leave_to_others();
                 if matches!(self.phase, Some(Phase::Prepared { .. })) {
@@ -157,20 +113,21 @@ impl Machine {
         }
     }
 
-    pub(super) fn on_key_installed(&mut self, result: Result<Key, String>) {
+    pub(super) fn on_key_installed(&mut self, key: Key) {
+        if let Some(exchange) = &mut self.exchange {
+            (exchange.installing, exchange.lies) = (false, Some(key));
+        }
+    }
+
+    pub(super) fn on_key_failed(&mut self, why: &str) {
         let (again_at, unfinished) = (self.now + RETRY_MS, self.unfinished());
         let Some(exchange) = &mut self.exchange else { return };
         exchange.installing = false;
-        match result {
-            Ok(key) => exchange.lies = Some(key),
-            // The stage has ended and deleted its spare copies of the keys, so this error means
-            // that the installed key is unchanged.
-            Err(_) if !unfinished => {}
-            Err(why) => {
-                (exchange.lies, exchange.install_again_at) = (None, again_at);
-                self.lost = Some(format!("{} could not install the authkey: {why}", self.me()));
-                self.own_loss = true;
-            }
+        // A stage that has ended has deleted its spare copies of the keys. The error then means
+        // that the installed key is unchanged.
+        if unfinished {
+            (exchange.lies, exchange.install_again_at) = (None, again_at);
+            self.note_local_fault(format!("{} could not install the authkey: {why}", self.me()));
         }
     }
 
@@ -188,7 +145,7 @@ impl Machine {
     /// Whether this host is the one that writes corosync.conf, all agents voted to start the stage,
     /// and it has not written yet.
     fn waits_for_keys(&self) -> bool {
-        let writes = self.writer == Some(self.setup.me) && !self.wrote;
+        let writes = self.writer == Some(self.setup.me) && !self.write.has_started();
         writes && self.setup.in_force == WhichConfig::Parent && self.tally.all_voted_to_start()
     }
 
@@ -202,8 +159,9 @@ impl Machine {
         let late = asked_at.is_some_and(|asked_at| now >= asked_at + INSTALL_MS);
         if let Some(without) = without.filter(|_| late) {
             let without = self.setup.name(without);
-            self.lost.get_or_insert(format!("{without} did not install the new authkey in time"));
-            self.own_loss = true;
+            let late = || format!("{without} did not install the new authkey in time");
+            let what = self.fault.take().map_or_else(late, |earlier| earlier.what);
+            self.note_local_fault(what);
         }
     }
 

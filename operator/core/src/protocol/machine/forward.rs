@@ -1,10 +1,12 @@
 //! The forward path: start, write, verify, commit. Each step follows from the received messages.
 
-use super::super::message::Phase;
-use super::super::tally::{has_gone, is_against};
-use super::super::{Effect, WhichConfig};
+use super::state::ForwardWrite;
 use super::{ALONE_MS, LEADER_SILENT_MS, Machine, PREPARE_MS};
 use crate::change::Course;
+use crate::protocol::event::Effect;
+use crate::protocol::message::Phase;
+use crate::protocol::setup::{Role, WhichConfig};
+use crate::protocol::tally::{has_gone, is_against};
 
 impl Machine {
     /// Takes steps until the phase is stable. This terminates because phases only advance.
@@ -12,7 +14,10 @@ impl Machine {
         loop {
             let before = self.phase.clone();
             if self.unfinished() {
-                if self.votes() { self.step() } else { self.step_joining() }
+                match self.role {
+                    Role::Voter => self.step(),
+                    Role::Joiner | Role::Restarter => self.step_joining(),
+                }
             }
             if self.phase == before {
                 break;
@@ -48,7 +53,7 @@ impl Machine {
             self.finish(&Phase::Unwritten { sentence });
         } else if self.tally.stays() {
             self.finish(&Phase::Confirmed);
-        } else if self.tally.any(|p| matches!(p, Phase::Failed { .. })) && !self.writing {
+        } else if self.tally.any(|p| matches!(p, Phase::Failed { .. })) && !self.is_writing() {
             let failed = |p: &Phase| matches!(p, Phase::Failed { .. });
             let sentence = self.tally.reason(failed).unwrap_or_default().to_owned();
             self.finish(&Phase::Failed { sentence });
@@ -72,7 +77,7 @@ impl Machine {
         let group = &self.setup.group;
         let are_few = || 2 * group.intersection(&self.view.members).count() < group.len();
         let is_alone = self.now >= deadline + ALONE_MS && (!self.view.quorate || are_few());
-        let why = self.given_up.clone().filter(|_| is_alone && !self.writing);
+        let why = self.given_up.clone().filter(|_| is_alone && !self.is_writing());
         let Some(sentence) = why else { return false };
         self.finish(&Phase::Failed { sentence });
         true
@@ -117,6 +122,10 @@ impl Machine {
         matches!(self.setup.course, Course::Write | Course::Outage | Course::Datacenter)
     }
 
+    pub(super) fn is_writing(&self) -> bool {
+        self.write == ForwardWrite::InFlight
+    }
+
     fn may_begin(&self) -> bool {
         self.writer == Some(self.setup.me) && self.view.quorate && self.view.writable
     }
@@ -145,7 +154,7 @@ impl Machine {
             return self.alone_too_long().then(|| self.loss_or_deadline());
         }
         let leads = self.leads();
-        let lost = self.lost.is_some() && (leads || self.own_loss);
+        let lost = self.fault.as_ref().is_some_and(|fault| leads || fault.local_only);
         let late = self.past(if leads { 0 } else { LEADER_SILENT_MS });
         (lost || late).then(|| self.loss_or_deadline())
     }
@@ -159,19 +168,18 @@ impl Machine {
             },
             (None, None) => "timed out before the stage was confirmed".to_owned(),
         };
-        self.lost.clone().unwrap_or_else(late)
+        self.fault.as_ref().map_or_else(late, |fault| fault.what.clone())
     }
 
     fn write_if_ready(&mut self) {
         let ready = self.writes_file()
             && self.may_write_file()
-            && !self.wrote
+            && !self.write.has_started()
             && self.setup.in_force == WhichConfig::Parent
             && self.tally.begins()
             && self.may_begin();
         if ready {
-            self.wrote = true;
-            self.writing = true;
+            self.write = ForwardWrite::InFlight;
             self.out.push(Effect::Write);
         }
     }

@@ -1,8 +1,10 @@
 //! Full restart: when this host starts corosync, and with which configuration.
 
-use super::super::message::Phase;
-use super::super::{Effect, WhichConfig};
+use super::state::{DaemonAction, FullRestart};
 use super::{LEADER_SILENT_MS, Machine};
+use crate::protocol::event::Effect;
+use crate::protocol::message::Phase;
+use crate::protocol::setup::WhichConfig;
 
 /// How long an isolated host tries one configuration. 32 nodes need 38 s to reconnect
 /// (facts/corosync.md 3).
@@ -12,48 +14,6 @@ const TURN_MS: u64 = 60_000;
 const SKEW_MS: u64 = 5_000;
 /// The delay before the same start is retried. systemd refuses more than five starts in 10 s.
 const START_AGAIN_MS: u64 = 5_000;
-
-/// What this host is doing with corosync.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum DaemonAction {
-    Free,
-    Starts,
-    /// The outcome was reported, and the state machine no longer controls corosync.
-    Off,
-}
-
-/// This host's state in a full restart.
-#[derive(Debug, Clone)]
-pub(super) struct FullRestart {
-    /// Whether all agents voted to start the stage, so that this host stopped corosync or is about
-    /// to.
-    pub stopped: bool,
-    /// The configuration on the local disk, if corosync runs it. It is `Other` from a start until
-    /// the next observation.
-    runs: WhichConfig,
-    /// Whether the stage's checks (probes) passed in their last round. They do not cover /etc/pve.
-    probes_passed: bool,
-    action: DaemonAction,
-    /// The configuration of the last start. It may be retried at `start_again_at`.
-    started: Option<WhichConfig>,
-    start_again_at: u64,
-    /// The outcome to report once corosync runs the matching configuration.
-    unreported: Option<Phase>,
-}
-
-impl FullRestart {
-    pub(super) fn new(runs: WhichConfig, stopped: bool) -> Self {
-        Self {
-            stopped,
-            runs,
-            probes_passed: false,
-            action: DaemonAction::Free,
-            started: None,
-            start_again_at: 0,
-            unreported: None,
-        }
-    }
-}
 
 impl Machine {
     /// Whether this is a full restart, in which absent members do not count as lost.
@@ -72,14 +32,12 @@ impl Machine {
         }
     }
 
-    pub(super) fn daemon_started(&mut self, result: &Result<(), String>) {
+    pub(super) fn daemon_started(&mut self, failure: Option<String>) {
         let again_at = self.now + START_AGAIN_MS;
         let starts = |outage: &&mut FullRestart| outage.action == DaemonAction::Starts;
         let Some(outage) = self.outage.as_mut().filter(starts) else { return };
         (outage.action, outage.start_again_at) = (DaemonAction::Free, again_at);
-        if let Err(why) = result {
-            self.unheld = Some(why.clone());
-        }
+        self.unheld = failure.or(self.unheld.take());
     }
 
     pub(super) fn record_probe_result(&mut self, probes_passed: bool) {
@@ -118,9 +76,8 @@ impl Machine {
             self.out.push(Effect::Persist(self.record()));
             self.say();
         } else {
-            self.own_loss = true;
-            self.lost =
-                Some("corosync.conf changed before all hosts had voted to start".to_owned());
+            let what = "corosync.conf changed before all hosts had voted to start";
+            self.note_local_fault(what.to_owned());
         }
     }
 

@@ -1,8 +1,9 @@
 //! The state machine of one host in one attempt at a stage: its state and event handlers.
 
+use super::event::{Effect, Event, Outcome, View};
 use super::message::{Message, Phase, Record};
+use super::setup::{Role, Setup, WhichConfig};
 use super::tally::{Tally, has_gone};
-use super::{Effect, Event, Outcome, Setup, View, WhichConfig};
 use crate::change::Course;
 use crate::ids::NodeId;
 
@@ -10,9 +11,9 @@ mod authkey;
 mod forward;
 mod full_restart;
 mod rollback;
+mod state;
 
-use authkey::Exchange;
-use full_restart::FullRestart;
+use state::{Exchange, Fault, ForwardWrite, FullRestart, RollbackWrite};
 
 /// How long a prepared host waits for the others.
 const PREPARE_MS: u64 = 10_000;
@@ -34,9 +35,9 @@ const REPEAT_MS: u64 = 2_000;
 /// The state machine of one host in one attempt. All calls must use the same monotonic clock, in
 /// milliseconds.
 #[derive(Debug, Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Machine {
     pub(super) setup: Setup,
+    role: Role,
     /// `None` while the checks run.
     pub(super) phase: Option<Phase>,
     tally: Tally,
@@ -46,25 +47,15 @@ pub struct Machine {
     deadline: Option<u64>,
     writer: Option<NodeId>,
     restored: bool,
-    /// Whether [`Effect::Write`] is in flight.
-    writing: bool,
-    /// Whether this run of the agent has tried to write.
-    wrote: bool,
-    /// Whether the agent voted to start the stage before it restarted. Its rename of the new file
-    /// into place may still be pending in the kernel.
-    started_before_restart: bool,
-    writing_back: bool,
-    write_back_again_at: u64,
+    write: ForwardWrite,
+    write_back: RollbackWrite,
     /// Until this time, other hosts are preferred to lead a rollback.
     unable_until: u64,
     undoing: bool,
     said_at: u64,
-    /// The failure that occurred after the start, such as a lost member.
-    lost: Option<String>,
+    fault: Option<Fault>,
     /// The last probe failure.
     unheld: Option<String>,
-    /// Whether `lost` is a local failure that other hosts may not have noticed.
-    own_loss: bool,
     /// The reason for a member's rollback, as relayed by the control plane.
     relayed: Option<String>,
     /// The reason why the control plane ended the change without this host.
@@ -98,6 +89,7 @@ impl Machine {
         let stops = setup.course == Course::Outage;
         Self {
             phase: recovered.as_ref().map(|record| record.phase.clone()),
+            role: setup.role(),
             tally: Tally::new(&setup),
             view: View::default(),
             now: now_ms,
@@ -105,19 +97,15 @@ impl Machine {
             deadline: recovered.as_ref().and_then(|r| r.remaining_ms).map(|left| now_ms + left),
             writer: recovered.as_ref().and_then(|record| record.writer),
             restored: recovered.as_ref().is_some_and(|record| record.restored),
-            writing: false,
-            wrote: false,
-            started_before_restart: recovered
-                .as_ref()
-                .is_some_and(|record| has_gone(&record.phase)),
-            writing_back: false,
-            write_back_again_at: now_ms,
+            write: ForwardWrite::NotStarted {
+                maybe_pending: recovered.as_ref().is_some_and(|record| has_gone(&record.phase)),
+            },
+            write_back: RollbackWrite::Idle { not_before: now_ms },
             unable_until: now_ms,
             undoing: false,
             said_at: now_ms,
-            lost: None,
+            fault: None,
             unheld: None,
-            own_loss: false,
             relayed: None,
             given_up: None,
             to_take_file: false,
@@ -151,18 +139,19 @@ impl Machine {
             Event::Tick => {}
             Event::View(view) => self.on_view(view),
             Event::Delivered(message) => self.on_message(message),
-            Event::Checks(result) => self.on_checks(result),
-            Event::Written(result) => self.on_written(result),
-            Event::Probes(result) => self.on_probes(&result),
+            Event::Checks(result) => self.on_checks(result.err()),
+            Event::Written(result) => self.on_written(result.err()),
+            Event::Probes(result) => self.on_probes(result.err()),
             Event::InForce(what) => self.setup.in_force = what,
-            Event::Acted(result) => self.on_acted(result),
-            Event::WrittenBack(result) => self.on_written_back(&result),
+            Event::Acted(result) => self.on_acted(result.err()),
+            Event::WrittenBack(result) => self.on_written_back(result.ok()),
             Event::MustStay => self.must_stay(),
-            Event::Undone(result) => self.on_rolled_back(result),
-            Event::Locked(result) => self.locked(result),
-            Event::Laid(result) => self.on_key_installed(result),
+            Event::Undone(result) => self.on_rolled_back(result.err()),
+            Event::Locked(result) => self.locked(result.err()),
+            Event::Laid(Ok(key)) => self.on_key_installed(key),
+            Event::Laid(Err(why)) => self.on_key_failed(&why),
             Event::Runs(text) => self.daemon_runs(text),
-            Event::Started(result) => self.daemon_started(&result),
+            Event::Started(result) => self.daemon_started(result.err()),
             Event::Told(why) => self.relayed = Some(why),
             Event::GivenUp(why) => self.given_up = Some(why),
         }
@@ -180,12 +169,12 @@ impl Machine {
             None => self.out.push(Effect::RunChecks),
             Some(Phase::Going) => {
                 // After the deadline the actions are obsolete, and a rollback follows.
-                if !self.votes() && !self.past(0) {
+                if self.role != Role::Voter && !self.past(0) {
                     self.out.push(Effect::Act);
                 }
                 self.out.push(Effect::StartProbing);
             }
-            Some(Phase::RollingBack { .. }) if !self.votes() => self.undo(),
+            Some(Phase::RollingBack { .. }) if self.role != Role::Voter => self.undo(),
             // The agent may have died between persisting `restored` and restoring the disk.
             Some(Phase::RollingBack { .. }) if self.restored && !self.is_outage() => {
                 self.out.push(Effect::RestoreOwnDisk);
@@ -195,8 +184,15 @@ impl Machine {
         }
     }
 
-    fn votes(&self) -> bool {
-        self.setup.group.contains(&self.setup.me)
+    /// Records a failure that all hosts can see.
+    fn note_fault(&mut self, what: String) {
+        let local_only = self.fault.as_ref().is_some_and(|fault| fault.local_only);
+        self.fault = Some(Fault { what, local_only });
+    }
+
+    /// Records a failure that the other hosts may not notice.
+    fn note_local_fault(&mut self, what: String) {
+        self.fault = Some(Fault { what, local_only: true });
     }
 
     // ---- events ----
@@ -204,7 +200,7 @@ impl Machine {
     fn on_view(&mut self, view: View) {
         let regrouped = view.agents != self.view.agents;
         let changed = view.writable != self.view.writable;
-        let stays = self.votes() && !self.is_outage();
+        let stays = self.role == Role::Voter && !self.is_outage();
         if matches!(self.phase, Some(Phase::Going | Phase::Holds)) && stays {
             self.notice_loss(&view);
         }
@@ -220,13 +216,12 @@ impl Machine {
 
     fn notice_loss(&mut self, view: &View) {
         if self.view.writable && !view.writable {
-            self.own_loss = true;
-            self.lost = Some(format!("{} can no longer write to /etc/pve", self.me()));
+            self.note_local_fault(format!("{} can no longer write to /etc/pve", self.me()));
         }
         if !view.quorate {
-            self.lost = Some(format!("{} lost quorum", self.me()));
+            self.note_fault(format!("{} lost quorum", self.me()));
         } else if let Some(gone) = self.setup.group.iter().find(|id| !view.members.contains(id)) {
-            self.lost = Some(format!("{} left the membership", self.setup.name(*gone)));
+            self.note_fault(format!("{} left the membership", self.setup.name(*gone)));
         }
     }
 
@@ -243,42 +238,44 @@ impl Machine {
             self.say();
         }
         if matches!(self.phase, Some(Phase::Going | Phase::Holds)) {
-            let gave_up = self.tally.joiner_against().map(str::to_owned);
-            self.lost = self.lost.take().or(gave_up);
+            let gave_up = self.tally.joiner_against();
+            let gave_up = gave_up.map(|what| Fault { what: what.to_owned(), local_only: false });
+            self.fault = self.fault.take().or(gave_up);
         }
         if self.writer.is_none() && self.tally.unprepared().is_none() {
             self.writer = self.tally.first_writable();
         }
     }
 
-    fn on_checks(&mut self, result: Result<(), String>) {
+    fn on_checks(&mut self, failure: Option<String>) {
         let sentence = |why: String| format!("{}: {why}", self.me());
-        match (&self.phase, result) {
-            (None, Err(why)) => self.finish(&Phase::Unwritten { sentence: sentence(why) }),
+        match (&self.phase, failure) {
+            (None, Some(why)) => self.finish(&Phase::Unwritten { sentence: sentence(why) }),
             // A failed check while the other hosts still prepare, such as a manual edit of the
             // file, aborts the stage too.
-            (Some(Phase::Prepared { .. }), Err(why)) => {
+            (Some(Phase::Prepared { .. }), Some(why)) => {
                 self.enter(Phase::GaveUp { sentence: sentence(why) });
             }
             (Some(_), _) => {}
             // A member that is to restart waits until the other agents vote to start the stage, so
             // that it stays up if they abort.
-            (None, Ok(())) if self.votes() || self.setup.course == Course::Restart => {
+            (None, None) if self.role != Role::Joiner => {
                 self.prepared_at = self.now;
                 self.enter(Phase::Prepared { writable: self.can_write() });
             }
-            (None, Ok(())) => self.go(),
+            (None, None) => self.go(),
         }
     }
 
-    fn on_written(&mut self, result: Result<(), String>) {
-        self.writing = false;
+    fn on_written(&mut self, failure: Option<String>) {
+        if self.write == ForwardWrite::InFlight {
+            self.write = ForwardWrite::Attempted;
+        }
         self.unlock();
-        match result {
-            Ok(()) => self.setup.in_force = WhichConfig::New,
-            Err(why) => {
-                self.own_loss = true;
-                self.lost = Some(format!("{} could not write to /etc/pve: {why}", self.me()));
+        match failure {
+            None => self.setup.in_force = WhichConfig::New,
+            Some(why) => {
+                self.note_local_fault(format!("{} could not write to /etc/pve: {why}", self.me()));
                 self.leave_to_others();
             }
         }
@@ -296,28 +293,28 @@ impl Machine {
 
     /// Rolls back at once if a joining host fails to start. An error after it passed the stage's
     /// checks (probes) is ignored.
-    fn on_acted(&mut self, result: Result<(), String>) {
-        if let (Some(Phase::Going), Err(why)) = (&self.phase, result) {
+    fn on_acted(&mut self, failure: Option<String>) {
+        if let (Some(Phase::Going), Some(why)) = (&self.phase, failure) {
             let sentence = format!("{}: {why}", self.me());
             self.enter(Phase::RollingBack { sentence });
             self.undo();
         }
     }
 
-    fn on_probes(&mut self, result: &Result<(), String>) {
-        self.unheld = result.as_ref().err().cloned();
-        self.record_probe_result(result.is_ok());
+    fn on_probes(&mut self, failure: Option<String>) {
+        let passed = failure.is_none();
+        self.unheld = failure;
+        self.record_probe_result(passed);
         let written = !self.is_outage() || self.setup.in_force == WhichConfig::New;
-        let holds = result.is_ok() && self.view.quorate && written;
+        let holds = passed && self.view.quorate && written;
         if matches!(self.phase, Some(Phase::Going)) && holds {
             self.enter(Phase::Holds);
         }
     }
 
-    fn on_written_back(&mut self, result: &Result<WhichConfig, String>) {
-        self.writing_back = false;
-        self.write_back_again_at = self.now + RETRY_MS;
-        let Ok(what) = *result else { return self.leave_to_others() };
+    fn on_written_back(&mut self, found: Option<WhichConfig>) {
+        self.write_back = RollbackWrite::Idle { not_before: self.now + RETRY_MS };
+        let Some(what) = found else { return self.leave_to_others() };
         self.setup.in_force = what;
         if what == WhichConfig::Other && self.unfinished() {
             self.note_late();
@@ -327,15 +324,15 @@ impl Machine {
         }
     }
 
-    fn on_rolled_back(&mut self, result: Result<(), String>) {
+    fn on_rolled_back(&mut self, failure: Option<String>) {
         self.undoing = false;
         if !self.unfinished() {
             return;
         }
         let why = self.phase.as_ref().map(|p| p.sentence().to_owned()).unwrap_or_default();
-        match result {
-            Ok(()) => self.finish(&Phase::RolledBack { sentence: why }),
-            Err(error) => self.finish(&Phase::Failed { sentence: error }),
+        match failure {
+            None => self.finish(&Phase::RolledBack { sentence: why }),
+            Some(error) => self.finish(&Phase::Failed { sentence: error }),
         }
     }
 
@@ -344,7 +341,7 @@ impl Machine {
     fn go(&mut self) {
         self.deadline = Some(self.now + self.setup.confirm_timeout_ms);
         self.enter(Phase::Going);
-        if !self.votes() {
+        if self.role != Role::Voter {
             self.out.push(Effect::Act);
         }
         self.out.push(Effect::StartProbing);

@@ -1,10 +1,12 @@
 //! The rollback path, and the steps of a joining or restarting host.
 
-use super::super::message::Phase;
-use super::super::tally::is_against;
-use super::super::{Effect, WhichConfig};
+use super::state::RollbackWrite;
 use super::{ALONE_MS, LEADER_SILENT_MS, Machine};
 use crate::change::Course;
+use crate::protocol::event::Effect;
+use crate::protocol::message::Phase;
+use crate::protocol::setup::{Role, WhichConfig};
+use crate::protocol::tally::is_against;
 
 impl Machine {
     pub(super) fn follow_rollback(&mut self) {
@@ -15,7 +17,7 @@ impl Machine {
     /// Casts this agent's vote to roll back, unless it is still writing the new file. The others
     /// rely on that vote to mean that no write is in flight.
     pub(super) fn vote_rollback(&mut self, sentence: String) {
-        if !self.writing {
+        if !self.is_writing() {
             // An agent that never voted to start the stage has no deadline, but the new
             // configuration can still cut its host off. Start the timer for restoring its local
             // disk now.
@@ -48,7 +50,7 @@ impl Machine {
             && self.may_write_back()
             && self.has_lock()
         {
-            self.writing_back = true;
+            self.write_back = RollbackWrite::InFlight;
             self.out.push(Effect::WriteBack { over_parent });
         }
     }
@@ -62,7 +64,9 @@ impl Machine {
     /// Fails the stage because a rollback would cost quorum. The next plan starts from the new
     /// file.
     pub(super) fn must_stay(&mut self) {
-        self.writing_back = false;
+        if self.write_back == RollbackWrite::InFlight {
+            self.write_back = RollbackWrite::Idle { not_before: self.now };
+        }
         if let Some(Phase::RollingBack { sentence: why }) = &self.phase {
             let sentence =
                 format!("{why}; the new file stays, since the old one would cost quorum");
@@ -71,7 +75,7 @@ impl Machine {
     }
 
     fn may_write_back(&self) -> bool {
-        !self.writing_back && self.now >= self.write_back_again_at
+        matches!(self.write_back, RollbackWrite::Idle { not_before } if self.now >= not_before)
     }
 
     pub(super) fn settled(&self, over_parent: bool) -> bool {
@@ -96,9 +100,7 @@ impl Machine {
     /// pending, and other hosts may have stale views.
     pub(super) fn must_write_over_parent(&self) -> bool {
         let writes = self.writer == Some(self.setup.me);
-        self.restored
-            || self.has_stopped()
-            || (writes && (self.wrote || self.started_before_restart))
+        self.restored || self.has_stopped() || (writes && self.write.may_take_effect())
     }
 
     /// Whether this host leads the rollback. Among the stage's members with a running agent and a
@@ -145,7 +147,7 @@ impl Machine {
         } else if let Some(sentence) = self.relayed_reason() {
             self.enter(Phase::RollingBack { sentence });
             self.undo();
-        } else if self.setup.course == Course::Restart {
+        } else if self.role == Role::Restarter {
             self.give_up();
         }
     }
@@ -154,7 +156,7 @@ impl Machine {
     /// The members have removed that host from the nodelist and cannot reach it. A restarting
     /// member stays listed and learns the outcome from them.
     fn relayed_reason(&self) -> Option<String> {
-        let is_cut_off = self.setup.course == Course::Start && self.alone_too_long();
+        let is_cut_off = self.role == Role::Joiner && self.alone_too_long();
         self.relayed.clone().or_else(|| self.given_up.clone()).filter(|_| is_cut_off)
     }
 
