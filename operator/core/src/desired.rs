@@ -43,6 +43,14 @@ pub struct DesiredCluster {
     pub generation: i64,
 }
 
+impl DesiredCluster {
+    /// The options that the spec sets for a link.
+    pub(crate) fn link_options(&self, link: LinkNumber) -> LinkOptions {
+        let listed = self.links.iter().find(|listed| listed.number == link);
+        listed.map(|listed| listed.options).unwrap_or_default()
+    }
+}
+
 /// A desired member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DesiredNode {

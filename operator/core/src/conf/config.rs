@@ -14,6 +14,7 @@ use super::values::{
     ConfError, bad_value, first_version_for_pmxcfs, from_text, plain, plain_number, text,
 };
 use crate::ids::{ClusterName, ConfigVersion, LinkNumber, NodeId, NodeName};
+use crate::quorum::{Votes, expected};
 
 /// The part of a corosync.conf that the operator manages.
 ///
@@ -487,4 +488,17 @@ fn read_device(device: &SectionView<'_>) -> Result<QuorumDevice, ConfError> {
         algorithm: text("algorithm")?,
         tls: text("tls")?,
     })
+}
+
+impl Config {
+    /// The votes of each node.
+    pub(crate) fn node_votes(&self) -> Votes {
+        self.nodes.iter().map(|node| (node.id, node.votes())).collect()
+    }
+
+    /// The QDevice's configured votes, whether or not it provides them now.
+    pub(crate) fn qdevice_votes(&self) -> u64 {
+        let of_nodes = expected(&self.node_votes());
+        self.quorum.device.as_ref().map_or(0, |device| device.votes_of(of_nodes))
+    }
 }

@@ -7,9 +7,9 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
-use super::baseline::Baseline;
-use super::links;
+use super::context::PlanContext;
 use super::report::{Blocker, Obstacle};
 use crate::change::{
     Action, ConfText, Course, Parent, Plan, Probe, Proposed, Risk, Stage, Tombstone,
@@ -19,8 +19,9 @@ use crate::conf::{
     ping_timeout_millis, values_at_start,
 };
 use crate::datacenter::DatacenterWrite;
-use crate::desired::DesiredCluster;
+use crate::desired::{DesiredCluster, DesiredLink};
 use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
+use crate::link_quality::Limits;
 use crate::observed::ObservedCluster;
 use crate::references::{Reference, ReferenceKind};
 
@@ -39,8 +40,7 @@ pub(super) fn first_free(observed: &ObservedCluster) -> Result<ConfigVersion, Ob
 /// A plan under construction, with the configuration that its stages produce so far.
 #[derive(Debug)]
 pub(super) struct PlanBuilder<'a> {
-    desired: &'a DesiredCluster,
-    parent: Parent,
+    context: PlanContext<'a>,
     group: BTreeMap<NodeId, HostName>,
     conf: ConfText,
     document: Cow<'a, Document>,
@@ -48,39 +48,38 @@ pub(super) struct PlanBuilder<'a> {
     next: ConfigVersion,
     connected: BTreeSet<LinkNumber>,
     tombstones_so_far: BTreeSet<Tombstone>,
-    device: Option<QuorumDevice>,
     stages: Vec<Stage>,
 }
 
 impl<'a> PlanBuilder<'a> {
     /// Starts from the current configuration.
-    pub fn new(
-        desired: &'a DesiredCluster,
-        observed: &ObservedCluster,
-        baseline: &'a Baseline<'_>,
-    ) -> Result<Self, Obstacle> {
+    pub fn new(context: PlanContext<'a>) -> Result<Self, Obstacle> {
+        let PlanContext { observed, baseline, .. } = context;
         Ok(Self {
-            desired,
-            parent: Parent { version: baseline.conf.version, digest: baseline.conf.digest },
+            context,
             group: baseline.up().map(|(id, m)| (*id, m.node.host.clone())).collect(),
             conf: baseline.conf.clone(),
             document: Cow::Borrowed(&baseline.document),
             config: Cow::Borrowed(&baseline.config),
             next: first_free(observed)?,
-            connected: links::connected(baseline),
+            connected: baseline.connected_links(),
             tombstones_so_far: baseline
                 .up()
                 .flat_map(|(_, m)| &m.view.tombstones)
                 .cloned()
                 .collect(),
-            device: baseline.config.quorum.device.clone(),
             stages: Vec::new(),
         })
     }
 
+    /// The input that the plan is made from.
+    pub const fn context(&self) -> PlanContext<'a> {
+        self.context
+    }
+
     /// The QDevice in the configuration that the plan starts from.
     pub fn device_before(&self) -> Option<&QuorumDevice> {
-        self.device.as_ref()
+        self.context.baseline.config.quorum.device.as_ref()
     }
 
     /// The corosync.conf after the last stage.
@@ -141,7 +140,7 @@ impl<'a> PlanBuilder<'a> {
             risk: Risk::of_reload(&self.config, &config, false),
             probes: values.chain(connected).chain([membership]).collect(),
             back: Some(conf_text(rollback_version, &back)?),
-            limits: links::limits(self.desired, &config),
+            limits: limits(self.context.desired, &config),
             ..self.stage(summary, Course::Write)
         });
         (self.document, self.config, self.next) =
@@ -224,9 +223,9 @@ impl<'a> PlanBuilder<'a> {
 
     /// Adds a stage that starts a host which the previous stage added to the nodelist. Both stages
     /// share one rollback configuration.
-    pub fn start(&mut self, summary: String, joiner: (NodeId, HostName)) {
+    pub fn start(&mut self, summary: String, id: NodeId, host: HostName) {
         let back = self.stages.last().and_then(|stage| stage.back.clone());
-        self.start_or(summary, joiner, back);
+        self.start_or(summary, id, host, back);
     }
 
     /// Adds a stage that starts a host which an earlier change added to the nodelist. A rollback
@@ -234,22 +233,18 @@ impl<'a> PlanBuilder<'a> {
     pub fn start_listed(
         &mut self,
         summary: String,
-        joiner: (NodeId, HostName),
+        id: NodeId,
+        host: HostName,
     ) -> Result<(), Obstacle> {
-        let back = edit::shorten_list(&self.document, [joiner.0]);
+        let back = edit::shorten_list(&self.document, [id]);
         let back = back.and_then(|document| edit::set_version(&document, self.next));
         let back = conf_text(self.next, &back.map_err(|error| not_editable(&error))?)?;
         self.next = self.next.next();
-        self.start_or(summary, joiner, Some(back));
+        self.start_or(summary, id, host, Some(back));
         Ok(())
     }
 
-    fn start_or(
-        &mut self,
-        summary: String,
-        (id, host): (NodeId, HostName),
-        back: Option<ConfText>,
-    ) {
+    fn start_or(&mut self, summary: String, id: NodeId, host: HostName, back: Option<ConfText>) {
         let links = self.config.links();
         let connected = links.into_iter().map(|link| Probe::LinkConnected { link });
         let nodes = self.group.keys().copied().chain([id]).collect::<BTreeSet<_>>();
@@ -292,7 +287,7 @@ impl<'a> PlanBuilder<'a> {
     }
 
     /// Adds a stage in which a remaining member removes references to a leaving node from /etc/pve.
-    pub fn clean(&mut self, (id, node): (NodeId, &NodeName), references: BTreeSet<Reference>) {
+    pub fn clean(&mut self, id: NodeId, node: &NodeName, references: BTreeSet<Reference>) {
         let mut staying = self.group.iter().filter(|(member, _)| **member != id);
         let Some(host) = staying.next().map(|(_, host)| host.clone()) else { return };
         let files = items(&references).join("; ");
@@ -329,7 +324,7 @@ impl<'a> PlanBuilder<'a> {
     }
 
     const fn leaving_risk(&self) -> Risk {
-        if self.desired.dissolves { Risk::Dissolution } else { Risk::NodeRestart }
+        if self.context.desired.dissolves { Risk::Dissolution } else { Risk::NodeRestart }
     }
 
     /// Adds a stage that lowers the expected votes to those of the running members.
@@ -415,7 +410,13 @@ impl<'a> PlanBuilder<'a> {
 
     /// Returns the finished plan.
     pub fn finish(self, summary: String) -> Plan<Proposed> {
-        Plan::proposed(Some(self.parent), self.desired.generation, summary, self.stages)
+        let ConfText { version, digest, .. } = self.context.baseline.conf;
+        Plan::proposed(
+            Some(Parent { version, digest }),
+            self.context.desired.generation,
+            summary,
+            self.stages,
+        )
     }
 
     fn stage(&self, summary: String, course: Course) -> Stage {
@@ -430,7 +431,7 @@ impl<'a> PlanBuilder<'a> {
             actions: BTreeMap::new(),
             probes: Vec::new(),
             limits: BTreeMap::new(),
-            confirm_timeout_secs: self.desired.rollout.confirm_timeout_secs,
+            confirm_timeout_secs: self.context.desired.rollout.confirm_timeout_secs,
         }
     }
 }
@@ -457,4 +458,24 @@ fn conf_text(version: ConfigVersion, document: &Document) -> Result<ConfText, Ob
 fn not_editable(error: &EditError) -> Obstacle {
     let message = format!("the current corosync.conf cannot be edited: {error}");
     Obstacle::new(Blocker::ConfigNotUnderstood, message)
+}
+
+/// Returns the quality limits that the spec sets for each link. A temporary link gets the limits of
+/// the link whose network it is in.
+fn limits(desired: &DesiredCluster, config: &Config) -> BTreeMap<LinkNumber, Limits> {
+    let stated = || desired.links.iter().filter_map(|link| Some((link, link.limits?)));
+    let is_in = |link: LinkNumber, wanted: &DesiredLink| {
+        let mut addresses = config.nodes.iter().filter_map(|node| node.addresses.get(&link));
+        let ip = addresses.find_map(|address| address.parse().ok());
+        wanted.network.zip(ip).is_some_and(|(network, ip): (_, IpAddr)| network.contains(&ip))
+    };
+    let of = |link: LinkNumber| {
+        let mut by_number = stated().filter(|(wanted, _)| wanted.number == link);
+        let by_network = || stated().find(|(wanted, _)| is_in(link, wanted));
+        Some((link, by_number.next().or_else(by_network)?.1))
+    };
+    if stated().next().is_none() {
+        return BTreeMap::new();
+    }
+    config.links().into_iter().filter_map(of).collect()
 }

@@ -4,9 +4,8 @@
 //! The same planner and safety checks (guards) that will run later run now, on the cluster state
 //! that [`super::projection`] predicts.
 
-use super::Next;
-use super::baseline::Baseline;
-use super::decide;
+use super::next::{Next, decide};
+use super::pending::Motive;
 use super::projection;
 use super::report::{Blocker, Class, Obstacle, Report};
 use crate::change::{Action, Plan, Proposed, Stage};
@@ -67,30 +66,6 @@ fn follow(
     Ok(())
 }
 
-/// Why the planner proposes a change. This decides whether the change is held back when one of the
-/// changes after it cannot be planned.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Motive {
-    /// The spec asks for it.
-    Spec,
-    /// It finishes the removal of a node that has already stopped. That vote is missing until then,
-    /// so only a lasting obstacle blocks it.
-    ResumedRemoval,
-    /// It restores quorum, votes or consistency. A mistake in the spec must not delay that.
-    Repair,
-}
-
-impl Motive {
-    /// The motive for removing the node that leaves next.
-    pub fn of_removal(baseline: &Baseline<'_>) -> Self {
-        match baseline.stopped.first() {
-            Some(id) if baseline.is_dead(*id) => Self::Repair,
-            Some(_) => Self::ResumedRemoval,
-            None => Self::Spec,
-        }
-    }
-}
-
 /// Refuses a plan if the changes that have to follow it cannot be made.
 ///
 /// A temporary obstacle, such as a disconnected agent, only blocks a plan that removes a member or
@@ -120,8 +95,7 @@ pub(super) fn refuse_unreachable(
 
 fn removes_a_voter(stages: &[Stage]) -> bool {
     let has = |action: &Action| stages.iter().any(|stage| stage.has_action(action));
-    let mut actions = stages.iter().flat_map(|stage| stage.actions.values().flatten());
-    actions.any(|action| matches!(action, Action::Bury(_)))
+    stages.iter().any(|stage| stage.removals().next().is_some())
         || has(&Action::StopDevice {}) && !has(&Action::StartDevice {})
 }
 

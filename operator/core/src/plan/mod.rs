@@ -13,50 +13,53 @@
 //! A plan is only proposed if the changes after it can be planned too.
 //!
 //! Where to read next:
-//! - the whole spec: `forecast` (plans all remaining changes), `projection` (the state after a
-//!   plan);
-//! - the starting point: `baseline` (whether anything can be planned), `current_config` (which
-//!   corosync.conf is active), `away_nodes` (members that are declared away);
-//! - repairs: `recover` (quorum is lost), `refresh` (a host differs from /etc/pve);
-//! - members: `create`, `join`, `preflight` (join requirements), `remove`;
-//! - settings: `pending` (the order above), `links`, `migrate_link`, `totem`, `logging`, `authkey`,
-//!   `votes`, `qdevice` (removed while members or votes change), `datacenter`, `rolling_restart`,
-//!   `full_restart`, `transport` (switches to knet before anything else);
-//! - stages: `builder` (version numbers), `ha` (disarms HA around stages that may stall the
-//!   cluster).
+//! - the choice: `next` (repairs first), `pending` (the order above), `forecast` (plans all
+//!   remaining changes), `projection` (the state after a plan);
+//! - the starting point: `baseline` (whether anything can be planned, and the state of each
+//!   member), `context` (the input of every planner);
+//! - the planners: `members`, `links`, `settings`, `qdevice` (removed while members or votes
+//!   change), `refresh` (a host differs from /etc/pve);
+//! - stages: `builder` (version numbers), `vote_steps` (temporary votes), `ha` (disarms HA around
+//!   stages that may stall the cluster).
 
 mod baseline;
 mod builder;
+mod context;
+mod differing_keys;
 mod forecast;
 mod ha;
 mod links;
 mod managed_keys;
 mod members;
+mod next;
 mod pending;
 mod projection;
 mod qdevice;
+mod quorum_options;
 mod refresh;
 mod report;
 mod settings;
+mod vote_steps;
 
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use differing_keys::wishes;
 pub use forecast::{Forecast, forecast};
-pub use managed_keys::{ManagedKeys, is_managed, wishes};
+pub use managed_keys::{ManagedKeys, is_managed};
 pub use members::name_resolution::name_warnings;
 pub use report::{Blocker, Class, Report, State};
 
 use crate::change::{Plan, Proposed};
-use crate::desired::{DesiredCluster, DesiredNode, Drift};
+use crate::desired::DesiredCluster;
 use crate::observed::ObservedCluster;
-use crate::removed_nodes::{in_effect, leaving};
-use baseline::{Baseline, StartingState, away_nodes};
-use forecast::Motive;
+use crate::removed_nodes::in_effect;
+use baseline::{away_nodes, host_list};
 use links::shared_nic;
-use members::{create, join, preflight, recover, remove};
+use members::preflight;
+use next::{Next, decide};
 use report::Obstacle;
-use settings::{authkey, datacenter, transport};
+use settings::datacenter;
 
 #[allow(deprecated, reason = "keeps the paths of the first release")]
 #[doc(hidden)]
@@ -75,7 +78,7 @@ pub struct Planned {
 #[must_use]
 pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
     let desired = &*in_effect(desired, observed);
-    let mut planned = next(desired, observed);
+    let mut planned = report_next(desired, observed);
     planned.report.waiting_for.extend(baseline::remarks(desired, observed));
     planned.report.waiting_for.extend(away_nodes::remarks(desired, observed));
     planned.report.waiting_for.extend(datacenter::remarks(desired, observed));
@@ -88,7 +91,7 @@ pub fn plan(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
     planned
 }
 
-fn next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
+fn report_next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
     match decide(desired, observed).and_then(|next| reachable(next, desired, observed)) {
         Err(obstacle) => Planned { report: obstacle.into(), plan: None },
         Ok(None) => {
@@ -98,7 +101,7 @@ fn next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
             let sentence = if desired.dissolves {
                 format!("the cluster {name} is dissolved on all hosts")
             } else {
-                format!("{name} matches the spec on {}", hosts(present))
+                format!("{name} matches the spec on {}", host_list(present))
             };
             Planned {
                 report: Report { sentence, state: State::Settled, waiting_for: vec![] },
@@ -128,23 +131,6 @@ fn next(desired: &DesiredCluster, observed: &ObservedCluster) -> Planned {
     }
 }
 
-/// A plan and the summaries of the changes after it.
-struct Next {
-    plan: Plan<Proposed>,
-    later: Vec<String>,
-    /// The plan only reverts an out-of-band edit. For ordinary changes this is only computed with
-    /// `rollout.drift: Report`.
-    reverts_drift: bool,
-    motive: Motive,
-}
-
-impl Next {
-    /// Whether the plan only reverts drift, and the spec asks to report drift instead.
-    fn is_only_reported(&self, desired: &DesiredCluster) -> bool {
-        self.reverts_drift && desired.rollout.drift == Drift::Report
-    }
-}
-
 /// Returns the next change, unless a change that must follow it is impossible.
 fn reachable(
     next: Option<Next>,
@@ -155,143 +141,4 @@ fn reachable(
         forecast::refuse_unreachable(desired, observed, next)?;
     }
     Ok(next)
-}
-
-fn decide(desired: &DesiredCluster, observed: &ObservedCluster) -> Result<Option<Next>, Obstacle> {
-    let leaving = leaving(desired, observed);
-    let next = match baseline::establish(desired, &leaving, observed)? {
-        StartingState::Empty(_) if desired.dissolves => None,
-        StartingState::Empty(nodes) => {
-            let plan = create::plan(desired, observed, &nodes)?;
-            let later = desired.nodes.iter().skip(1).map(join::summary).collect();
-            Some(Next { plan, later, reverts_drift: false, motive: Motive::Spec })
-        }
-        StartingState::Cluster(baseline) => {
-            authkey::refuse_differing(desired, observed, &baseline)?;
-            let next = of_cluster(desired, observed, &baseline)?;
-            next.iter().try_for_each(|next| preflight::refuse_mixed(&baseline, &next.plan))?;
-            next
-        }
-    };
-    if let Some(next) = &next {
-        refuse_paused(observed, &next.plan)?;
-        preflight::refuse_old_agents(observed, &next.plan)?;
-    }
-    Ok(next)
-}
-
-/// Plans the next change of an existing cluster. Lost quorum and missing votes are repaired first.
-fn of_cluster(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-) -> Result<Option<Next>, Obstacle> {
-    if baseline.is_lost {
-        let plan = recover::plan(desired, observed, baseline)?;
-        return Ok(Some(Next {
-            plan,
-            later: recover::later(),
-            reverts_drift: false,
-            motive: Motive::Repair,
-        }));
-    }
-    if transport::is_old(baseline) {
-        let next = change(desired, observed, baseline)?;
-        let leave = remove::later(baseline, None);
-        let next = next.map(|next| Next { later: [next.later, leave].concat(), ..next });
-        return with_ha_stages(next, desired, baseline);
-    }
-    if !baseline.drifted.is_empty() && baseline.unstarted.is_none() {
-        let plan = refresh::plan(desired, observed, baseline)?;
-        return Ok(Some(Next {
-            plan,
-            later: Vec::new(),
-            reverts_drift: true,
-            motive: Motive::Repair,
-        }));
-    }
-    if let Some(gone) = baseline.gone.first().filter(|_| desired.dissolves) {
-        let plan = remove::finish_removal(desired, observed, baseline, *gone)?;
-        return Ok(Some(Next {
-            plan,
-            later: remove::later(baseline, None),
-            reverts_drift: false,
-            motive: Motive::Spec,
-        }));
-    }
-    if remove::is_due(baseline) {
-        away_nodes::refuse(baseline, "Remove a member")?;
-        let later = remove::later(baseline, remove::next(baseline));
-        let plan = remove::plan(desired, observed, baseline)?;
-        return Ok(plan.map(|plan| Next {
-            plan,
-            later,
-            reverts_drift: false,
-            motive: Motive::of_removal(baseline),
-        }));
-    }
-    let next = match baseline.unstarted {
-        Some((id, joiner)) => {
-            away_nodes::refuse(baseline, &join::summary(joiner.node))?;
-            let plan = join::resume(desired, observed, (baseline, id, joiner))?;
-            Some(Next {
-                plan,
-                later: remove::later(baseline, None),
-                reverts_drift: false,
-                motive: Motive::Repair,
-            })
-        }
-        None => change(desired, observed, baseline)?,
-    };
-    with_ha_stages(next, desired, baseline)
-}
-
-fn with_ha_stages(
-    next: Option<Next>,
-    desired: &DesiredCluster,
-    baseline: &Baseline<'_>,
-) -> Result<Option<Next>, Obstacle> {
-    let with_ha_stages =
-        |next: Next| Ok(Next { plan: ha::with_ha_stages(next.plan, desired, baseline)?, ..next });
-    next.map(with_ha_stages).transpose()
-}
-
-/// Plans the next change of a healthy cluster.
-fn change(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-) -> Result<Option<Next>, Obstacle> {
-    let mut pending =
-        transport::first(pending::all(desired, observed, baseline)?, baseline)?.into_iter();
-    let Some(first) = pending.next() else { return Ok(None) };
-    if first.needs_all_members() {
-        away_nodes::refuse(baseline, &first.summary().unwrap_or_default())?;
-    }
-    // Detecting drift parses configurations, so skip it unless the mode is `Report`.
-    let reports = desired.rollout.drift == Drift::Report;
-    let reverts_drift = reports && first.only_reverts_drift(desired, observed, &baseline.conf);
-    let motive = first.motive(desired, baseline);
-    let (plan, rest) = first.plan(desired, observed, baseline)?;
-    let later = rest.into_iter().chain(pending.filter_map(|pending| pending.summary())).collect();
-    Ok(Some(Next { plan, later, reverts_drift, motive }))
-}
-
-/// Refuses a plan that involves a paused host. Its stage would time out and be rolled back.
-fn refuse_paused(observed: &ObservedCluster, plan: &Plan<Proposed>) -> Result<(), Obstacle> {
-    let mut paused = observed.hosts.iter().filter(|(_, view)| view.paused);
-    match paused.find(|(host, _)| plan.concerns(host)) {
-        Some((host, _)) => Obstacle::stop(
-            Blocker::HostPaused,
-            format!(
-                "{host} is paused and cannot take part in the change; set `spec.paused` of its \
-                 PveHost to false"
-            ),
-        ),
-        None => Ok(()),
-    }
-}
-
-fn hosts<'a>(nodes: impl Iterator<Item = &'a DesiredNode>) -> String {
-    nodes.map(|node| node.host.to_string()).collect::<Vec<_>>().join(", ")
 }

@@ -3,27 +3,19 @@
 
 use std::collections::BTreeSet;
 
-use super::baseline::away_nodes;
-use super::baseline::{Baseline, Member};
-use super::forecast::Motive;
-use super::links;
-use super::members::join;
-use super::members::remove;
-use super::members::votes;
-use super::qdevice;
+use super::baseline::{Baseline, Member, away_nodes};
+use super::context::PlanContext;
+use super::members::{join, remove, votes};
 use super::report::Obstacle;
-use super::settings::authkey;
-use super::settings::datacenter;
-use super::settings::full_restart;
-use super::settings::logging;
-use super::settings::rolling_restart;
-use super::settings::totem;
-use crate::change::{ConfText, Plan, Proposed};
+use super::settings::{
+    authkey, datacenter, full_restart, logging, rolling_restart, totem, transport,
+};
+use super::{links, qdevice};
+use crate::change::{Plan, Proposed};
 use crate::conf::{LoggingOptions, TotemOptions};
 use crate::datacenter::Traffic;
-use crate::desired::{DesiredCluster, DesiredNode};
+use crate::desired::DesiredNode;
 use crate::drift::{is_only_edited, only_edited};
-use crate::observed::ObservedCluster;
 use crate::quorum::Votes;
 
 /// One difference, which gets a plan of its own.
@@ -44,13 +36,23 @@ pub(super) enum PendingChange<'a> {
     FinishRemoval(Member<'a>),
 }
 
+/// Why the planner proposes a change. This decides whether the change is held back when one of the
+/// changes after it cannot be planned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Motive {
+    /// The spec asks for it.
+    Spec,
+    /// It finishes the removal of a node that has already stopped. That vote is missing until then,
+    /// so only a lasting obstacle blocks it.
+    ResumedRemoval,
+    /// It restores quorum, votes or consistency. A mistake in the spec must not delay that.
+    Repair,
+}
+
 /// Returns all pending changes. Those that may need approval come last, so that they delay no
 /// others.
-pub(super) fn all<'a>(
-    desired: &'a DesiredCluster,
-    observed: &'a ObservedCluster,
-    baseline: &Baseline<'a>,
-) -> Result<Vec<PendingChange<'a>>, Obstacle> {
+pub(super) fn all(context: PlanContext<'_>) -> Result<Vec<PendingChange<'_>>, Obstacle> {
+    let PlanContext { desired, observed, baseline } = context;
     let links = links::goal(desired, baseline)?;
     let (totem, crypto) = away_nodes::apart(totem::goal(desired, baseline), baseline);
     let logging = logging::goal(desired, baseline);
@@ -71,13 +73,13 @@ pub(super) fn all<'a>(
     all.extend((totem != TotemOptions::default()).then_some(PendingChange::Totem(totem)));
     all.extend((logging != LoggingOptions::default()).then_some(PendingChange::Logging(logging)));
     all.extend((crypto != TotemOptions::default()).then_some(PendingChange::Totem(crypto)));
-    all.extend(authkey::goal(desired, observed, baseline).map(PendingChange::Key));
+    all.extend(authkey::goal(context).map(PendingChange::Key));
     all.extend(joiners.map(PendingChange::Join));
     all.extend((!votes.is_empty()).then_some(PendingChange::Votes(votes)));
     // The QDevice depends on the final set of nodes, so it waits for all joins.
     let has_joins = all.iter().any(|change| matches!(change, PendingChange::Join(_)));
     if !has_joins {
-        all.extend(qdevice::goal(desired, observed, baseline).map(PendingChange::Device));
+        all.extend(qdevice::goal(context).map(PendingChange::Device));
     }
     let datacenter = datacenter::goal(desired, baseline);
     all.extend((!datacenter.is_empty()).then_some(PendingChange::Datacenter(datacenter)));
@@ -94,6 +96,46 @@ pub(super) fn all<'a>(
         all = lent.into_iter().chain(all).collect();
     }
     Ok(all)
+}
+
+/// Puts the transport switch first on a cluster that is not on knet. Refuses other changes if no
+/// switch is pending.
+pub(super) fn transport_first<'a>(
+    mut pending: Vec<PendingChange<'a>>,
+    baseline: &Baseline<'a>,
+) -> Result<Vec<PendingChange<'a>>, Obstacle> {
+    if !transport::is_old(baseline) {
+        return Ok(pending);
+    }
+    let moves = |change: &PendingChange<'_>| {
+        let PendingChange::Outage(goal) = change else { return false };
+        goal.transport().is_some()
+    };
+    if let Some(at) = pending.iter().position(moves) {
+        if let Some(why) = transport::absent(baseline) {
+            return transport::refuse(format!(
+                "{why}; fix that by hand before the transport can change"
+            ));
+        }
+        pending[..=at].rotate_right(1);
+        return Ok(pending);
+    }
+    let leaves = || remove::later(baseline, None).into_iter().next();
+    let waits = pending
+        .first()
+        .and_then(PendingChange::summary)
+        .or_else(leaves)
+        .or_else(|| transport::absent(baseline));
+    let differs = baseline.members().find_map(|(_, member)| transport::differs(baseline, member));
+    match (differs, waits) {
+        (Some(why), _) => transport::refuse(why),
+        (None, Some(waits)) => transport::refuse(format!(
+            "the cluster uses {}, where only the transport can be changed; set `totem.transport: \
+             Knet` first (pending: {waits})",
+            baseline.config.transport()
+        )),
+        (None, None) => Ok(pending),
+    }
 }
 
 impl PendingChange<'_> {
@@ -116,7 +158,7 @@ impl PendingChange<'_> {
 
     /// Returns whether the spec asks for this change, or it repairs what an earlier change or a
     /// failure left behind.
-    pub fn motive(&self, desired: &DesiredCluster, baseline: &Baseline<'_>) -> Motive {
+    pub fn motive(&self, PlanContext { desired, baseline, .. }: PlanContext<'_>) -> Motive {
         let repairs = match self {
             // A node that was declared dead still has the current key.
             Self::Key(generation) => *generation > desired.key_generation,
@@ -152,12 +194,8 @@ impl PendingChange<'_> {
     }
 
     /// Whether it only reverts an out-of-band edit.
-    pub fn only_reverts_drift(
-        &self,
-        desired: &DesiredCluster,
-        observed: &ObservedCluster,
-        conf: &ConfText,
-    ) -> bool {
+    pub fn only_reverts_drift(&self, context: PlanContext<'_>) -> bool {
+        let PlanContext { desired, observed, baseline } = context;
         match self {
             Self::Datacenter(goal) => is_only_edited(desired, observed, goal),
             // The authkey is not part of corosync.conf.
@@ -170,40 +208,35 @@ impl PendingChange<'_> {
             | Self::Device(_)
             | Self::Restarts(_)
             | Self::Outage(_)
-            | Self::FinishRemoval(_) => only_edited(desired, observed, conf),
+            | Self::FinishRemoval(_) => only_edited(desired, observed, &baseline.conf),
         }
     }
 
     /// Returns the plan, and the summaries of the parts that are left for later plans.
-    pub fn plan(
-        self,
-        desired: &DesiredCluster,
-        observed: &ObservedCluster,
-        baseline: &Baseline<'_>,
-    ) -> Result<(Plan<Proposed>, Vec<String>), Obstacle> {
+    pub fn plan(self, context: PlanContext<'_>) -> Result<(Plan<Proposed>, Vec<String>), Obstacle> {
         let plan = match self {
             Self::Links(goal) => {
-                let links::Planned { plan, later } =
-                    links::plan(desired, observed, baseline, goal)?;
+                let links::Planned { plan, later } = links::plan(context, goal)?;
                 return Ok((plan, later));
             }
-            Self::Totem(goal) => totem::plan(desired, observed, baseline, goal),
-            Self::Logging(goal) => logging::plan(desired, observed, baseline, goal),
-            Self::Key(generation) => authkey::plan(desired, observed, baseline, generation),
-            Self::Join(node) => match baseline.gone.iter().find(|gone| gone.node.host == node.host)
-            {
-                Some(gone) => {
-                    let plan = remove::finish_removal(desired, observed, baseline, *gone)?;
-                    return Ok((plan, vec![join::summary(node)]));
+            Self::Totem(goal) => totem::plan(context, goal),
+            Self::Logging(goal) => logging::plan(context, goal),
+            Self::Key(generation) => authkey::plan(context, generation),
+            Self::Join(node) => {
+                match context.baseline.gone.iter().find(|gone| gone.node.host == node.host) {
+                    Some(gone) => {
+                        let plan = remove::finish_removal(context, *gone)?;
+                        return Ok((plan, vec![join::summary(node)]));
+                    }
+                    None => join::plan(context, node),
                 }
-                None => join::plan(desired, observed, baseline, node),
-            },
-            Self::Votes(goal) => votes::plan(desired, observed, baseline, &goal),
-            Self::Device(goal) => qdevice::plan(desired, observed, baseline, &goal),
-            Self::Datacenter(goal) => datacenter::plan(desired, observed, baseline, &goal),
-            Self::Restarts(goal) => rolling_restart::plan(desired, observed, baseline, &goal),
-            Self::Outage(goal) => full_restart::plan(desired, observed, baseline, goal),
-            Self::FinishRemoval(gone) => remove::finish_removal(desired, observed, baseline, gone),
+            }
+            Self::Votes(goal) => votes::plan(context, &goal),
+            Self::Device(goal) => qdevice::plan(context, &goal),
+            Self::Datacenter(goal) => datacenter::plan(context, &goal),
+            Self::Restarts(goal) => rolling_restart::plan(context, &goal),
+            Self::Outage(goal) => full_restart::plan(context, goal),
+            Self::FinishRemoval(gone) => remove::finish_removal(context, gone),
         };
         Ok((plan?, Vec::new()))
     }

@@ -5,8 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::members::votes;
-use crate::change::{Action, ConfText, Course, Probe, Stage};
+use crate::change::{Action, ConfText, Probe, Stage, StageKind};
 use crate::conf::{Config, Document, values_at_start};
 use crate::datacenter::{DatacenterView, DatacenterWrite};
 use crate::ha::HaState;
@@ -38,8 +37,8 @@ fn take_back_lent_votes(observed: &mut ObservedCluster, after: &Config) {
         return;
     }
     let before = observed.file_in_force().and_then(|file| parse(file.text.as_deref()?));
-    let before = before.as_ref().map(votes::of).unwrap_or_default();
-    let after = votes::of(after);
+    let before = before.as_ref().map(Config::node_votes).unwrap_or_default();
+    let after = after.node_votes();
     observed.lent.retain(|id, lent| {
         let [before, after] = [&before, &after].map(|votes| votes.get(id).copied().unwrap_or(0));
         *lent = lent.saturating_sub(before.saturating_sub(after));
@@ -67,8 +66,8 @@ fn apply_stage(observed: &mut ObservedCluster, stage: &Stage) {
 
 /// What a host has verified when it confirms a stage of the whole cluster.
 fn confirm(view: &mut HostView, host: &HostName, stage: &Stage) {
-    let restarts =
-        stage.course == Course::Outage || stage.joining.values().any(|joiner| joiner == host);
+    let restarts = stage.kind() == StageKind::RestartAll
+        || stage.joining.values().any(|joiner| joiner == host);
     if restarts {
         start(view, &stage.config);
     } else {

@@ -8,19 +8,15 @@ use std::collections::BTreeMap;
 
 use super::baseline::{Baseline, MemberDrift};
 use super::builder::PlanBuilder;
+use super::context::PlanContext;
 use super::report::Obstacle;
 use crate::change::{Action, Plan, Proposed};
-use crate::desired::DesiredCluster;
 use crate::ids::HostName;
-use crate::observed::ObservedCluster;
 
 /// Plans the correction of the drifted members.
-pub(super) fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-) -> Result<Plan<Proposed>, Obstacle> {
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+pub(super) fn plan(context: PlanContext<'_>) -> Result<Plan<Proposed>, Obstacle> {
+    let mut builder = PlanBuilder::new(context)?;
+    let baseline = context.baseline;
     let version = baseline.conf.version;
     let disks = named(baseline, |drift| drift.disk);
     if !disks.is_empty() {

@@ -96,7 +96,7 @@ pub const BUGS: &[Bug] = &[
         name: "a stage is verified although its probes fail",
         edits: &[(
             MACHINE,
-            "result.is_ok() && self.view.quorate && written",
+            "passed && self.view.quorate && written",
             "self.view.quorate && written",
         )],
     },
@@ -128,11 +128,7 @@ pub const BUGS: &[Bug] = &[
         name: "a host that restored its disk never returns to the cluster's configuration",
         edits: &[
             (MACHINE, "self.restored && self.setup.in_force != WhichConfig::Back", "false"),
-            (
-                GROUND,
-                "!view.drift.is_empty() && some_member_runs_config(baseline) && baseline.unstarted.is_none()",
-                "false",
-            ),
+            (GROUND, "!view.drift.is_empty() && can_repair_drift(baseline)", "false"),
         ],
     },
     Bug {
@@ -193,11 +189,7 @@ pub const BUGS: &[Bug] = &[
         name: "a missed reload is never repeated",
         edits: &[
             (STALE, "paused || !self.observed.missed_a_reload()", "true"),
-            (
-                GROUND,
-                "!view.drift.is_empty() && some_member_runs_config(baseline) && baseline.unstarted.is_none()",
-                "false",
-            ),
+            (GROUND, "!view.drift.is_empty() && can_repair_drift(baseline)", "false"),
         ],
     },
     Bug {
@@ -347,8 +339,8 @@ pub const BUGS: &[Bug] = &[
             (GROUND, "view.members != *listed", "!listed.is_subset(&view.members)"),
             (
                 AWAY,
-                "baseline.away.iter().find_map(connected)",
-                "{ let _ = connected; None::<(&Member<'_>, String)> }",
+                "away.find_map(connected)",
+                "{ let _ = (&mut away, connected); None::<(&Member<'_>, String)> }",
             ),
             (GUARD_HOSTS, "view.members != case.members", "!case.members.is_subset(&view.members)"),
             (GUARD_AWAY, "!is_heard(case, parent, listed)", "true"),

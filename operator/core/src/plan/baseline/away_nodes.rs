@@ -7,21 +7,17 @@
 //! need to communicate. With one vote missing there is no margin for them, and the returning node
 //! could not reconnect.
 
+use super::member::{Member, is_away_and_disconnected, present, view};
+use super::state::{Baseline, MemberState};
 use crate::conf::TotemOptions;
 use crate::desired::{DesiredCluster, DesiredNode};
 use crate::ids::NodeId;
 use crate::observed::{HostView, ObservedCluster};
-use crate::plan::baseline::{self, Baseline, Member};
 use crate::plan::report::{Blocker, Obstacle};
-
-/// Whether a host is declared away and its agent is disconnected.
-pub fn is_away_and_disconnected(view: &HostView) -> bool {
-    !view.connected && view.declared_away().is_some()
-}
 
 /// Whether the host of a node in the spec is declared away and disconnected.
 pub fn is_absent(node: &DesiredNode, observed: &ObservedCluster) -> bool {
-    baseline::view(node, observed).is_some_and(is_away_and_disconnected)
+    view(node, observed).is_some_and(is_away_and_disconnected)
 }
 
 /// Returns a listed node and whether it is away. A host without any cluster state never joined, so
@@ -29,24 +25,25 @@ pub fn is_absent(node: &DesiredNode, observed: &ObservedCluster) -> bool {
 pub fn member<'a>(
     node: &'a DesiredNode,
     observed: &'a ObservedCluster,
-) -> Result<(Member<'a>, bool), Obstacle> {
-    let why = match baseline::present(node, observed) {
-        Ok(member) => return Ok((member, false)),
+) -> Result<(Member<'a>, MemberState), Obstacle> {
+    let why = match present(node, observed) {
+        Ok(member) => return Ok((member, MemberState::Running)),
         Err(why) => why,
     };
     let is_disconnected = why.blocker == Blocker::HostNotConnected;
-    let view = baseline::view(node, observed)
-        .filter(|view| is_away_and_disconnected(view) && !view.is_empty());
-    view.filter(|_| is_disconnected).map(|view| (Member { node, view }, true)).ok_or(why)
+    let view =
+        view(node, observed).filter(|view| is_away_and_disconnected(view) && !view.is_empty());
+    view.filter(|_| is_disconnected)
+        .map(|view| (Member { node, view }, MemberState::Away))
+        .ok_or(why)
 }
 
 /// Refuses if corosync still runs on a node that is away. A disconnected agent is not enough: the
 /// node still votes, and reloads its own file when the others reload.
 pub fn refuse_connected(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
-    let connected = |id: &NodeId| {
-        Some((baseline.members.get(id)?, baseline::corosync_evidence(baseline, *id)?))
-    };
-    let Some((Member { node, view }, evidence)) = baseline.away.iter().find_map(connected) else {
+    let connected = |(id, member): (&NodeId, _)| Some((member, baseline.corosync_evidence(*id)?));
+    let mut away = baseline.in_state(MemberState::Away);
+    let Some((Member { node, view }, evidence)) = away.find_map(connected) else {
         return Ok(());
     };
     let (host, because) = (&node.host, view.declared_away().unwrap_or_default());
@@ -59,14 +56,13 @@ pub fn refuse_connected(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
 
 /// Refuses a change that needs all members while one is away.
 pub fn refuse(baseline: &Baseline<'_>, what: &str) -> Result<(), Obstacle> {
-    let away: Vec<_> = baseline.away.iter().filter_map(|id| baseline.members.get(id)).collect();
-    if away.is_empty() {
+    if !baseline.has(MemberState::Away) {
         return Ok(());
     }
-    let describe = |Member { node, view }: &&Member<'_>| {
+    let describe = |(_, Member { node, view }): (_, &Member<'_>)| {
         format!("{} ({})", node.host, view.declared_away().unwrap_or_default())
     };
-    let hosts = away.iter().map(describe).collect::<Vec<_>>().join(", ");
+    let hosts = baseline.in_state(MemberState::Away).map(describe).collect::<Vec<_>>().join(", ");
     let message = format!(
         "waiting for {hosts} to return; only links, timing, logging and datacenter.cfg can change \
          while a member is away (next change: {what})"
@@ -78,7 +74,7 @@ pub fn refuse(baseline: &Baseline<'_>, what: &str) -> Result<(), Obstacle> {
 /// away.
 pub fn apart(goal: TotemOptions, baseline: &Baseline<'_>) -> (TotemOptions, TotemOptions) {
     let none = TotemOptions::default();
-    if baseline.away.is_empty() {
+    if !baseline.has(MemberState::Away) {
         return (goal, none);
     }
     let TotemOptions { cipher, hash, .. } = goal;
@@ -88,7 +84,7 @@ pub fn apart(goal: TotemOptions, baseline: &Baseline<'_>) -> (TotemOptions, Tote
 /// Returns a note on each host that is declared away.
 pub fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
     let declared = desired.nodes.iter().filter_map(|node| {
-        let view = baseline::view(node, observed)?;
+        let view = view(node, observed)?;
         Some((&node.host, view, view.declared_away()?))
     });
     let remark = |(host, view, because): (_, &HostView, &str)| {

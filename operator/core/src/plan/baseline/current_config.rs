@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 
+use super::member::Member;
 use crate::change::ConfText;
 use crate::conf::{ConfError, Config, Document};
 use crate::freshness::Freshness;
 use crate::ids::{ClusterName, Digest, HostName};
 use crate::observed::{FileView, HostView};
-use crate::plan::baseline::Member;
 use crate::plan::report::{Blocker, Obstacle};
 
 /// All reported configurations by digest. Some hosts publish only the digest of a file whose

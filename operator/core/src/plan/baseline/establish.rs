@@ -6,17 +6,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::away_nodes;
 use super::current_config::KnownConfigs;
-use super::membership;
-use crate::change::ConfText;
-use crate::conf::{Config, Document};
+use super::member::{Member, present, view};
+use super::state::{Baseline, MemberDrift, MemberState};
+use super::{away_nodes, membership};
+use crate::conf::Config;
 use crate::desired::{DesiredCluster, DesiredNode};
 use crate::drift::HostDrift;
 use crate::ids::{HostName, NodeId, NodeName};
-use crate::observed::{Claim, HostView, ObservedCluster};
-use crate::plan::is_managed;
-use crate::plan::members::recover;
+use crate::observed::ObservedCluster;
+use crate::plan::managed_keys::is_managed;
 use crate::plan::report::{Blocker, Obstacle};
 use crate::qdevice::WitnessView;
 use crate::removed_nodes::{has_left, leaving};
@@ -28,47 +27,6 @@ pub enum StartingState<'a> {
     Empty(Vec<Member<'a>>),
     /// A consistent cluster.
     Cluster(Box<Baseline<'a>>),
-}
-
-/// A node of the spec with its host's report.
-#[derive(Debug, Clone, Copy)]
-pub struct Member<'a> {
-    pub node: &'a DesiredNode,
-    pub view: &'a HostView,
-}
-
-/// A consistent cluster: its current configuration and its members.
-#[derive(Debug)]
-pub struct Baseline<'a> {
-    pub conf: ConfText,
-    pub document: Document,
-    pub config: Config,
-    /// All nodes in the nodelist except `unstarted`, including those that leave.
-    pub members: BTreeMap<NodeId, Member<'a>>,
-    /// A node that is in the nodelist but has no cluster state. Its join was interrupted, or its
-    /// machine was reinstalled.
-    pub unstarted: Option<(NodeId, Member<'a>)>,
-    /// The members that are no longer in the spec.
-    pub leaving: BTreeSet<NodeId>,
-    /// The leaving members that have stopped or are declared dead. They take part in no stage.
-    pub stopped: BTreeSet<NodeId>,
-    /// The members that are declared away and unreachable. They take part in no stage.
-    pub away: BTreeSet<NodeId>,
-    /// The hosts that are no longer in the nodelist but still have cluster state.
-    pub gone: Vec<Member<'a>>,
-    /// The members that have differed from the current configuration for some time.
-    pub drifted: BTreeMap<HostName, MemberDrift>,
-    /// The cluster has lost quorum because the votes of dead nodes are missing.
-    pub is_lost: bool,
-}
-
-/// The places in which a member differs from /etc/pve.
-#[derive(Debug, Clone, Copy)]
-pub struct MemberDrift {
-    /// The file on its disk differs.
-    pub disk: bool,
-    /// Its running corosync differs.
-    pub daemon: bool,
 }
 
 /// Determines the starting state, including leaving nodes. Fails if the reports are inconsistent.
@@ -97,39 +55,18 @@ pub fn establish<'a>(
     }
     refuse_unlisted(desired.nodes.iter().chain(leaving), &config)?;
     membership::check_split_brain(&config, &known)?;
-    let (mut members, away) = members(desired, observed, &config)?;
-    let unstarted = unstarted(&mut members);
+    let mut nodes = staying(desired, observed, &config)?;
+    nodes.extend(leavers(leaving, observed, &config)?);
     let mut gone = gone(desired, leaving, observed, &config);
     gone.retain(|member| configs.foreign_or_invalid(&desired.name, member).is_none());
-    let leavers = leavers(leaving, observed, &config)?;
-    let leaving = leavers.keys().copied().collect();
-    let is_down =
-        |view: &HostView| view.running_version.is_none() || view.declared_dead().is_some();
-    let stopped = leavers.iter().filter(|(_, member)| is_down(member.view));
-    let stopped = stopped.map(|(id, _)| *id).collect();
-    members.extend(leavers);
-    let mut baseline = Baseline {
-        conf,
-        document,
-        config,
-        members,
-        unstarted,
-        leaving,
-        stopped,
-        away,
-        gone,
-        drifted: BTreeMap::new(),
-        is_lost: false,
-    };
+    let mut baseline = Baseline { conf, document, config, nodes, gone, drifted: BTreeMap::new() };
     refuse_living(&baseline, observed.witness.as_ref())?;
     away_nodes::refuse_connected(&baseline)?;
     membership::check_reports_current(&baseline)?;
     baseline.up().try_for_each(|(_, member)| agrees(&baseline, member))?;
     membership::check_complete(&baseline)?;
     baseline.drifted = drifted_members(desired, &baseline);
-    baseline.is_lost = recover::is_due(&baseline);
-    let listed: BTreeSet<_> = baseline.up().map(|(id, _)| *id).collect();
-    baseline.up().try_for_each(|(id, member)| is_healthy(&baseline, (*id, member), &listed))?;
+    check_healthy(&baseline)?;
     Ok(StartingState::Cluster(Box::new(baseline)))
 }
 
@@ -176,63 +113,6 @@ pub fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<Stri
     foreign_or_invalid.map(remark).collect()
 }
 
-impl<'a> Baseline<'a> {
-    /// The members that run.
-    pub fn up(&self) -> impl Iterator<Item = (&NodeId, &Member<'a>)> {
-        self.members.iter().filter(|(id, _)| !self.stopped.contains(id) && !self.away.contains(id))
-    }
-
-    /// Whether a node is declared dead.
-    pub fn is_dead(&self, id: NodeId) -> bool {
-        self.members.get(&id).is_some_and(|member| member.view.declared_dead().is_some())
-    }
-}
-
-/// Returns the report of a node's host, if the host exists.
-pub fn view<'a>(node: &DesiredNode, observed: &'a ObservedCluster) -> Option<&'a HostView> {
-    observed.hosts.get(&node.host)
-}
-
-/// Returns a node with its report, if its host exists, is connected and matches the spec.
-pub fn present<'a>(
-    node: &'a DesiredNode,
-    observed: &'a ObservedCluster,
-) -> Result<Member<'a>, Obstacle> {
-    let host = &node.host;
-    let Some(view) = view(node, observed) else {
-        return Obstacle::stop(
-            Blocker::HostMissing,
-            format!("there is no PveHost {host}, which the spec names for node {}", node.name),
-        );
-    };
-    if let Claim::Other(owner) = &view.claim {
-        return Obstacle::stop(
-            Blocker::HostClaimed,
-            format!("{host} belongs to the PveCluster {owner}"),
-        );
-    }
-    if view.witness {
-        let message = format!("{host} is a witness and cannot be a node of the cluster");
-        return Obstacle::stop(Blocker::HostIsWitness, message);
-    }
-    membership::check_readable(host, view.unreadable.as_deref())?;
-    if !view.connected {
-        return Obstacle::stop(
-            Blocker::HostNotConnected,
-            format!("the agent on {host} is not connected"),
-        );
-    }
-    if view.hostname != node.name.as_str() {
-        let message = format!(
-            "{host} has the host name `{}`, but the spec names this node `{}`; restore the name \
-             of a renamed member, or correct the spec",
-            view.hostname, node.name
-        );
-        return Obstacle::stop(Blocker::NameMismatch, message);
-    }
-    Ok(Member { node, view })
-}
-
 /// Refuses members that the spec never named, such as one that joined manually or was missed during
 /// adoption. They look like nodes to remove, but no removal was requested (see
 /// [`crate::removed_nodes`]).
@@ -254,19 +134,17 @@ fn refuse_unlisted<'a>(
     Obstacle::stop(Blocker::MemberNotManaged, message)
 }
 
-/// Returns the desired nodes that are in the nodelist, and the IDs of those that are away.
-fn members<'a>(
+/// Returns the desired nodes that are in the nodelist.
+fn staying<'a>(
     desired: &'a DesiredCluster,
     observed: &'a ObservedCluster,
     config: &Config,
-) -> Result<(BTreeMap<NodeId, Member<'a>>, BTreeSet<NodeId>), Obstacle> {
-    let (mut members, mut away) = (BTreeMap::new(), BTreeSet::new());
+) -> Result<BTreeMap<NodeId, (Member<'a>, MemberState)>, Obstacle> {
+    let mut members = BTreeMap::new();
     let listed: BTreeMap<_, _> = config.nodes.iter().map(|listed| (&listed.name, listed)).collect();
     for node in &desired.nodes {
         let Some(listed) = listed.get(&node.name) else { continue };
-        let (member, is_away) = away_nodes::member(node, observed)?;
-        away.extend(is_away.then_some(listed.id));
-        members.insert(listed.id, member);
+        members.insert(listed.id, away_nodes::member(node, observed)?);
         if let Some(wanted) = node.node_id.filter(|wanted| *wanted != listed.id) {
             let message = format!(
                 "{} has node ID {}, but the spec has {wanted}; changing it is not supported yet",
@@ -275,17 +153,12 @@ fn members<'a>(
             return Obstacle::stop(Blocker::NodeIdChangeNotSupported, message);
         }
     }
-    Ok((members, away))
-}
-
-/// Removes and returns the only member without cluster state. An interrupted join never leaves more
-/// than one.
-fn unstarted<'a>(members: &mut BTreeMap<NodeId, Member<'a>>) -> Option<(NodeId, Member<'a>)> {
-    let mut empty = members.iter().filter(|(_, member)| member.view.is_empty()).map(|(id, _)| *id);
-    match (empty.next(), empty.next()) {
-        (Some(id), None) => members.remove_entry(&id),
-        (None, _) | (Some(_), Some(_)) => None,
+    // An interrupted join never leaves more than one node without cluster state.
+    let mut empty = members.values_mut().filter(|(member, _)| member.view.is_empty());
+    if let (Some((_, state)), None) = (empty.next(), empty.next()) {
+        *state = MemberState::NotStarted;
     }
+    Ok(members)
 }
 
 /// Returns the leaving nodes that are still in the nodelist. Even a stopped node must be connected,
@@ -294,17 +167,17 @@ fn leavers<'a>(
     leaving: &'a [DesiredNode],
     observed: &'a ObservedCluster,
     config: &Config,
-) -> Result<BTreeMap<NodeId, Member<'a>>, Obstacle> {
+) -> Result<BTreeMap<NodeId, (Member<'a>, MemberState)>, Obstacle> {
     let listed = leaving.iter().filter_map(|node| {
         let listed = config.nodes.iter().find(|listed| listed.name == node.name)?;
         Some((listed.id, node))
     });
-    let member = |(id, node): (NodeId, &'a DesiredNode)| {
+    let member = |node: &'a DesiredNode| {
         let connected = present(node, observed);
         let is_disconnected =
             matches!(&connected, Err(why) if why.blocker == Blocker::HostNotConnected);
         match view(node, observed).filter(|_| is_disconnected) {
-            Some(view) if view.declared_dead().is_some() => Ok((id, Member { node, view })),
+            Some(view) if view.declared_dead().is_some() => Ok(Member { node, view }),
             Some(_) => {
                 let message = format!(
                     "{} is to leave, but its agent is not connected, so it may still be running; \
@@ -314,19 +187,25 @@ fn leavers<'a>(
                 );
                 Obstacle::stop(Blocker::HostNotConnected, message)
             }
-            None => Ok((id, connected?)),
+            None => connected,
         }
     };
-    listed.map(member).collect()
+    let with_state = |member: Member<'a>| {
+        let state = match (member.view.declared_dead(), member.view.running_version) {
+            (Some(_), _) => MemberState::Dead,
+            (None, None) => MemberState::Stopped,
+            (None, Some(_)) => MemberState::Leaving,
+        };
+        (member, state)
+    };
+    listed.map(|(id, node)| Ok((id, with_state(member(node)?)))).collect()
 }
 
 /// Refuses to continue if a machine that was declared dead is reachable, since the declaration can
 /// be wrong. This checks its agent, its corosync links and its connection to the witness.
 fn refuse_living(baseline: &Baseline<'_>, witness: Option<&WitnessView>) -> Result<(), Obstacle> {
-    let dead = baseline.stopped.iter().filter_map(|id| Some((*id, baseline.members.get(id)?)));
-    for (id, Member { node, view }) in dead {
-        let Some(because) = view.declared_dead() else { continue };
-        let host = &node.host;
+    for (id, Member { node, view }) in baseline.in_state(MemberState::Dead) {
+        let (host, because) = (&node.host, view.declared_dead().unwrap_or_default());
         let refuse = |evidence: String| {
             let message = format!(
                 "{host} is declared dead ({because}), but {evidence}; power it off, or withdraw \
@@ -337,7 +216,7 @@ fn refuse_living(baseline: &Baseline<'_>, witness: Option<&WitnessView>) -> Resu
         if view.connected {
             return refuse("its agent is connected".to_owned());
         }
-        if let Some(evidence) = corosync_evidence(baseline, id) {
+        if let Some(evidence) = baseline.corosync_evidence(*id) {
             return refuse(evidence);
         }
         if witness.is_some_and(|witness| witness.hears(view)) {
@@ -345,20 +224,6 @@ fn refuse_living(baseline: &Baseline<'_>, witness: Option<&WitnessView>) -> Resu
         }
     }
     Ok(())
-}
-
-/// Describes the evidence that corosync runs on a node, as the running members report it.
-pub fn corosync_evidence(baseline: &Baseline<'_>, id: NodeId) -> Option<String> {
-    let links = baseline.config.links();
-    // A host without a running corosync reports no link faults, which does not mean "connected".
-    let mut running = baseline.up().filter(|(_, member)| member.view.running_version.is_some());
-    running.find_map(|(_, Member { node, view })| {
-        if view.members.contains(&id) {
-            return Some(format!("{} has it in the membership", node.host));
-        }
-        let link = links.iter().find(|link| !view.link_faults.contains(&(**link, id)))?;
-        Some(format!("link {link} from {} to it is connected", node.host))
-    })
 }
 
 /// Returns the hosts that are not in the nodelist but still have cluster state. They are leaving,
@@ -390,8 +255,7 @@ fn agrees(baseline: &Baseline<'_>, member: &Member<'_>) -> Result<(), Obstacle> 
         return Obstacle::stop(Blocker::NotQuorate, format!("{host}: {why}"));
     }
     let places = [("/etc/pve", &view.pmxcfs_file), (DISK, &view.disk_file)];
-    let has_drifted =
-        !view.drift.is_empty() && some_member_runs_config(baseline) && baseline.unstarted.is_none();
+    let has_drifted = !view.drift.is_empty() && can_repair_drift(baseline);
     for (place, file) in places {
         if has_drifted && place == DISK {
             continue;
@@ -425,9 +289,10 @@ fn agrees(baseline: &Baseline<'_>, member: &Member<'_>) -> Result<(), Obstacle> 
 
 const DISK: &str = "/etc/corosync";
 
-fn some_member_runs_config(baseline: &Baseline<'_>) -> bool {
+fn can_repair_drift(baseline: &Baseline<'_>) -> bool {
     let version = Some(baseline.conf.version);
     baseline.up().any(|(_, member)| member.view.running_version == version)
+        && !baseline.has(MemberState::NotStarted)
 }
 
 /// Returns the members whose disk or daemon differs from /etc/pve. An administrator may raise one
@@ -450,33 +315,33 @@ fn drifted_members(
     baseline.up().map(|(_, member)| member).filter_map(drift_of).collect()
 }
 
-/// Checks that a member is quorate, sees all running members and can write /etc/pve. If quorum is
-/// lost, only the membership is checked.
-fn is_healthy(
-    baseline: &Baseline<'_>,
-    (id, member): (NodeId, &Member<'_>),
-    listed: &BTreeSet<NodeId>,
-) -> Result<(), Obstacle> {
-    let Member { node, view } = member;
-    let host = &node.host;
-    if !view.quorate && !baseline.is_lost {
-        return Obstacle::stop(Blocker::NotQuorate, format!("{host} is not quorate"));
-    }
-    if view.members != *listed {
-        let message = format!(
-            "{host} (node {id}) sees the nodes {}, but corosync.conf lists {}",
-            ids(&view.members),
-            ids(listed)
-        );
-        return Obstacle::stop(Blocker::NotQuorate, message);
-    }
-    let first = baseline.up().next().map(|(_, first)| (&first.node.host, &first.view.ring));
-    if let Some((other, _)) = first.filter(|(_, ring)| **ring != view.ring || view.ring.is_none()) {
-        let message = format!("{host} and {other} are in different memberships");
-        return Obstacle::stop(Blocker::HostsDisagree, message);
-    }
-    if !view.pmxcfs_writable && !baseline.is_lost {
-        return Obstacle::stop(Blocker::ReadOnly, format!("/etc/pve is not writable on {host}"));
+/// Checks that each running member is quorate, sees all the others and can write /etc/pve. If
+/// quorum is lost, only the membership is checked.
+fn check_healthy(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
+    let is_lost = baseline.needs_recovery();
+    let listed = &baseline.up().map(|(id, _)| *id).collect::<BTreeSet<_>>();
+    let Some((_, first)) = baseline.up().next() else { return Ok(()) };
+    for (id, Member { node, view }) in baseline.up() {
+        let host = &node.host;
+        if !view.quorate && !is_lost {
+            return Obstacle::stop(Blocker::NotQuorate, format!("{host} is not quorate"));
+        }
+        if view.members != *listed {
+            let message = format!(
+                "{host} (node {id}) sees the nodes {}, but corosync.conf lists {}",
+                ids(&view.members),
+                ids(listed)
+            );
+            return Obstacle::stop(Blocker::NotQuorate, message);
+        }
+        if view.ring != first.view.ring || view.ring.is_none() {
+            let message = format!("{host} and {} are in different memberships", first.node.host);
+            return Obstacle::stop(Blocker::HostsDisagree, message);
+        }
+        if !view.pmxcfs_writable && !is_lost {
+            let message = format!("/etc/pve is not writable on {host}");
+            return Obstacle::stop(Blocker::ReadOnly, message);
+        }
     }
     Ok(())
 }

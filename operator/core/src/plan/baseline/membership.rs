@@ -1,18 +1,11 @@
 //! Names what is wrong with the membership: a split brain, an outdated report, or a missing node.
 
+use super::member::{Member, check_readable};
+use super::state::Baseline;
 use crate::conf::Config;
 use crate::freshness::{Freshness, split_brain};
-use crate::ids::HostName;
 use crate::observed::HostView;
-use crate::plan::baseline::{Baseline, Member};
 use crate::plan::report::{Blocker, Obstacle};
-
-/// Stops planning if a host's status is invalid.
-pub fn check_readable(host: &HostName, error: Option<&str>) -> Result<(), Obstacle> {
-    let Some(error) = error else { return Ok(()) };
-    let message = format!("PveHost {host} is invalid: {error}");
-    Obstacle::stop(Blocker::HostUnreadable, message)
-}
 
 /// Names a host with an invalid status as the cause when no corosync.conf is known, because such a
 /// host shows none.

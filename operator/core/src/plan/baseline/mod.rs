@@ -1,11 +1,14 @@
 //! The consistent state that a plan starts from.
 
 pub mod away_nodes;
-pub mod current_config;
+mod current_config;
 mod establish;
-pub mod membership;
+mod member;
+mod membership;
+mod state;
 
-pub use establish::{
-    Baseline, Member, MemberDrift, StartingState, corosync_evidence, establish, present, remarks,
-    view,
+pub use establish::{StartingState, establish, remarks};
+pub use member::{
+    Member, check_readable, host_list, is_away_and_disconnected, present, sealing_key, view,
 };
+pub use state::{Baseline, MemberDrift, MemberState};

@@ -10,13 +10,12 @@ use std::net::IpAddr;
 use super::addresses::{self, Owners};
 use super::migrate::{self, Fallback, Move};
 use crate::change::{Plan, Proposed};
-use crate::conf::{Config, IpVersion, LinkOptions, Node, edit};
-use crate::desired::{DesiredCluster, DesiredLink};
+use crate::conf::{IpVersion, LinkOptions, Node, edit};
+use crate::desired::DesiredCluster;
 use crate::ids::{LinkNumber, NodeId};
-use crate::link_quality::Limits;
-use crate::observed::ObservedCluster;
 use crate::plan::baseline::Baseline;
 use crate::plan::builder::PlanBuilder;
+use crate::plan::context::PlanContext;
 use crate::plan::managed_keys::{ManagedKeys, node_key};
 use crate::plan::report::{Blocker, Obstacle};
 
@@ -33,26 +32,6 @@ pub struct Goal {
 struct NewLink {
     addresses: BTreeMap<NodeId, String>,
     options: LinkOptions,
-}
-
-/// Returns the quality limits that the spec sets for each link. A temporary link gets the limits of
-/// the link whose network it is in.
-pub fn limits(desired: &DesiredCluster, config: &Config) -> BTreeMap<LinkNumber, Limits> {
-    let stated = || desired.links.iter().filter_map(|link| Some((link, link.limits?)));
-    let is_in = |link: LinkNumber, wanted: &DesiredLink| {
-        let mut addresses = config.nodes.iter().filter_map(|node| node.addresses.get(&link));
-        let ip = addresses.find_map(|address| address.parse().ok());
-        wanted.network.zip(ip).is_some_and(|(network, ip): (_, IpAddr)| network.contains(&ip))
-    };
-    let of = |link: LinkNumber| {
-        let mut by_number = stated().filter(|(wanted, _)| wanted.number == link);
-        let by_network = || stated().find(|(wanted, _)| is_in(link, wanted));
-        Some((link, by_number.next().or_else(by_network)?.1))
-    };
-    if stated().next().is_none() {
-        return BTreeMap::new();
-    }
-    config.links().into_iter().filter_map(of).collect()
 }
 
 /// A plan and the summaries of the remaining link changes.
@@ -142,7 +121,7 @@ pub fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<Goal, O
     for link in current.intersection(&wanted) {
         let to = migrate::wanted(desired, baseline, *link, &mut owners)?;
         goal.moves.extend(to.map(|to| (*link, to)));
-        let changed = options(desired, *link).beyond(baseline.config.link_options(*link));
+        let changed = desired.link_options(*link).beyond(baseline.config.link_options(*link));
         let live = LinkOptions { port: None, ..changed };
         if live != LinkOptions::default() {
             goal.options.insert(*link, live);
@@ -150,23 +129,19 @@ pub fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<Goal, O
     }
     for link in wanted.difference(&current) {
         let addresses = new_addresses(desired, baseline, *link, &mut owners)?;
-        goal.add.insert(*link, NewLink { addresses, options: options(desired, *link) });
+        goal.add.insert(*link, NewLink { addresses, options: desired.link_options(*link) });
     }
     Ok(goal)
 }
 
 /// Plans the next step towards the goal.
-pub fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-    goal: Goal,
-) -> Result<Planned, Obstacle> {
+pub fn plan(context: PlanContext<'_>, goal: Goal) -> Result<Planned, Obstacle> {
+    let PlanContext { desired, baseline, .. } = context;
     let (now, fallback, later) = first(goal, baseline)?;
     may_remove(&now, baseline)?;
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let mut builder = PlanBuilder::new(context)?;
     stages(desired, &now, fallback, &mut builder)?;
-    let members = crate::plan::hosts(baseline.up().map(|(_, member)| member.node));
+    let members = baseline.hosts_up();
     let plan = builder.finish(format!("{} (on {members})", now.summary()));
     Ok(Planned { plan, later: later.phrases().iter().map(|phrase| capitalized(phrase)).collect() })
 }
@@ -237,7 +212,7 @@ fn stages(
         })?;
     }
     for ((link, to), fallback) in moves.iter().zip(fallback) {
-        migrate::stages((*link, to, fallback), builder)?;
+        migrate::stages(builder, *link, to, fallback)?;
     }
     if !remove.is_empty() {
         connected.retain(|link| !remove.contains(link));
@@ -259,43 +234,6 @@ fn stages(
     Ok(())
 }
 
-/// Returns the current links that connect every pair of nodes.
-pub fn connected(baseline: &Baseline<'_>) -> BTreeSet<LinkNumber> {
-    let mut links = baseline.config.links();
-    links.retain(|link| faults(baseline, *link).next().is_none());
-    links
-}
-
-/// Refuses if one of these links is not connected between some pair of nodes.
-pub fn refuse_faults(
-    baseline: &Baseline<'_>,
-    links: &BTreeSet<LinkNumber>,
-) -> Result<(), Obstacle> {
-    match links.iter().find_map(|link| faults(baseline, *link).next()) {
-        Some(fault) => Obstacle::stop(Blocker::LinkNotConnected, fault),
-        None => Ok(()),
-    }
-}
-
-fn faults<'g>(baseline: &'g Baseline<'_>, link: LinkNumber) -> impl Iterator<Item = String> + 'g {
-    baseline.up().flat_map(move |(_, member)| {
-        let is_up = |to: &NodeId| {
-            !baseline.stopped.contains(to)
-                && !baseline.away.contains(to)
-                && baseline.unstarted.is_none_or(|(id, _)| id != *to)
-        };
-        let faults = member.view.link_faults.iter();
-        let faults = faults.filter(move |(faulty, to)| *faulty == link && is_up(to));
-        faults.map(move |(_, to)| {
-            let name = baseline
-                .members
-                .get(to)
-                .map_or_else(|| to.to_string(), |m| m.node.host.to_string());
-            format!("link {link} from {} to {name} is not connected", member.node.host)
-        })
-    })
-}
-
 /// Returns the desired links. A list of links in the spec is complete. Without one, node addresses
 /// can add a link but never remove one.
 fn wanted_links(desired: &DesiredCluster, current: &BTreeSet<LinkNumber>) -> BTreeSet<LinkNumber> {
@@ -304,11 +242,6 @@ fn wanted_links(desired: &DesiredCluster, current: &BTreeSet<LinkNumber>) -> BTr
     }
     let stated = desired.nodes.iter().flat_map(|node| node.addresses.keys().copied());
     current.iter().copied().chain(stated).collect()
-}
-
-pub fn options(desired: &DesiredCluster, link: LinkNumber) -> LinkOptions {
-    let wanted = desired.links.iter().find(|wanted| wanted.number == link);
-    wanted.map(|wanted| wanted.options).unwrap_or_default()
 }
 
 /// Describes the options that can change on a running link.
@@ -332,7 +265,7 @@ fn new_addresses(
     owners: &mut Owners,
 ) -> Result<BTreeMap<NodeId, String>, Obstacle> {
     let mut found = BTreeMap::new();
-    for (id, member) in &baseline.members {
+    for (id, member) in baseline.members() {
         let address = addresses::wanted(desired, *member, link)?;
         owners.take(*member, &address)?;
         found.insert(*id, address);
@@ -348,15 +281,15 @@ fn may_remove(goal: &Goal, baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     }
     let current = baseline.config.links();
     let rest: BTreeSet<_> = current.difference(&goal.remove).copied().collect();
-    if goal.add.is_empty() && rest.is_disjoint(&connected(baseline)) {
-        let fault = rest.iter().find_map(|link| faults(baseline, *link).next()).unwrap_or_default();
+    if goal.add.is_empty() && rest.is_disjoint(&baseline.connected_links()) {
+        let fault = rest.iter().find_map(|link| baseline.link_fault(*link)).unwrap_or_default();
         let message = format!(
             "cannot remove {}, because no other link works: {fault}",
             list(goal.remove.iter())
         );
         return Obstacle::stop(Blocker::LastLink, message);
     }
-    refuse_faults(baseline, &rest)
+    baseline.refuse_link_faults(&rest)
 }
 
 fn list<'l>(links: impl Iterator<Item = &'l LinkNumber>) -> String {

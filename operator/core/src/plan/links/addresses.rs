@@ -12,8 +12,7 @@ use ipnet::IpNet;
 use crate::conf::Config;
 use crate::desired::DesiredCluster;
 use crate::ids::{LinkNumber, NodeName};
-use crate::plan::baseline::Member;
-use crate::plan::baseline::away_nodes;
+use crate::plan::baseline::{Member, is_away_and_disconnected};
 use crate::plan::report::{Blocker, Obstacle};
 
 /// Returns the network of a link in the spec.
@@ -40,7 +39,7 @@ pub fn wanted(
     let found: Vec<_> = view.addresses_in(network).map(|ip| ip.to_string()).collect();
     match found.as_slice() {
         [one] => Ok(one.clone()),
-        [] if away_nodes::is_away_and_disconnected(view) => Obstacle::stop(
+        [] if is_away_and_disconnected(view) => Obstacle::stop(
             Blocker::AddressMissing,
             format!(
                 "{host} is away and had no address in {network}, the network of link {link}, in \
@@ -67,7 +66,7 @@ pub fn is_on_host(member: Member<'_>, link: LinkNumber, address: &str) -> Result
     let Member { node, view } = member;
     let here = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
     match address.parse::<IpAddr>() {
-        Ok(ip) if !here(ip) && !away_nodes::is_away_and_disconnected(view) => Obstacle::stop(
+        Ok(ip) if !here(ip) && !is_away_and_disconnected(view) => Obstacle::stop(
             Blocker::AddressNotOnHost,
             format!("{} has no interface with the address {address} for link {link}", node.host),
         ),

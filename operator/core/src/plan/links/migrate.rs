@@ -19,7 +19,6 @@ use crate::desired::DesiredCluster;
 use crate::ids::{LinkNumber, NodeId};
 use crate::plan::baseline::{Baseline, Member};
 use crate::plan::builder::PlanBuilder;
-use crate::plan::links;
 use crate::plan::report::Obstacle;
 
 /// The ping interval while a move waits for a link. knet needs `knet_pong_count` pongs to mark it
@@ -84,25 +83,24 @@ pub fn wanted(
 ) -> Result<Option<Move>, Obstacle> {
     let current = |id: &NodeId| baseline.config.node(*id)?.addresses.get(&link);
     let mut addresses = BTreeMap::new();
-    for (id, member) in &baseline.members {
-        if !current(id).is_some_and(|now| satisfies_spec(desired, (link, *member), now)) {
+    for (id, member) in baseline.members() {
+        if !current(id).is_some_and(|now| satisfies_spec(desired, link, *member, now)) {
             let new = addresses::wanted(desired, *member, link)?;
             owners.take(*member, &new)?;
             addresses.insert(*id, new);
         }
     }
-    let port =
-        links::options(desired, link).port.filter(|port| *port != baseline.config.port(link));
+    let port = desired.link_options(link).port.filter(|port| *port != baseline.config.port(link));
     if addresses.is_empty() && port.is_none() {
         return Ok(None);
     }
-    let place = |(id, new)| format!("{new} on {}", baseline.members[id].node.host);
+    let place = |(id, new)| format!("{new} on {}", baseline.nodes[id].0.node.host);
     let places = match addresses::network(desired, link) {
         Some(network) if addresses.len() > 1 => vec![network.to_string()],
         Some(_) | None => addresses.iter().map(place).collect(),
     };
     // corosync sees a new link, so unchanged addresses must still exist on their hosts.
-    for (id, member) in &baseline.members {
+    for (id, member) in baseline.members() {
         if let (Entry::Vacant(stays), Some(now)) = (addresses.entry(*id), current(id)) {
             addresses::is_on_host(*member, link, now)?;
             stays.insert(now.clone());
@@ -115,7 +113,8 @@ pub fn wanted(
 /// does. An address that the host has replaced with another does not.
 fn satisfies_spec(
     desired: &DesiredCluster,
-    (link, member): (LinkNumber, Member<'_>),
+    link: LinkNumber,
+    member: Member<'_>,
     now: &str,
 ) -> bool {
     match (member.node.addresses.get(&link), addresses::network(desired, link)) {
@@ -137,14 +136,16 @@ pub fn fallback(baseline: &Baseline<'_>, link: LinkNumber) -> Option<Fallback> {
     let taken =
         |number: &LinkNumber| config.has_link(*number) || config.interfaces.contains_key(number);
     let free = LinkNumber::all().skip(1).find(|number| !taken(number));
-    let others = || links::connected(baseline).iter().any(|other| *other != link);
+    let others = || baseline.connected_links().iter().any(|other| *other != link);
     free.map(Fallback::Temporary).or_else(|| others().then_some(Fallback::Others))
 }
 
 /// Adds the stages that move a link.
 pub fn stages(
-    (link, to, fallback): (LinkNumber, &Move, Fallback),
     builder: &mut PlanBuilder<'_>,
+    link: LinkNumber,
+    to: &Move,
+    fallback: Fallback,
 ) -> Result<(), Obstacle> {
     let token = builder.config().token_in_force_millis();
     // Only link 0 affects the token timeout (corosync.md 6.2).
@@ -220,7 +221,7 @@ pub fn left_quick(
 ) -> Vec<LinkNumber> {
     let is_quick = |link: &LinkNumber| {
         config.link_options(*link).ping_interval_millis == Some(QUICK_MILLIS)
-            && links::options(desired, *link).ping_interval_millis.is_none()
+            && desired.link_options(*link).ping_interval_millis.is_none()
     };
     if !removed.iter().any(is_quick) {
         return Vec::new();

@@ -2,7 +2,7 @@
 
 mod add_remove;
 pub mod addresses;
-pub mod migrate;
+mod migrate;
 pub mod shared_nic;
 
-pub use add_remove::{Goal, Planned, connected, goal, limits, options, plan, refuse_faults};
+pub use add_remove::{Goal, Planned, goal, plan};

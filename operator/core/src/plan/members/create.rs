@@ -48,7 +48,7 @@ pub fn plan(
         votes: first.node.votes.unwrap_or(1).max(lent),
         addresses: take_addresses(desired, *first, &links, &mut owners)?,
     };
-    let stage = stage(desired, observed, (*first, entry, links))?;
+    let stage = stage(desired, observed, *first, entry, links)?;
     let summary = format!("Create the cluster {} on {}", desired.name, first.node.host);
     Ok(Plan::proposed(None, desired.generation, summary, vec![stage]))
 }
@@ -88,7 +88,9 @@ fn take_addresses(
 fn stage(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    (first, entry, links): (Member<'_>, NodeEntry, BTreeMap<LinkNumber, LinkOptions>),
+    first: Member<'_>,
+    entry: NodeEntry,
+    links: BTreeMap<LinkNumber, LinkOptions>,
 ) -> Result<Stage, Obstacle> {
     let version = first_free(observed)?;
     let (host, id): (_, NodeId) = (first.node.host.clone(), entry.id);

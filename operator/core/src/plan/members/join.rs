@@ -7,46 +7,40 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::preflight;
-use super::votes;
 use crate::change::{Action, Plan, Proposed, Tombstone};
 use crate::conf::{NodeEntry, edit};
 use crate::desired::{DesiredCluster, DesiredNode};
-use crate::ids::{HostName, NodeId};
-use crate::observed::{HostView, ObservedCluster};
-use crate::plan::baseline::{Baseline, Member, present};
+use crate::ids::NodeId;
+use crate::plan::baseline::{Baseline, Member, present, sealing_key};
 use crate::plan::builder::PlanBuilder;
-use crate::plan::links;
+use crate::plan::context::PlanContext;
 use crate::plan::links::addresses::{self, Owners};
-use crate::plan::qdevice;
 use crate::plan::report::{Blocker, Obstacle};
 use crate::plan::settings::authkey;
+use crate::plan::{qdevice, quorum_options, vote_steps};
 use crate::quorum;
 
 /// Plans the join of a node that is not in the current nodelist.
-pub fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-    node: &DesiredNode,
-) -> Result<Plan<Proposed>, Obstacle> {
+pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Proposed>, Obstacle> {
+    let PlanContext { desired, observed, baseline } = context;
     let joiner = present(node, observed)?;
-    let entry = entry(desired, (baseline, observed), joiner)?;
+    let entry = entry(context, joiner)?;
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
-    links::refuse_faults(baseline, &baseline.config.links())?;
-    votes::refuse_options(desired, baseline)?;
+    baseline.refuse_link_faults(&baseline.config.links())?;
+    quorum_options::refuse(context)?;
 
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let mut builder = PlanBuilder::new(context)?;
     let (name, host, id) = (entry.name.clone(), node.host.clone(), entry.id);
-    qdevice::suspend(&mut builder, observed)?;
+    qdevice::suspend(&mut builder)?;
     sweep(&mut builder, baseline, node);
-    send_authkey(&mut builder, baseline, (joiner, recipient));
+    send_authkey(&mut builder, baseline, joiner, recipient);
     let lent = lend(&mut builder, &entry)?;
     let connected = baseline.config.links();
     let summary = format!("Add {name} to the nodelist as node {id}");
     builder.write(summary, &connected, |document| edit::add_node(document, &entry))?;
-    builder.start(format!("Start corosync and pmxcfs on {host}"), (id, host.clone()));
+    builder.start(format!("Start corosync and pmxcfs on {host}"), id, host.clone());
     take_back(&mut builder, baseline, lent)?;
-    qdevice::restore(&mut builder, desired, observed)?;
+    qdevice::restore(&mut builder)?;
     Ok(builder.finish(format!("Join {host} to the cluster {}", desired.name)))
 }
 
@@ -57,24 +51,28 @@ pub fn summary(node: &DesiredNode) -> String {
 
 /// Plans the start of a node that is in the nodelist but has no cluster state yet.
 pub fn resume(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    (baseline, id, joiner): (&Baseline<'_>, NodeId, Member<'_>),
+    context: PlanContext<'_>,
+    id: NodeId,
+    joiner: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    preflight::refuse(&preflight::of_joiner(&joiner, baseline.members.values()))?;
+    let PlanContext { desired, baseline, .. } = context;
+    preflight::refuse(&preflight::of_joiner(
+        &joiner,
+        baseline.members().map(|(_, member)| member),
+    ))?;
     let recipient = sealing_key(&joiner.node.host, Some(joiner.view))?;
-    links::refuse_faults(baseline, &baseline.config.links())?;
-    votes::refuse_options(desired, baseline)?;
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
-    qdevice::suspend(&mut builder, observed)?;
+    baseline.refuse_link_faults(&baseline.config.links())?;
+    quorum_options::refuse(context)?;
+    let mut builder = PlanBuilder::new(context)?;
+    qdevice::suspend(&mut builder)?;
     // A rollback removes the node from the nodelist, and only one vote may change at a time.
-    votes::lower_to_one(&mut builder, id)?;
+    vote_steps::lower_to_one(&mut builder, id)?;
     let host = joiner.node.host.clone();
-    send_authkey(&mut builder, baseline, (joiner, recipient));
+    send_authkey(&mut builder, baseline, joiner, recipient);
     let summary = format!("Start corosync and pmxcfs on {host}, already listed as node {id}");
-    builder.start_listed(summary, (id, host.clone()))?;
+    builder.start_listed(summary, id, host.clone())?;
     take_back(&mut builder, baseline, 0)?;
-    qdevice::restore(&mut builder, desired, observed)?;
+    qdevice::restore(&mut builder)?;
     Ok(builder
         .finish(format!("Join {host} to the cluster {} (already in the nodelist)", desired.name)))
 }
@@ -104,27 +102,16 @@ pub fn node_id(
     lowest.ok_or_else(|| Obstacle::new(Blocker::NodeIdTaken, "there is no free node ID"))
 }
 
-/// Returns the public key with which secrets for a host are encrypted.
-pub fn sealing_key(host: &HostName, view: Option<&HostView>) -> Result<String, Obstacle> {
-    view.and_then(|view| view.sealing_key.clone()).ok_or_else(|| {
-        let message = format!(
-            "{host} has not yet published the public key that is needed to send it secrets"
-        );
-        Obstacle::new(Blocker::SealingKeyMissing, message)
-    })
-}
-
 /// Checks the join requirements and returns the joiner's nodelist entry. A node joins with at most
 /// one vote, and later changes add the rest.
 fn entry(
-    desired: &DesiredCluster,
-    (baseline, observed): (&Baseline<'_>, &ObservedCluster),
+    PlanContext { desired, observed, baseline }: PlanContext<'_>,
     joiner: Member<'_>,
 ) -> Result<NodeEntry, Obstacle> {
-    let mut faults = preflight::of_joiner(&joiner, baseline.members.values());
+    let mut faults = preflight::of_joiner(&joiner, baseline.members().map(|(_, member)| member));
     // The ID of a removed node is never reused, because its old machine may come back with it.
     let retired = observed.tombstones().map(|tombstone| tombstone.node_id);
-    let taken: Vec<_> = baseline.members.keys().copied().chain(retired).collect();
+    let taken: Vec<_> = baseline.members().map(|(id, _)| *id).chain(retired).collect();
     let mut owners = Owners::of(&baseline.config);
     let mut addresses = BTreeMap::new();
     for link in baseline.config.links() {
@@ -158,11 +145,11 @@ fn sweep(builder: &mut PlanBuilder<'_>, baseline: &Baseline<'_>, node: &DesiredN
 fn send_authkey(
     builder: &mut PlanBuilder<'_>,
     baseline: &Baseline<'_>,
-    (joiner, recipient): (Member<'_>, String),
+    joiner: Member<'_>,
+    recipient: String,
 ) {
     let to = joiner.node.host.clone();
-    let Some(sender) = baseline.members.values().next().map(|member| member.node.host.clone())
-    else {
+    let Some(sender) = baseline.members().next().map(|(_, member)| member.node.host.clone()) else {
         return;
     };
     let summary = format!("Send the encrypted authkey from {sender} to {to}");
@@ -178,13 +165,13 @@ fn send_authkey(
 fn lend(builder: &mut PlanBuilder<'_>, entry: &NodeEntry) -> Result<u32, Obstacle> {
     let mut lent = 0;
     loop {
-        let now = votes::of(builder.config());
+        let now = builder.config().node_votes();
         let mut then = now.clone();
         then.insert(entry.id, entry.votes);
         if quorum::staying_are_quorate(&now, &then) {
             return Ok(lent);
         }
-        votes::step(builder, votes::lowest(&now), votes::Step::Lend)?;
+        vote_steps::step(builder, vote_steps::lowest(&now), vote_steps::Step::Lend)?;
         lent += 1;
     }
 }
@@ -195,15 +182,16 @@ fn take_back(
     baseline: &Baseline<'_>,
     lent: u32,
 ) -> Result<(), Obstacle> {
-    let before = votes::of(&baseline.config);
-    let Some((id, member)) = baseline.members.iter().next() else {
+    let before = baseline.config.node_votes();
+    let Some((id, member)) = baseline.members().next() else {
         return Ok(());
     };
     let had = before.get(id).copied().unwrap_or(0);
-    let at_formation =
-        u32::from(baseline.members.len() == 1 && had == 2 && member.node.votes.unwrap_or(1) < 2);
+    let at_formation = u32::from(
+        baseline.members().count() == 1 && had == 2 && member.node.votes.unwrap_or(1) < 2,
+    );
     for _ in 0..lent + at_formation {
-        votes::step(builder, Some(*id), votes::Step::TakeBack)?;
+        vote_steps::step(builder, Some(*id), vote_steps::Step::TakeBack)?;
     }
     Ok(())
 }

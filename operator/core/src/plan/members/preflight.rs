@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 
 use super::name_resolution::foreign_address;
-use crate::change::{Action, Course, Plan, Proposed, Risk, Stage};
+use crate::change::{Action, Plan, Proposed, Stage};
 use crate::desired::DesiredCluster;
 use crate::ha::HaState;
 use crate::ids::{HostName, NodeId};
@@ -60,7 +60,7 @@ pub fn of_founders(founders: &[Member<'_>]) -> Vec<Obstacle> {
 /// Refuses a reload while members run different corosync versions, as during a rolling upgrade.
 /// Quorum recovery is exempt.
 pub fn refuse_mixed(baseline: &Baseline<'_>, plan: &Plan<Proposed>) -> Result<(), Obstacle> {
-    let reloads = |stage: &Stage| stage.course == Course::Write && stage.risk != Risk::Recovery;
+    let reloads = |stage: &Stage| stage.kind().is_ordinary_reload();
     // A member that stops before the first reload does not count, so it can be removed.
     let reloading = |id: &NodeId| {
         plan.stages.iter().any(|stage| reloads(stage) && stage.group.contains_key(id))

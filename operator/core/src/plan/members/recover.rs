@@ -12,55 +12,41 @@
 //! corosync starts (ADR 0009). Otherwise several of them could form a quorum with their old
 //! nodelist.
 
-use super::votes;
-use crate::change::{Plan, Proposed, Tombstone};
-use crate::desired::{DesiredCluster, DesiredNode};
+use crate::change::{Departure, Plan, Proposed, Tombstone};
 use crate::ids::{HostName, NodeId};
-use crate::observed::ObservedCluster;
-use crate::plan::baseline::{Baseline, Member};
+use crate::plan::baseline::{Baseline, Member, MemberState, host_list};
 use crate::plan::builder::PlanBuilder;
-use crate::plan::qdevice;
+use crate::plan::context::PlanContext;
 use crate::plan::report::{Blocker, Obstacle};
-use crate::plan::settings::authkey;
-use crate::plan::settings::transport;
+use crate::plan::settings::{authkey, transport};
+use crate::plan::{qdevice, quorum_options};
 use crate::qdevice::{DesiredDevice, DeviceWish, Voter, WitnessView};
 use crate::quorum::{expected, is_quorate};
 
-/// Whether quorum can only be regained by removing dead nodes. The running members are not quorate,
-/// have too few votes together, and all other listed nodes are dead. Any other loss of quorum is
-/// fixed by starting the stopped nodes. A leaving node that is alive keeps its vote until then.
-pub fn is_due(baseline: &Baseline<'_>) -> bool {
-    let are_left = !baseline.stopped.is_empty()
-        && baseline.stopped.iter().all(|id| baseline.is_dead(*id))
-        && baseline.unstarted.is_none();
-    let mut quorate = baseline.up().map(|(_, member)| member.view.quorate);
-    are_left
-        && !quorate.any(|quorate| quorate)
-        && !is_quorate(votes_of_side(baseline, false), all(baseline))
-}
-
-/// Plans the recovery.
-pub fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-) -> Result<Plan<Proposed>, Obstacle> {
+/// Plans the recovery of a cluster that [`Baseline::needs_recovery`].
+pub fn plan(context: PlanContext<'_>) -> Result<Plan<Proposed>, Obstacle> {
+    let baseline = context.baseline;
     refuse(baseline)?;
-    refuse_witness(desired, observed, baseline)?;
-    let of_living = votes_of_side(baseline, false);
+    refuse_witness(context)?;
+    let of_living = baseline.surviving_votes();
     let Some(of_living) = u32::try_from(of_living).ok().filter(|votes| *votes > 0) else {
         let message = if baseline.up().next().is_none() {
             "every member is declared dead, so none is left to recover the cluster".to_owned()
         } else {
-            format!("quorum cannot be recovered: no vote is left on {}", living(baseline))
+            format!("quorum cannot be recovered: no vote is left on {}", baseline.hosts_up())
         };
         return Obstacle::stop(Blocker::NoVotes, message);
     };
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
-    builder.lower(of_living, &baseline.stopped);
-    let gone: Vec<_> = dead(baseline).map(|(id, member)| tombstone(baseline, id, member)).collect();
+    let mut builder = PlanBuilder::new(context)?;
+    let dead = || baseline.in_state(MemberState::Dead);
+    builder.lower(of_living, &dead().map(|(id, _)| *id).collect());
+    let departure = Departure::Dead { authkey_generation: authkey::generation(baseline) };
+    let tombstone = |(id, Member { node, view }): (&NodeId, &Member<'_>)| {
+        Tombstone::new(node.name.clone(), *id, view.machine_id.clone(), departure)
+    };
+    let gone: Vec<_> = dead().map(tombstone).collect();
     builder.remove_dead(&gone)?;
-    qdevice::stop_after_removal(&mut builder, observed);
+    qdevice::stop(&mut builder);
     Ok(builder.finish(summary(baseline)))
 }
 
@@ -72,10 +58,10 @@ pub fn later() -> Vec<String> {
 /// Describes the recovery. Warns if dead nodes could form a second quorum, so that the
 /// administrator checks that they are powered off.
 fn summary(baseline: &Baseline<'_>) -> String {
-    let (living, dead) =
-        (living(baseline), crate::plan::hosts(dead(baseline).map(|(_, member)| member.node)));
-    let (all, theirs, of_device) =
-        (all(baseline), votes_of_side(baseline, true), votes::of_device(&baseline.config));
+    let living = baseline.hosts_up();
+    let dead = host_list(baseline.in_state(MemberState::Dead).map(|(_, member)| member.node));
+    let (all, of_device) = (baseline.expected_votes(), baseline.config.qdevice_votes());
+    let theirs = expected(&baseline.config.node_votes()) - baseline.surviving_votes();
     let warning = if is_quorate(theirs, all) {
         format!(
             ", whose {theirs} of {all} votes would form a second quorate cluster if they run \
@@ -94,26 +80,12 @@ fn summary(baseline: &Baseline<'_>) -> String {
     format!("Recover quorum on {living} without {dead}{warning}")
 }
 
-fn tombstone(
-    baseline: &Baseline<'_>,
-    node_id: NodeId,
-    Member { node, view }: Member<'_>,
-) -> Tombstone {
-    Tombstone {
-        name: node.name.clone(),
-        node_id,
-        machine_id: view.machine_id.clone(),
-        keeps_key: Some(authkey::generation(baseline)),
-        lives_alone: false,
-    }
-}
-
 /// Refuses a recovery with quorum options that would stay active, without knet, or with drifted
 /// members.
 fn refuse(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     let is_pair = baseline.config.nodes.len() == 2;
     let is_removed = |name: &[u8]| name == b"device" || name == b"two_node" && is_pair;
-    if let Some(option) = votes::option(baseline, is_removed) {
+    if let Some(option) = quorum_options::first_unknown(baseline, is_removed) {
         let message = format!(
             "quorum is lost, and `quorum.{option}` in corosync.conf changes how votes are \
              counted; recover by hand (`pvecm expected`) and remove the option"
@@ -140,13 +112,10 @@ fn refuse(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
 /// Refuses a recovery while the witness may vote. An unreachable witness may be in the partition of
 /// the nodes declared dead, and make them quorate. A reachable witness may be all that the
 /// survivors lack. An unmanaged QDevice cannot be checked.
-fn refuse_witness(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-) -> Result<(), Obstacle> {
-    let Some((witness, view)) = witness(desired, observed, baseline) else { return Ok(()) };
-    let living = living(baseline);
+fn refuse_witness(context: PlanContext<'_>) -> Result<(), Obstacle> {
+    let baseline = context.baseline;
+    let Some((witness, view)) = witness(context) else { return Ok(()) };
+    let living = baseline.hosts_up();
     if !view.connected && view.absence.is_none() {
         let message = format!(
             "the witness {witness} is unreachable and may be voting for the other nodes; bring it \
@@ -154,10 +123,10 @@ fn refuse_witness(
         );
         return Obstacle::stop(Blocker::HostNotConnected, message);
     }
-    let with_it = votes_of_side(baseline, false) + votes::of_device(&baseline.config);
+    let with_it = baseline.surviving_votes() + baseline.config.qdevice_votes();
     // A change may have ended between writing the QDevice to corosync.conf and enabling its daemon.
     let asks_for_vote = baseline.up().any(|(_, member)| member.view.device.enabled);
-    if view.connected && asks_for_vote && is_quorate(with_it, all(baseline)) {
+    if view.connected && asks_for_vote && is_quorate(with_it, baseline.expected_votes()) {
         let message = format!(
             "{living} only lack the vote of {witness}, which is reachable; check that \
              corosync-qnetd runs there, and that corosync-qdevice on {living} reaches it on port \
@@ -169,11 +138,8 @@ fn refuse_witness(
 }
 
 /// Returns the operator-managed QNetd host (witness) that the current QDevice points to.
-fn witness<'a>(
-    desired: &'a DesiredCluster,
-    observed: &'a ObservedCluster,
-    baseline: &Baseline<'_>,
-) -> Option<(&'a HostName, &'a WitnessView)> {
+fn witness(context: PlanContext<'_>) -> Option<(&HostName, &WitnessView)> {
+    let PlanContext { desired, observed, baseline } = context;
     let address = baseline.config.quorum.device.as_ref()?.host.as_ref()?.parse().ok()?;
     let Some(DeviceWish::Present(DesiredDevice { voter, .. })) = &desired.device else {
         return None;
@@ -181,24 +147,4 @@ fn witness<'a>(
     let Voter::Managed { witness, .. } = voter else { return None };
     let view = observed.witness.as_ref().filter(|view| view.addresses.contains(&address));
     Some((witness, view?))
-}
-
-fn dead<'g>(baseline: &'g Baseline<'_>) -> impl Iterator<Item = (NodeId, Member<'g>)> {
-    baseline.stopped.iter().filter_map(|id| Some((*id, *baseline.members.get(id)?)))
-}
-
-fn living(baseline: &Baseline<'_>) -> String {
-    crate::plan::hosts(baseline.up().map(|(_, member)| -> &DesiredNode { member.node }))
-}
-
-/// Returns the total votes of all dead nodes, or of the others.
-fn votes_of_side(baseline: &Baseline<'_>, by_dead: bool) -> u64 {
-    let mut votes = votes::of(&baseline.config);
-    votes.retain(|id, _| baseline.stopped.contains(id) == by_dead);
-    expected(&votes)
-}
-
-/// Returns the expected votes, including the QDevice's.
-fn all(baseline: &Baseline<'_>) -> u64 {
-    expected(&votes::of(&baseline.config)) + votes::of_device(&baseline.config)
 }

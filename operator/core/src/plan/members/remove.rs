@@ -12,17 +12,16 @@
 use std::collections::BTreeSet;
 
 use super::preflight::guests_unknown;
-use super::votes;
-use crate::change::{Action, Plan, Proposed, Risk, Tombstone};
+use crate::change::{Action, Departure, Plan, Proposed, Risk, Tombstone};
 use crate::desired::{DesiredCluster, Removal};
 use crate::ids::{HostName, NodeId};
 use crate::observed::{HostView, ObservedCluster};
-use crate::plan::baseline::{Baseline, Member};
+use crate::plan::baseline::{Baseline, Member, MemberState, host_list};
 use crate::plan::builder::PlanBuilder;
-use crate::plan::ha;
-use crate::plan::qdevice;
+use crate::plan::context::PlanContext;
 use crate::plan::report::{Blocker, Obstacle};
 use crate::plan::settings::authkey;
+use crate::plan::{ha, qdevice, quorum_options, vote_steps};
 use crate::references::{Reference, ReferenceKind};
 use crate::removed_nodes::{lacks_inventory, was_dead, was_removed_by_operator};
 use crate::separation::{goes_along, own_ids, separates};
@@ -30,36 +29,33 @@ use crate::separation::{goes_along, own_ids, separates};
 /// Whether a removal comes next. An interrupted join is finished first, because its vote is already
 /// missing. If a second vote is missing too, [`refuse`] reports that.
 pub fn is_due(baseline: &Baseline<'_>) -> bool {
-    !baseline.leaving.is_empty() && (baseline.unstarted.is_none() || !baseline.stopped.is_empty())
+    baseline.stopped().next().is_some()
+        || baseline.has(MemberState::Leaving) && !baseline.has(MemberState::NotStarted)
 }
 
 /// Describes the pending removals for the report. A plan's summary starts with the same words.
 pub fn later(baseline: &Baseline<'_>, now: Option<NodeId>) -> Vec<String> {
-    let others = baseline.leaving.iter().rev().filter(|id| Some(**id) != now);
-    let members = others.filter_map(|id| baseline.members.get(id));
-    members.map(|member| format!("Remove {} from the cluster", member.node.host)).collect()
+    let others = baseline.leaving().rev().filter(|(id, _)| Some(**id) != now);
+    others.map(|(_, member)| format!("Remove {} from the cluster", member.node.host)).collect()
 }
 
 /// Returns the node to remove next. A stopped node goes first, because its vote is already missing.
 /// Otherwise the highest ID goes, because the lowest IDs write corosync.conf and lead rollbacks.
-pub fn next(baseline: &Baseline<'_>) -> Option<NodeId> {
-    baseline.stopped.first().or(baseline.leaving.last()).copied()
+pub fn next<'a>(baseline: &Baseline<'a>) -> Option<(NodeId, Member<'a>)> {
+    let next = baseline.stopped().next().or_else(|| baseline.leaving().next_back());
+    next.map(|(id, member)| (*id, *member))
 }
 
 /// Plans the removal of one member. Returns `None` if no member is leaving.
-pub fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-) -> Result<Option<Plan<Proposed>>, Obstacle> {
-    let leaver = next(baseline).and_then(|id| Some((id, *baseline.members.get(&id)?)));
-    let Some((id, Member { node, view })) = leaver else { return Ok(None) };
-    refuse(desired, baseline)?;
+pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle> {
+    let PlanContext { desired, observed, baseline } = context;
+    let Some((id, Member { node, view })) = next(baseline) else { return Ok(None) };
+    refuse(context)?;
     if lacks_inventory(view, observed) {
         return Err(guests_unknown(&node.host, view));
     }
-    if baseline.members.len() == 1 {
-        return dissolve(desired, observed, baseline, Member { node, view }).map(Some);
+    if baseline.members().count() == 1 {
+        return dissolve(context, Member { node, view }).map(Some);
     }
     let alone = separates(desired, node, observed);
     let cleaned = cleaned(desired, view);
@@ -67,42 +63,39 @@ pub fn plan(
     refuse_settings(&node.host, view, alone.is_some())?;
     refuse_shared(&node.host, view, alone.as_ref())?;
 
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let mut builder = PlanBuilder::new(context)?;
     let is_dead = view.declared_dead().is_some();
     let with_device = is_dead && qdevice::is_removed_with_dead_nodes(&builder, &node.host)?;
     if with_device {
         // The QDevice only returns after the last dead node is removed, so check all of them first.
-        let dead = baseline.stopped.iter().filter_map(|id| baseline.members.get(id));
-        for Member { node, view } in dead {
+        for (_, Member { node, view }) in baseline.stopped() {
             refuse_references(&node.host, view, &self::cleaned(desired, view), false)?;
             refuse_settings(&node.host, view, false)?;
         }
     } else {
-        qdevice::suspend(&mut builder, observed)?;
+        qdevice::suspend(&mut builder)?;
     }
     let host = &node.host;
-    votes::lower_to_one(&mut builder, id)?;
+    vote_steps::lower_to_one(&mut builder, id)?;
     // No vote is ever missing if the node is removed together with the QDevice or `two_node`.
-    let lacks_vote = !with_device && !votes::is_two_node_with_one_dead(baseline);
-    let lent = if lacks_vote {
-        votes::lend_without(&mut builder, id)?
-    } else {
-        votes::TemporaryVotes::default()
-    };
+    let lacks_vote = !with_device && !quorum_options::is_two_node_with_one_dead(baseline);
+    let lent = lacks_vote.then(|| vote_steps::lend_without(&mut builder, id)).transpose()?;
     if !cleaned.is_empty() {
-        builder.clean((id, &node.name), cleaned);
+        builder.clean(id, &node.name, cleaned);
     }
-    let acts = !view.is_empty() && view.declared_dead().is_none();
+    let acts = !view.is_empty() && !is_dead;
     if acts {
         builder.stop(id, host, alone.clone());
     }
-    let machine_id = view.machine_id.clone();
-    let keeps_key = view.declared_dead().map(|_because| authkey::generation(baseline));
-    let (name, lives_alone) = (node.name.clone(), alone.is_some());
-    let tombstone = Tombstone { name, node_id: id, machine_id, keeps_key, lives_alone };
+    let departure = match (is_dead, &alone) {
+        (true, _) => Departure::Dead { authkey_generation: authkey::generation(baseline) },
+        (false, Some(_)) => Departure::Separated,
+        (false, None) => Departure::Removed,
+    };
+    let tombstone = Tombstone::new(node.name.clone(), id, view.machine_id.clone(), departure);
     if with_device {
         builder.remove_with_device(&tombstone)?;
-        qdevice::stop_after_removal(&mut builder, observed);
+        qdevice::stop(&mut builder);
     } else {
         builder.remove(&tombstone)?;
     }
@@ -114,10 +107,10 @@ pub fn plan(
     }
     // A single remaining node keeps its temporary vote. Removing it would briefly cost quorum (see
     // `votes`), it does no harm, and the next join needs it again.
-    if builder.config().nodes.len() > 1 {
-        votes::take_back(&mut builder, lent)?;
+    if let Some(lent) = lent.filter(|_| builder.config().nodes.len() > 1) {
+        vote_steps::take_back(&mut builder, lent)?;
     }
-    qdevice::restore(&mut builder, desired, observed)?;
+    qdevice::restore(&mut builder)?;
     // The controller counts failures by summary. A different summary keeps failures from before the
     // host was declared dead from delaying its removal.
     let dead = if is_dead { " (declared dead)" } else { "" };
@@ -141,31 +134,28 @@ fn separation_suffix(shared_storages: &BTreeSet<String>) -> String {
 
 /// Plans the dissolution of a cluster with one member left. No other node can be affected.
 fn dissolve(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
+    context: PlanContext<'_>,
     Member { node, view }: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
     if view.running_version.is_none() {
         let message = format!("corosync is not running on {}, the last member", node.host);
         return Obstacle::stop(Blocker::NotQuorate, message);
     }
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let mut builder = PlanBuilder::new(context)?;
     let shared = view.inventory().map(|known| known.shared_storages.clone()).unwrap_or_default();
     leave(&mut builder, &node.host, Some(&shared));
     let message =
-        format!("Dissolve the cluster {} and make {} standalone", desired.name, node.host);
+        format!("Dissolve the cluster {} and make {} standalone", context.desired.name, node.host);
     Ok(builder.finish(message))
 }
 
 /// Plans the rest of a removal that ended after the nodelist changed, because it was a manual edit
 /// or the host failed.
 pub fn finish_removal(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
+    context: PlanContext<'_>,
     Member { node, view }: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
+    let PlanContext { desired, observed, .. } = context;
     if lacks_inventory(view, observed) {
         return Err(guests_unknown(&node.host, view));
     }
@@ -174,7 +164,7 @@ pub fn finish_removal(
         refuse_references(&node.host, view, &BTreeSet::new(), alone.is_some())?;
     }
     refuse_shared(&node.host, view, alone.as_ref())?;
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let mut builder = PlanBuilder::new(context)?;
     leave(&mut builder, &node.host, alone.as_ref());
     // The removal may have ended before it revoked the node's keys. This comes last, because a
     // failure to clean up must not keep the host from leaving.
@@ -195,7 +185,7 @@ pub fn finish_removal(
 /// Returns `None` for a host that was removed as dead.
 fn own_tombstone<'a>(view: &HostView, observed: &'a ObservedCluster) -> Option<&'a Tombstone> {
     let own = own_ids(view);
-    let mut living = observed.tombstones().filter(|gone| gone.keeps_key.is_none());
+    let mut living = observed.tombstones().filter(|gone| !gone.departure().is_dead());
     living.find(|gone| gone.name.as_str() == view.hostname && own.contains(&gone.node_id))
 }
 
@@ -317,21 +307,20 @@ fn truncated_list(names: &[String]) -> String {
     some.join(", ")
 }
 
-fn refuse(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<(), Obstacle> {
-    votes::refuse_options(desired, baseline)?;
-    if baseline.leaving.len() == baseline.members.len() && !desired.dissolves {
+fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
+    let PlanContext { desired, baseline, .. } = context;
+    quorum_options::refuse(context)?;
+    if baseline.leaving().count() == baseline.members().count() && !desired.dissolves {
         let message =
             "the spec keeps none of the current members; keep one until a new node has joined";
         return Obstacle::stop(Blocker::NobodyStays, message);
     }
-    let stopped = baseline.stopped.iter().filter_map(|id| baseline.members.get(id));
-    let missing = stopped.chain(baseline.unstarted.as_ref().map(|(_, member)| member));
-    let missing: Vec<_> = missing.collect();
+    let missing = baseline.stopped().chain(baseline.in_state(MemberState::NotStarted));
+    let missing: Vec<_> = missing.map(|(_, member)| member.node).collect();
     // Removing a dead node costs no vote, however many of them are listed. A reinstalled node
     // starts after they are removed.
-    let are_dead = baseline.stopped.iter().all(|id| baseline.is_dead(*id));
-    if missing.len() > 1 && !are_dead {
-        let hosts = crate::plan::hosts(missing.into_iter().map(|member| member.node));
+    if missing.len() > 1 && baseline.has(MemberState::Stopped) {
+        let hosts = host_list(missing.into_iter());
         let message = format!(
             "a member cannot be removed while {hosts} are in the nodelist but not running; start \
              all except one leaving node, or declare lost hosts dead (`kubectl pvecm host dead`)"

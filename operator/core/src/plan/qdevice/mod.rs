@@ -10,17 +10,16 @@ mod source;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::baseline::Baseline;
+use super::baseline::{Baseline, sealing_key};
 use super::builder::PlanBuilder;
+use super::context::PlanContext;
 use super::managed_keys::ManagedKeys;
-use super::members::join::sealing_key;
-use super::members::votes;
+use super::quorum_options;
 use super::report::{Blocker, Obstacle};
 use crate::change::{Action, Plan, Proposed};
 use crate::conf::{Config, Node, QuorumDevice, edit};
 use crate::desired::DesiredCluster;
 use crate::ids::HostName;
-use crate::observed::ObservedCluster;
 use crate::qdevice::{
     AlgorithmWish, Authority, CertificateView, DesiredDevice, DeviceView, DeviceWish, Voter,
 };
@@ -48,13 +47,10 @@ pub(super) struct DesiredQdevice<'a> {
 }
 
 /// Returns the pending change, or `None` if the QDevice matches the spec or is unmanaged.
-pub(super) fn goal<'a>(
-    desired: &'a DesiredCluster,
-    observed: &'a ObservedCluster,
-    baseline: &Baseline<'_>,
-) -> Option<Goal<'a>> {
+pub(super) fn goal(context: PlanContext<'_>) -> Option<Goal<'_>> {
+    let PlanContext { desired, baseline, .. } = context;
     let setting = desired.device.as_ref()?;
-    let wanted = match wanted(setting, desired, (observed, &baseline.config)) {
+    let wanted = match wanted(context, &baseline.config) {
         Err(obstacle) => return Some(Goal::Unclear(obstacle)),
         Ok(None) => {
             let is_left =
@@ -93,13 +89,12 @@ impl Goal<'_> {
 }
 
 /// Returns the QDevice keys that differ from the spec. Errors are left to the plan to report.
-pub(super) fn differing_keys(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-) -> ManagedKeys {
-    let Some(setting) = &desired.device else { return ManagedKeys::new() };
-    let Ok(wanted) = wanted(setting, desired, (observed, &baseline.config)) else {
+pub(super) fn differing_keys(context: PlanContext<'_>) -> ManagedKeys {
+    let PlanContext { desired, baseline, .. } = context;
+    if desired.device.is_none() {
+        return ManagedKeys::new();
+    }
+    let Ok(wanted) = wanted(context, &baseline.config) else {
         return ManagedKeys::new();
     };
     let pairs = |device: Option<&QuorumDevice>| {
@@ -114,31 +109,23 @@ pub(super) fn differing_keys(
 }
 
 /// Plans the change.
-pub(super) fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-    goal: &Goal<'_>,
-) -> Result<Plan<Proposed>, Obstacle> {
-    votes::refuse_options(desired, baseline)?;
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+pub(super) fn plan(context: PlanContext<'_>, goal: &Goal<'_>) -> Result<Plan<Proposed>, Obstacle> {
+    quorum_options::refuse(context)?;
+    let mut builder = PlanBuilder::new(context)?;
     match goal {
         Goal::Off => {
-            tear_down(&mut builder, observed)?;
-            archive_certificates(&mut builder, desired, observed);
+            tear_down(&mut builder)?;
+            archive_certificates(&mut builder);
         }
-        Goal::On(wanted) => set_up(&mut builder, wanted, observed)?,
+        Goal::On(wanted) => set_up(&mut builder, wanted)?,
         Goal::Unclear(obstacle) => return Err(obstacle.clone()),
     }
-    let members = super::hosts(baseline.up().map(|(_, member)| member.node));
+    let members = context.baseline.hosts_up();
     Ok(builder.finish(format!("{} (on {members})", goal.summary())))
 }
 
 /// Adds stages that remove the QDevice, so that the rest of the plan only deals with node votes.
-pub(super) fn suspend(
-    builder: &mut PlanBuilder<'_>,
-    observed: &ObservedCluster,
-) -> Result<(), Obstacle> {
+pub(super) fn suspend(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
     if builder.config().quorum.device.is_none() {
         return Ok(());
     }
@@ -148,7 +135,7 @@ pub(super) fn suspend(
                        reinstalled node, power it off and run `kubectl pvecm host replace`)";
         return Obstacle::stop(Blocker::NotQuorate, message);
     }
-    tear_down(builder, observed)
+    tear_down(builder)
 }
 
 /// Whether a dead node can only be removed together with the QDevice. That is the case if the
@@ -163,7 +150,7 @@ pub(super) fn is_removed_with_dead_nodes(
     if nodes_are_enough(builder) {
         return Ok(false);
     }
-    let of_nodes = expected(&votes::of(builder.config()));
+    let of_nodes = expected(&builder.config().node_votes());
     let running = u64::try_from(builder.group().len()).unwrap_or(u64::MAX);
     let left = of_nodes.saturating_sub(1);
     if !parts_meet((of_nodes, device.votes_of(of_nodes)), left, running) {
@@ -187,31 +174,25 @@ pub(super) fn is_removed_with_dead_nodes(
 
 /// Whether the running nodes have quorum while the QDevice's votes are expected but missing.
 fn nodes_are_enough(builder: &PlanBuilder<'_>) -> bool {
-    let votes = votes::of(builder.config());
+    let votes = builder.config().node_votes();
     let up = votes.iter().filter(|(id, _)| builder.group().contains_key(id));
     let present = up.map(|(_, votes)| u64::from(*votes)).sum();
-    is_quorate(present, expected(&votes) + votes::of_device(builder.config()))
+    is_quorate(present, expected(&votes) + builder.config().qdevice_votes())
 }
 
 /// Adds the stages that restore the QDevice at the end of a plan, if the spec has one. A later plan
 /// does this instead if the witness is not ready, or if other nodes are still to join or leave.
-pub(super) fn restore(
-    builder: &mut PlanBuilder<'_>,
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-) -> Result<(), Obstacle> {
-    let Some(setting) = &desired.device else { return Ok(()) };
+pub(super) fn restore(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
+    let context = builder.context();
     let listed: BTreeSet<_> = builder.config().nodes.iter().map(|node| &node.name).collect();
     let is_missing = |node: &Node| !builder.group().contains_key(&node.id);
-    if listed != desired.nodes.iter().map(|node| &node.name).collect()
+    if listed != context.desired.nodes.iter().map(|node| &node.name).collect()
         || builder.config().nodes.iter().any(is_missing)
     {
         return Ok(());
     }
-    match wanted(setting, desired, (observed, builder.config())) {
-        Ok(Some(wanted)) if wanted.check_ready(builder, observed).is_ok() => {
-            set_up(builder, &wanted, observed)
-        }
+    match wanted(context, builder.config()) {
+        Ok(Some(wanted)) if wanted.check_ready(builder).is_ok() => set_up(builder, &wanted),
         Ok(_) | Err(_) => Ok(()),
     }
 }
@@ -243,11 +224,10 @@ pub(super) fn remarks(desired: &DesiredCluster) -> Vec<String> {
 
 /// Returns the QDevice that the spec asks for with these nodes.
 fn wanted<'a>(
-    setting: &'a DeviceWish,
-    desired: &DesiredCluster,
-    (observed, config): (&'a ObservedCluster, &Config),
+    PlanContext { desired, observed, .. }: PlanContext<'a>,
+    config: &Config,
 ) -> Result<Option<DesiredQdevice<'a>>, Obstacle> {
-    let DeviceWish::Present(device) = setting else { return Ok(None) };
+    let Some(DeviceWish::Present(device)) = &desired.device else { return Ok(None) };
     let Some(entry) = entry(device.algorithm, desired, config)? else { return Ok(None) };
     let (source, address) = Source::of(&device.voter, desired, observed)?;
     let entry = QuorumDevice { host: Some(address.to_string()), ..entry };
@@ -313,17 +293,13 @@ enum CertificateProgress {
 impl DesiredQdevice<'_> {
     /// Checks that the QDevice will vote once it is configured. A Secret is not needed if all nodes
     /// already use its certificate, so it may be deleted afterwards.
-    fn check_ready(
-        &self,
-        builder: &PlanBuilder<'_>,
-        observed: &ObservedCluster,
-    ) -> Result<Option<&Authority>, Obstacle> {
+    fn check_ready(&self, builder: &PlanBuilder<'_>) -> Result<Option<&Authority>, Obstacle> {
         let is_same = |before: &QuorumDevice| before.host == self.entry.host;
         let has_one =
             |device: &DeviceView| self.certificate_of(device) == CertificateProgress::InUse;
         let goes_on = matches!(self.source, Source::Secret { .. })
             && builder.device_before().is_some_and(is_same)
-            && members(builder, observed).iter().all(|(_, device)| has_one(device));
+            && members(builder).iter().all(|(_, device)| has_one(device));
         match self.source.is_ready() {
             Ok(authority) => Ok(Some(authority)),
             Err(_) if goes_on => Ok(None),
@@ -350,13 +326,9 @@ impl DesiredQdevice<'_> {
 }
 
 /// Adds the stages that set up the QDevice, from any state.
-fn set_up(
-    builder: &mut PlanBuilder<'_>,
-    wanted: &DesiredQdevice<'_>,
-    observed: &ObservedCluster,
-) -> Result<(), Obstacle> {
-    let authority = wanted.check_ready(builder, observed)?;
-    let members = members(builder, observed);
+fn set_up(builder: &mut PlanBuilder<'_>, wanted: &DesiredQdevice<'_>) -> Result<(), Obstacle> {
+    let authority = wanted.check_ready(builder)?;
+    let members = members(builder);
     let hosts_in = |want: CertificateProgress| {
         let those = members.iter().filter(|(_, device)| wanted.certificate_of(device) == want);
         those.map(|(host, _)| host.clone()).collect::<Vec<_>>()
@@ -370,7 +342,7 @@ fn set_up(
         hosts_in(CertificateProgress::Missing)
     };
     if let Some(authority) = authority.filter(|_| !requesting.is_empty()) {
-        certify(builder, (wanted, authority), (&requesting, observed))?;
+        certify(builder, wanted, authority, &requesting)?;
     }
     let written = builder.config().quorum.device.as_ref() == Some(&wanted.entry);
     let starting: Vec<_> = if written {
@@ -379,7 +351,7 @@ fn set_up(
         let starts = |host: &&HostName| laid.contains(host) || off.clone().any(|off| off == *host);
         members.iter().map(|(host, _)| host).filter(starts).cloned().collect()
     } else {
-        stop(builder, observed);
+        stop(builder);
         let links = builder.links().clone();
         let summary =
             format!("Add the QDevice at {}: {}", wanted.address, algorithm_name(&wanted.entry));
@@ -397,8 +369,9 @@ fn set_up(
 /// Adds the stages that give each of these hosts a certificate.
 fn certify(
     builder: &mut PlanBuilder<'_>,
-    (wanted, authority): (&DesiredQdevice<'_>, &Authority),
-    (requesting, observed): (&[HostName], &ObservedCluster),
+    wanted: &DesiredQdevice<'_>,
+    authority: &Authority,
+    requesting: &[HostName],
 ) -> Result<(), Obstacle> {
     let DesiredQdevice { source, address, entry: _, generation } = wanted;
     let cluster = builder.config().cluster_name.clone();
@@ -413,6 +386,7 @@ fn certify(
             builder.local(summary, each(requesting, &Action::TakeCertificate {}));
         }
         Source::Secret { name, .. } => {
+            let observed = builder.context().observed;
             let import = |host: &HostName| {
                 let (cluster, authority) = (cluster.clone(), authority.clone());
                 let recipient = sealing_key(host, observed.hosts.get(host))?;
@@ -439,8 +413,8 @@ fn algorithm_name(entry: &QuorumDevice) -> String {
 }
 
 /// Adds the stages that remove the QDevice, from any state.
-fn tear_down(builder: &mut PlanBuilder<'_>, observed: &ObservedCluster) -> Result<(), Obstacle> {
-    stop(builder, observed);
+fn tear_down(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
+    stop(builder);
     if builder.config().quorum.device.is_some() {
         let links = builder.links().clone();
         builder.write(
@@ -452,17 +426,12 @@ fn tear_down(builder: &mut PlanBuilder<'_>, observed: &ObservedCluster) -> Resul
     Ok(())
 }
 
-/// Stops corosync-qdevice after another stage has removed the QDevice from the configuration.
-pub(super) fn stop_after_removal(builder: &mut PlanBuilder<'_>, observed: &ObservedCluster) {
-    stop(builder, observed);
-}
-
 /// Adds a stage that stops corosync-qdevice, unless the plan already has one.
-fn stop(builder: &mut PlanBuilder<'_>, observed: &ObservedCluster) {
+pub(super) fn stop(builder: &mut PlanBuilder<'_>) {
     if builder.has_action(&Action::StopDevice {}) {
         return;
     }
-    let members = members(builder, observed);
+    let members = members(builder);
     let running = members.iter().filter(|(_, device)| is_active(device));
     let running: Vec<_> = running.map(|(host, _)| host.clone()).collect();
     if !running.is_empty() {
@@ -472,15 +441,11 @@ fn stop(builder: &mut PlanBuilder<'_>, observed: &ObservedCluster) {
 }
 
 /// Archives keys and certificates, but only if the spec asks for no QDevice at all.
-fn archive_certificates(
-    builder: &mut PlanBuilder<'_>,
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-) {
-    if !desired.device.as_ref().is_some_and(is_absent) {
+fn archive_certificates(builder: &mut PlanBuilder<'_>) {
+    if !builder.context().desired.device.as_ref().is_some_and(is_absent) {
         return;
     }
-    let members = members(builder, observed);
+    let members = members(builder);
     let holding = members.iter().filter(|(_, device)| has_any(device));
     let holding: Vec<_> = holding.map(|(host, _)| host.clone()).collect();
     if !holding.is_empty() {
@@ -505,7 +470,8 @@ const fn has_any(device: &DeviceView) -> bool {
 }
 
 /// Returns the members after the last stage, with their QDevice reports.
-fn members(builder: &PlanBuilder<'_>, observed: &ObservedCluster) -> Vec<(HostName, DeviceView)> {
+fn members(builder: &PlanBuilder<'_>) -> Vec<(HostName, DeviceView)> {
+    let observed = builder.context().observed;
     let device = |host: &HostName| observed.hosts.get(host).map(|view| view.device.clone());
     let members = builder.group().values();
     members.map(|host| (host.clone(), device(host).unwrap_or_default())).collect()

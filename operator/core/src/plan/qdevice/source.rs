@@ -3,10 +3,11 @@
 use std::fmt;
 use std::net::IpAddr;
 
-use super::super::report::{Blocker, Obstacle};
 use crate::desired::DesiredCluster;
 use crate::ids::HostName;
 use crate::observed::ObservedCluster;
+use crate::plan::baseline::check_readable;
+use crate::plan::report::{Blocker, Obstacle};
 use crate::qdevice::{Authority, DeviceView, SecretView, Voter, WitnessView};
 
 /// The QNetd server and the source of its client certificates.
@@ -49,7 +50,7 @@ impl<'a> Source<'a> {
         match voter {
             Voter::Managed { witness, address } => {
                 let view = may_vote(witness, desired, observed)?;
-                Ok((Self::Witness(witness, view), reached_at((witness, *address), view)?))
+                Ok((Self::Witness(witness, view), reached_at(witness, *address, view)?))
             }
             Voter::External { address, secret } => {
                 let (view, address) = (observed.secret.as_ref(), *address);
@@ -117,7 +118,8 @@ fn may_vote<'a>(
 }
 
 fn reached_at(
-    (witness, stated): (&HostName, Option<IpAddr>),
+    witness: &HostName,
+    stated: Option<IpAddr>,
     view: &WitnessView,
 ) -> Result<IpAddr, Obstacle> {
     match (stated, &view.addresses[..]) {
@@ -147,7 +149,7 @@ fn reached_at(
 }
 
 fn serves<'a>(witness: &HostName, view: &'a WitnessView) -> Result<&'a Authority, Obstacle> {
-    crate::plan::baseline::membership::check_readable(witness, view.unreadable.as_deref())?;
+    check_readable(witness, view.unreadable.as_deref())?;
     if !view.connected {
         let message = format!("the agent on the witness {witness} is not connected");
         return Obstacle::stop(Blocker::HostNotConnected, message);

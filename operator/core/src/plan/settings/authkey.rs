@@ -6,34 +6,31 @@
 
 use std::collections::BTreeMap;
 
-use crate::change::{Action, Plan, Proposed};
+use crate::change::{Action, Departure, Plan, Proposed, Tombstone};
 use crate::conf::{Cipher, Hash};
-use crate::desired::DesiredCluster;
 use crate::ids::HostName;
-use crate::observed::ObservedCluster;
-use crate::plan::baseline::{Baseline, Member};
+use crate::plan::baseline::{Baseline, Member, sealing_key};
 use crate::plan::builder::PlanBuilder;
-use crate::plan::members::join::sealing_key;
+use crate::plan::context::PlanContext;
 use crate::plan::report::{Blocker, Obstacle};
 use crate::removed_nodes::is_key_lost;
 
 /// Returns the generation (rotation counter) of the current authkey. A host that only received the
 /// key may not know that number.
 pub fn generation(baseline: &Baseline<'_>) -> u32 {
-    let keys = baseline.members.values().filter_map(|member| member.view.authkey);
+    let keys = baseline.members().filter_map(|(_, member)| member.view.authkey);
     keys.map(|key| key.generation).max().unwrap_or(0)
 }
 
 /// Returns the generation to rotate to, if the spec asks for a newer one or a removed machine still
 /// has the current key.
-pub fn goal(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-) -> Option<u32> {
+pub fn goal(context: PlanContext<'_>) -> Option<u32> {
+    let PlanContext { desired, observed, baseline } = context;
     let now = generation(baseline);
     let tombstones = baseline.up().flat_map(|(_, member)| &member.view.tombstones);
-    let is_kept = tombstones.filter_map(|gone| gone.keeps_key).any(|kept| kept >= now);
+    let is_kept = tombstones.map(Tombstone::departure).any(
+        |gone| matches!(gone, Departure::Dead { authkey_generation } if authkey_generation >= now),
+    );
     let current = baseline.up().find_map(|(_, member)| member.view.authkey);
     let is_lost =
         current.is_some_and(|key| is_key_lost(observed, &baseline.config, key.fingerprint));
@@ -43,16 +40,13 @@ pub fn goal(
 }
 
 /// Refuses any change while authkeys differ, because the next reload would split the cluster.
-pub fn refuse_differing(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-) -> Result<(), Obstacle> {
+pub fn refuse_differing(context: PlanContext<'_>) -> Result<(), Obstacle> {
+    let PlanContext { desired, baseline, .. } = context;
     let now = baseline.config.crypto();
     let cipher = desired.totem.cipher.unwrap_or(now.cipher);
     let is_used = [now.cipher, cipher].iter().any(|cipher| *cipher != Cipher::None)
         || now.hash != Hash::None
-        || goal(desired, observed, baseline).is_some();
+        || goal(context).is_some();
     if !is_used || baseline.config.key_elsewhere {
         return Ok(());
     }
@@ -74,17 +68,13 @@ pub fn refuse_differing(
 }
 
 /// Plans the rotation.
-pub fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-    generation: u32,
-) -> Result<Plan<Proposed>, Obstacle> {
+pub fn plan(context: PlanContext<'_>, generation: u32) -> Result<Plan<Proposed>, Obstacle> {
+    let baseline = context.baseline;
     refuse_unknown(baseline)?;
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let mut builder = PlanBuilder::new(context)?;
     stage_key(&mut builder, baseline)?;
     let links = builder.links().clone();
-    let members = crate::plan::hosts(baseline.members.values().map(|member| member.node));
+    let members = baseline.member_hosts();
     let summary = format!("Switch to the new authkey on {members} at the same time");
     builder.exchange(summary, &links, generation)?;
     Ok(builder.finish(format!("Rotate the authkey to generation {generation} (on {members})")))
@@ -96,7 +86,8 @@ fn refuse_unknown(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
                        which is not managed";
         return Obstacle::stop(Blocker::AuthkeyElsewhere, message);
     }
-    match baseline.members.values().find(|member| member.view.authkey.is_none()) {
+    match baseline.members().map(|(_, member)| member).find(|member| member.view.authkey.is_none())
+    {
         Some(member) => {
             let host = &member.node.host;
             let message = format!("{host} has no authkey, or has not reported it yet");
@@ -109,7 +100,7 @@ fn refuse_unknown(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
 /// Adds a stage in which the member with the lowest ID generates the new authkey. The others
 /// receive it encrypted and store it next to the old one.
 fn stage_key(builder: &mut PlanBuilder<'_>, baseline: &Baseline<'_>) -> Result<(), Obstacle> {
-    let mut members = baseline.members.values();
+    let mut members = baseline.members().map(|(_, member)| member);
     let Some(maker) = members.next().map(|member| member.node.host.clone()) else {
         return Ok(());
     };

@@ -16,8 +16,9 @@ use crate::desired::DesiredCluster;
 use crate::ids::HostName;
 use crate::join_requirements::REPLICATION_SINCE;
 use crate::observed::{HostView, ObservedCluster};
-use crate::plan::baseline::{self, Baseline, Member};
+use crate::plan::baseline::{self, Baseline, Member, MemberState};
 use crate::plan::builder::PlanBuilder;
+use crate::plan::context::PlanContext;
 use crate::plan::report::{Blocker, Obstacle};
 
 /// Returns the lines that differ from the spec on some member, or that a member has not reported.
@@ -68,11 +69,10 @@ pub fn summary(goal: &BTreeSet<Traffic>) -> String {
 
 /// Plans the change.
 pub fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
+    context: PlanContext<'_>,
     goal: &BTreeSet<Traffic>,
 ) -> Result<Plan<Proposed>, Obstacle> {
+    let PlanContext { desired, baseline, .. } = context;
     refuse_ignored(desired, baseline)?;
     let view = agreed_file(baseline)?;
     let settings = desired.datacenter.iter().filter(|(traffic, _)| goal.contains(traffic));
@@ -89,19 +89,23 @@ pub fn plan(
     });
     let lines = lines.collect::<Result<Lines, _>>()?;
     let networks = lines.iter().filter_map(|(traffic, line)| Some((*traffic, (*line)?.network?)));
-    let members = || baseline.members.iter().filter(|(id, _)| !baseline.stopped.contains(id));
+    let members = || {
+        baseline
+            .members()
+            .filter(|(id, _)| !baseline.state(**id).is_some_and(MemberState::is_stopped))
+    };
     let faults: Vec<_> = networks
-        .flat_map(|network| {
-            faults(network, members().map(|(_, member)| (&member.node.host, member.view)))
+        .flat_map(|(traffic, network)| {
+            faults(traffic, network, members().map(|(_, member)| (&member.node.host, member.view)))
         })
         .collect();
     if !faults.is_empty() {
         return Obstacle::stop(Blocker::TransferNetworkUnfit, faults.join("; "));
     }
     let write = DatacenterWrite { parent: view.digest, lines };
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let mut builder = PlanBuilder::new(context)?;
     builder.datacenter(format!("Edit datacenter.cfg: {write}"), &write);
-    let members = crate::plan::hosts(baseline.up().map(|(_, member)| member.node));
+    let members = baseline.hosts_up();
     Ok(builder.finish(format!("Edit datacenter.cfg: {write} (on {members})")))
 }
 
@@ -137,7 +141,8 @@ fn not_understood<T>(traffic: Traffic, why: &str) -> Result<T, Obstacle> {
 
 /// Returns the reasons why these hosts cannot use a network for migration or replication.
 fn faults<'a>(
-    (traffic, network): (Traffic, IpNet),
+    traffic: Traffic,
+    network: IpNet,
     hosts: impl Iterator<Item = (&'a HostName, &'a HostView)>,
 ) -> Vec<String> {
     let key = traffic.key();
@@ -178,8 +183,8 @@ pub fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<Stri
         Some((*traffic, line.network?))
     };
     let networks = desired.datacenter.iter().filter_map(active);
-    let faults = networks.flat_map(|network| {
-        faults(network, views().filter(|(_, view)| view.running_version.is_some()))
+    let faults = networks.flat_map(|(traffic, network)| {
+        faults(traffic, network, views().filter(|(_, view)| view.running_version.is_some()))
     });
     faults.map(|fault| format!("{fault}: guests cannot be moved to or from there")).collect()
 }

@@ -12,12 +12,11 @@ use super::transport;
 use crate::change::{Plan, Proposed};
 use crate::conf::{Config, IP_VERSION, IpVersion, TRANSPORT, TotemOptions, Transport, edit};
 use crate::desired::DesiredCluster;
-use crate::observed::ObservedCluster;
 use crate::plan::baseline::Baseline;
 use crate::plan::builder::PlanBuilder;
-use crate::plan::links;
-use crate::plan::members::votes;
+use crate::plan::context::PlanContext;
 use crate::plan::qdevice;
+use crate::plan::quorum_options;
 use crate::plan::report::Obstacle;
 
 /// The values that corosync must start with, whether or not the file has them already.
@@ -95,28 +94,24 @@ fn moves_to(config: &Config, transport: Option<Transport>) -> Option<Transport> 
 }
 
 /// Plans the change.
-pub fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-    goal: Goal,
-) -> Result<Plan<Proposed>, Obstacle> {
+pub fn plan(context: PlanContext<'_>, goal: Goal) -> Result<Plan<Proposed>, Obstacle> {
+    let PlanContext { desired, baseline, .. } = context;
     // corosync-qdevice exits with corosync, and an unmanaged one would not be started again.
-    votes::refuse_options(desired, baseline)?;
-    links::refuse_faults(baseline, &baseline.config.links())?;
+    quorum_options::refuse(context)?;
+    baseline.refuse_link_faults(&baseline.config.links())?;
     let moves = moves_to(&baseline.config, goal.transport);
     if let Some(to) = moves {
         transport::refuse_unsupported(desired, baseline, to)?;
     }
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
-    qdevice::suspend(&mut builder, observed)?;
-    let members = crate::plan::hosts(baseline.members.values().map(|member| member.node));
+    let mut builder = PlanBuilder::new(context)?;
+    qdevice::suspend(&mut builder)?;
+    let members = baseline.member_hosts();
     let summary = format!("Stop corosync on {members}, then start it with {}", goal.description());
     builder.outage(summary, |document| {
         let document =
             moves.map_or_else(|| Ok(document.clone()), |to| edit::set_transport(document, to))?;
         edit::set_totem(&document, &goal.to_write())
     })?;
-    qdevice::restore(&mut builder, desired, observed)?;
+    qdevice::restore(&mut builder)?;
     Ok(builder.finish(format!("{} ({members})", goal.summary())))
 }

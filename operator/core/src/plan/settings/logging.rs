@@ -3,9 +3,9 @@
 use crate::change::{Plan, Proposed};
 use crate::conf::{LoggingOptions, edit};
 use crate::desired::DesiredCluster;
-use crate::observed::ObservedCluster;
 use crate::plan::baseline::Baseline;
 use crate::plan::builder::PlanBuilder;
+use crate::plan::context::PlanContext;
 use crate::plan::report::Obstacle;
 
 /// Returns the desired options that differ from the file.
@@ -19,17 +19,12 @@ pub fn summary(goal: LoggingOptions) -> String {
 }
 
 /// Plans the change.
-pub fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-    goal: LoggingOptions,
-) -> Result<Plan<Proposed>, Obstacle> {
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+pub fn plan(context: PlanContext<'_>, goal: LoggingOptions) -> Result<Plan<Proposed>, Obstacle> {
+    let mut builder = PlanBuilder::new(context)?;
     let links = builder.links().clone();
     builder.write(format!("Set logging: {goal}"), &links, |document| {
         edit::set_logging(document, &goal)
     })?;
-    let members = crate::plan::hosts(baseline.up().map(|(_, member)| member.node));
+    let members = context.baseline.hosts_up();
     Ok(builder.finish(format!("Set logging: {goal} (on {members})")))
 }

@@ -9,12 +9,11 @@ use crate::change::{MOST_RESTARTS, Plan, Proposed};
 use crate::conf::{Document, LINK_MODE, LinkMode, TotemOptions, edit};
 use crate::desired::DesiredCluster;
 use crate::ids::NodeId;
-use crate::observed::ObservedCluster;
 use crate::plan::baseline::Baseline;
 use crate::plan::builder::PlanBuilder;
-use crate::plan::members::votes;
-use crate::plan::qdevice;
+use crate::plan::context::PlanContext;
 use crate::plan::report::Obstacle;
+use crate::plan::{qdevice, quorum_options, vote_steps};
 
 /// The desired link mode, whether the file has it, and the members that run with another mode.
 #[derive(Debug)]
@@ -50,25 +49,20 @@ pub fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Option<Goal> {
         started.map_or(in_file != mode, |started| *started != mode.to_string())
     };
     let others = baseline.up().filter(|(_, m)| runs_other(m.view.started_with.get(LINK_MODE)));
-    let alone = baseline.members.len() == 1;
+    let alone = baseline.members().count() == 1;
     let restart: Vec<_> = others.map(|(id, _)| *id).filter(|_| !alone).collect();
     let written = in_file == mode;
     (!written || !restart.is_empty()).then_some(Goal { mode, written, restart })
 }
 
 /// Plans the change.
-pub fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-    goal: &Goal,
-) -> Result<Plan<Proposed>, Obstacle> {
+pub fn plan(context: PlanContext<'_>, goal: &Goal) -> Result<Plan<Proposed>, Obstacle> {
     if !goal.restart.is_empty() {
-        votes::refuse_options(desired, baseline)?;
+        quorum_options::refuse(context)?;
     }
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+    let mut builder = PlanBuilder::new(context)?;
     if !goal.restart.is_empty() {
-        qdevice::suspend(&mut builder, observed)?;
+        qdevice::suspend(&mut builder)?;
     }
     let origin = builder.document().clone();
     if !goal.written {
@@ -81,14 +75,14 @@ pub fn plan(
     for id in goal.restart.iter().take(MOST_RESTARTS) {
         restart(&mut builder, *id, &origin)?;
     }
-    qdevice::restore(&mut builder, desired, observed)?;
-    let members = crate::plan::hosts(baseline.members.values().map(|member| member.node));
+    qdevice::restore(&mut builder)?;
+    let members = context.baseline.member_hosts();
     Ok(builder.finish(format!("{} (on {members})", goal.summary())))
 }
 
 /// Adds a restart, with the temporary votes that the other nodes need during it.
 fn restart(builder: &mut PlanBuilder<'_>, id: NodeId, origin: &Document) -> Result<(), Obstacle> {
-    let lent = votes::lend_without(builder, id)?;
+    let lent = vote_steps::lend_without(builder, id)?;
     builder.restart(id, origin)?;
-    votes::take_back(builder, lent)
+    vote_steps::take_back(builder, lent)
 }

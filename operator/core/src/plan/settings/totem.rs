@@ -8,9 +8,9 @@ use crate::change::{Plan, Proposed};
 use crate::conf::{Config, Crypto, TotemOptions, edit, token_growth_millis};
 use crate::desired::DesiredCluster;
 use crate::ids::LinkNumber;
-use crate::observed::ObservedCluster;
 use crate::plan::baseline::Baseline;
 use crate::plan::builder::PlanBuilder;
+use crate::plan::context::PlanContext;
 use crate::plan::report::Obstacle;
 
 /// Returns the desired options that differ from the file. `rolling_restart` handles the link mode.
@@ -51,13 +51,8 @@ pub fn summary(goal: &TotemOptions) -> Option<String> {
 }
 
 /// Plans the change.
-pub fn plan(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    baseline: &Baseline<'_>,
-    goal: TotemOptions,
-) -> Result<Plan<Proposed>, Obstacle> {
-    let mut builder = PlanBuilder::new(desired, observed, baseline)?;
+pub fn plan(context: PlanContext<'_>, goal: TotemOptions) -> Result<Plan<Proposed>, Obstacle> {
+    let mut builder = PlanBuilder::new(context)?;
     let links = builder.links().clone();
     for (description, group) in groups(goal) {
         let before = builder.config().token_in_force_millis();
@@ -66,7 +61,7 @@ pub fn plan(
         })?;
         builder.follow_token(before, &links)?;
     }
-    let members = crate::plan::hosts(baseline.up().map(|(_, member)| member.node));
+    let members = context.baseline.hosts_up();
     let description = summary(&goal).unwrap_or_default();
     Ok(builder.finish(format!("{description} (on {members})")))
 }

@@ -9,66 +9,25 @@ use std::collections::BTreeSet;
 use crate::conf::{Cipher, Hash, TRANSPORT, Transport};
 use crate::desired::DesiredCluster;
 use crate::ids::LinkNumber;
-use crate::plan::baseline::{Baseline, Member};
-use crate::plan::members::remove;
-use crate::plan::pending::PendingChange;
+use crate::plan::baseline::{Baseline, Member, MemberState};
 use crate::plan::report::{Blocker, Obstacle};
 
 /// Whether the file has another transport than knet, or a daemon was started with one.
 pub fn is_old(baseline: &Baseline<'_>) -> bool {
     let knet = Transport::Knet.to_string();
-    let mut started = baseline.members.values().filter_map(|m| m.view.started_with.get(TRANSPORT));
+    let mut started = baseline.members().filter_map(|(_, m)| m.view.started_with.get(TRANSPORT));
     !baseline.config.transport().is_knet() || started.any(|started| *started != knet)
 }
 
-/// Puts the transport switch first on a cluster that is not on knet. Refuses other changes if no
-/// switch is pending.
-pub fn first<'a>(
-    mut pending: Vec<PendingChange<'a>>,
-    baseline: &Baseline<'a>,
-) -> Result<Vec<PendingChange<'a>>, Obstacle> {
-    if !is_old(baseline) {
-        return Ok(pending);
-    }
-    let moves = |change: &PendingChange<'_>| {
-        let PendingChange::Outage(goal) = change else { return false };
-        goal.transport().is_some()
-    };
-    if let Some(at) = pending.iter().position(moves) {
-        if let Some(why) = absent(baseline) {
-            return refuse(format!("{why}; fix that by hand before the transport can change"));
-        }
-        pending[..=at].rotate_right(1);
-        return Ok(pending);
-    }
-    let leaves = || remove::later(baseline, None).into_iter().next();
-    let waits = pending
-        .first()
-        .and_then(PendingChange::summary)
-        .or_else(leaves)
-        .or_else(|| absent(baseline));
-    let differs = baseline.members.values().find_map(|member| differs(baseline, member));
-    match (differs, waits) {
-        (Some(why), _) => refuse(why),
-        (None, Some(waits)) => refuse(format!(
-            "the cluster uses {}, where only the transport can be changed; set `totem.transport: \
-             Knet` first (pending: {waits})",
-            baseline.config.transport()
-        )),
-        (None, None) => Ok(pending),
-    }
-}
-
 /// Describes a member that could not restart with the others.
-fn absent(baseline: &Baseline<'_>) -> Option<String> {
-    let down = baseline.stopped.first().and_then(|id| baseline.members.get(id));
-    let down = down.or(baseline.unstarted.as_ref().map(|(_, member)| member));
-    let down = down.map(|member| format!("corosync is not running on {}", member.node.host));
+pub fn absent(baseline: &Baseline<'_>) -> Option<String> {
+    let down = baseline.stopped().chain(baseline.in_state(MemberState::NotStarted)).next();
+    let down = down.map(|(_, member)| format!("corosync is not running on {}", member.node.host));
     down.or_else(|| Some(format!("{} differs from /etc/pve", baseline.drifted.keys().next()?)))
 }
 
 /// Describes a daemon whose transport differs from the file's. Its next start would isolate it.
-fn differs(baseline: &Baseline<'_>, member: &Member<'_>) -> Option<String> {
+pub fn differs(baseline: &Baseline<'_>, member: &Member<'_>) -> Option<String> {
     let (host, written) = (&member.node.host, baseline.config.transport());
     let started = member.view.started_with.get(TRANSPORT)?;
     (*started != written.to_string()).then(|| {
@@ -89,7 +48,11 @@ pub fn refuse_unsupported(
     if to.is_knet() {
         let encrypts = wanted.cipher.is_some_and(|cipher| cipher != Cipher::None);
         let lacks = |member: &&Member<'_>| member.view.authkey.is_none();
-        let lacks = baseline.members.values().find(lacks).filter(|_| !config.key_elsewhere);
+        let lacks = baseline
+            .members()
+            .map(|(_, member)| member)
+            .find(lacks)
+            .filter(|_| !config.key_elsewhere);
         return match lacks.filter(|_| encrypts) {
             Some(Member { node, .. }) => {
                 let host = &node.host;
@@ -126,6 +89,6 @@ pub fn refuse_forming(desired: &DesiredCluster) -> Result<(), Obstacle> {
     }
 }
 
-fn refuse<T>(message: String) -> Result<T, Obstacle> {
+pub fn refuse<T>(message: String) -> Result<T, Obstacle> {
     Obstacle::stop(Blocker::OldTransport, message)
 }

@@ -1,0 +1,146 @@
+//! Chooses the next change of a cluster, without looking at the changes after it.
+
+use super::baseline::{self, MemberState, StartingState, away_nodes};
+use super::context::PlanContext;
+use super::members::{create, join, preflight, recover, remove};
+use super::pending::{self, Motive};
+use super::report::{Blocker, Obstacle};
+use super::settings::{authkey, transport};
+use super::{ha, refresh};
+use crate::change::{Plan, Proposed};
+use crate::desired::{DesiredCluster, Drift};
+use crate::observed::ObservedCluster;
+use crate::removed_nodes::leaving;
+
+/// A plan and the summaries of the changes after it.
+pub(super) struct Next {
+    pub plan: Plan<Proposed>,
+    pub later: Vec<String>,
+    pub motive: Motive,
+    /// The plan only reverts an out-of-band edit. For ordinary changes this is only computed with
+    /// `rollout.drift: Report`.
+    reverts_drift: bool,
+}
+
+impl Next {
+    const fn new(plan: Plan<Proposed>, motive: Motive, later: Vec<String>) -> Self {
+        Self { plan, later, motive, reverts_drift: false }
+    }
+
+    /// Whether the plan only reverts drift, and the spec asks to report drift instead.
+    pub fn is_only_reported(&self, desired: &DesiredCluster) -> bool {
+        self.reverts_drift && desired.rollout.drift == Drift::Report
+    }
+}
+
+/// Returns the next change, or `None` if the cluster matches the spec.
+pub(super) fn decide(
+    desired: &DesiredCluster,
+    observed: &ObservedCluster,
+) -> Result<Option<Next>, Obstacle> {
+    let leaving = leaving(desired, observed);
+    let next = match baseline::establish(desired, &leaving, observed)? {
+        StartingState::Empty(_) if desired.dissolves => None,
+        StartingState::Empty(nodes) => {
+            let plan = create::plan(desired, observed, &nodes)?;
+            let later = desired.nodes.iter().skip(1).map(join::summary).collect();
+            Some(Next::new(plan, Motive::Spec, later))
+        }
+        StartingState::Cluster(baseline) => {
+            let context = PlanContext { desired, observed, baseline: &baseline };
+            authkey::refuse_differing(context)?;
+            let next = of_cluster(context)?;
+            next.iter().try_for_each(|next| preflight::refuse_mixed(&baseline, &next.plan))?;
+            next
+        }
+    };
+    if let Some(next) = &next {
+        refuse_paused(observed, &next.plan)?;
+        preflight::refuse_old_agents(observed, &next.plan)?;
+    }
+    Ok(next)
+}
+
+/// Plans the next change of an existing cluster. Lost quorum and missing votes are repaired first.
+fn of_cluster(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
+    let PlanContext { desired, baseline, .. } = context;
+    let removals = || remove::later(baseline, None);
+    if baseline.needs_recovery() {
+        return Ok(Some(Next::new(recover::plan(context)?, Motive::Repair, recover::later())));
+    }
+    if transport::is_old(baseline) {
+        let next = change(context)?;
+        let next = next.map(|next| Next { later: [next.later, removals()].concat(), ..next });
+        return with_ha_stages(next, context);
+    }
+    if !baseline.drifted.is_empty() && !baseline.has(MemberState::NotStarted) {
+        let next = Next::new(refresh::plan(context)?, Motive::Repair, Vec::new());
+        return Ok(Some(Next { reverts_drift: true, ..next }));
+    }
+    if let Some(gone) = baseline.gone.first().filter(|_| desired.dissolves) {
+        let plan = remove::finish_removal(context, *gone)?;
+        return Ok(Some(Next::new(plan, Motive::Spec, removals())));
+    }
+    if remove::is_due(baseline) {
+        return removal(context);
+    }
+    let next = match baseline.not_started() {
+        Some((id, joiner)) => {
+            away_nodes::refuse(baseline, &join::summary(joiner.node))?;
+            Some(Next::new(join::resume(context, id, joiner)?, Motive::Repair, removals()))
+        }
+        None => change(context)?,
+    };
+    with_ha_stages(next, context)
+}
+
+fn removal(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
+    let baseline = context.baseline;
+    away_nodes::refuse(baseline, "Remove a member")?;
+    let leaver = remove::next(baseline).map(|(id, _)| id);
+    let motive = match leaver.and_then(|id| baseline.state(id)) {
+        Some(MemberState::Dead) => Motive::Repair,
+        Some(MemberState::Stopped) => Motive::ResumedRemoval,
+        _still_running => Motive::Spec,
+    };
+    Ok(remove::plan(context)?.map(|plan| Next::new(plan, motive, remove::later(baseline, leaver))))
+}
+
+fn with_ha_stages(next: Option<Next>, context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
+    let extended = |next: Next| {
+        let plan = ha::with_ha_stages(next.plan, context.desired, context.baseline)?;
+        Ok(Next { plan, ..next })
+    };
+    next.map(extended).transpose()
+}
+
+/// Plans the next change of a healthy cluster.
+fn change(context: PlanContext<'_>) -> Result<Option<Next>, Obstacle> {
+    let PlanContext { desired, baseline, .. } = context;
+    let mut pending = pending::transport_first(pending::all(context)?, baseline)?.into_iter();
+    let Some(first) = pending.next() else { return Ok(None) };
+    if first.needs_all_members() {
+        away_nodes::refuse(baseline, &first.summary().unwrap_or_default())?;
+    }
+    // Detecting drift parses configurations, so skip it unless the mode is `Report`.
+    let reverts_drift = desired.rollout.drift == Drift::Report && first.only_reverts_drift(context);
+    let motive = first.motive(context);
+    let (plan, rest) = first.plan(context)?;
+    let later = rest.into_iter().chain(pending.filter_map(|pending| pending.summary())).collect();
+    Ok(Some(Next { plan, later, motive, reverts_drift }))
+}
+
+/// Refuses a plan that involves a paused host. Its stage would time out and be rolled back.
+fn refuse_paused(observed: &ObservedCluster, plan: &Plan<Proposed>) -> Result<(), Obstacle> {
+    let mut paused = observed.hosts.iter().filter(|(_, view)| view.paused);
+    match paused.find(|(host, _)| plan.concerns(host)) {
+        Some((host, _)) => Obstacle::stop(
+            Blocker::HostPaused,
+            format!(
+                "{host} is paused and cannot take part in the change; set `spec.paused` of its \
+                 PveHost to false"
+            ),
+        ),
+        None => Ok(()),
+    }
+}
