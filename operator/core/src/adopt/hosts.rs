@@ -33,7 +33,8 @@ pub(super) fn check<'a>(
     let known = |node: &&Node| members.iter().any(|member| member.node.id == node.id);
     let missing: Vec<_> = config.nodes.iter().filter(|node| !known(node)).collect();
     let unlisted = hosts.iter().filter(|(_, view)| !config.nodes.iter().any(|node| is(node, view)));
-    let renamed: Vec<_> = unlisted.filter_map(|host| not_listed(host, &missing, found)).collect();
+    let renamed: Vec<_> =
+        unlisted.filter_map(|(host, view)| not_listed(host, view, &missing, found)).collect();
     for node in missing.iter().filter(|node| !renamed.contains(&node.id)) {
         let name = &node.name;
         let message = format!(
@@ -72,7 +73,8 @@ pub(super) fn refuse_unreadable(hosts: &BTreeMap<HostName, HostView>, found: &mu
 /// renamed, returns that node's ID.
 /// Proxmox VE stores a node's data by host name, so a renamed member loses that data.
 fn not_listed(
-    (host, view): (&HostName, &HostView),
+    host: &HostName,
+    view: &HostView,
     missing: &[&Node],
     found: &mut Findings,
 ) -> Option<NodeId> {

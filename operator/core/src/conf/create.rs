@@ -120,7 +120,7 @@ fn write(formation: &Formation) -> String {
     };
     let mut text = String::from("logging {\n");
     for (key, value) in &logging.pairs() {
-        push_pair(&mut text, 1, (key, value));
+        push_pair(&mut text, 1, key, value);
     }
     text.push_str("}\n\nnodelist {\n");
     for node in nodes {
@@ -130,13 +130,13 @@ fn write(formation: &Formation) -> String {
     // Proxmox VE sorts the keys bytewise, with the `interface` sections among them.
     let keys = totem_keys(formation);
     for (key, value) in keys.range(.."interface") {
-        push_pair(&mut text, 1, (key, value));
+        push_pair(&mut text, 1, key, value);
     }
     for (link, options) in &links {
         push_section(&mut text, "interface", &interface_pairs(*link, options));
     }
     for (key, value) in keys.range("interface"..) {
-        push_pair(&mut text, 1, (key, value));
+        push_pair(&mut text, 1, key, value);
     }
     text.push_str("}\n\n");
     text
@@ -161,11 +161,11 @@ fn push_section(text: &mut String, name: &str, pairs: &[(&str, String)]) {
     text.push_str(name);
     text.push_str(" {\n");
     for (key, value) in pairs {
-        push_pair(text, 2, (key, value));
+        push_pair(text, 2, key, value);
     }
     text.push_str("  }\n");
 }
 
-fn push_pair(text: &mut String, depth: usize, (key, value): (&str, &str)) {
+fn push_pair(text: &mut String, depth: usize, key: &str, value: &str) {
     writeln!(text, "{:1$}{key}: {value}", "", 2 * depth).expect("writing to a String never fails");
 }

@@ -160,7 +160,7 @@ fn effective_values(config: &Config) -> impl Iterator<Item = (Key, String)> + '_
         totem.into_iter().filter_map(|(key, value)| Some((Key::of(EFFECTIVE, key), value?)));
     let pings = config.interfaces.iter().flat_map(|(link, interface)| {
         let LinkOptions { ping_interval_millis, ping_timeout_millis, .. } = interface.options;
-        pings(*link, (ping_interval_millis, ping_timeout_millis))
+        pings(*link, ping_interval_millis, ping_timeout_millis)
     });
     totem.chain(pings)
 }
@@ -179,7 +179,7 @@ fn default_pings(config: &Config) -> impl Iterator<Item = (Key, String)> + '_ {
         let unset = |set: Option<u32>, derived| set.is_none().then_some(derived);
         let (interval, timeout) = config.pings_millis(link);
         let interval = unset(options.ping_interval_millis, interval);
-        pings(link, (interval, unset(options.ping_timeout_millis, timeout)))
+        pings(link, interval, unset(options.ping_timeout_millis, timeout))
     })
 }
 
@@ -192,7 +192,8 @@ pub fn ping_timeout_millis(config: &Config) -> u32 {
 
 fn pings(
     link: LinkNumber,
-    (interval, timeout): (Option<u32>, Option<u32>),
+    interval: Option<u32>,
+    timeout: Option<u32>,
 ) -> impl Iterator<Item = (Key, String)> {
     let all = [("knet_ping_interval", interval), ("knet_ping_timeout", timeout)];
     let key = move |(key, value): (_, Option<u32>)| {

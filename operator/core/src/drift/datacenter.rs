@@ -21,7 +21,7 @@ pub fn is_only_edited(
 ) -> bool {
     let target = |traffic| desired.datacenter.get(traffic);
     lines.iter().all(|traffic| {
-        target(traffic).is_some_and(|target| matched_before(desired, observed, (*traffic, *target)))
+        target(traffic).is_some_and(|target| matched_before(desired, observed, *traffic, *target))
     })
 }
 
@@ -30,7 +30,8 @@ pub fn is_only_edited(
 fn matched_before(
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-    (traffic, target): (Traffic, TransferWish),
+    traffic: Traffic,
+    target: TransferWish,
 ) -> bool {
     match observed.left_datacenter.get(&traffic) {
         Some(left) => target.is_met_by(*left),
@@ -47,7 +48,7 @@ pub(super) fn of_view<'a>(
     let file = view.datacenter.as_ref();
     desired.datacenter.iter().filter_map(move |(traffic, target)| {
         let found = file?.line(*traffic);
-        let edited = matched_before(desired, observed, (*traffic, *target))
+        let edited = matched_before(desired, observed, *traffic, *target)
             && !found.is_ok_and(|line| target.is_met_by(line));
         let pmxcfs = match found {
             Ok(line) => line.map(|line| line.to_string()),

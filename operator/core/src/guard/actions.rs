@@ -18,7 +18,7 @@ use crate::removed_nodes::{is_listed, was_removed_by_operator};
 pub(super) fn check_actions_allowed(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for (host, actions) in &step.stage.actions {
-            if !actions.iter().all(|action| is_allowed(case, step, (host, action))) {
+            if !actions.iter().all(|action| is_allowed(case, step, host, action)) {
                 return Err(Refusal::ActionMisplaced { stage: step.number, host: host.clone() });
             }
         }
@@ -26,11 +26,7 @@ pub(super) fn check_actions_allowed(case: &GuardInput<'_>) -> Result<(), Refusal
     Ok(())
 }
 
-fn is_allowed(
-    case: &GuardInput<'_>,
-    step: &Step<'_>,
-    (host, action): (&HostName, &Action),
-) -> bool {
+fn is_allowed(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName, action: &Action) -> bool {
     let joins = case.joining().values().any(|joiner| *joiner == host);
     match (action, step.stage.course) {
         (Action::FormCluster {}, Course::Local) => may_create_cluster(case, step, host),
@@ -70,7 +66,7 @@ fn is_allowed(
             | Action::StopToSeparate { .. }
             | Action::Separate { .. },
             Course::Local,
-        ) => leaves_in_order(case, step, (host, action)),
+        ) => leaves_in_order(case, step, host, action),
         (Action::Join { .. }, Course::Start) | (Action::RestartCorosync {}, Course::Restart) => {
             step.stage.joining.values().any(|joiner| joiner == host)
         }
@@ -94,7 +90,8 @@ fn may_create_cluster(case: &GuardInput<'_>, step: &Step<'_>, host: &HostName) -
 fn leaves_in_order(
     case: &GuardInput<'_>,
     step: &Step<'_>,
-    (host, action): (&HostName, &Action),
+    host: &HostName,
+    action: &Action,
 ) -> bool {
     let shared = match action {
         Action::StopToSeparate { shared_storages } | Action::Separate { shared_storages } => {

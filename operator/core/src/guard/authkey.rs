@@ -23,7 +23,7 @@ pub(super) fn check_key_recipients(case: &GuardInput<'_>) -> Result<(), Refusal>
                 _other => &members,
             };
             let wrong =
-                action.receivers().find_map(|receiver| wrong_receiver(case, known, receiver));
+                action.receivers().find_map(|(to, key)| wrong_receiver(case, known, to, key));
             if let Some(to) = wrong {
                 return Err(Refusal::WrongRecipient { stage: step.number, to });
             }
@@ -37,9 +37,10 @@ pub(super) fn check_key_recipients(case: &GuardInput<'_>) -> Result<(), Refusal>
 fn wrong_receiver(
     case: &GuardInput<'_>,
     known: &BTreeSet<&HostName>,
-    (to, recipient): (&HostName, &String),
+    to: &HostName,
+    recipient: &str,
 ) -> Option<HostName> {
-    let key = case.observed.hosts.get(to).and_then(|view| view.sealing_key.as_ref());
+    let key = case.observed.hosts.get(to).and_then(|view| view.sealing_key.as_deref());
     (key != Some(recipient) || !known.contains(to)).then(|| to.clone())
 }
 

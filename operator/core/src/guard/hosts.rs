@@ -31,7 +31,7 @@ pub(super) fn check_host_states(case: &GuardInput<'_>) -> Result<(), Refusal> {
             (Some(view), Some(id), _) if case.stopped.contains(&id) => stopped_fault(view),
             (Some(view), Some(id), _) if case.away.contains(&id) => away_fault(view),
             (Some(view), Some(id), Some(parent)) if case.members.contains(&id) => {
-                member_fault(case, parent, (&node.host, view))
+                member_fault(case, parent, &node.host, view)
                     .or((rings.len() != 1).then_some("is in a different corosync membership"))
             }
             (Some(view), None, Some(_)) if case.goes(&node.host) => stopped_fault(view),
@@ -74,7 +74,8 @@ fn away_fault(view: &HostView) -> Option<&'static str> {
 fn member_fault(
     case: &GuardInput<'_>,
     parent: &ParsedConfig,
-    (host, view): (&HostName, &HostView),
+    host: &HostName,
+    view: &HostView,
 ) -> Option<&'static str> {
     let other = |file: &Option<FileView>| {
         file.as_ref().is_none_or(|file| file.digest != parent.conf.digest)
@@ -261,9 +262,17 @@ pub(super) fn check_addresses_unique(case: &GuardInput<'_>) -> Result<(), Refusa
     Ok(())
 }
 
-/// Normalises an address for comparison: an IP address, or else a lower-case name.
-fn normalise(address: &str) -> Result<IpAddr, String> {
-    address.parse().map_err(|_| address.to_ascii_lowercase())
+/// An address in a form that can be compared.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Address {
+    Ip(IpAddr),
+    LowerCaseName(String),
+}
+
+fn normalise(address: &str) -> Address {
+    address
+        .parse()
+        .map_or_else(|_| Address::LowerCaseName(address.to_ascii_lowercase()), Address::Ip)
 }
 
 /// Returns the addresses that a stage's corosync.conf has and the one before the plan does not.

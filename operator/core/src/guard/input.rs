@@ -97,7 +97,8 @@ impl<'a> GuardInput<'a> {
     /// Parses all configurations of a plan.
     pub fn read(
         plan: &'a Plan<Proposed>,
-        (desired, leaving): (&'a DesiredCluster, &'a [DesiredNode]),
+        desired: &'a DesiredCluster,
+        leaving: &'a [DesiredNode],
         observed: &'a ObservedCluster,
     ) -> Result<Self, Refusal> {
         if plan.stages.is_empty() {

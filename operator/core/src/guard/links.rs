@@ -125,7 +125,7 @@ pub(super) fn check_pairs_keep_verified_link(case: &GuardInput<'_>) -> Result<()
         for other in one + 1..ids.len() {
             let connected = working[one][other] & working[other][one];
             let verified = addresses[one] & addresses[other] & connected;
-            if let Some(stage) = loses_all(&stages, (one, other), verified) {
+            if let Some(stage) = loses_all(&stages, one, other, verified) {
                 let (one, other) = (ids[one], ids[other]);
                 return Err(Refusal::NoVerifiedLink { stage, one, other });
             }
@@ -137,7 +137,8 @@ pub(super) fn check_pairs_keep_verified_link(case: &GuardInput<'_>) -> Result<()
 /// Returns the stage in which a pair loses a link and has no verified link left.
 fn loses_all(
     stages: &[StageLinks],
-    (one, other): (usize, usize),
+    one: usize,
+    other: usize,
     mut verified: Links,
 ) -> Option<usize> {
     stages.iter().find_map(|stage_links| {

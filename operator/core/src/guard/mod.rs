@@ -45,7 +45,7 @@ pub fn guard(
 ) -> Result<Plan<Proven>, Refusal> {
     let desired = &*in_effect(desired, observed);
     let leaving = leaving(desired, observed);
-    run_guards(&GuardInput::read(&plan, (desired, &leaving), observed)?)?;
+    run_guards(&GuardInput::read(&plan, desired, &leaving, observed)?)?;
     Ok(plan.proven())
 }
 

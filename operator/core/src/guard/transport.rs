@@ -31,7 +31,7 @@ pub(super) fn check_legacy_transport(case: &GuardInput<'_>) -> Result<(), Refusa
 fn runs_old(case: &GuardInput<'_>, step: &Step<'_>) -> bool {
     let earlier = &case.steps[..step.number - 1];
     let stopped = earlier.iter().any(|step| step.stage.course == Course::Outage);
-    !stopped && step.running.iter().any(|id| runs_other(case, step, *id, (TRANSPORT, "knet")))
+    !stopped && step.running.iter().any(|id| runs_other(case, step, *id, TRANSPORT, "knet"))
 }
 
 /// Whether a member is known to have been started with a different value.
@@ -39,7 +39,8 @@ fn runs_other(
     case: &GuardInput<'_>,
     step: &Step<'_>,
     id: NodeId,
-    (key, expected): (&str, &str),
+    key: &str,
+    expected: &str,
 ) -> bool {
     let node = step.config.config.node(id).and_then(|node| case.node(&node.name));
     let started = node.and_then(|node| case.view(node)?.started_with.get(key));
@@ -77,8 +78,9 @@ pub(super) fn check_full_restarts(case: &GuardInput<'_>) -> Result<(), Refusal> 
         }
         let (version, transport) = (new.ip_version().to_string(), new.transport().to_string());
         let expected = [(IP_VERSION, version.as_str()), (TRANSPORT, transport.as_str())];
-        let others =
-            |id: &NodeId| expected.iter().any(|expected| runs_other(case, step, *id, *expected));
+        let others = |id: &NodeId| {
+            expected.iter().any(|(key, value)| runs_other(case, step, *id, key, value))
+        };
         let is_needed = moves || step.running.iter().any(others);
         if !is_needed || changes_more(old, new) {
             return Err(Refusal::OutageNotNeeded { stage });

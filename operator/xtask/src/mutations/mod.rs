@@ -151,7 +151,7 @@ fn planted(root: &Path) -> Result<BTreeMap<&'static str, String>> {
                 "the mutation `{}` matches {count} places in {path} instead of one: {found}",
                 bug.name
             );
-            texts.insert(path, text.replacen(&found, &choice((path, number), before, after), 1));
+            texts.insert(path, text.replacen(&found, &choice(path, number, before, after), 1));
         }
     }
     Ok(texts)
@@ -159,7 +159,7 @@ fn planted(root: &Path) -> Result<BTreeMap<&'static str, String>> {
 
 /// Wraps the expression in a switch between the original and the mutation. The context outside «
 /// and » is kept.
-fn choice((path, number): (&str, usize), before: &str, after: &str) -> String {
+fn choice(path: &str, number: usize, before: &str, after: &str) -> String {
     let (head, rest) = before.split_once('«').unwrap_or(("", before));
     let (right, tail) = rest.split_once('»').unwrap_or((rest, ""));
     let at = if path.starts_with("operator/core/") { "crate" } else { "pvecm_core" };

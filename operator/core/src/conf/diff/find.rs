@@ -79,7 +79,7 @@ impl Found<'_> {
             let path = format!("nodelist.node[{}]", old.label());
             let is_own =
                 |key: &str| key == "nodeid" || super::super::keys::address_link(key).is_some();
-            self.keys(&path, (&old.keys, &new.keys), is_own);
+            self.keys(&path, &old.keys, &new.keys, is_own);
         }
     }
 
@@ -118,8 +118,9 @@ impl Found<'_> {
                 continue;
             }
             let path = format!("totem.interface[{link}]");
-            let keys = (old.get(&link).unwrap_or(&none), new.get(&link).unwrap_or(&none));
-            self.keys(&path, keys, |key| NUMBERS.contains(&key));
+            let (before, after) =
+                (old.get(&link).unwrap_or(&none), new.get(&link).unwrap_or(&none));
+            self.keys(&path, before, after, |key| NUMBERS.contains(&key));
         }
     }
 
@@ -154,13 +155,14 @@ impl Found<'_> {
             place.section == "totem" && (key == "transport" || encryption && CRYPTO.contains(&key))
         };
         for place in places {
-            let keys = (old.get(place).unwrap_or(&none), new.get(place).unwrap_or(&none));
-            self.keys(&place.to_string(), keys, |key| own(place, key));
+            let (before, after) =
+                (old.get(place).unwrap_or(&none), new.get(place).unwrap_or(&none));
+            self.keys(&place.to_string(), before, after, |key| own(place, key));
         }
     }
 
     /// Compares the keys of one section, except those that have their own variant of `What`.
-    fn keys(&mut self, path: &str, (old, new): (&Keys, &Keys), is_own: impl Fn(&str) -> bool) {
+    fn keys(&mut self, path: &str, old: &Keys, new: &Keys, is_own: impl Fn(&str) -> bool) {
         let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
         for name in names.into_iter().filter(|name| !is_own(name)) {
             let value = |keys: &Keys| keys.get(name).map(|written| written.value.clone());

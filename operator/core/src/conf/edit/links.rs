@@ -51,7 +51,7 @@ pub fn add_link(
         }
     }
     if *options != LinkOptions::default() || !config.interfaces.is_empty() {
-        append_interfaces(&mut splices, document, &config, (link, options))?;
+        append_interfaces(&mut splices, document, &config, link, options)?;
     }
     applied(splices)
 }
@@ -98,7 +98,7 @@ pub fn set_link_options(
             }
             splices.insert_keys(&view, &new);
         }
-        None => append_interfaces(&mut splices, document, &config, (link, options))?,
+        None => append_interfaces(&mut splices, document, &config, link, options)?,
     }
     applied(splices)
 }
@@ -175,7 +175,8 @@ fn append_interfaces<'d>(
     splices: &mut Patch<'d>,
     document: &'d Document,
     config: &Config<&str>,
-    (link, options): (LinkNumber, &LinkOptions),
+    link: LinkNumber,
+    options: &LinkOptions,
 ) -> Result<(), EditError> {
     let mut by_link = BTreeMap::from([(link, interface_pairs(link, options))]);
     if config.interfaces.is_empty() {

@@ -23,27 +23,22 @@ impl Report {
     }
 
     pub(super) fn refuses(&mut self, code: &'static Code, line: Option<usize>, message: String) {
-        self.add(Effect::Refuses, (code, line), message);
+        self.add(Effect::Refuses, code, line, message);
     }
 
     pub(super) fn breaks(&mut self, code: &'static Code, line: Option<usize>, message: String) {
-        self.add(Effect::Breaks, (code, line), message);
+        self.add(Effect::Breaks, code, line, message);
     }
 
     pub(super) fn misreads(&mut self, code: &'static Code, line: Option<usize>, message: String) {
-        self.add(Effect::Misreads, (code, line), message);
+        self.add(Effect::Misreads, code, line, message);
     }
 
     pub(super) fn advises(&mut self, code: &'static Code, line: Option<usize>, message: String) {
-        self.add(Effect::Advice, (code, line), message);
+        self.add(Effect::Advice, code, line, message);
     }
 
-    fn add(
-        &mut self,
-        effect: Effect,
-        (code, line): (&'static Code, Option<usize>),
-        message: String,
-    ) {
+    fn add(&mut self, effect: Effect, code: &'static Code, line: Option<usize>, message: String) {
         self.findings.push(Finding { code, reader: self.reader, effect, line, message });
     }
 }

@@ -62,7 +62,8 @@ fn any_file() -> impl Strategy<Value = Document> {
 fn only_these_changed(
     old: &Document,
     new: &Document,
-    (removed, added): (usize, usize),
+    removed: usize,
+    added: usize,
 ) -> Result<(), TestCaseError> {
     let changed = super::changed_lines_of_bytes(old.as_bytes(), new.as_bytes());
     prop_assert_eq!(changed, (removed, added));
@@ -103,23 +104,23 @@ proptest! {
         let votes_written = usize::from(config.nodes[0].quorum_votes.is_some());
         let interface_lines = if config.interfaces.is_empty() { 0 } else { 3 };
 
-        only_these_changed(&file, &set_version(&file, ConfigVersion(6)).unwrap(), (1, 1))?;
+        only_these_changed(&file, &set_version(&file, ConfigVersion(6)).unwrap(),1, 1)?;
         let voted = set_votes(&file, node_id(2), 7).unwrap();
-        only_these_changed(&file, &voted, (votes_written, 1))?;
+        only_these_changed(&file, &voted,votes_written, 1)?;
 
         let ids = config.nodes.iter().map(|node| node.id);
         let addresses: BTreeMap<_, _> = ids.map(|id| (id, format!("10.55.0.{id}"))).collect();
         let linked = add_link(&file, link(5), &addresses, &LinkOptions::default()).unwrap();
-        only_these_changed(&file, &linked, (0, nodes + interface_lines))?;
+        only_these_changed(&file, &linked,0, nodes + interface_lines)?;
         prop_assert_eq!(remove_link(&linked, link(5)).unwrap(), file.clone());
 
         let joined = add_node(&file, &entry("n9", 9, &[0, 1])).unwrap();
-        only_these_changed(&file, &joined, (0, 7))?;
+        only_these_changed(&file, &joined,0, 7)?;
         prop_assert_eq!(remove_node(&joined, node_id(9)).unwrap(), file.clone());
 
         let preferred = set_priority(&file, link(1), Some(priority)).unwrap();
         let lines = if config.interfaces.is_empty() { 7 } else { 1 };
-        only_these_changed(&file, &preferred, (0, lines))?;
+        only_these_changed(&file, &preferred,0, lines)?;
         let read = Config::read(&preferred).unwrap();
         prop_assert_eq!(read.interfaces[&link(1)].options.priority, Some(priority));
     }

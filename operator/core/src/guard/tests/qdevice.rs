@@ -84,7 +84,7 @@ fn refuses_to_stop_a_qdevice_that_quorum_depends_on() {
     let alone = |world: &World, plan: &Plan<Proposed>| {
         let desired = in_effect(&world.desired, &world.observed);
         let leaving = leaving(&desired, &world.observed);
-        let case = GuardInput::read(plan, (&desired, &leaving), &world.observed).unwrap();
+        let case = GuardInput::read(plan, &desired, &leaving, &world.observed).unwrap();
         check_quorum_without_qdevice(&case)
     };
     for (algorithm, expected) in [(AlgorithmWish::FfSplit, 5), (AlgorithmWish::Lms, 7)] {
@@ -128,7 +128,7 @@ fn check_votes_after(
     let plan = Plan::proposed(Some(start), 1, String::new(), vec![stage]);
     let desired = in_effect(&world.desired, &world.observed);
     let leaving = leaving(&desired, &world.observed);
-    let case = GuardInput::read(&plan, (&desired, &leaving), &world.observed).unwrap();
+    let case = GuardInput::read(&plan, &desired, &leaving, &world.observed).unwrap();
     check_quorum_options(&case)?;
     check_qdevice_stopped_for_change(&case).and_then(|()| check_quorum_without_qdevice(&case))
 }

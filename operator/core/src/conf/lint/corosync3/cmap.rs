@@ -201,7 +201,7 @@ impl<'a> Walk<'a, '_> {
             let key_line = keys.peek().map_or(usize::MAX, |(_, value)| value.line);
             if key_line < section_line {
                 if let Some((name, value)) = keys.next() {
-                    self.key((path, &String::from_utf8_lossy(name)), value, place);
+                    self.key(path, &String::from_utf8_lossy(name), value, place);
                 }
             } else if let Some(section) = inner.next() {
                 let path = joined(path, &String::from_utf8_lossy(section.name()));
@@ -212,7 +212,7 @@ impl<'a> Walk<'a, '_> {
         }
     }
 
-    fn key(&mut self, (path, name): (&str, &str), value: Value<'a>, place: SectionKind) {
+    fn key(&mut self, path: &str, name: &str, value: Value<'a>, place: SectionKind) {
         match place {
             SectionKind::Node => {
                 let stored = format!("nodelist.node.{}.{name}", self.node);
@@ -229,16 +229,16 @@ impl<'a> Walk<'a, '_> {
                 self.report.refuses(&FOREIGN_KEY, Some(value.line), message);
             }
             SectionKind::Member => {}
-            SectionKind::Resources => self.typed("resources", (path, name), value),
-            SectionKind::Polled => self.typed("resources.system.memory_used", (path, name), value),
+            SectionKind::Resources => self.typed("resources", path, name, value),
+            SectionKind::Polled => self.typed("resources.system.memory_used", path, name, value),
             SectionKind::Plain | SectionKind::Interface | SectionKind::Logger => {
-                self.typed(path, (path, name), value);
+                self.typed(path, path, name, value);
             }
         }
     }
 
     /// Stores a key under `path`, parsing its value as the key of that name in the section `typed`.
-    fn typed(&mut self, typed: &str, (path, name): (&str, &str), value: Value<'a>) {
+    fn typed(&mut self, typed: &str, path: &str, name: &str, value: Value<'a>) {
         let entry = self.entry(typed, name, value);
         self.store(joined(path, name), entry);
     }
@@ -251,12 +251,12 @@ impl<'a> Walk<'a, '_> {
     fn entry(&mut self, path: &str, name: &str, value: Value<'a>) -> Entry<'a> {
         let entry = Entry { text: value.bytes, number: None, line: value.line, faulty: false };
         if name == "ringnumber" && self.dialect == Dialect::Two {
-            return self.number((path, name), Width::U8, entry);
+            return self.number(path, name, Width::U8, entry);
         }
         let Some(key) = self.dialect.key(path, name) else { return entry };
         match key.kind {
             Kind::Number(number) if number.width != Width::Text => {
-                self.number((path, name), number.width, entry)
+                self.number(path, name, number.width, entry)
             }
             Kind::OneOf(words) if values::is_word_checked_at_once(path, name) => {
                 let words = self.dialect.words(name, words);
@@ -274,7 +274,7 @@ impl<'a> Walk<'a, '_> {
         }
     }
 
-    fn number(&mut self, (path, name): (&str, &str), width: Width, entry: Entry<'a>) -> Entry<'a> {
+    fn number(&mut self, path: &str, name: &str, width: Width, entry: Entry<'a>) -> Entry<'a> {
         let number = width.read(entry.text);
         if number.is_none() {
             let value = Value { bytes: entry.text, line: entry.line };

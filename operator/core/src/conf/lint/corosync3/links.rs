@@ -149,16 +149,17 @@ fn check_options(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
 fn check_addresses(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
     // If the nodelist has this link, corosync uses the node's address instead of `bindnetaddr`.
     if !facts.nodes.links().contains_key(&link) {
-        unusable(link, "bindnetaddr", &BINDNETADDR_UNUSABLE, (facts, report));
+        unusable(link, "bindnetaddr", &BINDNETADDR_UNUSABLE, facts, report);
     }
-    unusable(link, "mcastaddr", &MULTICAST_ADDRESS, (facts, report));
+    unusable(link, "mcastaddr", &MULTICAST_ADDRESS, facts, report);
 }
 
 fn unusable(
     link: u32,
     name: &str,
     code: &'static Code,
-    (facts, report): (&Facts<'_, '_>, &mut Report),
+    facts: &Facts<'_, '_>,
+    report: &mut Report,
 ) {
     let Some(entry) = facts.stored.get(&option(link, name)) else { return };
     if Host::read(entry.text).under(facts.ip_version).is_none() {

@@ -271,7 +271,7 @@ impl Walk<'_, '_, '_, '_> {
         if name == "ringnumber" && self.facts.dialect == Dialect::Three {
             return;
         }
-        self.comment(path, name, (key, value));
+        self.comment(path, name, key, value);
         let is_leftover = match key.standing {
             Standing::InUse | Standing::OldName => false,
             Standing::Deprecated => true,
@@ -284,7 +284,7 @@ impl Walk<'_, '_, '_, '_> {
         }
     }
 
-    fn comment(&mut self, path: &str, name: &str, (key, value): (&keys::Key, Value<'_>)) {
+    fn comment(&mut self, path: &str, name: &str, key: &keys::Key, value: Value<'_>) {
         // If corosync rejects the value, that finding already mentions the comment.
         let refused = matches!(key.kind, Kind::Number(_) | Kind::OneOf(_) | Kind::Address);
         if refused || !value.bytes.contains(&b'#') {

@@ -77,7 +77,7 @@ const MIN_HOLD_MILLIS: u32 = 14;
 pub(in super::super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
     let on_link_0 = facts.members_of_link_0();
     let token = token(facts, on_link_0);
-    check_token(facts, (token, on_link_0), report);
+    check_token(facts, token, on_link_0, report);
     let retransmits = configured(facts, "token_retransmits_before_loss_const").unwrap_or(4);
     let derived = as_int(f64::from(token) / (f64::from(retransmits) + 0.2));
     let retransmit = configured(facts, "token_retransmit").unwrap_or(derived);
@@ -152,7 +152,7 @@ fn check_pings(facts: &Facts<'_, '_>, token: u32, report: &mut Report) {
     }
 }
 
-fn check_token(facts: &Facts<'_, '_>, (token, on_link_0): (u32, u32), report: &mut Report) {
+fn check_token(facts: &Facts<'_, '_>, token: u32, on_link_0: u32, report: &mut Report) {
     if (MIN_MILLIS..1000).contains(&token) {
         let message = format!(
             "the token timeout is {token} ms for {on_link_0} nodes; any longer pause of a host \

@@ -151,7 +151,7 @@ pub(super) fn check(stored: &Cmap<'_>, report: &mut Report) {
         match key.kind {
             Kind::Number(number) if section == "totem" => {
                 if let Some(read) = entry.number {
-                    check_number(name, number, (read, entry.line), report);
+                    check_number(name, number, read, entry.line, report);
                 }
             }
             Kind::OneOf(words) if !is_word_checked_at_once(section, key.name) => {
@@ -159,7 +159,7 @@ pub(super) fn check(stored: &Cmap<'_>, report: &mut Report) {
                     refuse_word(name, words, value, report);
                 }
             }
-            Kind::Words { known, otherwise } => check_word(name, (known, otherwise), value, report),
+            Kind::Words { known, otherwise } => check_word(name, known, otherwise, value, report),
             Kind::Number(_) | Kind::OneOf(_) | Kind::Address | Kind::Text(_) => {}
         }
     }
@@ -212,7 +212,7 @@ pub(in super::super) fn check_version(stored: &Cmap<'_>, report: &mut Report) {
     report.refuses(&NOT_VERSION_2, version.map(|entry| entry.line), message);
 }
 
-fn check_number(name: &str, number: Number, (read, line): (i128, usize), report: &mut Report) {
+fn check_number(name: &str, number: Number, read: i128, line: usize, report: &mut Report) {
     if name == "totem.version" {
         return;
     }
@@ -229,12 +229,7 @@ fn check_number(name: &str, number: Number, (read, line): (i128, usize), report:
     }
 }
 
-fn check_word(
-    name: &str,
-    (known, otherwise): (&[&str], &str),
-    value: Value<'_>,
-    report: &mut Report,
-) {
+fn check_word(name: &str, known: &[&str], otherwise: &str, value: Value<'_>, report: &mut Report) {
     // Other lints cover an invalid provider and leftovers from corosync 2.
     let elsewhere = ["quorum.provider", "totem.rrp_mode", "totem.vsftype"].contains(&name);
     if elsewhere || known.iter().any(|word| word.as_bytes() == value.bytes) {

@@ -7,139 +7,159 @@ use crate::conf::lint::Reader;
 const PROVIDER: &str = "  provider: corosync_votequorum\n";
 
 pub(super) const CASES: &[Case] = &[
-    case(PROVIDER, "", ("no-quorum-provider", Breaks), 0),
+    case(PROVIDER, "", "no-quorum-provider", Breaks, 0),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n expected_votes: 1\n",
-        ("expected-votes-too-low", Breaks),
+        "expected-votes-too-low",
+        Breaks,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n expected_votes: 2\n",
-        ("expected-votes-written", Advice),
+        "expected-votes-written",
+        Advice,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n device {\n model: net\n net {\n host: 10.1.0.2\n }\n \
          }\n",
-        ("device-on-member", Advice),
+        "device-on-member",
+        Advice,
         38,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n device {\n model: net\n net {\n host: 10.1.0.256\n }\n \
          }\n",
-        ("device-without-host", Breaks),
+        "device-without-host",
+        Breaks,
         38,
     ),
-    case("corosync_votequorum", "votequorum", ("provider-unknown", Refuses), 34),
-    case("", "system {\n priority: high\n}\n", ("system-priority", Refuses), 40),
+    case("corosync_votequorum", "votequorum", "provider-unknown", Refuses, 34),
+    case("", "system {\n priority: high\n}\n", "system-priority", Refuses, 40),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n two_node: 1\n device {\n model: net\n votes: 1\n net \
          {\n host: q\n }\n }\n",
-        ("quorum-conflict", Refuses),
+        "quorum-conflict",
+        Refuses,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n last_man_standing: 1\n device {\n model: net\n votes: \
          1\n net {\n host: q\n }\n }\n",
-        ("quorum-conflict", Refuses),
+        "quorum-conflict",
+        Refuses,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n expected_votes: 5\n device {\n model: net\n net {\n \
          algorithm: lms\n host: q\n }\n }\n",
-        ("quorum-conflict", Refuses),
+        "quorum-conflict",
+        Refuses,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n expected_votes: 2\n device {\n model: net\n votes: 1\n \
          net {\n host: q\n }\n }\n",
-        ("quorum-conflict", Refuses),
+        "quorum-conflict",
+        Refuses,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n auto_tie_breaker: 1\n last_man_standing: 1\n",
-        ("quorum-conflict", Refuses),
+        "quorum-conflict",
+        Refuses,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n two_node: 1\n",
-        ("two-node-splits", Breaks),
+        "two-node-splits",
+        Breaks,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n two_node: 1\n auto_tie_breaker: 1\n",
-        ("two-node-ignored", Misreads),
+        "two-node-ignored",
+        Misreads,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n auto_tie_breaker: 1\n",
-        ("tie-breaker-off", Misreads),
+        "tie-breaker-off",
+        Misreads,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n expected_votes: 7\n",
-        ("expected-votes-too-high", Breaks),
+        "expected-votes-too-high",
+        Breaks,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n expected_votes: 3\n",
-        ("expected-votes-written", Advice),
+        "expected-votes-written",
+        Advice,
         35,
     ),
-    case("nodeid: 2", "nodeid: 2\n quorum_votes: 0", ("votes-zero", Advice), 23),
+    case("nodeid: 2", "nodeid: 2\n quorum_votes: 0", "votes-zero", Advice, 23),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n device {\n model: net\n net {\n host: q\n algorithm: \
          ffsplit\n }\n }\n",
-        ("ffsplit-votes", Breaks),
+        "ffsplit-votes",
+        Breaks,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n device {\n model: net\n votes: 2\n net {\n host: q\n \
          }\n }\n",
-        ("ffsplit-votes", Breaks),
+        "ffsplit-votes",
+        Breaks,
         37,
     ),
     case(
         "quorum {\n  provider: corosync_votequorum\n",
         "nodelist.node.1 {\n quorum_votes: 2\n}\nquorum {\n  provider: corosync_votequorum\n \
          device {\n votes: 1\n}\n",
-        ("device-without-model", Misreads),
+        "device-without-model",
+        Misreads,
         38,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n device {\n model: net\n votes: 1\n }\n",
-        ("device-without-host", Breaks),
+        "device-without-host",
+        Breaks,
         35,
     ),
     case(
         PROVIDER,
         "  provider: corosync_votequorum\n device {\n model: net\n votes: 1\n net {\n host: q\n \
          }\n }\n",
-        ("device-on-odd", Advice),
+        "device-on-odd",
+        Advice,
         35,
     ),
     case(
         "  }\n}\nquorum {\n  provider: corosync_votequorum\n",
         "    quorum_votes: 2\n  }\n}\nquorum {\n  provider: corosync_votequorum\n device {\n \
          model: net\n votes: 1\n net {\n host: q\n }\n }\n",
-        ("ffsplit-node-votes", Breaks),
+        "ffsplit-node-votes",
+        Breaks,
         31,
     ),
 ];

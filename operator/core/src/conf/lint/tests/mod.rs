@@ -63,7 +63,8 @@ pub(super) struct Case {
 pub(super) const fn case(
     old: &'static str,
     new: &'static str,
-    (code, effect): (&'static str, Effect),
+    code: &'static str,
+    effect: Effect,
     line: usize,
 ) -> Case {
     Case { old, new, code, effect, line }
