@@ -2,12 +2,12 @@
 //! /etc/pve.
 //!
 //! The agent cannot read them while pmxcfs is down, and then reports empty lists. Decisions
-//! therefore use [`HostView::inventory`], which distinguishes "none" from "unknown".
+//! therefore use [`crate::observed::HostView::inventory`], which distinguishes "none" from
+//! "unknown".
 
 use std::collections::BTreeSet;
 
 use crate::node_settings::NodeSetting;
-use crate::observed::HostView;
 use crate::references::Reference;
 
 /// Whether the agent could read a host's guests, storages and other entries from /etc/pve.
@@ -39,21 +39,5 @@ impl<'a> Inventory<'a> {
     /// The settings that prevent the node from leaving.
     pub fn blocking_settings(self, separates: bool) -> impl Iterator<Item = &'a NodeSetting> {
         self.node_settings.iter().filter(move |setting| setting.blocks_removal(separates))
-    }
-}
-
-impl HostView {
-    /// The host's guests, storages and other entries in /etc/pve, or `None` if they are unknown.
-    #[must_use]
-    pub const fn inventory(&self) -> Option<Inventory<'_>> {
-        match self.inventory_state {
-            InventoryState::Read => Some(Inventory {
-                guests: &self.guests,
-                references: &self.references,
-                node_settings: &self.node_settings,
-                shared_storages: &self.shared_storages,
-            }),
-            InventoryState::NotMounted | InventoryState::Unreadable => None,
-        }
     }
 }

@@ -16,6 +16,7 @@
 //!   [`separation`], [`boot_check`](mod@boot_check) (a host that was powered off);
 //! - reports for administrators: [`adopt`](mod@adopt), [`drift`], [`whatif`], [`reason`].
 
+mod absence;
 pub mod adopt;
 pub mod approval;
 pub mod boot_check;
@@ -31,6 +32,7 @@ pub mod freshness;
 pub mod guard;
 pub mod guest_access;
 pub mod ha;
+mod host_drift;
 pub mod ids;
 pub mod inventory;
 pub mod join_requirements;
@@ -49,6 +51,7 @@ pub mod root_keys;
 pub mod separation;
 pub mod stage_check;
 mod text;
+mod watchdog;
 pub mod whatif;
 
 #[allow(deprecated, reason = "keeps the paths of the first release")]

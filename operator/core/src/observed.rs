@@ -5,12 +5,13 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
+pub use crate::absence::Absence;
 use crate::change::{ConfText, StageResult, Tombstone};
 use crate::datacenter::{DatacenterView, Lines};
-use crate::drift::HostDrift;
 use crate::ha::HaState;
+use crate::host_drift::HostDrift;
 use crate::ids::{ChangeNumber, ConfigVersion, Digest, Fingerprint, HostName, LinkNumber, NodeId};
-use crate::inventory::InventoryState;
+use crate::inventory::{Inventory, InventoryState};
 use crate::join_requirements::Fitness;
 use crate::node_settings::NodeSetting;
 use crate::qdevice::{DeviceView, SecretView, WitnessView};
@@ -149,15 +150,6 @@ pub struct HostView {
     pub may_share: BTreeSet<String>,
 }
 
-/// An administrator's declaration that a machine is powered off and stays off.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Absence {
-    /// The node will not return and is to be removed. Otherwise it is away and remains a member.
-    pub is_dead: bool,
-    /// How the administrator knows that it is off.
-    pub because: String,
-}
-
 /// The `PveCluster` that manages a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Claim {
@@ -234,6 +226,20 @@ impl ObservedCluster {
 }
 
 impl HostView {
+    /// The host's guests, storages and other entries in /etc/pve, or `None` if they are unknown.
+    #[must_use]
+    pub const fn inventory(&self) -> Option<Inventory<'_>> {
+        match self.inventory_state {
+            InventoryState::Read => Some(Inventory {
+                guests: &self.guests,
+                references: &self.references,
+                node_settings: &self.node_settings,
+                shared_storages: &self.shared_storages,
+            }),
+            InventoryState::NotMounted | InventoryState::Unreadable => None,
+        }
+    }
+
     /// The administrator's reason, if this machine is declared dead.
     #[must_use]
     pub fn declared_dead(&self) -> Option<&str> {
@@ -278,5 +284,13 @@ impl HostView {
 impl From<&ConfText> for FileView {
     fn from(conf: &ConfText) -> Self {
         Self { version: Some(conf.version), digest: conf.digest, text: Some(conf.text.clone()) }
+    }
+}
+
+impl WitnessView {
+    /// Whether a host's corosync-qdevice is connected to this witness.
+    #[must_use]
+    pub fn hears(&self, host: &HostView) -> bool {
+        self.connected && host.addresses.iter().any(|net| self.voters.contains(&net.addr()))
     }
 }

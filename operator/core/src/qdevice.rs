@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use crate::absence::Absence;
 use crate::ids::{ClusterName, Digest, HostName};
-use crate::observed::{Absence, HostView};
 
 /// The desired state of the QDevice.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -138,12 +138,6 @@ pub struct WitnessView {
 }
 
 impl WitnessView {
-    /// Whether a host's corosync-qdevice is connected to this witness.
-    #[must_use]
-    pub fn hears(&self, host: &HostView) -> bool {
-        self.connected && host.addresses.iter().any(|net| self.voters.contains(&net.addr()))
-    }
-
     /// Describes the other cluster that uses this name at the witness, ignoring case. QNetd treats
     /// names that differ in case as separate clusters, but admits the nodes of each under the
     /// other's name, because NSS compares certificate names case-insensitively (measured).

@@ -79,7 +79,7 @@ pub fn leaving(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<Desi
 #[must_use]
 pub fn was_dead(view: &HostView, observed: &ObservedCluster) -> bool {
     let own = own_ids(view);
-    let mut dead = observed.tombstones().filter(|gone| gone.keeps_key.is_some());
+    let mut dead = observed.tombstones().filter(|gone| gone.departure().is_dead());
     dead.any(|gone| gone.name.as_str() == view.hostname && own.contains(&gone.node_id))
 }
 

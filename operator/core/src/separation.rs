@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use crate::change::Tombstone;
+use crate::change::{Departure, Tombstone};
 use crate::conf::{Config, Document};
 use crate::desired::{DesiredCluster, DesiredNode};
 use crate::ids::NodeId;
@@ -41,7 +41,7 @@ pub fn separates(
 fn has_separated(node: &DesiredNode, view: &HostView, observed: &ObservedCluster) -> bool {
     let own = own_ids(view);
     let is_own = |gone: &Tombstone| gone.name == node.name && own.contains(&gone.node_id);
-    observed.tombstones().any(|gone| gone.lives_alone && is_own(gone))
+    observed.tombstones().any(|gone| gone.departure() == Departure::Separated && is_own(gone))
 }
 
 /// The node IDs that a host has in its own copies of corosync.conf. IDs are never reused, so they

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::change::{Action, Course, Risk, Stage};
+use crate::change::{Action, Risk, Stage, StageKind};
 use crate::conf::{Config, Document, SectionPath};
 use crate::ids::HostName;
 
@@ -56,7 +56,7 @@ pub enum Violation {
 /// Verifies that a stage is what it declares to be.
 pub fn check(stage: &Stage, local: CurrentState<'_>) -> Result<(), Violation> {
     let own = stage.actions.get(local.host).map(Vec::as_slice).unwrap_or_default();
-    let is_local = stage.course == Course::Local;
+    let is_local = stage.kind() == StageKind::Local;
     if is_local && own.iter().any(|action| matches!(action, Action::Join { .. })) {
         return Err(Violation::LocalJoin);
     }
@@ -92,12 +92,15 @@ fn risk_of_steps(stage: &Stage) -> Risk {
         action if action.stops_for_good() => Risk::NodeRestart,
         _other => Risk::Live,
     };
-    let of_course = match stage.course {
-        Course::Outage => Risk::Outage,
-        Course::Restart => Risk::NodeRestart,
-        Course::Local | Course::Write | Course::Start | Course::Datacenter => Risk::Live,
+    let of_kind = match stage.kind() {
+        StageKind::RestartAll => Risk::Outage,
+        StageKind::RestartOne { .. } => Risk::NodeRestart,
+        StageKind::Local
+        | StageKind::Reload { .. }
+        | StageKind::Join { .. }
+        | StageKind::Datacenter => Risk::Live,
     };
-    stage.actions.values().flatten().map(of_action).fold(of_course, Risk::max)
+    stage.actions.values().flatten().map(of_action).fold(of_kind, Risk::max)
 }
 
 /// Whether the host is an active member. Quorum alone does not prove that, since a removed host may

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::files;
+use super::hosts::files;
 use crate::conf::{Document, Overview};
 use crate::ids::{Digest, HostName};
 use crate::observed::HostView;

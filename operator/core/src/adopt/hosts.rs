@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Findings, Kind, files};
+use super::finding::{Findings, Kind};
 use crate::change::ConfText;
 use crate::conf::{Config, Node};
 use crate::ids::{HostName, NodeId};
@@ -228,4 +228,8 @@ fn compare_hosts(members: &[Member<'_>], config: &Config, found: &mut Findings) 
             found.add(Kind::Risk, message);
         }
     }
+}
+
+pub(super) fn files(view: &HostView) -> impl Iterator<Item = &FileView> {
+    view.pmxcfs_file.iter().chain(&view.disk_file)
 }

@@ -10,6 +10,7 @@
 
 mod choose;
 mod cluster_name;
+mod finding;
 mod hosts;
 mod risks;
 mod spec;
@@ -18,18 +19,20 @@ mod spec;
 mod tests;
 
 pub use choose::choose;
+pub use finding::{Finding, Kind};
 pub use hosts::places;
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use crate::change::ConfText;
 use crate::conf::lint::{Effect, Reader, lint};
 use crate::conf::{Config, Dialect, Document, objections};
 use crate::desired::DesiredCluster;
 use crate::ids::{Digest, HostName};
-use crate::observed::{FileView, HostView, ObservedCluster};
+use crate::observed::{HostView, ObservedCluster};
 use crate::plan::{State, plan};
+use finding::Findings;
+use hosts::files;
 
 /// The result of inspecting the hosts of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,86 +44,11 @@ pub struct Adoption {
     pub findings: Vec<Finding>,
 }
 
-/// One problem or note from the inspection that the administrator should know about.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Finding {
-    /// The consequence for adoption.
-    pub kind: Kind,
-    /// The message, without a final full stop.
-    pub sentence: String,
-}
-
-/// The severity of a finding, from most to least severe.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
-    /// A problem that must be fixed before adoption.
-    Refusal,
-    /// The hosts, or the copies of the configuration on one host, differ. This also prevents
-    /// adoption.
-    Difference,
-    /// A lint finding about corosync.conf.
-    Trap,
-    /// The cluster works, but is less resilient than it could be.
-    Risk,
-    /// A setting that stays in the file and is not managed.
-    Unmanaged,
-}
-
-impl Kind {
-    /// All severities, in the order in which they are reported.
-    pub const ALL: [Self; 5] =
-        [Self::Refusal, Self::Difference, Self::Trap, Self::Risk, Self::Unmanaged];
-
-    /// Whether a finding of this severity prevents adoption.
-    #[must_use]
-    pub const fn refuses(self) -> bool {
-        match self {
-            Self::Refusal | Self::Difference => true,
-            Self::Trap | Self::Risk | Self::Unmanaged => false,
-        }
-    }
-}
-
-impl fmt::Display for Kind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            Self::Refusal => "reasons why it cannot be adopted",
-            Self::Difference => "differences to fix first",
-            Self::Trap => "lint findings for corosync and Proxmox VE",
-            Self::Risk => "risks",
-            Self::Unmanaged => "in the file, and not managed",
-        })
-    }
-}
-
 impl Adoption {
     /// Whether the spec is safe to apply, because no finding refuses adoption.
     #[must_use]
     pub fn is_possible(&self) -> bool {
         self.desired.is_some() && !self.findings.iter().any(|finding| finding.kind.refuses())
-    }
-}
-
-/// Collects findings and drops duplicates.
-#[derive(Debug, Default)]
-struct Findings(Vec<Finding>);
-
-impl Findings {
-    fn add(&mut self, kind: Kind, sentence: impl Into<String>) {
-        let finding = Finding { kind, sentence: sentence.into() };
-        if !self.0.contains(&finding) {
-            self.0.push(finding);
-        }
-    }
-
-    fn refuses(&self) -> bool {
-        self.0.iter().any(|finding| finding.kind.refuses())
-    }
-
-    /// Sorts the findings by severity, and keeps their order within each severity.
-    fn sorted(mut self) -> Vec<Finding> {
-        self.0.sort_by_key(|finding| finding.kind);
-        self.0
     }
 }
 
@@ -207,10 +135,6 @@ fn reference(hosts: &BTreeMap<HostName, HostView>) -> Option<&str> {
     let quorate = hosts.values().filter(|view| view.quorate);
     let rest = hosts.values().filter(|view| !view.quorate);
     quorate.chain(rest).flat_map(files).find_map(|file| texts.get(&file.digest).copied())
-}
-
-fn files(view: &HostView) -> impl Iterator<Item = &FileView> {
-    view.pmxcfs_file.iter().chain(&view.disk_file)
 }
 
 fn unknown(hosts: &BTreeMap<HostName, HostView>) -> String {

@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
+use super::finding::{Findings, Kind};
 use super::hosts::Member;
-use super::{Findings, Kind};
 use crate::conf::Config;
 use crate::ha::{MAX_STALL_MILLIS, stall_millis};
 

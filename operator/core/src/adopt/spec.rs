@@ -6,8 +6,8 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
+use super::finding::{Findings, Kind};
 use super::hosts::Member;
-use super::{Findings, Kind};
 use crate::conf::{
     Cipher, Config, Hash, IP_VERSION, LINK_MODE, LinkOptions, TRANSPORT, TotemOptions,
     token_growth_millis,

@@ -2,7 +2,8 @@
 
 use std::fmt::Write as _;
 
-use super::{Adoption, Kind, adopt, read_alone};
+use super::finding::Kind;
+use super::{Adoption, adopt, read_alone};
 use crate::conf::{Cipher, Hash, Transport};
 use crate::desired::DesiredCluster;
 use crate::ids::{ConfigVersion, Digest, Fingerprint};

@@ -5,11 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::defaults::{PONG_COUNT, TOKEN_MILLIS, default_port, pings_millis, token_growth_millis};
 use super::document::{Document, SectionView, Value};
-use super::effective::{PONG_COUNT, TOKEN_MILLIS, default_port, pings_millis, token_growth_millis};
 use super::logging::LoggingOptions;
-use super::old_transports::{is_knet, refuse_knet_only_settings, refuse_other_transports};
-use super::options::{Crypto, IpVersion, LinkMode, LinkOptions, TotemOptions, Transport};
+use super::old_transports::{is_knet, refuse_other_transports};
+use super::options::{
+    Cipher, Crypto, Hash, IpVersion, LinkMode, LinkOptions, TotemOptions, Transport,
+};
 use super::values::{
     ConfError, bad_value, first_version_for_pmxcfs, from_text, plain, plain_number, text,
 };
@@ -501,4 +503,25 @@ impl Config {
         let of_nodes = expected(&self.node_votes());
         self.quorum.device.as_ref().map_or(0, |device| device.votes_of(of_nodes))
     }
+}
+
+/// Rejects encryption or extra links with udp and udpu, because corosync does not start with them
+/// (corosync.md 11). The running daemons may have started before the setting was added.
+fn refuse_knet_only_settings<A>(
+    config: &Config<A>,
+    totem: &SectionView<'_>,
+) -> Result<(), ConfError> {
+    let Some(transport) = totem.value("transport").filter(|_| !config.transport().is_knet()) else {
+        return Ok(());
+    };
+    let Crypto { cipher, hash } = config.crypto();
+    let why = if (cipher, hash) != (Cipher::None, Hash::None) {
+        "corosync cannot start with it and `secauth: on`, `crypto_cipher` or `crypto_hash`"
+    } else if config.links() != BTreeSet::from([LinkNumber::ZERO]) {
+        "corosync cannot start with it and any link other than link 0"
+    } else {
+        return Ok(());
+    };
+    let what = format!("transport: {}", text(transport.bytes));
+    Err(ConfError::NotUnderstood { line: transport.line, what, why })
 }

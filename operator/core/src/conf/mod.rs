@@ -20,6 +20,7 @@
 mod config;
 mod convert;
 mod create;
+mod defaults;
 mod derive_addresses;
 mod dialect;
 pub mod diff;
@@ -48,12 +49,13 @@ mod tests;
 pub use config::{Config, Interface, Node, Quorum, QuorumDevice};
 pub use convert::{ConvertError, Converted, Step, convert, convert_running};
 pub use create::{Formation, NodeEntry, form};
+pub use defaults::{default_port, token_growth_millis};
 pub use derive_addresses::{CarryError, carried};
 pub use dialect::Dialect;
 pub use diff::{Change, Diff, Reload, What, diff};
 pub use document::{Document, SectionPath, SectionView, Value};
 pub use edit::EditError;
-pub use effective::{Encryption, Timers, Valued, Votes, default_port, token_growth_millis};
+pub use effective::{Encryption, Timers, Valued, Votes};
 pub use flat::{Flat, flat, flat_cmap, section_and_name};
 pub use logging::{Debugging, LoggingOptions, Priority, Switch};
 pub use options::{

@@ -1,12 +1,7 @@
 //! Checks for udp and udpu, which have one link and no encryption in corosync 3.
 
-use std::collections::BTreeSet;
-
-use super::config::Config;
 use super::document::SectionView;
-use super::options::{Cipher, Crypto, Hash};
 use super::values::{ConfError, text};
-use crate::ids::LinkNumber;
 
 /// Returns whether the transport is knet. An unknown transport counts as knet.
 pub(super) fn is_knet(totem: &SectionView<'_>) -> bool {
@@ -23,25 +18,4 @@ pub(super) fn refuse_other_transports(totem: &SectionView<'_>) -> Result<(), Con
         }),
         _ => Ok(()),
     }
-}
-
-/// Rejects encryption or extra links with udp and udpu, because corosync does not start with them
-/// (corosync.md 11). The running daemons may have started before the setting was added.
-pub(super) fn refuse_knet_only_settings<A>(
-    config: &Config<A>,
-    totem: &SectionView<'_>,
-) -> Result<(), ConfError> {
-    let Some(transport) = totem.value("transport").filter(|_| !config.transport().is_knet()) else {
-        return Ok(());
-    };
-    let Crypto { cipher, hash } = config.crypto();
-    let why = if (cipher, hash) != (Cipher::None, Hash::None) {
-        "corosync cannot start with it and `secauth: on`, `crypto_cipher` or `crypto_hash`"
-    } else if config.links() != BTreeSet::from([LinkNumber::ZERO]) {
-        "corosync cannot start with it and any link other than link 0"
-    } else {
-        return Ok(());
-    };
-    let what = format!("transport: {}", text(transport.bytes));
-    Err(ConfError::NotUnderstood { line: transport.line, what, why })
 }

@@ -6,11 +6,10 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use super::defaults::{FIRST_PORT, PONG_COUNT, default_port, pings_millis};
 use super::dialect::Dialect;
 use super::document::Document;
-use super::effective::{
-    Encryption, FIRST_PORT, PONG_COUNT, Timers, Valued, Votes, default_port, pings_millis, u32_of,
-};
+use super::effective::{Encryption, Timers, Valued, Votes, u32_of};
 use super::keys::{Key, Kind, Standing, find, sections};
 use super::settings::{Keys, NodeSettings, Settings, read_number};
 use crate::ids::LinkNumber;

@@ -1,43 +1,13 @@
 //! Detects manual edits to datacenter.cfg. The file only exists in /etc/pve, so there is no local
 //! or running copy to compare.
 
-use std::collections::BTreeSet;
-
-use super::HostDrift;
-use crate::datacenter::{Traffic, TransferWish};
 use crate::desired::DesiredCluster;
+use crate::host_drift::HostDrift;
 use crate::observed::{HostView, ObservedCluster};
+use crate::plan::manual_edits::matched_before;
 
 /// The prefix of datacenter.cfg keys in drift reports.
 pub(super) const PREFIX: &str = "datacenter.";
-
-/// Returns whether the last change left each of these lines matching the spec, so that a plan would
-/// only revert manual edits.
-#[must_use]
-pub fn is_only_edited(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    lines: &BTreeSet<Traffic>,
-) -> bool {
-    let target = |traffic| desired.datacenter.get(traffic);
-    lines.iter().all(|traffic| {
-        target(traffic).is_some_and(|target| matched_before(desired, observed, *traffic, *target))
-    })
-}
-
-/// Returns whether the line once matched the current spec. If not, the difference is an ordinary
-/// change rather than drift.
-fn matched_before(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    traffic: Traffic,
-    target: TransferWish,
-) -> bool {
-    match observed.left_datacenter.get(&traffic) {
-        Some(left) => target.is_met_by(*left),
-        None => super::met(desired, observed).is_some(),
-    }
-}
 
 /// Returns the lines on a host that no longer match the spec, each with its desired value.
 pub(super) fn of_view<'a>(

@@ -6,11 +6,10 @@
 //! Keys that the spec does not set are not compared with it, but a host's three copies are always
 //! compared with each other. [`plan`](mod@crate::plan) decides what to do about drift.
 //!
-//! `host` is the agent's part, `datacenter` covers datacenter.cfg, and [`Difference`] is what the
-//! status shows.
+//! [`of_host`] is the agent's part, `datacenter` covers datacenter.cfg, and [`Difference`] is what
+//! the status shows.
 
 mod datacenter;
-mod host;
 
 #[cfg(test)]
 mod tests;
@@ -18,16 +17,16 @@ mod tests;
 use std::collections::BTreeMap;
 use std::fmt;
 
-pub use datacenter::is_only_edited;
-pub use host::{HostDrift, Places, WHOLE_FILE, of_host};
+pub use crate::host_drift::{HostDrift, Places, WHOLE_FILE, of_host};
+pub use crate::plan::manual_edits::{is_only_edited, only_edited};
 
 use crate::change::ConfText;
-use crate::conf::{Document, Flat, flat};
 use crate::desired::DesiredCluster;
 use crate::freshness::Freshness;
-use crate::ids::{Digest, HostName};
+use crate::ids::HostName;
 use crate::observed::{HostView, ObservedCluster};
-use crate::plan::{is_managed, wishes};
+use crate::plan::is_managed;
+use crate::plan::manual_edits::{Edited, edited};
 
 /// A drifted key, with the hosts that have the same values for it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -86,46 +85,10 @@ pub fn differences(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<
     rows.into_iter().map(difference).collect()
 }
 
-/// Returns whether every difference between this configuration and the spec is a manual edit since
-/// the last change, so that a plan would only revert edits. Returns false if there is no
-/// difference.
-#[must_use]
-pub fn only_edited(desired: &DesiredCluster, observed: &ObservedCluster, text: &ConfText) -> bool {
-    let wanted = wishes(desired, observed, text);
-    !wanted.is_empty() && edited(desired, observed, text).wanted.len() == wanted.len()
-}
-
-/// A configuration with manual edits to keys that the spec manages.
-#[derive(Debug, Default)]
-struct Edited {
-    text: Flat,
-    /// The desired values of the edited keys.
-    wanted: BTreeMap<String, Option<String>>,
-}
-
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Row {
     drift: HostDrift,
     spec: Option<String>,
-}
-
-/// Returns the digest of the file that last satisfied the current generation of the spec.
-fn met(desired: &DesiredCluster, observed: &ObservedCluster) -> Option<Digest> {
-    observed.met.filter(|met| met.generation == desired.generation).map(|met| met.digest)
-}
-
-fn edited(desired: &DesiredCluster, observed: &ObservedCluster, text: &ConfText) -> Edited {
-    let before = match (&observed.left, met(desired, observed)) {
-        // The common case: the file is unchanged since the last change.
-        (Some(left), _) if left.digest == text.digest => return Edited::default(),
-        (Some(left), _) => wishes(desired, observed, left),
-        // The cluster was adopted, and the operator has not changed it since.
-        (None, Some(met)) if met != text.digest => BTreeMap::new(),
-        (None, _) => return Edited::default(),
-    };
-    let mut wanted = wishes(desired, observed, text);
-    wanted.retain(|key, value| before.get(key) != Some(value));
-    Edited { text: flat(&Document::parse(text.text.as_bytes())), wanted }
 }
 
 /// Returns a host's drifted keys: differences between its own copies of the configuration, and

@@ -5,10 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::away_nodes;
 use super::refusal::Refusal;
 use crate::change::{Action, ConfText, Course, Plan, Proposed, Stage};
-use crate::conf::{Config, Document};
+use crate::conf::{Config, Document, Node};
 use crate::desired::{DesiredCluster, DesiredNode};
 use crate::ids::{HostName, NodeId, NodeName};
 use crate::observed::{HostView, ObservedCluster};
@@ -116,7 +115,7 @@ impl<'a> GuardInput<'a> {
         let mut case =
             Self { desired, observed, leaving, named, stopped, away, parent, members, steps };
         case.stopped = case.stopped();
-        case.away = away_nodes::left_out(&case);
+        case.away = left_out(&case);
         case.members = case.members();
         let mut before = case.parent.clone();
         let mut running = case.members.clone();
@@ -309,6 +308,15 @@ impl Step<'_> {
         staying
     }
 
+    /// Returns the nodes that are up during the stage. The first node of a new cluster counts as up.
+    pub fn up(&self, text: &ParsedConfig) -> BTreeSet<NodeId> {
+        match self.before {
+            Some(_) => self.staying(),
+            None if text.config.nodes.len() == 1 => text.ids(),
+            None => BTreeSet::new(),
+        }
+    }
+
     /// Returns the stage's configuration and its rollback configuration.
     pub fn configs(&self) -> impl Iterator<Item = &ParsedConfig> {
         [&self.config].into_iter().chain(&self.back)
@@ -332,4 +340,28 @@ fn read_parent(
         return Err(Refusal::ParentUnknown);
     }
     Ok(Some(read))
+}
+
+/// Returns the nodes that a plan may leave out. Such a node is declared away, has no heartbeat and
+/// has no link to any running member. The declaration alone may be wrong. A node that still runs
+/// could be cut off by links that were never checked with it, and its vote would be lost.
+fn left_out(case: &GuardInput<'_>) -> BTreeSet<NodeId> {
+    let Some(parent) = &case.parent else { return BTreeSet::new() };
+    let is_offline =
+        |view: &HostView| view.declared_away().is_some() && !view.connected && !view.is_empty();
+    let away = parent.config.nodes.iter().filter(|listed| {
+        let node = case.desired.nodes.iter().find(|node| node.name == listed.name);
+        node.and_then(|node| case.view(node)).is_some_and(is_offline)
+    });
+    away.filter(|listed| !is_heard(case, parent, listed)).map(|listed| listed.id).collect()
+}
+
+fn is_heard(case: &GuardInput<'_>, parent: &ParsedConfig, away: &Node) -> bool {
+    let links = parent.config.links();
+    let others = parent.config.nodes.iter().filter(|node| node.id != away.id);
+    let views = others.filter_map(|node| case.view(case.node(&node.name)?));
+    // The report of a disconnected host is outdated.
+    let mut running = views.filter(|view| view.connected && view.running_version.is_some());
+    // The `hosts` module already checks that no member has the node in its corosync membership.
+    running.any(|view| links.iter().any(|link| !view.link_faults.contains(&(*link, away.id))))
 }

@@ -6,7 +6,6 @@ use std::net::IpAddr;
 
 use super::input::{GuardInput, ParsedConfig, Step};
 use super::refusal::Refusal;
-use super::votes::up;
 use crate::change::Action;
 use crate::conf::QuorumDevice;
 use crate::ids::{ClusterName, HostName};
@@ -43,7 +42,7 @@ pub(super) fn check_quorum_without_qdevice(case: &GuardInput<'_>) -> Result<(), 
             if parsed.config.quorum.device.is_none() {
                 continue;
             }
-            let (votes, up) = (parsed.votes(), up(step, parsed));
+            let (votes, up) = (parsed.votes(), step.up(parsed));
             let counted = votes.iter().filter(|(id, _)| up.contains(id));
             let present: u64 = counted.map(|(_, votes)| u64::from(*votes)).sum();
             let of_device = parsed.device_votes();

@@ -1,12 +1,9 @@
 //! Guards on quorum: the remaining members keep it, and two partitions never both have it.
 
-use std::collections::BTreeSet;
-
 use super::input::{GuardInput, ParsedConfig, Step};
 use super::qdevice::is_removed_with_dead_nodes;
 use super::refusal::Refusal;
 use crate::change::Course;
-use crate::ids::NodeId;
 use crate::quorum::{expected, is_quorate, majorities_meet};
 
 /// Prevents a read-only cluster caused by miscounted votes. A QDevice, `two_node` or
@@ -55,7 +52,7 @@ fn drops_options_with_dead_nodes(
 pub(super) fn check_quorum_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for text in step.configs() {
-            let (votes, up) = (text.votes(), up(step, text));
+            let (votes, up) = (text.votes(), step.up(text));
             let counted = votes.iter().filter(|(id, _)| up.contains(id));
             let present = counted.map(|(_, votes)| u64::from(*votes)).sum();
             let expected = expected(&votes);
@@ -67,15 +64,6 @@ pub(super) fn check_quorum_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
         }
     }
     Ok(())
-}
-
-/// Returns the nodes that are up during the stage. The first node of a new cluster counts as up.
-pub(super) fn up(step: &Step<'_>, text: &ParsedConfig) -> BTreeSet<NodeId> {
-    match step.before {
-        Some(_) => step.staying(),
-        None if text.config.nodes.len() == 1 => text.ids(),
-        None => BTreeSet::new(),
-    }
 }
 
 /// Whether two configurations have the same quorum settings, apart from the QDevice. The QDevice

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use super::{Arming, DisarmObstacle, HaFiles, HaState};
+use super::state::{Arming, DisarmObstacle, HaFiles, HaState};
 
 /// Both daemons rewrite their file at least every 10 s. After this time without a write, the daemon
 /// does not run or has no quorum, and a watchdog that it still had open has expired.

@@ -4,7 +4,9 @@ pub mod advice;
 mod class;
 mod firewall;
 mod path;
+mod watch;
 
-pub use class::{LinkClass, LinkWatch, Pings};
+pub use class::LinkClass;
 pub use firewall::Passage;
 pub use path::{Large, Limits, Measured, RoundTrips};
+pub use watch::{LinkWatch, Pings};

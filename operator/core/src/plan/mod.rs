@@ -30,6 +30,7 @@ mod forecast;
 mod ha;
 mod links;
 mod managed_keys;
+pub(crate) mod manual_edits;
 mod members;
 mod next;
 mod pending;

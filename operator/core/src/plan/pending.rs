@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::baseline::{Baseline, Member, away_nodes};
 use super::context::PlanContext;
+use super::manual_edits::{is_only_edited, only_edited};
 use super::members::{join, remove, votes};
 use super::report::Obstacle;
 use super::settings::{
@@ -15,7 +16,6 @@ use crate::change::{Plan, Proposed};
 use crate::conf::{LoggingOptions, TotemOptions};
 use crate::datacenter::Traffic;
 use crate::desired::DesiredNode;
-use crate::drift::{is_only_edited, only_edited};
 use crate::quorum::Votes;
 
 /// One difference, which gets a plan of its own.

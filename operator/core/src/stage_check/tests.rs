@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::change::ConfText;
+use crate::change::Course;
 use crate::ids::{ConfigVersion, NodeId};
 
 const N2: &str = "  node {\n    name: n2\n    nodeid: 2\n    ring0_addr: 10.0.0.2\n  }\n";

@@ -21,6 +21,8 @@ mod margin;
 mod outcome;
 mod partitions;
 mod qdevice;
+mod qdevice_vote;
+mod unclear;
 mod vote_model;
 
 #[cfg(test)]
@@ -31,7 +33,8 @@ pub use faults::{Faults, NoBaseline, quorate_partition};
 pub use margin::{Margin, Standing};
 pub use outcome::{Member, Outcome, Part, SplitBrain};
 pub use qdevice::{Algorithm, Device, Preferred};
-pub use vote_model::{TieBreaker, Unclear, VoteModel, Voter};
+pub use unclear::Unclear;
+pub use vote_model::{TieBreaker, VoteModel, Voter};
 
 #[allow(deprecated, reason = "keeps the paths of the first release")]
 #[doc(hidden)]

@@ -6,7 +6,8 @@ use serde::Serialize;
 
 use super::event::{Event, Side, names};
 use super::partitions::two_way_splits;
-use super::vote_model::{TieBreaker, Unclear, VoteModel};
+use super::unclear::Unclear;
+use super::vote_model::{TieBreaker, VoteModel};
 use crate::ids::NodeId;
 use crate::quorum::needed_by;
 

@@ -3,60 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::qdevice::{Device, Preferred};
+use super::unclear::{Unclear, has};
 use crate::conf::lint::{Effect, Finding, Reader, lint};
 use crate::conf::overview::{NodeView, QuorumView, Row};
 use crate::conf::{Document, Overview};
 use crate::ids::{LinkNumber, NodeId};
 use crate::quorum::{expected_in_force, needed_by};
-
-/// The reason why no prediction can be made from a file.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Unclear {
-    /// corosync rejects the file.
-    #[error("corosync does not start with this file: {0}")]
-    Refused(String),
-    /// A numeric key has an invalid value.
-    #[error("line {line}: `{key}` is `{value}`, which is not a number; corosync rejects the file")]
-    NoNumber {
-        /// Counted from 1.
-        line: usize,
-        /// The full path of the key.
-        key: String,
-        /// As written.
-        value: String,
-    },
-    /// The file has no quorum provider.
-    #[error(
-        "the file has no `provider: corosync_votequorum`: no votes are counted, and Proxmox VE \
-         does not work"
-    )]
-    NoProvider,
-    /// The nodelist is empty.
-    #[error("the nodelist is empty")]
-    NoNodes,
-    /// A node lacks its name or its ID. The model needs both.
-    #[error("node {0} of the nodelist has no name or no nodeid; set both")]
-    Nameless(usize),
-    /// The effect of a key cannot be derived from the file.
-    #[error("cannot predict the effect of `{key}`: {why}")]
-    NotForetold {
-        /// The full path of the key, with its value if that matters.
-        key: String,
-        /// The reason.
-        why: &'static str,
-    },
-    /// The cluster has no quorum even without a failure.
-    #[error(
-        "the cluster has no quorum even with all nodes up: it has {present} votes and needs \
-         {needed}; see `kubectl pvecm conf lint`"
-    )]
-    NeverQuorate {
-        /// The total votes.
-        present: u64,
-        /// The votes needed for quorum. With `wait_for_all`, these are all expected votes.
-        needed: u64,
-    },
-}
 
 /// One node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -217,10 +169,6 @@ impl VoteModel {
         let needed = self.needed_by(self.nodes.len()).max(all);
         if present < needed { Err(Unclear::NeverQuorate { present, needed }) } else { Ok(()) }
     }
-}
-
-pub(super) fn has(findings: &[Finding], code: &str) -> bool {
-    findings.iter().any(|found| found.code.name == code)
 }
 
 /// Rejects the options that read `expected_votes` from a file on each host, which stores the

@@ -42,7 +42,7 @@ const GATE: &str = "operator/core/src/boot_check/mod.rs";
 const KEYS: &str = "operator/core/src/plan/settings/authkey.rs";
 const AWAY: &str = "operator/core/src/plan/baseline/away_nodes.rs";
 const APPROVAL: &str = "operator/core/src/approval.rs";
-const GUARD_AWAY: &str = "operator/core/src/guard/away_nodes.rs";
+const GUARD_INPUT: &str = "operator/core/src/guard/input.rs";
 const GUARD_HOSTS: &str = "operator/core/src/guard/hosts.rs";
 const GUARD_REMOVAL: &str = "operator/core/src/guard/removal.rs";
 const STAGE_AWAY: &str = "operator/agent/src/execute/excluded_nodes.rs";
@@ -343,7 +343,7 @@ pub const BUGS: &[Bug] = &[
                 "{ let _ = (&mut away, connected); None::<(&Member<'_>, String)> }",
             ),
             (GUARD_HOSTS, "view.members != case.members", "!case.members.is_subset(&view.members)"),
-            (GUARD_AWAY, "!is_heard(case, parent, listed)", "true"),
+            (GUARD_INPUT, "!is_heard(case, parent, listed)", "true"),
             (STAGE_AWAY, "if «corosync.members.contains(&id)» {", "false"),
             (STAGE_AWAY, "links.find(|(_, connected)| **connected)", "links.find(|_| false)"),
         ],

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use serde::Serialize;
+
 use super::super::dialect::Dialect;
 use super::super::document::{Document, SectionView, Value};
 use super::super::keys::{Standing, Width, find};
@@ -9,7 +11,16 @@ use super::super::patch::Patch;
 use super::super::reader::Mark;
 use super::super::settings::Settings;
 use super::super::values::text;
-use super::{ConvertError, Step};
+use super::error::ConvertError;
+
+/// One change made by the conversion.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Step {
+    /// The line in the original file, counted from 1. `None` for an addition unrelated to any line.
+    pub line: Option<usize>,
+    /// A one-sentence description of the change and its reason.
+    pub what: String,
+}
 
 /// Returns the link of an interface section: `linknumber`, else `ringnumber`, else 0.
 pub(super) fn ring_of(section: &SectionView<'_>) -> u32 {

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::super::keys::find;
-use super::What;
+use super::change::What;
 
 /// Splits a key into section path, name and the label in brackets. For example,
 /// `totem.interface[1].ttl` gives `totem.interface`, `ttl` and `1`.

@@ -3,8 +3,9 @@
 use super::super::dialect::Dialect;
 use super::super::effective::{Encryption, Timers, Votes};
 use super::super::keys::{Kind, TakesEffect, Width, find};
+use super::change::{Change, What};
 use super::display::parts;
-use super::{Change, Sides, What};
+use super::sides::Sides;
 
 /// Properties of the old and the new file that are needed to assess a single change.
 pub(super) struct Context {

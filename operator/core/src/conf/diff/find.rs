@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::super::dialect::Dialect;
 use super::super::effective::Encryption;
 use super::super::settings::{Keys, NodeSettings, Place, Settings};
+use super::change::{Change, What};
 use super::effect::{self, Context};
-use super::{Change, Sides, What};
+use super::sides::Sides;
 
 /// These keys and those in `CRYPTO` are reported as dedicated changes, not as `What::Key`.
 const NUMBERS: [&str; 2] = ["linknumber", "ringnumber"];

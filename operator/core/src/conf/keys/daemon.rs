@@ -1,7 +1,7 @@
 //! Keys of the daemon itself: `logging`, `system`, `resources`, `uidgid` and `nozzle`.
 
-use super::number::{Number, Unit, Width};
-use super::{Key, Kind, Section, Standing, live, logged, silent};
+use super::key::{Key, Section, Standing, live, logged, silent};
+use super::kind::{Kind, Number, Unit, Width};
 
 pub(super) const SECTIONS: &[Section] = &[
     Section { path: "logging", keys: LOGGING },

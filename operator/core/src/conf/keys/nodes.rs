@@ -1,7 +1,7 @@
 //! `nodelist.node`.
 
-use super::number::{Number, Unit, Width};
-use super::{Key, Kind, Section, live, refused, silent};
+use super::key::{Key, Section, live, refused, silent};
+use super::kind::{Kind, Number, Unit, Width};
 
 pub(super) const SECTIONS: &[Section] = &[Section { path: "nodelist.node", keys: NODE }];
 

@@ -1,8 +1,8 @@
 //! Keys of `quorum` and the QDevice. corosync stores the keys in `device.net` and
 //! `device.heuristics` as strings for corosync-qdevice to read.
 
-use super::number::{Number, Unit, Width};
-use super::{Key, Kind, Section, live, logged, qdevice, silent};
+use super::key::{Key, Section, live, logged, qdevice, silent};
+use super::kind::{Kind, Number, Unit, Width};
 
 pub(super) const SECTIONS: &[Section] = &[
     Section { path: "quorum", keys: QUORUM },

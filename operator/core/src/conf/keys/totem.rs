@@ -1,9 +1,9 @@
 //! `totem` and its `interface` sections.
 
-use super::number::{Number, Unit, Width};
-use super::{
-    Key, Kind, Section, Standing, full_stop, live, logged, never, refused, second_reload, silent,
+use super::key::{
+    Key, Section, Standing, full_stop, live, logged, never, refused, second_reload, silent,
 };
+use super::kind::{Kind, Number, Unit, Width};
 
 pub(super) const SECTIONS: &[Section] = &[
     Section { path: "totem", keys: TOTEM },

@@ -10,8 +10,9 @@ use std::collections::BTreeSet;
 
 use super::corosync3::cmap::Cmap;
 use super::corosync3::dialect::Dialect;
+use super::corosync3::facts::{Facts, Transport};
 use super::corosync3::nodes::{Host, IpVersion, Node, interface_links};
-use super::corosync3::{Facts, Transport, nodelist, quorum, text, timers, values};
+use super::corosync3::{nodelist, quorum, text, timers, values};
 use super::report::{Report, quoted};
 use super::{Code, Finding, Reader, syntax};
 use crate::conf::{Document, Problem, ProblemKind};

@@ -12,7 +12,7 @@ use super::state::{Baseline, MemberDrift, MemberState};
 use super::{away_nodes, membership};
 use crate::conf::Config;
 use crate::desired::{DesiredCluster, DesiredNode};
-use crate::drift::HostDrift;
+use crate::host_drift::HostDrift;
 use crate::ids::{HostName, NodeId, NodeName};
 use crate::observed::ObservedCluster;
 use crate::plan::managed_keys::is_managed;

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use super::dialect::Dialect;
-use super::{double_free, values};
+use super::dialect::{DEEPEST, Dialect};
+use super::{bad_values, double_free};
 use crate::conf::document::{Document, SectionView, Value};
 use crate::conf::keys::{Kind, Width};
 use crate::conf::lint::Code;
@@ -49,10 +49,6 @@ static NESTED_SECTION: Code = Code {
 pub(in super::super) static CODES: &[&Code] =
     &[&FOREIGN_KEY, &LOGGER_WITHOUT_NAME, &LOGGER_NAME, &NESTED_SECTION];
 
-/// The nesting limit, which protects the stack from hostile files. corosync's key names are too
-/// short for deeper nesting.
-pub(super) const DEEPEST: usize = 128;
-
 /// A value in cmap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in super::super) struct Entry<'a> {
@@ -68,7 +64,7 @@ pub(in super::super) struct Entry<'a> {
 
 /// Whether this finding crashes the parser, so that the rest of the file does not matter.
 pub(in super::super) fn is_abort(code: &Code) -> bool {
-    double_free::is_abort(code) || values::is_abort(code)
+    double_free::is_abort(code) || bad_values::is_abort(code)
 }
 
 /// All keys that corosync stores.
@@ -258,11 +254,11 @@ impl<'a> Walk<'a, '_> {
             Kind::Number(number) if number.width != Width::Text => {
                 self.number(path, name, number.width, entry)
             }
-            Kind::OneOf(words) if values::is_word_checked_at_once(path, name) => {
+            Kind::OneOf(words) if bad_values::is_word_checked_at_once(path, name) => {
                 let words = self.dialect.words(name, words);
                 let is_valid = words.iter().any(|word| word.as_bytes() == value.bytes);
                 if !is_valid {
-                    values::refuse_word(&joined(path, name), words, value, self.report);
+                    bad_values::refuse_word(&joined(path, name), words, value, self.report);
                 }
                 Entry { faulty: !is_valid, ..entry }
             }
@@ -278,7 +274,7 @@ impl<'a> Walk<'a, '_> {
         let number = width.read(entry.text);
         if number.is_none() {
             let value = Value { bytes: entry.text, line: entry.line };
-            values::refuse(&joined(path, name), width, value, self.report);
+            bad_values::refuse(&joined(path, name), width, value, self.report);
         }
         Entry { number, faulty: number.is_none(), ..entry }
     }
@@ -331,7 +327,7 @@ impl<'a> Walk<'a, '_> {
             let dropped = name.starts_with("knet_p")
                 && entry.number.is_some_and(|number| number > i128::from(i32::MAX));
             if dropped {
-                values::dropped(&name, entry.line, self.report);
+                bad_values::dropped(&name, entry.line, self.report);
             } else {
                 self.store(format!("totem.interface.{link}.{name}"), entry);
             }

@@ -1,8 +1,8 @@
 //! Lints for encryption: settings that corosync 3 rejects, and unencrypted traffic.
 
-use super::{Facts, Transport, quoted};
+use super::facts::{Facts, Transport};
 use crate::conf::lint::Code;
-use crate::conf::lint::report::Report;
+use crate::conf::lint::report::{Report, quoted};
 
 static CIPHER_WITHOUT_HASH: Code = Code {
     name: "cipher-without-hash",

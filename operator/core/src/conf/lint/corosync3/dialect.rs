@@ -2,6 +2,10 @@
 
 use crate::conf::keys::{self, Key};
 
+/// The nesting limit, which protects the stack from hostile files. corosync's key names are too
+/// short for deeper nesting.
+pub(super) const DEEPEST: usize = 128;
+
 /// The corosync version whose keys apply. Both versions traverse a file in the same order (based on
 /// `exec/coroparse.c` of 2.4.6, not measured).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Detects nested sections that crash the parser of corosync 3.1.7 with a double free.
 
-use super::cmap::DEEPEST;
+use super::dialect::DEEPEST;
 use crate::conf::document::SectionView;
 use crate::conf::lint::Code;
 use crate::conf::lint::report::{Report, quoted};

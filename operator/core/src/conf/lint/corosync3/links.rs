@@ -1,10 +1,10 @@
 //! Lints for transports and `interface` sections: options that need knet or multicast, ports,
 //! multicast addresses, and the number of links.
 
-use super::nodes::{Host, IpVersion, LINKS};
-use super::{Facts, Transport, quoted};
+use super::facts::{Facts, Transport};
+use super::nodes::{Host, LINKS};
 use crate::conf::lint::Code;
-use crate::conf::lint::report::Report;
+use crate::conf::lint::report::{Report, quoted};
 
 const VALIDATE: &str =
     "exec/totemconfig.c:totem_config_validate of 3.1.7; measured with `corosync -t`";
@@ -201,15 +201,4 @@ fn check_multicast(link: u32, facts: &Facts<'_, '_>, report: &mut Report) {
         quoted(entry.text)
     );
     report.refuses(&MULTICAST_ADDRESS, Some(entry.line), message);
-}
-
-/// Returns the IP families that `totem.ip_version` and the transport allow.
-pub(super) fn ip_version(written: Option<&[u8]>, transport: Transport) -> IpVersion {
-    match written {
-        Some(b"ipv4") => IpVersion::Only4,
-        Some(b"ipv6") => IpVersion::Only6,
-        Some(b"ipv4-6" | b"ipv6-4") => IpVersion::Both,
-        Some(_) | None if transport == Transport::Udp => IpVersion::Only4,
-        Some(_) | None => IpVersion::Both,
-    }
 }

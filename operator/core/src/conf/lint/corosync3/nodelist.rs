@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use super::facts::{Facts, Transport};
 use super::nodes::{Host, LINKS, Node};
-use super::{Facts, Transport, quoted};
 use crate::conf::lint::Code;
-use crate::conf::lint::report::Report;
+use crate::conf::lint::report::{Report, quoted};
 
 static NODELIST_EMPTY: Code = Code {
     name: "nodelist-empty",

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::cmap::{Cmap, Entry};
+use crate::conf::lint::report::quoted;
 
 /// The maximum number of links in corosync 3.
 pub(in super::super) const LINKS: u32 = 8;
@@ -30,7 +31,7 @@ impl Node<'_> {
     /// Returns a label for messages: the node's name, or else its position.
     pub(in super::super) fn label(&self) -> String {
         match &self.name {
-            Some(name) => format!("node {}", super::quoted(name.text)),
+            Some(name) => format!("node {}", quoted(name.text)),
             None => format!("node entry {}", self.index + 1),
         }
     }

@@ -1,9 +1,9 @@
 //! The rules for `quorum.device.net.host`, the machine that runs corosync-qnetd.
 
+use super::facts::Facts;
 use super::nodes::{Host, Node};
-use super::{Facts, quoted};
 use crate::conf::lint::Code;
-use crate::conf::lint::report::Report;
+use crate::conf::lint::report::{Report, quoted};
 
 static DEVICE_WITHOUT_HOST: Code = Code {
     name: "device-without-host",

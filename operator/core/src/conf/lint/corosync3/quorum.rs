@@ -3,10 +3,11 @@
 //! They cover settings that pass `corosync -t` but stop a real start, and settings that corosync
 //! accepts although they cost votes.
 
+use super::facts::Facts;
 use super::nodes::Node;
-use super::{Facts, qnetd_host, quoted};
+use super::qnetd_host;
 use crate::conf::lint::Code;
-use crate::conf::lint::report::Report;
+use crate::conf::lint::report::{Report, quoted};
 
 const VOTEQUORUM: &str =
     "measured on real starts of corosync 3.1.7; exec/votequorum.c:votequorum_readconfig";

@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 
 use super::dialect::Dialect;
-use super::{Facts, Transport, quoted};
+use super::facts::{Facts, Transport};
 use crate::conf::document::{Document, SectionView, Value};
 use crate::conf::keys::{self, Kind, Standing};
 use crate::conf::lint::Code;
-use crate::conf::lint::report::Report;
+use crate::conf::lint::report::{Report, quoted};
 
 const PARSER: &str = "measured on corosync 3.1.7";
 

@@ -1,8 +1,8 @@
 //! Lints for the totem timers, including derived ones.
 
 use super::dialect::Dialect;
-use super::{Facts, Transport};
-use crate::conf::effective::{
+use super::facts::{Facts, Transport};
+use crate::conf::defaults::{
     OLD_TOKEN_MILLIS, PONG_COUNT, TOKEN_COEFFICIENT_MILLIS, TOKEN_MILLIS, pings_millis,
 };
 use crate::conf::lint::Code;

@@ -1,9 +1,10 @@
 //! Errors that make Proxmox VE reject the whole file. Every request that needs the file then fails:
 //! `pvecm`, the cluster pages of the web interface, and adding or removing a node.
 
+use super::Finding;
 use super::codes;
+use super::message::{finding, shown};
 use super::parser::{NoColon, Refusal, Tree, Word};
-use super::{Finding, finding, shown};
 use crate::conf::lint::{Code, Effect};
 
 pub(super) fn findings(tree: &Tree<'_>) -> Vec<Finding> {

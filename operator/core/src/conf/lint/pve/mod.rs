@@ -6,6 +6,7 @@
 
 mod codes;
 mod fatal_errors;
+mod message;
 mod parser;
 mod parser_mismatch;
 mod rewrite;
@@ -16,7 +17,7 @@ mod tests;
 
 pub(super) use codes::CODES;
 
-use super::{Code, Effect, Finding, Reader};
+use super::Finding;
 use crate::conf::Document;
 use parser::Tree;
 
@@ -31,23 +32,4 @@ pub(super) fn findings(document: &Document) -> Vec<Finding> {
     }
     found.sort_by_key(|finding| finding.line);
     found
-}
-
-fn finding(
-    code: &'static Code,
-    effect: Effect,
-    line: impl Into<Option<usize>>,
-    message: String,
-) -> Finding {
-    Finding { code, reader: Reader::Pve, effect, line: line.into(), message }
-}
-
-/// Formats bytes of the file for a message, cut after 60 characters.
-fn shown(bytes: &[u8]) -> String {
-    const MAX_CHARS: usize = 60;
-    let text = String::from_utf8_lossy(bytes);
-    match text.char_indices().nth(MAX_CHARS) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.into_owned(),
-    }
 }

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::message::{finding, shown};
 use super::parser::{Entry, Tree, Word};
-use super::{Finding, codes, finding, shown};
+use super::{Finding, codes};
 use crate::conf::lint::Effect;
 use crate::conf::{Document, SectionView, Value};
 

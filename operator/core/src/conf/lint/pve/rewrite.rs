@@ -1,7 +1,8 @@
 //! Lints for content that is lost when Proxmox VE next rewrites the file (pve.md 2.1).
 
+use super::message::{finding, shown};
 use super::parser::{Replaced, Tree};
-use super::{Finding, codes, finding, shown};
+use super::{Finding, codes};
 use crate::conf::Document;
 use crate::conf::lint::Effect;
 

@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use super::message::{finding, shown};
 use super::parser::{Tree, View, Word};
-use super::{Finding, codes, finding, shown};
+use super::{Finding, codes};
 use crate::conf::lint::{Code, Effect};
 use crate::ids::{ClusterName, LinkNumber, NodeName};
 

@@ -1,8 +1,49 @@
-//! Numbers as corosync reads them: parsed into a C integer type, then checked against bounds.
+//! The values that a key accepts. corosync parses a number into a C integer type, and then checks
+//! it against bounds.
 
 use std::fmt;
 
-use super::Kind;
+/// The values that corosync 3.1.7 accepts for a key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// A number.
+    Number(Number),
+    /// One of these values. Any other makes corosync reject the whole file.
+    OneOf(&'static [&'static str]),
+    /// One of these values, although corosync also accepts a file with any other.
+    Words {
+        /// The recognised values.
+        known: &'static [&'static str],
+        /// A description of how other values are treated.
+        otherwise: &'static str,
+    },
+    /// An address, or a host name that corosync resolves.
+    Address,
+    /// Any string, with a description of its meaning.
+    Text(&'static str),
+}
+
+impl Kind {
+    /// Returns the recognised values, if the key is an enumeration.
+    #[must_use]
+    pub const fn words(&self) -> Option<&'static [&'static str]> {
+        match self {
+            Self::OneOf(words) | Self::Words { known: words, .. } => Some(words),
+            Self::Number(_) | Self::Address | Self::Text(_) => None,
+        }
+    }
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Number(number) => number.fmt(f),
+            Self::OneOf(words) | Self::Words { known: words, .. } => f.write_str(&words.join(", ")),
+            Self::Address => f.write_str("an address or a host name"),
+            Self::Text(what) => f.write_str(what),
+        }
+    }
+}
 
 /// An inclusive range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,44 +7,25 @@
 //! Both daemons write a timestamp every few seconds. Only its age is used, so the result stays the
 //! same while they run.
 
-mod limits;
+mod state;
 mod status;
 
-use serde::{Deserialize, Serialize};
-
-pub use limits::{MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, endangers_return, stall_millis};
+pub use crate::watchdog::{MAX_CONFIRM_TIMEOUT_SECS, endangers_return, stall_millis};
+pub use state::{Arming, DisarmObstacle, HaFiles, HaState};
 use status::Status;
-
-use crate::ids::HostName;
 
 /// The first pve-ha-manager version with `disarm-ha` and `arm-ha` (pve.md 7).
 pub const DISARM_SINCE: &str = "5.1.3";
+
+/// The longest stall of /etc/pve that a host with an open watchdog survives. The watchdog expires
+/// 60 s after its last update, and that update can be 10 s old when the stall begins.
+pub const MAX_STALL_MILLIS: u64 = 50_000;
 
 /// How to close every watchdog without `disarm-ha`. The LRMs go first, because they need the CRM to
 /// freeze their guests.
 pub(crate) const STOP_BY_HAND: &str = "run `systemctl stop pve-ha-lrm` on all nodes and then \
                                        `systemctl stop pve-ha-crm` on all nodes, and start both \
                                        again after the change";
-
-/// The contents of the HA files on one host.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct HaFiles {
-    /// `ha/manager_status`, if it exists.
-    pub manager_status: Option<String>,
-    /// `ha/crm_commands`: the commands that the CRM has not processed yet, one per line.
-    pub crm_commands: Option<String>,
-    /// `nodes/<host>/lrm_status`, or `None` if no LRM ever ran on this host.
-    pub lrm_status: Option<String>,
-    /// `priv/lock/ha_agent_<host>_lock` exists. This host's LRM holds it while its watchdog is
-    /// open.
-    pub agent_lock: bool,
-    /// `priv/lock/ha_manager_lock` exists. The CRM master holds it.
-    pub manager_lock: bool,
-    /// The node name of this host.
-    pub node: String,
-    /// The host's clock, in seconds since 1970. Without it, no status file counts as outdated.
-    pub now_secs: Option<i64>,
-}
 
 impl HaFiles {
     /// Whether the LRM of this host runs and is not shutting down.
@@ -59,83 +40,6 @@ impl HaFiles {
     pub fn crm_lists(&self, node: &str) -> Option<bool> {
         Status::parse(self).map(|status| status.node_state(node).is_some())
     }
-}
-
-/// Why `disarm-ha` would not finish, as one host sees it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DisarmObstacle {
-    /// The LRM of this host does not run. The CRM waits for the LRM of every online node.
-    LrmStopped,
-    /// There are HA resources, and no CRM master has been active for a minute.
-    CrmStopped,
-    /// An HA resource is being fenced, recovered or migrated.
-    ResourcesBusy,
-}
-
-impl DisarmObstacle {
-    /// The cause and the remedy, for the host that reports the obstacle.
-    #[must_use]
-    pub fn message(self, host: &HostName) -> String {
-        match self {
-            Self::LrmStopped => format!(
-                "pve-ha-lrm is not running on {host}; run `systemctl start pve-ha-lrm` there"
-            ),
-            Self::CrmStopped => format!(
-                "{host} sees no CRM master; wait two minutes if the master has just failed, or \
-                 run `systemctl start pve-ha-crm` on all nodes"
-            ),
-            Self::ResourcesBusy => format!(
-                "{host} sees an HA resource that is migrating or waits for recovery; wait until \
-                 `ha-manager status` shows that it has finished"
-            ),
-        }
-    }
-}
-
-/// The HA state of one host.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum HaState {
-    /// No LRM has ever run on this host.
-    Absent,
-    /// No watchdog is open or about to be opened, so a loss of quorum does not reset the host.
-    Idle,
-    /// The LRM or the CRM master has its watchdog open, or is about to open it. A stall of one
-    /// minute resets the host.
-    Active,
-    /// HA is disarmed in the whole cluster, and this host's watchdog is released.
-    Disarmed,
-    /// The files cannot be parsed, or the agent has not reported them.
-    #[default]
-    Unknown,
-}
-
-impl HaState {
-    /// Whether a loss of quorum may reset the host. An unknown state is treated as unsafe.
-    #[must_use]
-    pub const fn may_reset(self) -> bool {
-        match self {
-            Self::Active | Self::Unknown => true,
-            Self::Absent | Self::Idle | Self::Disarmed => false,
-        }
-    }
-
-    /// Whether a watchdog may be open now, or after HA has been armed again.
-    #[must_use]
-    pub const fn is_in_use(self) -> bool {
-        self.may_reset() || matches!(self, Self::Disarmed)
-    }
-}
-
-/// Whether HA is armed. The CRM keeps this state for the whole cluster.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Arming {
-    /// HA is armed, or not in use.
-    #[default]
-    Armed,
-    /// Watchdogs are being released. Deferred while guests are fenced, recovered or migrated.
-    Disarming,
-    /// All watchdogs are released.
-    Disarmed,
 }
 
 /// The last arming command that the CRM has not processed yet.

@@ -1,15 +1,11 @@
 //! Limits that the HA watchdog sets for corosync's timers and for changes.
 
-use crate::change::{Course, Stage};
+use crate::change::{Stage, StageKind};
 use crate::conf::Config;
 use crate::observed::{HostView, ObservedCluster};
 
-/// The longest stall of /etc/pve that a host with an open watchdog survives. The watchdog expires
-/// 60 s after its last update, and that update can be 10 s old when the stall begins.
-pub const MAX_STALL_MILLIS: u64 = 50_000;
-
 /// The longest time that hosts may wait for a reload to be confirmed while HA is armed. It leaves
-/// 10 s of [`MAX_STALL_MILLIS`] for the rollback and the new membership.
+/// 10 s of [`crate::ha::MAX_STALL_MILLIS`] for the rollback and the new membership.
 pub const MAX_CONFIRM_TIMEOUT_SECS: u32 = 40;
 
 /// The first corosync package in which a node that joins with an outdated corosync.conf and exits
@@ -32,7 +28,7 @@ pub fn endangers_return(stages: &[Stage], observed: &ObservedCluster) -> bool {
     let is_running = |view: &&HostView| view.connected && view.running_version.is_some();
     let is_affected = |view: &HostView| !has_join_fix(view.fitness.corosync_version.as_deref());
     let hosts = || observed.hosts.values();
-    stages.iter().any(|stage| stage.course == Course::Write)
+    stages.iter().any(|stage| matches!(stage.kind(), StageKind::Reload { .. }))
         && hosts().any(|view| is_away(&view))
         && hosts().filter(is_running).any(|view| view.ha.is_in_use())
         && hosts().filter(|view| is_away(view) || is_running(view)).any(is_affected)
